@@ -5,9 +5,9 @@ BIN := .venv/bin
 INSTALLED := .venv/.installed
 TYPED := tests/typed/correct.py
 
-# One test process more than there are processors, for tests mostly wait, but at most four: each starts a server of its own.
+# Two test processes more than there are processors, for tests mostly wait, but at most four: each starts servers of its own.
 # They start hundreds of processes, which are not to compile Rota each time, even where Python is told to keep no bytecode.
-WORKERS ?= $(shell $(PYTHON) -c 'import os; print(min(4, 1 + (os.cpu_count() or 1)))')
+WORKERS ?= $(shell $(PYTHON) -c 'import os; print(min(4, 2 + (os.cpu_count() or 1)))')
 PYTEST = $(BIN)/python -m compileall -q src examples tests && $(BIN)/python -m pytest --numprocesses $(WORKERS) --dist worksteal
 
 .DEFAULT_GOAL := help

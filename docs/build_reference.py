@@ -96,6 +96,7 @@ CONTENTS: dict[str, tuple[str, list[str]]] = {
             "PayloadTooLarge",
             "StoreError",
             "StoreUnavailable",
+            "StoreSealed",
             "SchemaMismatch",
             "NotSupported",
             "JobNotFound",
@@ -170,9 +171,6 @@ def fill(text: str) -> str:
     return text
 
 
-# -- states and moves ---------------------------------------------------------------------------
-
-
 def states() -> str:
     """The diagram of states, printed from the table of moves."""
     arrows: dict[tuple[str, str], list[str]] = {}
@@ -214,9 +212,6 @@ def waits() -> str:
 
 BLOCKS = {"states": states, "moves": moves, "waits": waits}
 """What is printed between markers, by the markers' name."""
-
-
-# -- the reference ------------------------------------------------------------------------------
 
 
 def reference() -> str:

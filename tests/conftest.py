@@ -2,15 +2,20 @@
 
 from __future__ import annotations
 
+import gc
+import os
+import signal
+import sys
 import threading
 from collections.abc import Iterator
+from contextlib import ExitStack, closing
 from pathlib import Path
 from time import monotonic
 from typing import TYPE_CHECKING
 
 import pytest
 
-from fresh import fresh_url
+from fresh import fresh_url, ready_url
 from rota.stores import open_store
 from rota.stores.base import Store
 
@@ -18,14 +23,39 @@ if TYPE_CHECKING:
     from redis_servers import RedisServer
     from servers import PostgresServer
 
+# pytest rewrites the asserts of every module, in each of its processes and at each run, unless it may keep what it made. That
+# takes as long as a thousand tests.
+sys.dont_write_bytecode = False
+
+# A shell has what it starts in the background ignore Ctrl+C, and so would every process that a test starts.
+if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
+    signal.signal(signal.SIGINT, signal.default_int_handler)
+
 pytest_plugins = ["browsing.fixtures"]
 
 STORES = ("sqlite", "memory", "postgres", "redis")
+PAIRS = (("sqlite", "postgres"), ("postgres", "redis"), ("redis", "sqlite"))
+"""Each kind that processes can share, once on either side."""
 PATIENCE = 10.0
 """How many seconds something that was closed may take to be gone."""
 
 _servers: list[PostgresServer | RedisServer] = []
 """The servers of this process, once a test has asked for them."""
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collection() -> Iterator[None]:
+    """Find the tests without looking for garbage, and do not look through them for it later.
+
+    There are so many of them, in each process, that this took as long as finding them.
+    """
+    gc.disable()
+    try:
+        return (yield)
+    finally:
+        gc.collect()
+        gc.freeze()
+        gc.enable()
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
@@ -73,18 +103,41 @@ def redis_server() -> Iterator[RedisServer]:
         _servers.remove(server)
 
 
+@pytest.fixture(scope="session")
+def sqlite_tables(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """A file with the tables of a store, to be copied."""
+    path = tmp_path_factory.mktemp("tables") / "jobs.db"
+    with closing(open_store(f"sqlite:///{path}")) as store:
+        store.open()
+    return path
+
+
 @pytest.fixture(params=STORES)
 def store_url(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[str]:
-    """The URL of an empty store of each kind."""
-    with fresh_url(request.param, request, tmp_path) as url:
+    """The URL of an empty store of each kind, whose tables are there."""
+    with ready_url(request.param, request, tmp_path) as url:
         yield url
 
 
 @pytest.fixture(params=["sqlite", "postgres"])
 def shared_url(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[str]:
-    """The URL of an empty store of each kind that others can reach by SQL: other processes, and connections of their own."""
+    """The URL of an empty store of each kind that others can reach by SQL: other processes, and connections of their own.
+
+    Its tables are not made yet.
+    """
     with fresh_url(request.param, request, tmp_path) as url:
         yield url
+
+
+@pytest.fixture(params=PAIRS, ids="-".join)
+def urls(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[tuple[str, str]]:
+    """The URLs of two empty stores that other processes can reach: where jobs are, and where they are to go."""
+    with ExitStack() as stack:
+        found = []
+        for name, kind in zip(("old", "new"), request.param, strict=True):
+            (tmp_path / name).mkdir()
+            found.append(stack.enter_context(fresh_url(kind, request, tmp_path / name)))
+        yield found[0], found[1]
 
 
 @pytest.fixture
@@ -93,9 +146,6 @@ def store(store_url: str) -> Iterator[Store]:
     store.open()
     yield store
     store.close()
-
-
-# -- nothing is left over -----------------------------------------------------------------------
 
 
 @pytest.fixture(autouse=True)
@@ -131,14 +181,14 @@ def _gone_soon(before: set[threading.Thread]) -> list[threading.Thread]:
 def _files() -> dict[str, str]:
     """The SQLite files that this process holds open, by descriptor, where the system tells."""
     held = {}
-    folder = Path("/proc/self/fd")
-    for descriptor in folder.iterdir() if folder.exists() else ():
+    folder = "/proc/self/fd"
+    for descriptor in os.listdir(folder) if Path(folder).exists() else ():  # noqa: PTH208  # paths take thrice as long
         try:
-            path = str(descriptor.readlink())
+            path = os.readlink(f"{folder}/{descriptor}")  # noqa: PTH115
         except FileNotFoundError:  # the descriptor that listed this folder
             continue
-        if ".db" in Path(path).suffix or path.endswith(("-wal", "-shm", "-journal")):
-            held[descriptor.name] = path
+        if path.rpartition(".")[2].startswith("db") or path.endswith(("-wal", "-shm", "-journal")):
+            held[descriptor] = path
     return held
 
 

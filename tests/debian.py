@@ -5,15 +5,15 @@ A program that cannot be had raises: no test is ever skipped for want of one.
 
 from __future__ import annotations
 
-import fcntl
 import os
 import shutil
 import subprocess
-import tempfile
 import warnings
 from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
+
+from once import made_once
 
 with warnings.catch_warnings():
     warnings.simplefilter("ignore")
@@ -42,23 +42,15 @@ class Program:
 
     def root(self) -> Path:
         """The folder in which the packages' files are."""
-        root = self.folder / self.release
-        if not root.exists():
-            self.folder.mkdir(exist_ok=True)
-            with (self.folder / "lock").open("w") as lock:
-                fcntl.flock(lock, fcntl.LOCK_EX)  # other test processes want it too
-                if not root.exists():
-                    self._fetch(root)
-        return root
+        return made_once(self.folder / self.release, self._fetch)
 
-    def _fetch(self, root: Path) -> None:
+    def _fetch(self, work: Path) -> Path:
         if not (shutil.which("apt-get") and Path(KEYRING).exists()):
             raise RuntimeError(f"the tests need {self.name}, and this is no Debian to get it from: {self.remedy}")
-        with tempfile.TemporaryDirectory(dir=self.folder) as name:
-            made = self._unpacked(Path(name))
-            if os.geteuid() == 0:
-                ensure_prefix_permissions(self.folder)
-            made.rename(root)
+        made = self._unpacked(work)
+        if os.geteuid() == 0:
+            ensure_prefix_permissions(self.folder)
+        return made
 
     def _unpacked(self, work: Path) -> Path:
         """Do as `apt-get` does, beside the system's own packages and lists of packages."""

@@ -8,8 +8,6 @@ from contextlib import contextmanager
 from typing import Any
 from urllib.parse import parse_qsl, quote, urlencode, urlsplit, urlunsplit
 
-import psycopg
-
 from rota import Rota
 
 Connection = Any
@@ -21,6 +19,8 @@ def connect(url: str) -> Connection:
     if url.startswith("sqlite"):
         path = url.removeprefix("sqlite:///")
         return sqlite3.connect(path, timeout=30, isolation_level="IMMEDIATE", check_same_thread=False)
+    import psycopg  # here, for a worker on SQLite starts in half the time without
+
     return psycopg.connect(conninfo_of(url))
 
 

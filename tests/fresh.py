@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from itertools import count
 from pathlib import Path
+from shutil import copyfile
 from typing import TYPE_CHECKING
 
 import pytest
@@ -33,25 +34,28 @@ def fresh_url(kind: str, request: pytest.FixtureRequest, folder: Path) -> Iterat
             redis: RedisServer = request.getfixturevalue("redis_server")
             prefix = f"test{next(_numbers)}"
             yield redis.url(prefix=prefix)
-            with redis.client() as client:
-                for key in client.scan_iter(count=1_000):
-                    assert key.startswith("{"), f"the store wrote {key!r}, which does not begin with a prefix"
-                    if key.startswith(f"{{{prefix}}}:"):
-                        client.delete(key)
+            redis.forget(prefix)
         case _:
             raise ValueError(f"no store is called {kind!r}")
 
 
 @contextmanager
 def ready_url(kind: str, request: pytest.FixtureRequest, folder: Path) -> Iterator[str]:
-    """The same, for tests that need no more than a store whose tables are there: it may have been used and emptied."""
-    if kind != "postgres":
-        with fresh_url(kind, request, folder) as url:
-            yield url
-        return
-    server: PostgresServer = request.getfixturevalue("postgres_server")
-    with server.tables() as url:
-        yield url
+    """The same, for tests that need no more than a store whose tables are there: making them takes longer than most tests.
+
+    A file is a copy of one that was made before, and a schema may have been used and emptied.
+    """
+    match kind:
+        case "sqlite":
+            made: Path = request.getfixturevalue("sqlite_tables")
+            yield f"sqlite:///{copyfile(made, folder / 'jobs.db')}"
+        case "postgres":
+            server: PostgresServer = request.getfixturevalue("postgres_server")
+            with server.tables() as url:
+                yield url
+        case _:
+            with fresh_url(kind, request, folder) as url:
+                yield url
 
 
 @contextmanager

@@ -11,12 +11,15 @@ from typing import Any
 from rota import Abandon, Limit, Rota, Snooze, current_job
 from rota.clock import SECOND
 from rota.ids import new_id
-from rota.model import Ask, NewJob, State, WorkerRow
+from rota.model import Ask, Filter, NewJob, State, WorkerRow
+from rota.moving import Stage, move
 from rota.moving.comparing import Sum
 from rota.moving.sides import Side
 from rota.stores import open_store
 from rota.stores.base import Store
 
+FEW = 7
+"""Jobs of a page, where there are to be many pages."""
 TENANT: ContextVar[str] = ContextVar("tenant", default="none")
 AN_HOUR = 3600 * SECOND
 
@@ -29,6 +32,18 @@ def opened(url: str) -> Iterator[Store]:
         yield store
     finally:
         store.close()
+
+
+def some(url: str, many: int = 40) -> list[str]:
+    """The ids of so many new jobs."""
+    with Rota(url) as app:
+        return [job.id for job in app.named("shop.some").enqueue_many([(n,) for n in range(many)])]
+
+
+def ids(url: str) -> list[str]:
+    """The ids of all jobs, the oldest first."""
+    with opened(url) as store:
+        return [row.id for row in store.find(Filter(), 1_000_000)][::-1]
 
 
 def contents(url: str) -> tuple[object, ...]:
@@ -48,6 +63,25 @@ def digest(url: str) -> str:
             for whole in page:
                 total.add(whole)
         return total.digest
+
+
+class _Interrupted(BaseException):
+    """What interrupts a move, as Ctrl-C does."""
+
+
+def interrupted(source: str, target: str, after: int) -> bool:
+    """Whether the move was interrupted, after so many steps, rather than done."""
+    steps = iter(range(after))
+
+    def stop(stage: Stage) -> None:
+        if next(steps, None) is None:
+            raise _Interrupted
+
+    try:
+        move(source, target, stop)
+    except _Interrupted:
+        return True
+    return False
 
 
 def shop(url: str) -> Rota:

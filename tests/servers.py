@@ -5,6 +5,7 @@ A server that cannot be started raises: no test is ever skipped for want of one.
 
 from __future__ import annotations
 
+import atexit
 import os
 import pwd
 import shutil
@@ -14,6 +15,7 @@ import tempfile
 import warnings
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
+from functools import cache
 from itertools import count
 from pathlib import Path
 from typing import Literal, LiteralString
@@ -31,11 +33,11 @@ with warnings.catch_warnings():
         POSTGRES_VERSIONS,
         ensure_folder_permissions,
         ensure_prefix_permissions,
-        ensure_user_exists,
     )
 
 BIN = POSTGRES_VERSIONS[18]
-SYSTEM_USER = "pgserver"
+SYSTEM_USER = "nobody"
+"""Who runs what refuses to run as root. Every system has this one: processes that made one at once would get several."""
 
 SETTINGS = {
     "listen_addresses": "",
@@ -97,10 +99,7 @@ class PostgresServer:
             options = ("--host", str(primary.directory), "--username=postgres", "--checkpoint=fast", "--no-sync", "-R")
             self._run("pg_basebackup", *options, "-D", str(self.data))
             return
-        options = ("--auth=trust", "--encoding=utf8", "--locale=C", "--no-sync", "--username=postgres")
-        self._run("initdb", *options, "-D", str(self.data))
-
-    # -- its life -------------------------------------------------------------------------------
+        subprocess.run(["cp", "-a", _pristine(self._user), self.data], check=True, timeout=60)
 
     def start(self) -> None:
         options = " ".join(f"-c {name}='{value}'" for name, value in self.settings.items())
@@ -157,8 +156,6 @@ class PostgresServer:
         if self._kept is not None:
             self._kept.close()
         self._guard.communicate()
-
-    # -- what is in it --------------------------------------------------------------------------
 
     def url(self, database: str = "postgres", **query: str) -> str:
         return f"postgresql://postgres@/{database}?{urlencode({'host': str(self.directory)} | query, quote_via=quote)}"
@@ -253,8 +250,12 @@ class PostgresServer:
         self._admin().execute(SQL("drop schema if exists {} cascade").format(Identifier(schema)))
 
     def _shape(self, schema: str) -> list[tuple[object, ...]]:
-        """What there is in a schema: tables, indexes, their columns, triggers and functions."""
-        return self._admin().execute(SHAPE, {"schema": schema}).fetchall()
+        """What there is in a schema: tables, indexes, their columns, triggers and functions; and who made it so."""
+        shape = self._admin().execute(SHAPE, {"schema": schema}).fetchall()
+        if "rota_migrations" not in {name for name, *_ in shape}:
+            return shape
+        made = SQL("select * from {}.rota_migrations order by version").format(Identifier(schema))
+        return [*shape, *self._admin().execute(made).fetchall()]
 
     def _emptied(self, schema: str) -> bool:
         """Delete all rows from the store's tables, unless they take much room."""
@@ -267,14 +268,7 @@ class PostgresServer:
         return True
 
     def _run(self, program: str, *arguments: str) -> None:
-        # Output goes to a file: the server inherits a pipe and would keep the reader waiting for its end.
-        with tempfile.TemporaryFile("w+") as output:
-            done = subprocess.run(
-                [BIN / program, *arguments], user=self._user, cwd="/", stdout=output, stderr=output, check=False, timeout=60
-            )
-            if done.returncode:
-                output.seek(0)
-                raise RuntimeError(f"{program} {' '.join(arguments)} failed:\n{output.read()}")
+        _run(self._user, program, *arguments)
 
     def _guarded(self) -> subprocess.Popen[bytes]:
         """A process that waits for the end of this one, however it comes, and leaves nothing of the server behind."""
@@ -289,6 +283,31 @@ class PostgresServer:
         return int((self.data / "postmaster.pid").read_text().splitlines()[0])
 
 
+@cache
+def _pristine(user: str | None) -> Path:
+    """The data of a server that never ran, to be copied: making it takes five times as long. It is gone after this process."""
+    directory = Path(tempfile.mkdtemp(prefix="rota-pg-", dir=quick_folder()))
+    if user is not None:
+        let_in(user, directory)
+    command = ["sh", "-c", 'read -r end; rm -rf "$0"', directory]
+    guard = subprocess.Popen(command, cwd="/", stdin=subprocess.PIPE, start_new_session=True)
+    atexit.register(guard.communicate)
+    options = ("--auth=trust", "--encoding=utf8", "--locale=C", "--no-sync", "--username=postgres")
+    _run(user, "initdb", *options, "-D", str(directory / "data"))
+    return directory / "data"
+
+
+def _run(user: str | None, program: str, *arguments: str) -> None:
+    # Output goes to a file: the server inherits a pipe and would keep the reader waiting for its end.
+    with tempfile.TemporaryFile("w+") as output:
+        done = subprocess.run(
+            [BIN / program, *arguments], user=user, cwd="/", stdout=output, stderr=output, check=False, timeout=60
+        )
+        if done.returncode:
+            output.seek(0)
+            raise RuntimeError(f"{program} {' '.join(arguments)} failed:\n{output.read()}")
+
+
 def quick_folder() -> str | None:
     """Where there is room for it, memory: `fsync` is waited for there too, and no test cuts the power."""
     memory = Path("/dev/shm")
@@ -299,7 +318,6 @@ def quick_folder() -> str | None:
 
 def let_in(user: str, directory: Path) -> None:
     """Let `user` run the wheel's programs and own `directory`."""
-    ensure_user_exists(user)
     for folder in POSTGRES_VERSIONS.values():
         ensure_prefix_permissions(folder)
     read, run = stat.S_IRGRP | stat.S_IROTH, stat.S_IXGRP | stat.S_IXOTH

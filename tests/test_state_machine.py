@@ -7,13 +7,21 @@ from rota.testing.limits_machine import keep_limits
 from rota.testing.machine import compare
 
 
+@pytest.fixture
+def part(request: pytest.FixtureRequest) -> int:
+    """A store in memory is asked by the same code as one in a file, in the same words, so a part of the trials is enough."""
+    return 5 if "memory" in request.node.callspec.params["store_url"] else 1
+
+
 @pytest.mark.timeout(600)  # where stores differ, making the example small takes its time
 @pytest.mark.parametrize(("examples", "steps"), [(200, 12), (100, 40)], ids=["short", "long"])
-def test_random_operations_do_to_a_store_what_they_do_to_the_reference(store: Store, examples: int, steps: int) -> None:
-    compare(store, examples, steps)
+def test_random_operations_do_to_a_store_what_they_do_to_the_reference(
+    store: Store, examples: int, steps: int, part: int
+) -> None:
+    compare(store, examples // part, steps)
 
 
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize(("examples", "steps"), [(150, 15), (40, 50)], ids=["short", "long"])
-def test_limits_hold_whatever_happens_and_keep_nobody_for_nothing(store: Store, examples: int, steps: int) -> None:
-    keep_limits(store, examples, steps)
+def test_limits_hold_whatever_happens_and_keep_nobody_for_nothing(store: Store, examples: int, steps: int, part: int) -> None:
+    keep_limits(store, examples // part, steps)

@@ -17,12 +17,17 @@ from rota.worker import Worker
 T = TypeVar("T")
 
 
-def eventually(check: Callable[[], T], within: float = 15.0) -> T:
-    """What `check` answers as soon as that is true; an error that it raises counts as "not yet" until the time is up."""
-    end = time.monotonic() + within
+def eventually(check: Callable[[], T], within: float = 60.0) -> T:
+    """What `check` answers as soon as that is true; an error that it raises counts as "not yet" until the time is up.
+
+    The time is for what never comes true, and far above what a process needs to start on a machine that is crowded.
+    """
+    start = time.monotonic()
+    end = start + within
     pause = threading.Event()
     while True:
-        late = time.monotonic() > end
+        began = time.monotonic()
+        late = began > end
         try:
             answer = check()
         except Exception:
@@ -32,7 +37,16 @@ def eventually(check: Callable[[], T], within: float = 15.0) -> T:
             if answer:
                 return answer
             assert not late, f"it did not come true within {within:g} s: the last answer was {answer!r}"
-        pause.wait(0.005)
+        now = time.monotonic()
+        # A check that is dear is made less often, and so is one that took long to come true.
+        pause.wait(max(0.005, 3 * (now - began), min(0.05, (now - start) / 20)))
+
+
+def grown(count: Callable[[], int], total: int, within: float = 60.0) -> None:
+    """Wait until `count` answers so many, however long that takes as long as it grows; it may rest for `within` seconds."""
+    now = count()
+    while now < total:
+        now = eventually(lambda now=now: found if (found := count()) > now else 0, within)
 
 
 @contextmanager

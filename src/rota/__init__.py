@@ -32,6 +32,7 @@ from rota.errors import (
     RotaError,
     SchemaMismatch,
     StoreError,
+    StoreSealed,
     StoreUnavailable,
     WaitTimeout,
 )
@@ -76,6 +77,7 @@ __all__ = [
     "Snooze",
     "State",
     "StoreError",
+    "StoreSealed",
     "StoreUnavailable",
     "Task",
     "WaitTimeout",

@@ -108,8 +108,6 @@ class Rota:
         """Its store, which is opened when it is first needed."""
         self._desk = StoreDesk(self)
 
-    # -- tasks ----------------------------------------------------------------------------------
-
     @overload
     def task(self, function: Callable[P, Coroutine[Any, Any, R]], /) -> Task[P, R, Coroutine[Any, Any, R]]: ...
     @overload
@@ -254,8 +252,6 @@ class Rota:
             self.limiting.add(task)
         self.tasks[task.name] = task
 
-    # -- hooks ----------------------------------------------------------------------------------
-
     def on_start(self, function: StartHook) -> StartHook:
         """Have the function called with the job before each body, where the body runs and within its `around` hooks.
 
@@ -344,8 +340,6 @@ class Rota:
         """
         return self.hooks.add(When.FAILURE, function)
 
-    # -- working jobs right here ----------------------------------------------------------------
-
     def run_one(self, queues: Sequence[str] | None = None, now: datetime | None = None) -> Event | None:
         """Claim and run one due job of these queues (`None`: of all) in the caller and say what happened.
 
@@ -386,8 +380,6 @@ class Rota:
             self.store, self.tasks, check_queues(queues), self.settings.kept, moments, self.hooks, self.limiting, restore
         )
 
-    # -- a worker in this process ---------------------------------------------------------------
-
     def beside(self, **options: Unpack[BesideOptions]) -> Beside:
         """A worker beside whatever else this process does, for a `with` or `async with` block: see `Beside` for the options.
 
@@ -419,8 +411,6 @@ class Rota:
         if options and not worker:
             raise ConfigError(f"lifespan({', '.join(f'{name}=…' for name in options)}) is for a worker: add worker=True")
         return Lifespan(self, inner, (lambda: self.beside(**options)) if worker else None)
-
-    # -- looking --------------------------------------------------------------------------------
 
     def get(self, id: str) -> Job[Any]:
         """The job with this id. Raises `JobNotFound`."""
@@ -502,8 +492,6 @@ class Rota:
         return rooms(self.store, self.limiting, self.now())
 
     alimits = twin(limits)
-
-    # -- changing -------------------------------------------------------------------------------
 
     def cancel(self, id: str) -> State:
         """Cancel one job and answer where that left it; see `Job.cancel`."""
@@ -608,7 +596,8 @@ class Rota:
     def purge(self, /, **keep: float | timedelta | None) -> dict[State, int]:
         """Delete finished jobs whose time in the history ended, and answer how many of each state.
 
-        By default the app's own `keep_…` settings count; `purge(failed=86400)` names others, by state.
+        By default the app's own `keep_…` settings count; `purge(failed=86400)` names others, by state. Where somebody deleted
+        keys of a store in Redis, what is left of it is put right first, in small steps: some seconds for 100,000 jobs.
         """
         return operate.purge(self.store, ages(keep) if keep else self.settings.ages, self.now())
 
@@ -619,8 +608,6 @@ class Rota:
         return self.store.prunable(ages(keep) if keep else self.settings.ages, self.now())
 
     apurgeable = twin(purgeable)
-
-    # -- the store ------------------------------------------------------------------------------
 
     @property
     def url(self) -> str:

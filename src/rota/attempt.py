@@ -119,8 +119,6 @@ class Run:
             log.warning("the lease of job %s (%s) was lost while it ran: it is being stopped", self.job.id, self.job.task)
             self.interrupt(LOST)
 
-    # -- for the body ---------------------------------------------------------------------------
-
     def finish_within(self, connection: object, result: object) -> None:
         """See `CurrentJob.finish_within`."""
         self.task.desk.finish_within(connection, self.worker, *self._finishing(result))

@@ -102,8 +102,6 @@ class Beside:
         self._terminator: Terminator | None = None
         in_child(self._forget)
 
-    # -- from anywhere --------------------------------------------------------------------------
-
     def start(self) -> None:
         """Begin to work, and return at once. The end of the program ends it too, if `stop` did not.
 
@@ -134,8 +132,6 @@ class Beside:
     def __exit__(self, *_: object) -> None:
         self.stop()
 
-    # -- from coroutines ------------------------------------------------------------------------
-
     async def astart(self) -> None:
         """`start` for coroutines: the loop goes on meanwhile."""
         await off_loop(self._begin, self._hurry)
@@ -158,8 +154,6 @@ class Beside:
 
     async def __aexit__(self, *_: object) -> None:
         await self.astop()
-
-    # -- in servers that fork -------------------------------------------------------------------
 
     def wsgi(self, application: WSGI) -> WSGI:
         """The application, with a worker that starts with the first request in each process that serves it."""
@@ -187,8 +181,6 @@ class Beside:
                 parent,
                 self._pid,
             )
-
-    # -- inside ---------------------------------------------------------------------------------
 
     def _begin(self) -> None:
         with self._locked:

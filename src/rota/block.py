@@ -43,7 +43,10 @@ class Block:
     @staticmethod
     def of(owner: object) -> Block | None:
         """The innermost block of this owner that is open here."""
-        return next((block for block in reversed(_blocks.get()) if block.owner is owner and block._open), None)
+        for block in reversed(_blocks.get()):  # asked at each enqueue, mostly where there is none
+            if block.owner is owner and block._open:
+                return block
+        return None
 
     @staticmethod
     @contextmanager

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import threading
 import time
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Protocol, TypeVar
 
 import msgspec
@@ -59,7 +59,10 @@ class Owner(Protocol):
 
 
 class StoreDesk:
-    """Takes jobs into the store, one by one, many at once, and from coroutines; in eager mode it runs them instead."""
+    """Takes jobs into the store, one by one, many at once, and from coroutines; in eager mode it runs them instead.
+
+    Tasks know it as `rota.task.Desk`, and jobs seen from outside as `rota.handle.Host`.
+    """
 
     def __init__(self, app: Owner) -> None:
         self._app = app
@@ -69,8 +72,6 @@ class StoreDesk:
         self._inserting = threading.local()
         self._declared: dict[str, tuple[float, Options]] = {}
 
-    # -- for tasks ------------------------------------------------------------------------------
-
     def take(self, jobs: Iterable[NewJob], connection: object = None) -> list[Job[Any]]:
         if connection is None and (block := Block.of(self)) is not None:
             connection = block.connection
@@ -79,11 +80,16 @@ class StoreDesk:
                 self._check_blocking(connection, "enqueue")
             return self._take_eagerly(jobs)
         self._refuse_inside_of_insert()
+        if isinstance(jobs, list):  # else it is a generator of the caller's
+            return [Job(self, put.id, existed=put.existed) for put in self._insert(jobs, connection)]
         self._inserting.here = True
         try:
-            return [Job(self, put.id, existed=put.existed) for put in self._insert(jobs, connection)]
+            return [Job(self, put.id, existed=put.existed) for put in self._insert(_read(jobs), connection)]
+        except _Raised as raised:
+            error = raised.error
         finally:
             self._inserting.here = False
+        raise error
 
     async def atake(self, jobs: list[NewJob], connection: object = None) -> list[Job[Any]]:
         if connection is None and (block := Block.of(self)) is not None:
@@ -126,8 +132,6 @@ class StoreDesk:
         carried = self._app.carried
         return None if carried is None else carried.pack(len(args.encode()), self.max_payload)
 
-    # -- for bodies -----------------------------------------------------------------------------
-
     def restore(self, context: str) -> None:
         """Set the context variables of the body's context that its job brought along."""
         if self._app.carried is not None:
@@ -153,8 +157,6 @@ class StoreDesk:
             store = await self.in_thread(lambda: self._app.store)  # which may have to be opened first
             async with aturn(foreign.own):
                 await awork(store, foreign, finish_steps(worker, end, progress, self._app.now()))
-
-    # -- for jobs -------------------------------------------------------------------------------
 
     def rows(self, ids: Sequence[str]) -> list[JobRow]:
         known = [id for id in ids if is_id(id)]
@@ -187,8 +189,6 @@ class StoreDesk:
             raise not_found(id)
         return explanation(self._app.store, self._app.limiting, rows[0], self._app.now())
 
-    # -- inside ---------------------------------------------------------------------------------
-
     def _insert(self, jobs: Iterable[NewJob], connection: object) -> list[Inserted]:
         if connection is None:
             return self._app.store.insert(jobs, self._app.now())
@@ -203,8 +203,12 @@ class StoreDesk:
         if self._app.eager:
             of_coroutines(connection, "enqueue")
             return await in_pool(lambda: self._take_eagerly(jobs))
-        inserted = await ainsert(connection, jobs, self._astore_beside, self._app.now)
-        return [Job(self, put.id, existed=put.existed) for put in inserted]
+        try:
+            inserted = await ainsert(connection, _read(jobs), self._astore_beside, self._app.now)
+            return [Job(self, put.id, existed=put.existed) for put in inserted]
+        except _Raised as raised:
+            error = raised.error
+        raise error
 
     async def _astore_beside(self) -> Store:
         return holding.open() if (holding := self._app.holding).is_open else await self.in_thread(holding.open_beside)
@@ -237,6 +241,26 @@ class StoreDesk:
             raise NotSupported(
                 "the generator given to enqueue_many changes jobs itself, inside the transaction that it feeds: pass a list"
             )
+
+
+class _Raised(Exception):
+    """What the caller's own iterator raised, on its way past a store, which might take it for an error of its driver."""
+
+    def __init__(self, error: Exception) -> None:
+        self.error = error
+
+
+def _read(jobs: Iterable[NewJob]) -> Iterable[NewJob]:
+    if isinstance(jobs, list):
+        return jobs
+
+    def each() -> Iterator[NewJob]:
+        try:
+            yield from jobs
+        except Exception as error:  # noqa: BLE001  # whatever it is, it is raised again as it is
+            raise _Raised(error) from None
+
+    return each()
 
 
 async def in_pool(call: Callable[[], T]) -> T:

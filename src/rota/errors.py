@@ -7,6 +7,7 @@
     │   └── PayloadTooLarge    they fit, but weigh more than the limit
     ├── StoreError             the store refused or failed
     │   ├── StoreUnavailable   it cannot be reached, is full, or is locked by others
+    │   │   └── StoreSealed    its jobs are being moved from it or to it, or were moved away
     │   └── SchemaMismatch     its tables are older or newer than this Rota
     ├── NotSupported           this store, or eager mode, cannot do what was asked
     ├── JobNotFound            no job has this id
@@ -47,6 +48,17 @@ class StoreError(RotaError):
 
 class StoreUnavailable(StoreError):
     """The store cannot be reached now, has no room, or is locked by others for too long."""
+
+    for_good = False
+    """Whether no wait brings it back."""
+
+
+class StoreSealed(StoreUnavailable):
+    """Nothing in the store may change: its jobs are being moved from it or to it, or were moved away, which is `for_good`."""
+
+    def __init__(self, message: str, for_good: bool = False) -> None:
+        super().__init__(message)
+        self.for_good = for_good
 
 
 class SchemaMismatch(StoreError):

@@ -1,4 +1,4 @@
-"""Finding out why a job is not running: what the store has of it, of the workers, and of the limit that holds it."""
+"""Finding out why a job is not running: what the store has of it, of the workers, of the limit that holds it, and of a seal."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from rota.clock import Micros
 from rota.errors import ArgumentsError
 from rota.model import Filter, JobRow, State
+from rota.operate import seal_of
 from rota.queues import in_force
 from rota.rules.explain import Explanation, explain
 from rota.stores.base import Store
@@ -24,14 +25,15 @@ _LOOKED_AT = 1_000
 def explanation(store: Store, limiting: Limiting | None, job: JobRow, now: Micros | None) -> Explanation:
     """Why this job is where it is, by a few reads."""
     moment = store.vitals().now if now is None else now
+    seal = seal_of(store)
     if job.state.final:
-        return explain(job, moment)
+        return explain(job, moment, seal=seal)
     room = _room(store, limiting, job, now) if job.state in (State.HELD, State.QUEUED) else None
     holders = [] if room is None or not room.running else _holders(store, limiting, job, room)
     ahead = _ahead(store, job) if job.state is State.QUEUED else None
     pauses = [] if job.state is State.RUNNING else in_force(store.pauses(), moment)
     pause = next((pause for pause in pauses if pause.queue == job.queue), None)
-    return explain(job, moment, store.workers(), room, holders, ahead, pause)
+    return explain(job, moment, store.workers(), room, holders, ahead, pause, seal)
 
 
 def _room(store: Store, limiting: Limiting | None, job: JobRow, now: Micros | None) -> Room | None:

@@ -50,8 +50,6 @@ class Job(Generic[R_co]):
         self.existed = existed
         """Whether `enqueue` found an unfinished job with the same key and answered that one."""
 
-    # -- facts ----------------------------------------------------------------------------------
-
     @property
     def row(self) -> JobRow:
         """Every fact the store has, as plain values (`rota.model.JobRow`)."""
@@ -120,8 +118,6 @@ class Job(Generic[R_co]):
     def __hash__(self) -> int:
         return hash(self.id)
 
-    # -- looking --------------------------------------------------------------------------------
-
     def refresh(self) -> Self:
         """Fetch the facts anew. Raises `JobNotFound` when the job is gone."""
         rows = self._host.rows([self.id])
@@ -189,14 +185,13 @@ class Job(Generic[R_co]):
         """Why it is not running, or where it runs, or how it ended: `print` it, or look at its fields.
 
         Says when it is due, which limit holds it and which jobs fill that, that no live worker serves its queue or knows its
-        task, and how many queued jobs come before it. Raises `JobNotFound`.
+        task, and how many queued jobs come before it. Where the store's jobs are being moved to another one, or were, it says
+        that first, and nothing of workers. Raises `JobNotFound`.
         """
         return self._host.explain(self.id)
 
     async def aexplain(self) -> Explanation:
         return await self._host.in_thread(self.explain)
-
-    # -- changing -------------------------------------------------------------------------------
 
     def cancel(self) -> State:
         """Cancel the job and answer where that left it.
@@ -293,6 +288,8 @@ class Job(Generic[R_co]):
 
 def not_found(id: object) -> JobNotFound:
     """What to raise where a store has no job with this id."""
+    if not is_id(id) and is_id(text := str(id).lower()):
+        return JobNotFound(f"{brief(id)} is not how a job's id is written: pass it as text, in small letters: {text!r}")
     name = id if is_id(id) else brief(id)
     return JobNotFound(f"no job {name}: it never was, was deleted, or is not kept so long (see the keep_ settings)")
 

@@ -68,8 +68,6 @@ class Keeper:
         else:
             log.warning("the worker beside this program does not end: what it has in hand comes back when its lease runs out")
 
-    # -- the thread -----------------------------------------------------------------------------
-
     def _keep(self) -> None:
         falls = 0
         trouble: str | None = None

@@ -60,8 +60,6 @@ class Limiting:
         self._tasks[task.name] = _Limited(task, signature(task.function) if keyed else None, rooms)
         self._sizes = None
 
-    # -- for claims -----------------------------------------------------------------------------
-
     def sizes(self, overrides: Mapping[str, Size]) -> Mapping[str, Size]:
         known = self._sizes
         if known is None or known[0] != overrides:
@@ -117,8 +115,6 @@ class Limiting:
                 f"the store {store.url} cannot hold jobs back, and tasks have limits ({', '.join(self._tasks)}): "
                 "use SQLite, Postgres, Valkey or Redis, or take concurrency= and rate= off these tasks"
             )
-
-    # -- for others -----------------------------------------------------------------------------
 
     def rooms(self, task: str, args: str) -> tuple[Instance, ...]:
         """`instances`, which raises `BadKey`."""

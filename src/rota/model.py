@@ -489,6 +489,35 @@ class AttemptRow(Struct, frozen=True):
     failure: Failure | None
 
 
+class Walk(StrEnum):
+    """What a store goes through to put right what is missing in it, in this order: all of its jobs, three times."""
+
+    JOBS = "jobs"
+    """The jobs, so that each is found by what is to find it."""
+    FINDERS = "finders"
+    """What finds jobs, so that it finds no others."""
+    NUMBERS = "numbers"
+    """The jobs of each state, so that they are counted right."""
+
+
+class Mended(Struct, frozen=True):
+    """How far a store is with putting right what is missing in it."""
+
+    walk: Walk = Walk.JOBS
+    jobs: int = 0
+    """How many jobs this walk came past, or about as many."""
+    total: int = 0
+    """How many there are."""
+    gone: int = 0
+    """At the end: how many jobs are gone for good."""
+    found: int = 0
+    """At the end: how many jobs nothing would have found."""
+    done: bool = False
+    """Whether this is the end."""
+    by_another: bool = False
+    """Whether another process, or another thread of this one, sees to it, so that nothing more is done here."""
+
+
 class Whole(Struct, frozen=True):
     """A job with all that belongs to it, as it goes from one store to another."""
 
@@ -529,6 +558,13 @@ class Seal(Struct, frozen=True):
     """Whether this is the store that they come from."""
     done: bool = False
     """Whether all have arrived."""
+    run: str = ""
+    """Which run of `rota move` is at it: a number of four digits, higher than that of the run it took over from, and its id."""
+
+    @property
+    def takes_over(self) -> bool:
+        """Whether this is to take the place of an earlier run's seal on the source, so that there must be one."""
+        return self.leaving and self.run >= "0002"
 
     @property
     def words(self) -> str:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Container, Iterable, Mapping, Sequence
+from contextlib import closing
 from typing import TYPE_CHECKING
 
 from msgspec import Struct
@@ -11,9 +12,10 @@ from rota.clock import Micros
 from rota.codec.wire import brief
 from rota.errors import ConfigError
 from rota.ids import is_id
-from rota.model import MOVES, Ask, Changed, Count, Edit, Filter, JobRow, Move, State, WorkerRow
+from rota.model import MOVES, Ask, Changed, Count, Edit, Filter, JobRow, Mended, Move, Seal, State, WorkerRow
 from rota.options import LARGEST, check_name
 from rota.stores.base import Store
+from rota.stores.mends import Mends
 
 if TYPE_CHECKING:  # a worker does not look after its health
     from rota.rules.health import Problem
@@ -39,8 +41,8 @@ Tell = Callable[[Step], object]
 Do = Callable[[Sequence[str]], list[Changed]]
 
 
-def untold(step: Step) -> None:
-    """Hears how far a bulk change is where nobody else wants to."""
+def untold(step: Step | Mended) -> None:
+    """Hears how far it is where nobody else wants to."""
 
 
 class Stats(Struct, frozen=True):
@@ -105,7 +107,13 @@ def check(store: Store, max_wait: Micros | None, now: Micros | None, max_pause: 
     moment = vitals.now if now is None else now
     workers = store.workers()
     running = {worker.id: len(store.find(Filter((State.RUNNING,), worker=worker.id), STEP)) for worker in late(workers, moment)}
-    return problems(store.counts(), workers, running, vitals.warnings, max_wait, moment, store.pauses(), max_pause)
+    counts, pauses, seal = store.counts(), store.pauses(), seal_of(store)
+    return problems(counts, workers, running, vitals.warnings, max_wait, moment, pauses, max_pause, seal)
+
+
+def seal_of(store: Store) -> Seal | None:
+    """The seal on a store; one that was written for an older Rota has none."""
+    return store.sealed() if callable(getattr(store, "sealed", None)) else None
 
 
 def change(
@@ -220,8 +228,17 @@ def free_held(store: Store, worker: str, now: Micros | None) -> None:
         rounds += 1
 
 
+def mend(store: Store, now: Micros | None, tell: Callable[[Mended], object] = untold) -> None:
+    """Put right what is missing in the store, in small steps, where it is one in which something may be missing."""
+    if isinstance(store, Mends):
+        with closing(store.mend(now)) as steps:
+            for step in steps:
+                tell(step)
+
+
 def purge(store: Store, ages: Mapping[State, Micros], now: Micros | None) -> dict[State, int]:
-    """Delete what is older than its state's age, in steps."""
+    """Put right what is missing, and delete what is older than its state's age, in steps."""
+    mend(store, now)
     total = dict.fromkeys(ages, 0)
     while True:
         step = store.prune(ages, STEP * 10, now)

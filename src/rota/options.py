@@ -107,12 +107,15 @@ def edit_of(queue: str | None, priority: int | None, delay: float | timedelta | 
 
 
 def check_name(kind: str, name: str) -> str:
-    """The name, if it may be one: text of 1 to 200 characters without control characters or lone surrogates."""
+    """The name, if it may be one: text of 1 to 200 characters without control characters or lone surrogates.
+
+    That of an enum is its value: what is text and more would be written in one way here and in another there.
+    """
     if not isinstance(name, str) or not 0 < len(name) <= NAME_LIMIT:
         raise ConfigError(f"{kind}={brief(name)}: a {kind} is text of 1 to {NAME_LIMIT} characters")
     if _UNFIT.search(name):
         raise ConfigError(f"{kind}={brief(name)}: a {kind} has no control characters and no lone surrogates")
-    return name
+    return str.__str__(name)
 
 
 def check_queues(queues: Sequence[str] | None) -> list[str] | None:
@@ -133,11 +136,11 @@ def check_attempts(count: int) -> int:
     """The number, if a job can have so many attempts; stores keep it in 32 bits."""
     if isinstance(count, bool) or not isinstance(count, int) or not 1 <= count <= LARGEST:
         raise ConfigError(f"max_attempts={brief(count)}: the number of attempts is a whole number from 1 to {LARGEST}")
-    return count
+    return int(count)
 
 
 def check_priority(priority: int) -> int:
     """The priority, if it is a whole number of 32 bits."""
     if isinstance(priority, bool) or not isinstance(priority, int) or abs(priority) > LARGEST:
         raise ConfigError(f"priority={brief(priority)}: a priority is a whole number between -{LARGEST} and {LARGEST}")
-    return priority
+    return int(priority)

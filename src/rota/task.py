@@ -303,7 +303,7 @@ def each_call(calls: Iterable[Sequence[Any]], new: Callable[[tuple[Any, ...]], N
         try:
             yield new(args)
         except ArgumentsError as error:
-            raise type(error)(f"call {number}: {error}") from error
+            raise type(error)(f"call {number}: {error}") from error.__cause__
 
 
 def _known(connection: OwnConnection) -> OwnConnection:

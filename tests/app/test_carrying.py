@@ -204,9 +204,6 @@ def test_what_is_not_declared_where_the_body_runs_is_passed_over(store_url: str)
                 assert seen == [("mine", "r" if declared else "mine")]
 
 
-# -- refusals -----------------------------------------------------------------------------------
-
-
 @pytest.mark.parametrize(
     ("value", "message"),
     [

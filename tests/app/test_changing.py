@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from typing import Any
+from uuid import UUID
 
 import pytest
 
@@ -30,6 +31,13 @@ def test_a_change_by_the_handle_itself_is_seen_at_the_next_look(app: Rota) -> No
     job.delete()
     with pytest.raises(JobNotFound):
         job.status
+
+
+def test_an_id_that_is_written_otherwise_is_told_as_it_should_be(app: Rota) -> None:
+    job = app.send("t")
+    for id in (UUID(job.id), job.id.upper()):
+        with pytest.raises(JobNotFound, match=f"pass it as text, in small letters: '{job.id}'"):
+            app.get(id)  # type: ignore[arg-type]
 
 
 def test_the_cancel_of_a_running_job_asks_its_worker(app: Rota) -> None:
@@ -97,9 +105,6 @@ def test_every_change_can_be_awaited(app: Rota) -> None:
                 await change(job.id)
 
     asyncio.run(main())
-
-
-# -- many ---------------------------------------------------------------------------------------
 
 
 def test_a_change_of_many_goes_in_steps_and_tells_how_far_it_is(app: Rota) -> None:

@@ -170,9 +170,6 @@ def test_a_retry_may_be_said_briefly(app: Rota, retry: Any, meant: object) -> No
     assert anything.policy == meant
 
 
-# -- the app's own settings ---------------------------------------------------------------------
-
-
 @pytest.mark.parametrize("setting", ["keep_succeeded", "keep_failed", "keep_cancelled"])
 @pytest.mark.parametrize("age", [-1, float("nan"), "a week", True, timedelta(days=-1)])
 def test_a_retention_that_is_no_span_is_refused(setting: str, age: Any) -> None:
@@ -195,9 +192,6 @@ def test_a_clock_is_a_function() -> None:
 def test_eager_is_a_switch() -> None:
     with pytest.raises(ConfigError, match=r"^eager='no': it is True or False"):
         Rota("memory://", eager="no")  # type: ignore[arg-type]
-
-
-# -- a worker's -------------------------------------------------------------------------------
 
 
 @pytest.mark.parametrize("lease", [0, 0.4, timedelta(milliseconds=499)])

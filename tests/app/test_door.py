@@ -221,9 +221,6 @@ def test_an_error_of_a_call_reaches_its_caller(door: Door) -> None:
         asyncio.run(door.run(call))
 
 
-# -- on each store ------------------------------------------------------------------------------
-
-
 def test_many_callers_share_few_transactions_on_every_store(app: Rota) -> None:
     groups: list[int] = []
     insert = app._desk.door._insert

@@ -102,9 +102,6 @@ def test_edits_can_be_awaited(app: Rota) -> None:
     asyncio.run(main())
 
 
-# -- many ---------------------------------------------------------------------------------------
-
-
 def test_all_that_wait_are_edited_in_steps(app: Rota) -> None:
     many = STEP + 3
     app.named("t").enqueue_many(() for _ in range(many))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from enum import IntEnum, StrEnum
 
 import pytest
 
@@ -17,6 +18,23 @@ def test_a_job_is_in_the_store_when_enqueue_returns(app: Rota) -> None:
     row = app.get(job.id).row
     assert (row.task, row.queue, row.priority, row.max_attempts) == (greet.name, "mail", 4, 3)
     assert (row.args, row.state, row.attempt, row.key, job.existed) == ('{"name":"Ada"}', State.QUEUED, 0, None, False)
+
+
+def test_what_an_enum_names_is_its_value_however_jobs_are_added(app: Rota) -> None:
+    class Queue(StrEnum):
+        MAIL = "mail"
+
+    class Priority(IntEnum):
+        HIGH = 9
+
+    @app.task(queue=Queue.MAIL, priority=Priority.HIGH)
+    def greet(name: str) -> None: ...
+
+    jobs = [greet.enqueue("Ada"), *greet.enqueue_many([("Bo",)] * 2), *greet.enqueue_many([("Cy",)] * 300)]
+    assert {(row.queue, row.priority) for row in app.store.get([job.id for job in jobs])} == {("mail", 9)}
+    assert len(list(app.jobs(queue=Queue.MAIL, limit=1_000))) == len(jobs)
+    first, second = (greet.using(key=key).enqueue("Di") for key in (Queue.MAIL, "mail"))
+    assert first.id == second.id
 
 
 def test_a_coroutine_enqueues_the_same_job(app: Rota) -> None:

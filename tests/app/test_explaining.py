@@ -9,6 +9,7 @@ import pytest
 from app.conftest import Clock
 from app.words import joined
 from rota import Abandon, JobNotFound, Rota, State
+from rota.stores.sql import SqlStore
 
 
 def test_a_queued_job_is_behind_those_with_more_priority_or_due_before_it(clocked: Rota, clock: Clock) -> None:
@@ -63,3 +64,13 @@ def test_an_eager_job_says_how_it_ended() -> None:
     app = Rota(eager=True)
     app.task(name="t", concurrency=1, rate="1/d")(lambda: None)
     assert [str(app.send("t").explain())[:12] for _ in range(3)] == ["It succeeded"] * 3
+
+
+@pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
+def test_a_store_that_was_written_before_stores_had_seals_is_asked_as_before(
+    app: Rota, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.delattr(SqlStore, "sealed")
+    job = app.send("t")
+    assert app.explain(job.id).ahead == 0
+    assert [problem.jobs for problem in app.check()] == [1]

@@ -14,8 +14,6 @@ from app.hook_words import arounds, bodies, said, work
 from app.words import careless
 from rota import ConfigError, CurrentJob, Rota, current_job
 
-# -- around and on_start ------------------------------------------------------------------------
-
 
 def test_what_goes_around_nests_in_the_order_in_which_it_was_registered(here: Rota) -> None:
     told: list[str] = []
@@ -183,9 +181,6 @@ def test_coroutine_hooks_of_plain_bodies_run_inside_a_running_loop_too(memory: R
     assert told == ["a in", "a in", "nothing a a", "a out", "a out", "success"] * 2
 
 
-# -- isolated bodies ----------------------------------------------------------------------------
-
-
 def test_an_isolated_body_is_wrapped_in_its_own_process(caplog: pytest.LogCaptureFixture) -> None:
     with hooked.app as app:
         jobs = [hooked.plain.enqueue(), hooked.coroutine.enqueue()]
@@ -209,9 +204,6 @@ def test_a_hook_that_an_isolated_bodys_process_does_not_find_is_told(caplog: pyt
         hooked.app.hooks._all[:] = before
     assert "is not called for isolated task app.hooked.plain" in caplog.text
     assert hooked_around.outer in [hook.function for hook in before]
-
-
-# -- registering --------------------------------------------------------------------------------
 
 
 def test_a_hook_stays_the_function_that_it_is(memory: Rota) -> None:

@@ -14,8 +14,6 @@ from rota.aftermath import Aftermath
 from rota.ids import new_id
 from rota.model import Lost
 
-# -- on_success ---------------------------------------------------------------------------------
-
 
 def test_a_success_is_told_once_it_is_recorded_with_what_the_task_keeps(app: Rota) -> None:
     told: list[object] = []
@@ -79,9 +77,6 @@ def test_what_does_not_count_is_told_to_no_hook(clocked: Rota, clock: Clock) -> 
     t.enqueue()
     clocked.run_one()
     assert told == []
-
-
-# -- on_failure ---------------------------------------------------------------------------------
 
 
 def test_each_failed_attempt_is_told_and_the_last_one_is_final(clocked: Rota, clock: Clock) -> None:

@@ -117,9 +117,6 @@ def test_tasks_that_share_a_name_must_agree(here: Rota) -> None:
     assert limiting(here).tasks_of("partner") == ["one"]
 
 
-# -- what a claim asks --------------------------------------------------------------------------
-
-
 def test_a_size_that_was_set_outweighs_the_declared_one(here: Rota) -> None:
     declared(here, concurrency=2, rate="10/m")
     name = "concurrency of build"

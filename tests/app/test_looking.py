@@ -73,9 +73,6 @@ def test_every_fact_can_be_read(clocked: Rota, clock: Clock) -> None:
     assert repr(job) == f"<Job {job.id} fail failed>"
 
 
-# -- many ---------------------------------------------------------------------------------------
-
-
 def test_pages_go_through_every_job_once_the_newest_first(app: Rota) -> None:
     ids = [job.id for job in app.named("t").enqueue_many((number,) for number in range(523))]
     seen: list[str] = []

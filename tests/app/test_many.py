@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import asyncio
+import sqlite3
 import tracemalloc
 from collections.abc import Iterator
 from typing import Any
 
+import psycopg
 import pytest
 
 from rota import ArgumentsError, NotSupported, PayloadTooLarge, Rota
@@ -83,6 +85,19 @@ def test_a_call_is_a_tuple_of_arguments(app: Rota) -> None:
 def test_nothing_to_enqueue_is_no_error(app: Rota) -> None:
     assert counting(app).enqueue_many([]) == []
     assert asyncio.run(app.named("t").aenqueue_many(iter(()))) == []
+
+
+@pytest.mark.parametrize(
+    "error", [psycopg.errors.UniqueViolation("theirs"), sqlite3.IntegrityError("theirs")], ids=["psycopg", "sqlite3"]
+)
+def test_an_error_of_the_generators_own_database_is_not_taken_for_the_stores(app: Rota, error: Exception) -> None:
+    def calls() -> Iterator[tuple[int]]:
+        yield from ((number,) for number in range(3_000))
+        raise error
+
+    with pytest.raises(type(error), match=r"^theirs$"):
+        app.named("t").enqueue_many(calls())
+    assert app.jobs() == []
 
 
 def test_what_the_generator_looks_up_meanwhile_is_answered(app: Rota) -> None:

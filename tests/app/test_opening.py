@@ -92,7 +92,7 @@ def test_an_unreachable_postgres_is_told_fast_and_clearly(place: str) -> None:
         begun = time.monotonic()
         with Rota(url) as app, pytest.raises(StoreUnavailable) as said:
             app.send("t")
-        assert time.monotonic() - begun < 10
+        assert time.monotonic() - begun < 30
     assert "s3cret" not in str(said.value)
     assert str(said.value)
 
@@ -105,7 +105,7 @@ def test_a_postgres_that_accepts_and_never_answers_is_given_up_in_time() -> None
             pytest.raises(StoreUnavailable),
         ):
             app.send("t")
-        assert time.monotonic() - begun < 10
+        assert time.monotonic() - begun < 30
 
 
 WITHOUT_DRIVER = """

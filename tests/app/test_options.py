@@ -114,9 +114,6 @@ def test_using_does_not_change_the_task_itself(quiet: Rota) -> None:
     assert (job.queue, job.priority, job.key) == ("default", 0, None)
 
 
-# -- on each store ------------------------------------------------------------------------------
-
-
 def test_unusual_names_go_the_whole_way_on_every_store(app: Rota) -> None:
     ran = []
     for name in WORDS:

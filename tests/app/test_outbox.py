@@ -21,7 +21,7 @@ TESTS = Path(__file__).parents[1]
 GUIDE = TESTS.parent / "docs" / "redis.md"
 
 STANDS_STILL = """
-import os, signal
+import os, signal, threading
 from tasks import outbox
 
 
@@ -32,7 +32,8 @@ def stand_still(job):
     {after}
 """
 """The outbox, in a worker that stands still before or after it has handed a job on."""
-STOP = "os.kill(os.getpid(), signal.SIGSTOP)"
+STOP = "os.kill(os.getpid(), signal.SIGSTOP); threading.Event().wait()"
+"""A thread may go on for a moment after it has stopped its process."""
 
 
 @pytest.fixture(params=["sqlite", "postgres"])
@@ -83,7 +84,7 @@ shop.close()
 
     @contextmanager
     def worker(self, app: str) -> Iterator[subprocess.Popen[bytes]]:
-        command = [sys.executable, "-m", "rota", "worker", "--app", app, "--lease", "1s"]
+        command = [sys.executable, "-m", "rota", "worker", "--app", app, "--lease", "3s"]
         with subprocess.Popen(command, cwd=self._folder, env=self._environment()) as process:
             try:
                 yield process

@@ -26,9 +26,6 @@ def ran(app: Rota, **options: Any) -> list[str]:
     return [event.task for event in app.drain(**options)]
 
 
-# -- jobs run in the caller ---------------------------------------------------------------------
-
-
 @pytest.mark.parametrize("queues", [None, ["mail", "default"]], ids=["all", "named"])
 def test_run_one_and_drain_leave_a_paused_queue_alone(mailed: Rota, queues: list[str] | None) -> None:
     mailed.send("send")
@@ -86,9 +83,6 @@ def test_a_running_job_goes_on_and_is_recorded(app: Rota) -> None:
     claimed(app)
     app.pause("default")
     assert job.refresh().status is State.RUNNING
-
-
-# -- what may be said ---------------------------------------------------------------------------
 
 
 @pytest.mark.parametrize("until", [60, 60.0, timedelta(minutes=1)], ids=["int", "float", "timedelta"])
@@ -157,9 +151,6 @@ def test_pauses_can_be_awaited(app: Rota) -> None:
     asyncio.run(main())
 
 
-# -- queues -------------------------------------------------------------------------------------
-
-
 def test_queues_are_listed_with_what_is_unfinished(mailed: Rota, clock: Clock) -> None:
     mailed.send("clean")
     ran(mailed)
@@ -190,9 +181,6 @@ def test_a_pause_that_is_over_is_not_told(mailed: Rota, clock: Clock) -> None:
     mailed.pause("gone", until=5)
     clock.forward(5)
     assert [(queue.name, queue.paused) for queue in mailed.queues()] == [("default", False), ("mail", False)]
-
-
-# -- other looks --------------------------------------------------------------------------------
 
 
 def test_a_job_says_that_its_queue_is_paused(mailed: Rota, clock: Clock) -> None:

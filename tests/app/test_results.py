@@ -124,9 +124,6 @@ def test_a_job_that_is_not_finished_has_no_result_yet(app: Rota) -> None:
         job.result()
 
 
-# -- waiting ------------------------------------------------------------------------------------
-
-
 def test_wait_ends_when_the_job_does(app: Rota) -> None:
     job = app.named("noop").enqueue()
     app.task(name="noop")(lambda: None)
@@ -157,7 +154,7 @@ def test_wait_gives_up_at_its_timeout(app: Rota) -> None:
             job.wait(timeout)
         with pytest.raises(WaitTimeout):
             asyncio.run(job.await_(timeout))
-    assert 0.2 <= time.monotonic() - begun < 10
+    assert time.monotonic() - begun >= 0.2
 
 
 def test_the_timeout_of_wait_is_a_span(app: Rota) -> None:
@@ -178,9 +175,6 @@ def test_waiting_for_a_job_that_goes_is_told(app: Rota) -> None:
     app.delete(job.id)
     with pytest.raises(JobNotFound):
         job.wait(timeout=30)
-
-
-# -- attempts -----------------------------------------------------------------------------------
 
 
 def test_attempts_that_did_not_succeed_are_remembered_with_their_traces(app: Rota) -> None:

@@ -82,8 +82,6 @@ def test_a_limit_that_is_neither_true_nor_a_name_is_a_failure_that_says_so(clock
     assert job.refresh().reason == "limit=7: it is True, or the name of a limit of the task"
 
 
-# -- retry policies -----------------------------------------------------------------------------
-
 OSERROR, VALUE = OSError("disk"), ValueError("no")
 POLICIES: dict[str, tuple[Any, Sequence[BaseException], Sequence[float | None]]] = {
     "the default": (Polynomial(), [VALUE] * 4, [3, 18, 83, 258]),

@@ -53,9 +53,6 @@ def test_workers_are_listed(app: Rota) -> None:
     assert [worker.queues for worker in app.stats().workers] == [["mail"]]
 
 
-# -- check --------------------------------------------------------------------------------------
-
-
 def troubles(app: Rota, max_wait: float | None = None) -> dict[Trouble, int]:
     """What `check` finds: how many jobs each trouble concerns."""
     found = app.check(max_wait)

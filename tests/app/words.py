@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from rota import Rota
+from rota import Job, Rota
 from rota.clock import SECOND
 from rota.ids import new_id
-from rota.model import Ask, Claimed, WorkerRow
+from rota.model import Ask, Claimed, Round, WorkerRow
 
 WORDS = (
     "Mail Out",
@@ -62,3 +62,14 @@ def claimed(app: Rota, seconds: float = 60, queue: str = "default") -> tuple[str
     worker = joined(app, seconds)
     [claim] = app.store.claim(Ask(worker, (queue,), 1), app.now())
     return worker, claim
+
+
+def admitted(app: Rota, queue: str = "default", slots: int = 1) -> tuple[str, Round]:
+    """The id of a worker that has just claimed under limits, and what it got."""
+    worker = joined(app)
+    assert app.limiting is not None
+    return worker, app.store.admit(Ask(worker, (queue,), slots, slots), app.limiting, app.now())
+
+
+def states(*jobs: Job[Any]) -> list[str]:
+    return [job.refresh().status.value for job in jobs]

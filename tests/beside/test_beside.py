@@ -29,9 +29,6 @@ async def soon(check: Callable[[], bool]) -> None:
     await asyncio.to_thread(eventually, check)
 
 
-# -- beginning and ending -----------------------------------------------------------------------
-
-
 def test_it_makes_the_tables_and_works_its_queues_alone(app: Rota) -> None:
     @app.task(name="deliver", queue="mail")
     def deliver() -> None: ...
@@ -142,9 +139,6 @@ def _tell_how_many_lines(caplog: pytest.LogCaptureFixture, said: multiprocessing
     said.send(sum("has none" in record.getMessage() for record in caplog.records))
 
 
-# -- from coroutines ----------------------------------------------------------------------------
-
-
 def test_the_loop_goes_on_while_it_ends(app: Rota) -> None:
     asked, go = threading.Event(), threading.Event()
 
@@ -192,9 +186,6 @@ def test_whoever_cancels_its_end_has_the_jobs_handed_back_at_once(app: Rota) -> 
     job = asyncio.run(serve())
     assert (job.refresh().status, job.attempt) == (State.QUEUED, 0)
     go.set()
-
-
-# -- falling ------------------------------------------------------------------------------------
 
 
 class Full(logging.Handler):
@@ -281,9 +272,6 @@ def test_it_ends_at_once_while_it_is_down(app: Rota, full: Full, monkeypatch: py
     assert threads() == set()
 
 
-# -- a store that goes silent -------------------------------------------------------------------
-
-
 @pytest.mark.slow
 def test_its_end_is_bounded_although_the_store_has_gone_silent(caplog: pytest.LogCaptureFixture) -> None:
     go, ended = threading.Event(), threading.Event()
@@ -305,7 +293,7 @@ def test_its_end_is_bounded_although_the_store_has_gone_silent(caplog: pytest.Lo
             ending = threading.Thread(target=lambda: (worker.stop(), ended.set()))
             ending.start()
             # Its lease, and what a network may be silent for, are far longer than this.
-            assert ended.wait(14)
+            assert ended.wait(20)
             assert "does not end" in caplog.text
         finally:
             for process in silent:

@@ -111,9 +111,6 @@ def test_one_lifespan_serves_several_lives(app: Rota) -> None:
         asyncio.run(live())
 
 
-# -- plain applications -------------------------------------------------------------------------
-
-
 class Server:
     """Tells an application of its life as a server does, and keeps what it answers."""
 

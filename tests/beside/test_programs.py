@@ -29,9 +29,6 @@ on_sqlite = pytest.mark.parametrize("programs", ["sqlite"], indirect=True)
 """For what does not depend on the store."""
 
 
-# -- what it writes -----------------------------------------------------------------------------
-
-
 @on_sqlite
 @pytest.mark.parametrize(
     ("words", "by_rota", "logged"),
@@ -56,9 +53,6 @@ def test_outcomes_are_told_once(programs: Programs, words: tuple[str, ...], by_r
     assert sorted(line for line in program.said.splitlines() if line.startswith(("logged: ran", "logged: failed"))) == sorted(
         logged
     )
-
-
-# -- scripts ------------------------------------------------------------------------------------
 
 
 @on_sqlite
@@ -101,9 +95,6 @@ def test_a_fork_has_no_worker_and_says_how_to_get_one(programs: Programs) -> Non
     (line,) = [line for line in program.lines() if "fork" in line]
     assert f"stays in process {program.process.pid}" in line
     assert "call start() here too" in line
-
-
-# -- servers ------------------------------------------------------------------------------------
 
 
 @pytest.mark.parametrize(

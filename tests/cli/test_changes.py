@@ -129,9 +129,6 @@ def test_many_jobs_are_changed_in_steps(shop: Shop, call: Call) -> None:
     assert "deleted 1201 of 1201 jobs" in call("jobs", "delete", "--status", "queued", "--yes")
 
 
-# -- edit ---------------------------------------------------------------------------------------
-
-
 def test_jobs_named_by_id_are_edited(shop: Shop, call: Call) -> None:
     said = call("jobs", "edit", shop.waiting.id, "--priority", "5", "--queue", "post", "--run-at", "2100-01-31T09:00+01:00")
     assert said == f"{shop.waiting.id}  edited (was queued, is scheduled)\n"
@@ -169,9 +166,6 @@ def test_a_filter_names_what_waits_by_the_queue_that_it_is_on(shop: Shop, call: 
 )
 def test_what_no_job_can_be_edited_to_is_refused(shop: Shop, call: Call, options: list[str], status: int) -> None:
     call("jobs", "edit", shop.waiting.id, *options, status=status)
-
-
-# -- many at a time -----------------------------------------------------------------------------
 
 
 def test_a_dry_run_only_counts(shop: Shop, call: Call) -> None:

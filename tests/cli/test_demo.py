@@ -93,9 +93,6 @@ def test_memory_is_refused(tmp_path: Path) -> None:
     assert run("demo", "--url", "memory://", cwd=tmp_path).returncode == 2
 
 
-# -- the sums themselves ------------------------------------------------------------------------
-
-
 def books() -> tuple[Books, list[JobRow], list[Effect]]:
     """A small afternoon in which everything adds up."""
     kept = Books(calls=4, deduplicated=1, crashed=["crash"], opening=["mail"], express=["express"])

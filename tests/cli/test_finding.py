@@ -9,7 +9,8 @@ from pathlib import Path
 import pytest
 
 from cli.conftest import environment, run
-from rota.cli.finding import AppBroken, AppNotFound, find_app
+from rota.cli.app_errors import AppBroken, AppNotFound
+from rota.cli.finding import find_app
 
 TASKS = """
 from rota import Rota

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from contextvars import ContextVar, copy_context
 
 from cli.conftest import Call, Shop
@@ -82,6 +83,12 @@ def test_show_tells_everything(shop: Shop, call: Call) -> None:
         assert part in told
 
 
+def test_what_is_told_to_be_done_next_can_be_copied(shop: Shop, call: Call, url: str) -> None:
+    failed = shop.refused[0].id
+    place = "…" if "@" in url else shlex.quote(url)
+    assert f"rota jobs retry {failed} --url {place}  (" in call("jobs", "show", failed, "--url", url)
+
+
 def test_show_tells_what_a_job_carries_along(url: str, call: Call) -> None:
     tenant: ContextVar[object] = ContextVar("tenant")
     with Rota(url, context=[tenant]) as app:
@@ -124,9 +131,12 @@ def test_explain_as_json_has_the_documented_fields(shop: Shop, call: Call) -> No
         "ahead",
         "paused",
         "paused_until",
+        "moved",
     }
     assert (told["status"], told["ahead"], told["limit"], told["holders"]) == ("queued", 0, None, [])
-    assert told["sentences"][-1] == "No worker is alive: start one with rota worker."
+    assert told["moved"] is None
+    assert told["sentences"][-2] == "No worker is alive: start one with rota worker."
+    assert "--app with the app that has it tells more" in told["sentences"][-1]
 
 
 def test_the_end_of_an_id_is_enough(shop: Shop, call: Call) -> None:

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from cli.conftest import Call, environment, run
+from cli.conftest import Call, environment, on_terminal, run
 from rota import Job, Limit, Retry, Rota
 
 ROOM = {
@@ -56,6 +56,14 @@ def test_limits_are_listed_with_who_is_in_them(limited: list[Job[Any]], call: Ca
     heads, *lines = [line.split() for line in call("limits").splitlines()]
     assert heads == ["LIMIT", "KEY", "SIZE", "SET", "RUNNING", "HELD", "ROOM", "TASKS"]
     assert lines == [["partner", '"a"', "?", "-", "0", "2", "?", "-"], ["partner", '"b"', "?", "-", "0", "-", "?", "-"]]
+
+
+def test_a_terminal_is_told_where_sizes_are_known(limited: list[Job[Any]], url: str, coded: list[str], tmp_path: Path) -> None:
+    def shown(*args: str) -> str:
+        return on_terminal("limits", *args, cwd=tmp_path, env=environment(ROTA_URL=url), columns=120)
+
+    assert "? is known to the code of the tasks: name the app with --app" in shown()
+    assert "name the app" not in shown(*coded)
 
 
 def test_with_the_app_their_sizes_are_known(limited: list[Job[Any]], coded: list[str], call: Call) -> None:
@@ -108,6 +116,22 @@ def test_a_held_job_shows_its_limit(limited: list[Job[Any]], coded: list[str], c
     assert "Limit 'partner' has no room for key \"a\" until " in told
     assert "It holds 2 jobs." in told
     assert call.json("jobs", "explain", held.id, *coded)["limit"]["size"] == "1/h"
+
+
+def test_without_the_app_it_is_said_where_more_is_known(
+    limited: list[Job[Any]], coded: list[str], folder: Path, url: str, call: Call, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.delitem(sys.modules, "shop", raising=False)  # as above
+    with Rota(url) as app:
+        queued, later = app.send("shop.call", "b"), app.named("shop.call").using(delay=60).enqueue("b")
+        done = app.send("shop.other")
+        app.cancel(done.id)
+    for id in (limited[3].id, queued.id):
+        assert "--app with the app that has it tells more" in call("jobs", "explain", id)
+        assert "tells more" not in call("jobs", "explain", id, *coded)
+        assert "tells more" in call("jobs", "explain", id, "--app", "shop:app", "--app-dir", str(folder))
+    for id in (later.id, done.id):
+        assert "tells more" not in call("jobs", "explain", id)
 
 
 def test_held_jobs_count_as_waiting(limited: list[Job[Any]], call: Call) -> None:

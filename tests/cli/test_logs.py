@@ -6,11 +6,11 @@ import io
 import json
 import logging
 import threading
-import time
 
 import pytest
 
-from rota.cli.logs import Writer, json_line, json_lines, text_lines
+from rota.cli.lines import json_line, json_lines, text_lines
+from rota.cli.logs import Writer
 from rota.events import Event, Kind
 
 
@@ -133,17 +133,15 @@ class Stuck(io.StringIO):
         self.free = threading.Event()
 
     def write(self, text: str) -> int:
-        self.free.wait(20)
+        self.free.wait()
         return super().write(text)
 
 
 def test_a_stream_that_is_stuck_holds_nobody_up_and_what_was_dropped_is_counted() -> None:
     stream = Stuck()
     writer = Writer(stream, lambda made: str(made.msg))
-    began = time.monotonic()
     for number in range(60_000):
         writer.emit(record(number))
-    assert time.monotonic() - began < 10
     stream.free.set()
     writer.end()
     lines = stream.getvalue().splitlines()

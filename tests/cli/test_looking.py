@@ -7,10 +7,13 @@ import sqlite3
 import subprocess
 import sys
 from pathlib import Path
+from typing import Any
 
 import pytest
 
 from cli.conftest import Call, Shop, environment, run
+from rota import Rota, State
+from rota.model import Seal
 
 STATES = ["scheduled", "queued", "held", "running", "succeeded", "failed", "cancelled"]
 
@@ -68,6 +71,32 @@ def test_purge_deletes_what_is_old_enough(shop: Shop, call: Call) -> None:
     assert "deleted 2 jobs (2 failed)" in call("purge", "--failed", "0", "--yes")
     assert call.json("purge", "--succeeded", "0", "--cancelled", "0", "--yes")["total"] == 2
     assert {job.status for job in shop.app.jobs()} == {"queued", "scheduled"}
+
+
+def test_purge_deletes_no_job_that_comes_of_age_when_nothing_was_to_be_asked(
+    shop: Shop, call: Call, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    look = Rota.purgeable
+    shop.app.purge(succeeded=0)
+
+    def meanwhile(app: Rota, **keep: Any) -> dict[State, int]:
+        found = look(app, **keep)
+        shop.app.drain()
+        return found
+
+    monkeypatch.setattr(Rota, "purgeable", meanwhile)
+    assert "no finished job is old enough" in call("purge", "--succeeded", "0")
+    assert shop.waiting.refresh().status is State.SUCCEEDED
+
+
+def test_purge_of_a_sealed_store_is_refused_where_there_is_something_to_delete(shop: Shop, call: Call) -> None:
+    shop.app.store.seal(Seal("a move", shop.app.url, "sqlite:////there.db", 1, leaving=True))
+    assert "no finished job is old enough" in call("purge")
+    assert "no finished job is old enough" in call("purge", "--yes")
+    refused = call.result("purge", "--failed", "0", "--yes")
+    assert refused.exit_code == 1
+    assert "the jobs of this store are being moved to sqlite:////there.db" in refused.stderr
+    assert len(shop.app.jobs(status="failed")) == 2
 
 
 @pytest.mark.parametrize("url", ["sqlite", "postgres"], indirect=True)
@@ -139,3 +168,19 @@ def test_json_is_json_alone(tmp_path: Path) -> None:
         "jobs", "--json", "--url", url, cwd=tmp_path, env=environment(PYTHONIOENCODING="ascii", LANG="C", PYTHONUTF8="0")
     )
     assert json.loads(ended.stdout)["jobs"][0]["args"] == ["é😀"]
+
+
+def test_who_knows_the_url_alone_leaves_the_log_of_a_file_as_the_app_chose_it(tmp_path: Path) -> None:
+    file, new = tmp_path / "jobs.db", tmp_path / "new.db"
+    url = f"sqlite:///{file}"
+    with Rota(url, journal="delete") as app:
+        app.send("t")
+        for command in (["stats"], ["check"], ["send", "t"], ["jobs", "cancel", "--queue", "default", "--yes"]):
+            assert run(*command, "--url", url, cwd=tmp_path).returncode in {0, 1}
+        moved = run("move", "--from", url, "--to", f"sqlite:///{new}", "--dry-run", cwd=tmp_path)
+        assert moved.returncode == 0, moved.stderr
+        assert app.stats().facts["journal"] == "delete"
+        assert not Path(f"{file}-wal").exists()
+    assert run("send", "t", "--url", f"sqlite:///{new}", cwd=tmp_path).returncode == 0
+    with Rota(f"sqlite:///{new}", journal="kept") as app:
+        assert app.stats().facts["journal"] == "wal"

@@ -9,6 +9,7 @@ import pytest
 
 from cli.conftest import Call
 from fresh import fresh_url
+from redis_servers import serving
 
 
 @pytest.fixture
@@ -27,6 +28,35 @@ def test_a_plan_for_an_empty_redis_makes_nothing_and_says_what_does(redis_url: s
     said = call("migrate", "--check", "--url", redis_url)
     assert "nothing is to be done: the layout of unix://" in said
     assert "is that of this version" in said
+
+
+def test_where_nothing_is_another_prefix_is_named_as_a_cause(redis_url: str) -> None:
+    said = Call().result("stats", "--url", redis_url).output
+    assert "nothing was enqueued there yet, or with another prefix, which stands in the URL; `rota migrate` makes" in said
+
+
+def test_a_url_that_says_valkey_is_of_keys_too() -> None:
+    with serving(listen="tcp") as server:
+        url = server.url().replace("redis", "valkey", 1)
+        call = Call()
+        assert "there is no store yet" in call("migrate", "--plan", "--url", url)
+        call("send", "shop.some", "1", "--url", url)
+        assert "nothing is to be done: the layout of valkey://" in call("migrate", "--check", "--url", url)
+        assert "shop.some" in call("jobs", "--url", url)
+
+
+def test_a_purge_puts_right_what_is_missing_also_where_no_job_is_old_enough() -> None:
+    call = Call()
+    with serving() as server, server.client() as keys:
+        for number in range(3):
+            call("send", "shop.some", str(number), "--url", server.url())
+        keys.delete("{rota}:counts")
+        assert "0 jobs in" in call("stats", "--url", server.url())
+        call("purge", "--dry-run", "--url", server.url())
+        assert "0 jobs in" in call("stats", "--url", server.url())
+        assert "no finished job is old enough" in call("purge", "--url", server.url())
+        assert "3 jobs in" in call("stats", "--url", server.url())
+        assert "the rest was put right" in " ".join(call("check", "--url", server.url(), status=1).split())
 
 
 def test_there_is_no_sql_that_makes_a_store_in_redis(redis_url: str) -> None:

@@ -6,30 +6,19 @@ import json
 import re
 import sqlite3
 import subprocess
-from collections.abc import Iterator
-from contextlib import ExitStack, closing
+import sys
+from contextlib import closing
 from pathlib import Path
+from unittest.mock import ANY
 
 import pytest
 
 from cli.conftest import Call, command, environment, on_terminal
 from cli.conftest import run as in_process
 from fresh import fresh_url
-from moves import contents, digest, fill, opened
-from rota import Rota
+from moves import contents, digest, fill, opened, some
 from rota.ids import new_id
 from rota.model import WorkerRow
-
-
-@pytest.fixture(params=[("sqlite", "postgres"), ("postgres", "redis"), ("redis", "sqlite")], ids="-".join)
-def urls(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[tuple[str, str]]:
-    """Where jobs are, and where they are to go."""
-    with ExitStack() as stack:
-        found = []
-        for name, kind in zip(("old", "new"), request.param, strict=True):
-            (tmp_path / name).mkdir()
-            found.append(stack.enter_context(fresh_url(kind, request, tmp_path / name)))
-        yield found[0], found[1]
 
 
 @pytest.fixture
@@ -45,11 +34,6 @@ def call(monkeypatch: pytest.MonkeyPatch) -> Call:
     for name in ("ROTA_URL", "ROTA_APP"):
         monkeypatch.delenv(name, raising=False)
     return Call()
-
-
-def some(url: str, many: int) -> None:
-    with Rota(url) as app:
-        app.named("shop.some").enqueue_many([(n,) for n in range(many)])
 
 
 def test_what_was_moved_is_said(urls: tuple[str, str], call: Call) -> None:
@@ -90,8 +74,29 @@ def test_the_old_store_says_where_its_jobs_are(files: tuple[str, str], call: Cal
     result = call.result("send", "shop.some", "1", "--url", source)
     assert result.exit_code == 1
     assert f"the jobs of this store were moved to {target}" in result.stderr
-    assert f"store: the jobs of this store were moved to {target}" in call("check", "--url", source, status=1)
+    said = call("check", "--url", source, status=1)
+    assert said.startswith(f"sealed: the jobs of this store were moved to {target}")
     assert "3 jobs in" in call("stats", "--url", source)
+
+
+def test_why_a_job_of_the_old_store_does_not_run_is_where_it_went(urls: tuple[str, str], call: Call) -> None:
+    source, target = urls
+    [id, *_] = some(source, 3)
+    before = call.json("jobs", "explain", id, "--url", source)
+    moved = call.json("move", "--from", source, "--to", target)
+    told = call.json("jobs", "explain", id, "--url", source)
+    assert told.pop("moved") == {"from": moved["from"], "to": moved["to"], "since": ANY, "done": True}
+    why, waits = told.pop("sentences")
+    assert why.startswith(f"The jobs of this store were moved to {moved['to']} (")
+    assert why.endswith("; that is why it does not run here, with or without workers.")
+    assert waits.startswith("It has been due for ")
+    assert told == {name: before[name] for name in told}
+    said = " ".join(call("jobs", "explain", id, "--url", source).split())
+    assert said.startswith("shop.some queued The jobs of this store were moved to ")
+    assert "start one" not in said
+    there = call.json("jobs", "explain", id, "--url", target)
+    assert there["moved"] is None
+    assert "No worker is alive: start one with rota worker." in there["sentences"]
 
 
 def test_a_worker_on_the_old_store_ends_and_says_where_its_jobs_are(files: tuple[str, str], folder: Path, call: Call) -> None:
@@ -99,10 +104,8 @@ def test_a_worker_on_the_old_store_ends_and_says_where_its_jobs_are(files: tuple
     call("move", "--from", source, "--to", target)
     ended = in_process("worker", "--app", "shop:app", cwd=folder, env=environment(ROTA_URL=source))
     assert ended.returncode == 1
-    assert f"the jobs of this store were moved to {target}" in ended.stderr
-
-
-# -- refused ------------------------------------------------------------------------------------
+    [line] = ended.stderr.splitlines()
+    assert f"critical: the worker ends: the jobs of this store were moved to {target}" in line
 
 
 def test_a_worker_in_the_way_is_one_line_and_status_1(files: tuple[str, str], call: Call) -> None:
@@ -142,9 +145,6 @@ def test_no_password_is_shown(tmp_path: Path, request: pytest.FixtureRequest, ca
     assert "postgres@" in said
 
 
-# -- how far it is ------------------------------------------------------------------------------
-
-
 def test_lines_tell_how_far_it_is_where_there_is_no_terminal(files: tuple[str, str], tmp_path: Path) -> None:
     source, target = files
     some(source, 4_997)
@@ -160,9 +160,6 @@ def test_a_bar_tells_how_far_it_is_on_a_terminal(files: tuple[str, str], tmp_pat
     assert re.search(r"moved .*5000/5000", said)
     assert re.search(r"checked .*5000/5000", said)
     assert "both have the same 5000 jobs: 5000 queued" in said
-
-
-# -- killed -------------------------------------------------------------------------------------
 
 
 @pytest.mark.parametrize("line", ["moved: 1", "moved: 6", "moved: 12", "checked: 7", "checked: 12"])
@@ -186,23 +183,37 @@ def test_a_move_that_is_killed_goes_on_and_ends_with_the_same(line: str, urls: t
         assert 0 < moved["written"] < moved["total"]
 
 
-def test_ctrl_c_leaves_both_sealed_and_says_nothing_more(urls: tuple[str, str], tmp_path: Path, call: Call) -> None:
+# Runs a command, and is told to stop as by Ctrl-C once a page has arrived.
+STOPPED = """
+import signal
+from rota.cli import main
+from rota.moving.sides import Side
+
+pages = Side.pages
+
+
+def cut_short(side):
+    found = pages(side)
+    yield next(found)
+    signal.raise_signal(signal.SIGINT)
+    yield from found
+
+
+Side.pages = cut_short
+main()
+"""
+
+
+def test_ctrl_c_leaves_both_sealed(urls: tuple[str, str], tmp_path: Path) -> None:
     source, target = urls
-    some(source, 12_000)
-    asked = command("move", "--from", source, "--to", target)
-    with subprocess.Popen(asked, cwd=tmp_path, env=environment(), stderr=subprocess.PIPE, text=True) as process:
-        assert process.stderr is not None
-        process.stderr.readline()
-        process.send_signal(2)
-        rest = process.stderr.read()
-    assert process.returncode == 130
-    assert "Traceback" not in rest
+    some(source, 3)
+    asked = [sys.executable, "-c", STOPPED, "move", "--from", source, "--to", target]
+    ended = subprocess.run(asked, cwd=tmp_path, env=environment(), capture_output=True, text=True, timeout=60, check=False)
+    assert ended.returncode == 130
+    assert "Traceback" not in ended.stderr
     for url in urls:
         with opened(url) as store:
             assert store.sealed() is not None
-
-
-# -- different, and given up --------------------------------------------------------------------
 
 
 def test_a_difference_is_said_and_ends_with_status_1(files: tuple[str, str], tmp_path: Path, call: Call) -> None:

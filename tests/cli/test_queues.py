@@ -134,3 +134,9 @@ def test_explain_names_the_pause(shop: Shop, call: Call) -> None:
     assert datetime.fromisoformat(told["paused_until"]) > datetime.now(UTC)
     assert call.json("jobs", "explain", shop.greeted.id)["paused"] is False
     assert shop.waiting.refresh().status is State.QUEUED
+
+
+def test_a_queue_that_a_workers_task_names_is_known(shop: Shop, call: Call) -> None:
+    with working(shop.app):
+        eventually(shop.app.workers)  # it says which tasks it has before it joins
+        assert call.result("queues", "pause", "bills").stderr == ""

@@ -93,6 +93,7 @@ def test_a_key_that_waits_already_is_told(call: Call) -> None:
     assert first["id"] in again.stdout
     assert '"existed": true' in again.stdout
     assert "none was added" in again.stderr
+    assert "its job waits" not in again.stderr
 
 
 def test_with_the_app_arguments_are_checked(folder: Path) -> None:
@@ -103,3 +104,21 @@ def test_with_the_app_arguments_are_checked(folder: Path) -> None:
     assert run("send", "shop.greet", "Ada", cwd=folder, env=env).returncode == 0
     meant = run("send", "shop.gret", "Ada", cwd=folder, env=env)
     assert "did you mean shop.greet?" in meant.stderr
+
+
+def test_a_job_is_not_sent_to_a_store_that_ends_with_the_command(folder: Path) -> None:
+    (folder / "gone.py").write_text("from rota import Rota\napp = Rota('memory://')\n")
+    for place in (["--url", "memory://"], ["--app", "gone:app"]):
+        refused = run("send", "shop.greet", *place, cwd=folder)
+        assert refused.returncode == 2
+        assert "memory:// ends with this command" in refused.stderr
+
+
+def test_a_moment_that_is_not_written_whole_is_refused_with_one_that_is(folder: Path) -> None:
+    (folder / "late.py").write_text(
+        "from datetime import datetime\nfrom rota import Rota\napp = Rota()\n@app.task\ndef remind(at: datetime) -> None: ...\n"
+    )
+    env = environment(ROTA_URL=f"sqlite:///{folder / 'jobs.db'}")
+    refused = run("send", "late.remind", "2030-01-01T00:00Z", "--app", "late:app", cwd=folder, env=env)
+    assert refused.returncode == 1
+    assert "which is written 2030-01-31T09:00:00+01:00" in refused.stderr

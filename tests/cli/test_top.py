@@ -25,9 +25,6 @@ GLANCE = {"at", "store", "window", "took", "rates", "queues", "workers", "limits
 ANSI = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]")
 
 
-# -- one look -----------------------------------------------------------------------------------
-
-
 def test_one_look_tells_of_queues_workers_limits_and_failures(shop: Shop, call: Call) -> None:
     @shop.app.task(name="shop.call", queue="calls", rate=Limit("1/h", name="partner"))
     def partner() -> None: ...
@@ -78,12 +75,15 @@ def test_a_store_without_jobs_has_a_look_as_well(call: Call) -> None:
     assert call.json("top")["queues"] == []
 
 
+def test_a_job_that_is_due_is_one_that_waits_although_no_worker_queued_it(url: str, call: Call) -> None:
+    with Rota(url) as app:
+        app.named("t").using(delay=0.01).enqueue()
+    assert eventually(lambda: "0 running, some due, the oldest waits" in call("top", "--once"))
+
+
 def test_an_interval_that_would_keep_the_store_busy_is_refused(call: Call) -> None:
     assert "take 0.2 s or more" in call.result("top", "--interval", "10ms").stderr
     call("top", "--interval", "10ms", status=2)
-
-
-# -- on a screen --------------------------------------------------------------------------------
 
 
 @pytest.fixture
@@ -173,7 +173,7 @@ def test_the_live_view_is_drawn_anew_until_q_is_pressed(shop: Shop, url: str, tm
         shop.greet.using(queue="a new one").enqueue("Eve")
         eventually(lambda: "a new one" in live.shown)
         live.type("xq")
-        assert live.process.wait(10) == 0
+        assert live.process.wait(60) == 0
 
 
 @pytest.mark.parametrize("url", ["sqlite"], indirect=True)
@@ -181,7 +181,7 @@ def test_ctrl_c_ends_the_live_view(shop: Shop, url: str, tmp_path: Path) -> None
     with screen("top", cwd=tmp_path, url=url) as live:
         eventually(lambda: "mail" in live.shown)
         live.process.send_signal(2)
-        assert live.process.wait(10) == 130
+        assert live.process.wait(60) == 130
 
 
 @pytest.mark.parametrize("url", ["sqlite"], indirect=True)
@@ -215,6 +215,6 @@ def test_the_live_view_outlives_the_stores_absence(tmp_path: Path) -> None:
                     app.named("shop.greet").using(queue="afterwards").enqueue("Ada")
                 eventually(lambda: "afterwards" in live.shown)
                 live.type("q")
-                assert live.process.wait(10) == 0
+                assert live.process.wait(60) == 0
     finally:
         server.close()

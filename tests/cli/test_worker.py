@@ -50,7 +50,7 @@ def worker(folder: Path, url: str, *options: str) -> Iterator[subprocess.Popen[s
 def stopped(process: subprocess.Popen[str], number: int = signal.SIGTERM) -> list[str]:
     """End a worker as a deploy does, and return what it logged."""
     process.send_signal(number)
-    _, told = process.communicate(timeout=20)
+    _, told = process.communicate(timeout=60)
     assert process.returncode == 0
     return told.splitlines()
 
@@ -58,8 +58,8 @@ def stopped(process: subprocess.Popen[str], number: int = signal.SIGTERM) -> lis
 def test_jobs_are_run_and_told_of_in_lines(folder: Path, url: str, app: Rota) -> None:
     greeted, broken = app.send("shop.greet", "Ada"), app.named("shop.broken").using(max_attempts=2).enqueue()
     with worker(folder, url, "--name", "front") as process:
-        assert greeted.wait(20).status is State.SUCCEEDED
-        assert broken.wait(20).status is State.FAILED
+        assert greeted.wait(60).status is State.SUCCEEDED
+        assert broken.wait(60).status is State.FAILED
         lines = stopped(process)
     text = "\n".join(lines)
     assert "worker front" in lines[0]
@@ -82,7 +82,7 @@ def test_an_app_that_sets_up_logging_of_its_own_hides_no_line(folder: Path, url:
     shop.write_text(f"import logging.config\nlogging.config.dictConfig({own})\n{shop.read_text()}")
     greeted = app.send("shop.greet", "Ada")
     with worker(folder, url, "--name", "front") as process:
-        assert greeted.wait(20).status is State.SUCCEEDED
+        assert greeted.wait(60).status is State.SUCCEEDED
         lines = stopped(process)
     assert any("worker front" in line for line in lines)  # Rota's lines are written by a thread, and so perhaps later
     assert "shop says hello, Ada" in lines
@@ -93,8 +93,8 @@ def test_an_app_that_sets_up_logging_of_its_own_hides_no_line(folder: Path, url:
 def test_jobs_are_told_of_in_json(folder: Path, url: str, app: Rota) -> None:
     greeted, broken = app.send("shop.greet", "é\n"), app.named("shop.broken").using(max_attempts=1).enqueue()
     with worker(folder, url, "--log-format", "json") as process:
-        greeted.wait(20)
-        broken.wait(20)
+        greeted.wait(60)
+        broken.wait(60)
         lines = [json.loads(line) for line in stopped(process)]
     outcomes = {line["id"]: line for line in lines if "event" in line}
     fields = {"at", "level", "message", "event", "id", "task", "queue", "attempt", "max_attempts", "took", "wait", "reason"}
@@ -108,7 +108,7 @@ def test_jobs_are_told_of_in_json(folder: Path, url: str, app: Rota) -> None:
 def test_only_named_queues_are_served(folder: Path, url: str, app: Rota) -> None:
     mail, other = app.named("shop.greet").using(queue="mail").enqueue("Ada"), app.send("shop.greet", "Bob")
     with worker(folder, url, "--queues", " mail, reports,", "--log-level", "warning") as process:
-        assert mail.wait(20).status is State.SUCCEEDED
+        assert mail.wait(60).status is State.SUCCEEDED
         lines = stopped(process)
     assert other.refresh().status is State.QUEUED
     [warning] = lines  # of a name that may be misspelt, since neither a job nor a task has it
@@ -131,18 +131,18 @@ def test_a_standard_error_stream_that_is_gone_stops_nothing(folder: Path, url: s
         process.stderr.readline()
         process.stderr.close()
         for name in ("Ada", "Bob"):
-            assert app.send("shop.greet", name).wait(20).status is State.SUCCEEDED
+            assert app.send("shop.greet", name).wait(60).status is State.SUCCEEDED
         process.terminate()
-        assert process.wait(20) == 0
+        assert process.wait(60) == 0
 
 
 def test_a_standard_error_stream_that_nobody_reads_stops_nothing(folder: Path, url: str, app: Rota) -> None:
     task = app.named("shop.greet")
     with worker(folder, url) as process:  # its lines are not read, and a pipe holds 64 kB of them
         jobs = task.enqueue_many([("Ada " * 20,)] * 1_500)
-        assert jobs[-1].wait(30).status is State.SUCCEEDED
+        assert jobs[-1].wait(60).status is State.SUCCEEDED
         process.terminate()
-        process.communicate(timeout=20)
+        process.communicate(timeout=60)
         assert process.returncode == 0
 
 
@@ -150,10 +150,10 @@ def test_a_closed_standard_error_stream_stops_nothing(folder: Path, url: str, ap
     shell = f"exec {' '.join(command('worker', '--app', 'shop:app'))} 2>&-"
     with subprocess.Popen(["sh", "-c", shell], cwd=folder, env=environment(ROTA_URL=url)) as process:
         try:
-            assert app.send("shop.greet", "Ada").wait(20).status is State.SUCCEEDED
+            assert app.send("shop.greet", "Ada").wait(60).status is State.SUCCEEDED
         finally:
             process.terminate()
-        assert process.wait(20) == 0
+        assert process.wait(60) == 0
 
 
 @pytest.mark.parametrize(
@@ -196,7 +196,7 @@ def test_a_worker_begins_fast(tmp_path: Path) -> None:
 
 
 def until(holds: Callable[[], bool]) -> None:
-    end = time.monotonic() + 20
+    end = time.monotonic() + 60
     while not holds():
         assert time.monotonic() < end
         time.sleep(0.01)

@@ -19,7 +19,7 @@ from zoneinfo import ZoneInfo
 import msgspec
 import pytest
 
-from rota.codec import Signature
+from rota.codec import Signature, failure_of
 from rota.errors import ArgumentsError, ConfigError, PayloadTooLarge
 
 LIMIT = 1_000_000
@@ -55,6 +55,15 @@ class Incomparable:
     x: int
 
 
+@dataclass
+class Positive:
+    x: int
+
+    def __post_init__(self) -> None:
+        if self.x < 0:
+            raise ValueError("it is below zero")
+
+
 class Point(msgspec.Struct):
     x: float
     y: float = 0.0
@@ -86,6 +95,13 @@ def round_trip(annotation: Any, value: Any) -> Any:
     args, kwargs = signature.decode(signature.encode((value,), {}, LIMIT))
     assert args == ()
     return kwargs["x"]
+
+
+def test_an_integer_that_no_worker_could_read_is_refused() -> None:
+    with pytest.raises(ArgumentsError, match="out of range"):
+        taking(int).encode((-(10**4_299),), {}, LIMIT)
+    with pytest.raises(ArgumentsError, match="out of range"):
+        taking(dict[str, int]).encode(({"a": -(10**4_299)},), {}, LIMIT)
 
 
 EXACT = [
@@ -306,6 +322,36 @@ def test_a_payload_of_sixteen_megabytes_comes_back_whole() -> None:
     text = "ab\x00" * 5_000_000
     signature = taking(str)
     assert signature.decode(signature.encode((text,), {}, 2**30)) == ((), {"x": text})
+
+
+@pytest.mark.parametrize(
+    ("annotation", "value"),
+    [(int, "5"), (Any, object()), (float, float("nan")), (list[int], [1, None]), (str, "a" * LIMIT), (str, "\ud800")],
+)
+def test_a_refusal_tells_no_error_but_its_own(annotation: Any, value: Any) -> None:
+    """Neither where arguments go by name alone nor where they are bound first."""
+
+    def positional(x: Any, /) -> None: ...
+
+    positional.__annotations__["x"] = annotation
+    for signature in (taking(annotation), Signature(positional)):
+        with pytest.raises(ArgumentsError) as refused:
+            signature.encode((value,), {}, LIMIT)
+        assert failure_of(refused.value).trace.count("Traceback") == 1
+
+
+def test_a_payload_that_does_not_fit_tells_no_error_but_its_own() -> None:
+    with pytest.raises(ArgumentsError) as refused:
+        taking(int).decode('{"*":["x"]}')
+    assert failure_of(refused.value).trace.count("Traceback") == 1
+
+
+def test_an_error_in_a_types_own_code_is_told_along_with_the_refusal() -> None:
+    with pytest.raises(ArgumentsError) as refused:
+        taking(Positive).decode('{"x":{"x":-1}}')
+    assert isinstance(refused.value.__cause__, ValueError)
+    assert "below zero" in str(refused.value.__cause__)
+    assert "__post_init__" in failure_of(refused.value).trace
 
 
 def test_a_value_whose_own_code_raises_is_refused() -> None:

@@ -199,9 +199,9 @@ def test_a_reason_has_the_type_where_the_message_alone_says_nothing(error: BaseE
 @pytest.mark.parametrize(("make", "message"), [(make, message) for _, make, message in CASES], ids=[name for name, *_ in CASES])
 def test_a_failure_is_safe_to_store_and_says_what_was_wrong(make: Any, message: str) -> None:
     error = raised(make())
-    began = time.perf_counter()
+    began = time.thread_time()
     failure = failure_of(error)
-    took = time.perf_counter() - began
+    took = time.thread_time() - began
     assert safe(failure)
     assert failure.message.startswith(message)
     assert failure.type

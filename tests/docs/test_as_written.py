@@ -17,6 +17,7 @@ import pytest
 
 import rota
 from redis_servers import serving
+from redis_versions import FETCHING
 from rota import Rota, State, StoreError
 from rota.stores import open_store
 from working import eventually, working
@@ -82,7 +83,8 @@ def test_a_role_with_the_documented_rights_can_work_and_cannot_make_tables(postg
                 owner.execute(f"drop role {role}".encode())
 
 
-@pytest.mark.parametrize("version", ["valkey-9.1", "redis-8.2", "redis-6.2"])
+@pytest.mark.timeout(FETCHING)
+@pytest.mark.parametrize("version", ["valkey-9.1", "redis-8.8", "redis-6.2"])
 def test_users_with_either_of_the_documented_rights_can_work_in_redis(version: str) -> None:
     groups, single = _redis_rights()
     head = groups.partition("-@all")[0]
@@ -102,7 +104,7 @@ def test_the_documented_commands_are_those_that_are_sent_to_redis() -> None:
     sent = {
         *re.findall(r"(?:call|in_pieces)\('([A-Z]+)'", scripts),
         *re.findall(r"['\"]([HSZ]SCAN)['\"]", scripts + code),
-        *re.findall(r"(?:send|command)\(b\"([A-Z]+)\"", code),
+        *re.findall(r"(?:send|command|words)\(b\"([A-Z]+)\"", code),
     }
     beneath = {"SCRIPT": "script|load", "CONFIG": ""}  # of the one a part, and of the other nothing that is needed
     from_the_driver = {"auth", "select", "client|setname"}

@@ -66,9 +66,6 @@ def test_every_event_state_move_and_problem_is_in_a_guide(word: str) -> None:
     assert f"`{word}`" in GUIDES
 
 
-# -- the command line ---------------------------------------------------------------------------
-
-
 def command_lines() -> Iterator[tuple[str, str]]:
     """The lines of the documentation that call `rota`, each with its page."""
     for page in PAGES:
@@ -99,9 +96,6 @@ def test_every_command_in_the_documentation_exists(page: str, line: str) -> None
             known |= {name for option in command.params for name in option.opts} | {"--help", "-h"}
         elif word.startswith("-"):
             assert word.split("=")[0] in known, f"{page} calls {line!r}, and {command.name} has no option {word}"
-
-
-# -- links --------------------------------------------------------------------------------------
 
 
 def links() -> Iterator[tuple[str, str]]:

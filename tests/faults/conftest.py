@@ -1,4 +1,4 @@
-"""A store, a ledger and a fleet of processes for each fault; Postgres servers of their own for what ends a server."""
+"""A store, a ledger and a fleet of processes for each fault; servers of their own for what ends a server."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ import pytest
 from kit import Fleet
 
 from fresh import fresh_url
+from redis_servers import RedisServer, serving
 from rota import Rota
 from servers import PostgresServer
 
@@ -56,3 +57,10 @@ def frail(tmp_path: Path) -> Iterator[PostgresServer]:
         yield server
     finally:
         server.close()
+
+
+@pytest.fixture
+def frail_redis() -> Iterator[RedisServer]:
+    """The same of Redis."""
+    with serving() as server:
+        yield server

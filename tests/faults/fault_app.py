@@ -9,9 +9,6 @@ import os
 import signal
 import time
 
-import psycopg
-import redis
-
 from accounts import note, noted
 from rota import Rota, current_job
 
@@ -80,11 +77,17 @@ def die() -> None:
 
 
 @app.task(name="hog", retry=0)
-def hog(seconds: float) -> None:
-    """Hold Python's lock in the first attempt, so that no other thread of the process can do anything."""
+def hog(fifo: str) -> None:
+    """Hold Python's lock in the first attempt until somebody opens the other end: no other thread of the process gets on."""
     with noted(LEDGER):
         if current_job().attempt == 1:
-            ctypes.PyDLL(None).usleep(int(seconds * 1_000_000))
+            ctypes.PyDLL(None).open(fifo.encode(), os.O_RDONLY)
+
+
+@app.task(name="hog_isolated_until", retry=0, isolated=True)
+def hog_isolated_until(fifo: str) -> None:
+    with noted(LEDGER):
+        ctypes.PyDLL(None).open(fifo.encode(), os.O_RDONLY)
 
 
 @app.task(name="hog_isolated", retry=0, isolated=True)
@@ -113,10 +116,14 @@ def long_until(path: str) -> None:
 def cut(server: str) -> None:
     """End every connection to the server in the body's last line."""
     if server.startswith("unix"):
+        import redis  # here, for a worker of another store starts in half the time without
+
         with noted(LEDGER), redis.Redis.from_url(server) as admin:
             for kind in ("normal", "pubsub"):
                 admin.client_kill_filter(_type=kind, skipme=True)
         return
+    import psycopg
+
     with noted(LEDGER), psycopg.connect(server, autocommit=True) as admin:
         admin.execute(
             "select pg_terminate_backend(pid) from pg_stat_activity where pid <> pg_backend_pid() and usename is not null"

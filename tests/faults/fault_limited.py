@@ -13,6 +13,8 @@ from rota import Limit, Rota
 from rota.worker import Worker
 
 LEDGER = os.environ["FAULT_LEDGER"]
+NAP = float(os.environ.get("FAULT_NAP", "0.02"))
+"""How many seconds a body takes."""
 app = Rota(os.environ["FAULT_URL"])
 
 ROOMS = {"pair": 2, "shared one": 3, "shared two": 3, "tenant": 1}
@@ -23,13 +25,13 @@ PER_SECOND = 8
 @app.task(name="pair", retry=0, concurrency=2, max_attempts=50)
 def pair() -> None:
     with noted(LEDGER):
-        time.sleep(0.02)
+        time.sleep(NAP)
 
 
 @app.task(name="shared one", retry=0, concurrency=Limit(3, name="shared"), max_attempts=50)
 def shared_one() -> None:
     with noted(LEDGER):
-        time.sleep(0.03)
+        time.sleep(NAP)
 
 
 @app.task(name="shared two", retry=0, concurrency=Limit(3, name="shared"), max_attempts=50)
@@ -37,7 +39,7 @@ async def shared_two() -> None:
     import asyncio
 
     with noted(LEDGER):
-        await asyncio.sleep(0.03)
+        await asyncio.sleep(NAP)
 
 
 @app.task(name="spaced", retry=0, rate=f"{PER_SECOND}/s", max_attempts=50)
@@ -49,7 +51,7 @@ def spaced() -> None:
 @app.task(name="tenant", retry=0, concurrency=[Limit(1, key=lambda tenant: tenant), 4], max_attempts=50)
 def tenant(tenant: str) -> None:
     with noted(LEDGER):
-        time.sleep(0.02)
+        time.sleep(NAP)
 
 
 @app.task(name="free", retry=0)

@@ -4,17 +4,18 @@ from __future__ import annotations
 
 import os
 import signal
-import threading
+import time
 
 from rota import Rota
 from rota.errors import StoreUnavailable
 
 if __name__ == "__main__":
-    ended = threading.Event()
-    signal.signal(signal.SIGTERM, lambda *_: ended.set())
+    signals: list[int] = []  # an event's lock might be held where the signal comes
+    signal.signal(signal.SIGTERM, lambda number, _: signals.append(number))
     away = False
     with Rota(os.environ["FAULT_URL"]) as app:
-        while not ended.wait(0.002):
+        while not signals:
+            time.sleep(0.002)
             try:
                 job = app.send("quick").id
             except StoreUnavailable:

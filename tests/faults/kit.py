@@ -1,4 +1,4 @@
-"""Real worker processes, to be killed, stopped and starved."""
+"""Real worker processes, to be killed, stopped and starved, and what is asked of their jobs and their ends."""
 
 from __future__ import annotations
 
@@ -13,8 +13,12 @@ from typing import Any
 
 import psutil
 
+from freezing import freeze
+from rota import Rota
+from rota.model import JobRow
+
 HERE = Path(__file__).parent
-PATIENCE = 40.0
+PATIENCE = 60.0
 
 
 class Program:
@@ -101,6 +105,10 @@ class Fleet:
         told = self.program("rota", *arguments, "--app", app)
         assert told.wait() == 0, told.log
 
+    def freeze(self, program: Program) -> None:
+        """Stop a program where it holds nobody else up."""
+        freeze(program.pid, self.url)
+
     def close(self) -> None:
         for program in self._programs:
             if program.alive:
@@ -110,3 +118,19 @@ class Fleet:
 
     def logs(self) -> str:
         return "\n".join(f"-- {program.name}\n{program.log}" for program in self._programs)
+
+
+def rows_of(app: Rota, ids: Sequence[str]) -> list[JobRow]:
+    """Read in steps, for there may be many."""
+    return [row for step in range(0, len(ids), 500) for row in app.store.get(ids[step : step + 500])]
+
+
+def all_final(app: Rota, ids: Sequence[str]) -> bool:
+    return all(row.state.final for row in rows_of(app, ids))
+
+
+def ended(workers: Sequence[Program]) -> bool:
+    """Whether each of these stops well when it is told to."""
+    for worker in workers:
+        worker.send(signal.SIGTERM)
+    return [worker.wait() for worker in workers] == [0] * len(workers)

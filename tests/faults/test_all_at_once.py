@@ -22,7 +22,7 @@ from rota.operate import where
 from servers import PostgresServer
 from working import eventually
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(120)]
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
 MANY, WORKERS, ROUNDS = 10_000, 8, 10
 CHANGED, *OTHERS = QUEUES = [f"q{number}" for number in range(5)]

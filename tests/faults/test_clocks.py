@@ -12,7 +12,7 @@ from rota import Rota
 from rota.model import State
 from working import eventually
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(60)]
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
 
 @pytest.mark.parametrize("shared_url", ["postgres", "redis"], indirect=True)

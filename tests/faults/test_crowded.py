@@ -17,7 +17,7 @@ from rota.model import State
 from servers import PostgresServer
 from working import eventually
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(90)]
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
 WORKERS, SLOTS = 4, 20
 EACH = 5

@@ -15,7 +15,7 @@ from rota.model import State
 from servers import PostgresServer
 from working import eventually
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(60)]
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
 
 def test_a_web_server_goes_on_answering_while_its_workers_store_is_away(

@@ -9,16 +9,16 @@ from pathlib import Path
 
 import psycopg
 import pytest
-from kit import PATIENCE, Fleet
+from kit import PATIENCE, Fleet, rows_of
 
 from accounts import account, starts
 from rota import Rota
 from rota.errors import StoreUnavailable
-from rota.model import JobRow, State
+from rota.model import State
 from servers import PostgresServer
 from working import eventually
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(120)]
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
 
 @pytest.fixture
@@ -38,8 +38,11 @@ def url(frail: PostgresServer, standby: PostgresServer) -> str:
     return frail.url(host=f"{frail.directory},{standby.directory}")
 
 
-def rows_of(app: Rota, ids: list[str]) -> list[JobRow]:
-    return [row for step in range(0, len(ids), 500) for row in app.store.get(ids[step : step + 500])]
+def catch_up(primary: PostgresServer, standby: PostgresServer) -> None:
+    """Wait until a standby has all that its primary has done by now."""
+    with primary.connect() as first, standby.connect() as second:
+        [[now]] = first.execute("select pg_current_wal_insert_lsn()::text").fetchall()
+        eventually(lambda: second.execute("select pg_last_wal_replay_lsn() >= %s::pg_lsn", [now]).fetchone() == (True,))
 
 
 @pytest.mark.parametrize("synchronous", [False, True], ids=["asynchronous", "synchronous"])
@@ -56,6 +59,8 @@ def test_workers_go_on_at_the_standby_that_was_promoted(
     workers = [fleet.worker(lease=5, concurrency=4) for _ in range(2)]
     enqueuer = fleet.program("fault_steady")
     eventually(lambda: starts(ledger) > 150, within=PATIENCE)
+    passed_on = {row.id for row in rows_of(app, enqueuer.log.split()[:-1]) if row.state.final}  # its last line may be half one
+    catch_up(frail, standby)
     frail.kill()
     with pytest.raises(StoreUnavailable):  # at once, although a standby is there
         app.named("quick").enqueue()
@@ -68,12 +73,13 @@ def test_workers_go_on_at_the_standby_that_was_promoted(
     there = {row.id for row in rows_of(app, ids)}
     lost = [number for number, job in enumerate(ids) if job not in there]
     assert lost == list(range(acknowledged - len(lost), acknowledged))  # the last of those that the first one took
-    assert len(lost) == 0 if synchronous else len(lost) < 50
+    assert lost == [] or not synchronous
+    assert passed_on <= there
     kept = [job for job in ids if job in there]
     eventually(lambda: all(row.state.final for row in rows_of(app, kept)), within=PATIENCE)
     done = account(app, kept, ledger, server_crashed=True)
     assert done.states == {State.SUCCEEDED: len(kept)}
-    assert sum(done.repeated.values()) < 50
+    assert passed_on.isdisjoint(done.repeated)
     for worker in workers:
         worker.send(signal.SIGTERM)
         assert worker.wait() == 0

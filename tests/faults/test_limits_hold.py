@@ -6,6 +6,7 @@ import json
 import random
 import time
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import ExitStack
 from itertools import pairwise
 from pathlib import Path
 from statistics import median
@@ -14,6 +15,7 @@ import pytest
 from kit import Fleet, Program
 
 from accounts import Line, account, lines
+from fresh import fresh_url
 from rota import Rota
 from rota.clock import SECOND
 from rota.model import JobRow, State
@@ -21,74 +23,118 @@ from working import eventually
 
 pytestmark = pytest.mark.slow
 
+STORES = ("sqlite", "postgres", "redis")
 LEASE = 1.5
 WORKERS = 6
 STRETCH = 60.0
 PER_SECOND = 8
 TENANTS = "abcdefgh"
+TASKS = ("pair", "shared one", "shared two", "spaced", "tenant")
 
 
-def start(fleet: Fleet) -> Program:
-    return fleet.program("fault_limited", json.dumps({"lease": LEASE, "poll": 0.5, "concurrency": 4}))
-
-
-@pytest.mark.timeout(240)
-def test_limits_hold_while_workers_are_killed(app: Rota, fleet: Fleet, ledger: Path) -> None:
+@pytest.mark.timeout(300)
+def test_limits_hold_while_workers_are_killed(
+    request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """A minute on each store, the same one for all: what matters is how often who runs bodies is killed, not how many run."""
+    monkeypatch.setenv("FAULT_NAP", "0.1")
     chance = random.Random(5)
-    ids: dict[str, str] = {}
+    with ExitStack() as ends:
+        trials = []
+        for kind in STORES:
+            (tmp_path / kind).mkdir()
+            url = ends.enter_context(fresh_url(kind, request, tmp_path / kind))
+            trials.append(ends.enter_context(Trial(tmp_path / kind, url)))
+        end = time.monotonic() + STRETCH
+        while time.monotonic() < end:
+            for trial in trials:
+                trial.fill()
+            time.sleep(chance.uniform(0.1, 0.7))
+            chance.choice(trials).kill(chance.randrange(WORKERS))
+        for trial in trials:
+            trial.drain()
+        for trial in trials:
+            print(f"on {trial.app.url}:")  # shown where the test fails
+            trial.judge()
 
-    def fill() -> None:
+
+class Trial:
+    """Six workers on one store: what they are given to do, and who of them began and was killed when."""
+
+    def __init__(self, folder: Path, url: str) -> None:
+        self.app = Rota(url)
+        self.ledger = folder / "ledger"
+        self.fleet = Fleet(folder, url, self.ledger)
+        self.ids: dict[str, str] = {}
+        """The task of each job."""
+        self.started: dict[int, int] = {}
+        self.killed: dict[int, int] = {}
+        self.workers: list[Program] = []
+
+    def __enter__(self) -> Trial:
+        self.workers += [self.start() for _ in range(WORKERS)]
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.fleet.close()
+        self.app.close()
+
+    def start(self) -> Program:
+        worker = self.fleet.program("fault_limited", json.dumps({"lease": LEASE, "poll": 0.5, "concurrency": 4}))
+        self.started[worker.pid] = time.monotonic_ns()
+        return worker
+
+    def fill(self) -> None:
         """Keep some jobs of every task waiting, so that a stall is a stall."""
-        waiting = app.stats().counts
-        for task in ("pair", "shared one", "shared two", "spaced", "tenant"):
+        waiting = self.app.stats().counts
+        for task in TASKS:
             there = sum(count.jobs for count in waiting if count.task == task and not count.state.final)
             calls: Sequence[tuple[str, ...]] = [(TENANTS[n % 8],) if task == "tenant" else () for n in range(60)]
             if there < 60:
-                ids.update({job.id: task for job in app.named(task).using(max_attempts=50).enqueue_many(calls)})
+                added = self.app.named(task).using(max_attempts=50).enqueue_many(calls)
+                self.ids.update({job.id: task for job in added})
 
-    workers = [start(fleet) for _ in range(WORKERS)]
-    started = dict.fromkeys((worker.pid for worker in workers), time.monotonic_ns())
-    killed: dict[int, int] = {}
-    end = time.monotonic() + STRETCH
-    while time.monotonic() < end:
-        fill()
-        time.sleep(chance.uniform(0.2, 1.5))
-        victim = chance.randrange(WORKERS)
-        killed[workers[victim].pid] = time.monotonic_ns()
-        workers[victim].kill()
-        workers[victim] = start(fleet)
-        started[workers[victim].pid] = time.monotonic_ns()
-    for job, task in ids.items():
-        if task == "spaced" and app.get(job).status in (State.QUEUED, State.HELD):
-            app.get(job).cancel()  # eight a second would take too long to end
-    eventually(lambda: all(not count.jobs for count in app.stats().counts if not count.state.final), within=90)
+    def kill(self, victim: int) -> None:
+        """Kill a worker, and have another in its place."""
+        self.killed[self.workers[victim].pid] = time.monotonic_ns()
+        self.workers[victim].kill()
+        self.workers[victim] = self.start()
 
-    done = account(app, list(ids), ledger)
-    assert set(done.states) <= {State.SUCCEEDED, State.CANCELLED}
-    assert done.overlaps == []
-    told = lines(ledger)
-    rows = {row.id: row for step in range(0, len(ids), 500) for row in app.store.get(list(ids)[step : step + 500])}
-    tasks = {"pair": ["pair"], "shared": ["shared one", "shared two"], "tenant": ["tenant"]}
-    for limit, size in (("pair", 2), ("shared", 3), ("tenant", 4)):
-        of = [line for line in told if ids[line.job] in tasks[limit]]
-        assert most_at_once(of, killed) == size, limit
-    for name in TENANTS:
-        of = [line for line in told if ids[line.job] == "tenant" and json.loads(rows[line.job].args)["*"] == [name]]
-        assert most_at_once(of, killed) == 1, name
-    for earlier, later in pairwise(sorted(claim_times([rows[job] for job, task in ids.items() if task == "spaced"]))):
-        assert later - earlier >= SECOND // PER_SECOND
-    # What a killed worker held comes back when its lease ends, so no task rests for longer than that and a little: as long as a
-    # few workers take from their start to their first job, one after the other.
-    first: dict[int, int] = {}
-    for line in told:
-        first.setdefault(line.pid, line.monotonic)
-    takes = median(first[pid] - at for pid, at in started.items() if pid in first) / 1e9
-    for task in ("pair", "shared one", "shared two", "spaced", "tenant"):
-        moments = sorted(line.monotonic for line in told if line.word == "start" and ids[line.job] == task)
-        longest = max(later - earlier for earlier, later in pairwise(moments)) / 1e9
-        assert longest < 3 * LEASE + 1.0 + 4 * takes, (
-            f"{task} rested for {longest:.1f} s although jobs waited; workers took {takes:.1f} s to start"
-        )
+    def drain(self) -> None:
+        """Wait until all is done, or cancelled where there would be too much to wait for."""
+        for job, task in self.ids.items():
+            if task == "spaced" and self.app.get(job).status in (State.QUEUED, State.HELD):
+                self.app.get(job).cancel()  # eight a second would take too long to end
+        eventually(lambda: all(not count.jobs for count in self.app.stats().counts if not count.state.final), within=90)
+
+    def judge(self) -> None:
+        ids, store = self.ids, self.app.store
+        done = account(self.app, list(ids), self.ledger)
+        assert set(done.states) <= {State.SUCCEEDED, State.CANCELLED}
+        assert done.overlaps == []
+        told = lines(self.ledger)
+        rows = {row.id: row for step in range(0, len(ids), 500) for row in store.get(list(ids)[step : step + 500])}
+        tasks = {"pair": ["pair"], "shared": ["shared one", "shared two"], "tenant": ["tenant"]}
+        for limit, size in (("pair", 2), ("shared", 3), ("tenant", 4)):
+            of = [line for line in told if ids[line.job] in tasks[limit]]
+            assert most_at_once(of, self.killed) == size, limit
+        for name in TENANTS:
+            of = [line for line in told if ids[line.job] == "tenant" and json.loads(rows[line.job].args)["*"] == [name]]
+            assert most_at_once(of, self.killed) == 1, name
+        for earlier, later in pairwise(sorted(claim_times([rows[job] for job, task in ids.items() if task == "spaced"]))):
+            assert later - earlier >= SECOND // PER_SECOND
+        # What a killed worker held comes back when its lease ends, so no task rests for longer than that and a little: as long
+        # as a few workers take from their start to their first job, one after the other.
+        first: dict[int, int] = {}
+        for line in told:
+            first.setdefault(line.pid, line.monotonic)
+        takes = median(first[pid] - at for pid, at in self.started.items() if pid in first) / 1e9
+        for task in TASKS:
+            moments = sorted(line.monotonic for line in told if line.word == "start" and ids[line.job] == task)
+            longest = max(later - earlier for earlier, later in pairwise(moments)) / 1e9
+            assert longest < 3 * LEASE + 1.0 + 4 * takes, (
+                f"{task} rested for {longest:.1f} s although jobs waited; workers took {takes:.1f} s to start"
+            )
 
 
 def claim_times(rows: Sequence[JobRow]) -> Iterator[int]:

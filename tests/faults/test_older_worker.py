@@ -5,11 +5,10 @@ from __future__ import annotations
 import json
 import re
 import signal
-import subprocess
-import sys
-import time
 from collections.abc import Sequence
+from compileall import compile_dir
 from pathlib import Path
+from zipfile import ZipFile
 
 import pytest
 from kit import PATIENCE, Fleet, Program
@@ -21,7 +20,7 @@ from rota.model import State
 from working import eventually
 
 SQL = pytest.mark.parametrize("shared_url", ["sqlite", "postgres"], indirect=True)
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(120), SQL]
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(300), SQL]
 
 WHEEL = Path(__file__).parents[1] / "releases" / "rota-0.1.0-py3-none-any.whl"
 """The Rota before places of limits were noted together; `releases/build.py` makes it."""
@@ -31,19 +30,9 @@ WHEEL = Path(__file__).parents[1] / "releases" / "rota-0.1.0-py3-none-any.whl"
 def earlier(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """A folder with the earlier Rota in it."""
     folder = tmp_path_factory.mktemp("earlier")
-    pip = [
-        sys.executable,
-        "-m",
-        "pip",
-        "install",
-        "--quiet",
-        "--no-deps",
-        "--no-index",
-        "--no-compile",
-        "--target",
-        str(folder),
-    ]
-    subprocess.run([*pip, str(WHEEL)], check=True, capture_output=True)
+    with ZipFile(WHEEL) as wheel:
+        wheel.extractall(folder)
+    assert compile_dir(folder, quiet=1)  # once, and not in each process
     return folder
 
 
@@ -53,27 +42,32 @@ def test_it_ends_in_words_where_the_tables_are_changed_beyond_it(fleet: Fleet, u
     options = json.dumps({"lease": 3, "poll": 0.5, "concurrency": 4})
     old = fleet.program("fault_limited", options, packages=[earlier])
     pairs = fleet.program("fault_enqueuer", "2", "0", "pair", packages=[earlier])
-    free = fleet.program("fault_enqueuer", "5", "0", "free", packages=[earlier])
+    free = fleet.program("fault_enqueuer", "120", "0", "free", packages=[earlier])
     assert pairs.wait() == 0
     eventually(lambda: lines(ledger), within=PATIENCE)
-    app = Rota(url)
-    assert any(not migration.older for migration in app.pending())
-    app.migrate()
-    migrated_at = time.time_ns() // 1000
-    new = fleet.program("fault_limited", options)
-    assert old.wait() != 0
-    assert re.search("CRITICAL th(e|is) worker ends.* install a newer Rota here", old.log)
-    assert free.wait() == 0
-    ids = [*sent(pairs), *sent(free), *(job.id for job in app.named("pair").enqueue_many([()] * 20))]
-    eventually(lambda: app.stats().states[State.SUCCEEDED] == len(ids), within=PATIENCE)
-    assert len([row for row in app.store.get(sent(free)) if row.created_at > migrated_at]) > 20
-    # What the older one had begun when it was too old it recorded or handed back, so nothing was lost and ran again.
-    assert [note.outcome for id in ids for note in app.store.attempts(id) if note.outcome == "lost"] == []
-    app.close()
+    with Rota(url) as app:
+        assert any(not migration.older for migration in app.pending())
+        app.migrate()
+        new = fleet.program("fault_limited", options)
+        assert old.wait() != 0
+        # Whichever of its threads meets the tables first says so in its own words.
+        assert re.search("CRITICAL th(e|is) worker (hands its jobs back and )?ends.* install a newer Rota here", old.log)
+        taken = jobs(app)
+        eventually(lambda: jobs(app) > taken + 20, within=PATIENCE)  # who only enqueues goes on
+        stop(free)
+        ids = [*sent(pairs), *sent(free), *(job.id for job in app.named("pair").enqueue_many([()] * 20))]
+        eventually(lambda: app.stats().states[State.SUCCEEDED] == len(ids), within=PATIENCE)
+        # What the older one had begun when it was too old it recorded or handed back, so nothing was lost and ran again.
+        assert [note.outcome for id in ids for note in app.store.attempts(id) if note.outcome == "lost"] == []
     stop(new)
     told = lines(ledger)
     assert {line.job for line in told} == set(ids)
     assert most_at_once([line for line in told if line.job in {*sent(pairs), *ids[-20:]}]) <= 2
+
+
+def jobs(app: Rota) -> int:
+    """How many there are, ended ones as well."""
+    return sum(app.stats().states.values())
 
 
 def sent(enqueuer: Program) -> list[str]:
@@ -106,6 +100,6 @@ def most_at_once(told: Sequence[Line]) -> int:
     return most
 
 
-def stop(worker: Program) -> None:
-    worker.send(signal.SIGTERM)
-    assert worker.wait() == 0, worker.log
+def stop(program: Program) -> None:
+    program.send(signal.SIGTERM)
+    assert program.wait() == 0, program.log

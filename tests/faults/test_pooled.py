@@ -25,7 +25,7 @@ from rota.model import State
 from servers import PostgresServer
 from working import eventually, working
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(120)]
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
 LIMITED = json.dumps({"lease": 10, "poll": 0.5, "concurrency": 8})
 
@@ -128,10 +128,10 @@ def test_a_pooler_of_sessions_needs_only_be_told_of(postgres_server: PostgresSer
         url = bouncer.url(schema=schema, pooler="false")
         with Rota(url) as app, Rota(url) as other:
             app.task(ran.set, name="ring")
-            with working(app, poll=60):
+            with working(app, poll=600):
                 eventually(lambda: [worker.asleep for worker in other.workers()] == [True])
                 other.send("ring")
-                assert ran.wait(20)
+                assert ran.wait(PATIENCE)
 
 
 def test_what_goes_wrong_without_the_option_names_it(bouncer: Bouncer, schema: str) -> None:

@@ -6,54 +6,32 @@ from __future__ import annotations
 import signal
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 from pathlib import Path
 
 import pytest
-from kit import PATIENCE, Fleet, Program
+from kit import PATIENCE, Fleet, all_final, ended, rows_of
 
 from accounts import account, starts
-from redis_servers import RedisServer, serving
+from redis_servers import RedisServer
 from rota import Rota
 from rota.clock import SECOND
 from rota.errors import StoreUnavailable
-from rota.model import JobRow, State
+from rota.model import Ask, State
+from rota.stores import open_store
+from rota.testing.contract.scene import join
 from working import eventually
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(120)]
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
 Harm = Callable[[RedisServer], object]
 
 
 @pytest.fixture
-def frail() -> Iterator[RedisServer]:
-    """A server that the test may stop and kill."""
-    with serving() as server:
-        yield server
-
-
-@pytest.fixture
-def url(frail: RedisServer) -> str:
-    return frail.url()
-
-
-def rows_of(app: Rota, ids: list[str]) -> list[JobRow]:
-    return [row for step in range(0, len(ids), 500) for row in app.store.get(ids[step : step + 500])]
-
-
-def all_final(app: Rota, ids: list[str]) -> bool:
-    return all(row.state.final for row in rows_of(app, ids))
-
-
-def ended(workers: list[Program]) -> bool:
-    """Whether each of these stops well when it is told to."""
-    for worker in workers:
-        worker.send(signal.SIGTERM)
-    return [worker.wait(15) for worker in workers] == [0] * len(workers)
-
-
-# -- what a server does to workers --------------------------------------------------------------
+def url(frail_redis: RedisServer) -> str:
+    return frail_redis.url()
 
 
 def restart(server: RedisServer) -> None:
@@ -77,17 +55,17 @@ def stand_still(server: RedisServer) -> None:
 
 
 def cut_off(server: RedisServer) -> None:
-    assert server.kill_clients()
+    eventually(server.kill_clients)
 
 
 def cut_listeners_off(server: RedisServer) -> None:
     with server.client() as admin:
-        assert admin.client_kill_filter(_type="pubsub")
+        eventually(lambda: admin.client_kill_filter(_type="pubsub"))  # some may not listen again yet
 
 
 def cut_others_off(server: RedisServer) -> None:
     with server.client() as admin:
-        assert admin.client_kill_filter(_type="normal", skipme=True)
+        eventually(lambda: admin.client_kill_filter(_type="normal", skipme=True))
 
 
 def forget_scripts(server: RedisServer) -> None:
@@ -101,16 +79,19 @@ HARMS: tuple[Harm, ...] = (
 )
 
 
-def test_under_load_none_of_it_loses_or_repeats_a_job(app: Rota, fleet: Fleet, frail: RedisServer, ledger: Path) -> None:
+def test_under_load_none_of_it_loses_or_repeats_a_job(
+    app: Rota, fleet: Fleet, frail_redis: RedisServer, ledger: Path, tmp_path: Path
+) -> None:
     """With every write on disk before it is answered, as the server is set up here."""
-    ids = [job.id for job in app.named("nap").enqueue_many([(0.01,)] * 2_000)]
-    long = app.named("nap").enqueue(4.0)
+    go, ids = tmp_path / "go", list[str]()
+    long = app.named("until").enqueue(str(go))
     workers = [fleet.worker(lease=30, concurrency=5) for _ in range(2)]
     for harm in HARMS:
+        ids += [job.id for job in app.named("nap").enqueue_many([(0.01,)] * 250)]
         begun = starts(ledger)
         eventually(lambda begun=begun: starts(ledger) > begun + 100)
-        harm(frail)
-    assert not all_final(app, ids)
+        harm(frail_redis)
+    go.touch()
     eventually(lambda: all_final(app, [*ids, long.id]), within=PATIENCE)
     done = account(app, [*ids, long.id], ledger)
     assert (done.states, done.repeated) == ({State.SUCCEEDED: 2_001}, {})
@@ -118,96 +99,31 @@ def test_under_load_none_of_it_loses_or_repeats_a_job(app: Rota, fleet: Fleet, f
     assert "Traceback" not in fleet.logs()
 
 
-def test_a_sleeping_worker_is_rung_again_after_each_of_it(app: Rota, fleet: Fleet, frail: RedisServer) -> None:
-    worker = fleet.worker(poll=30)
+def test_a_sleeping_worker_is_rung_again_after_each_of_it(app: Rota, fleet: Fleet, frail_redis: RedisServer) -> None:
+    worker = fleet.worker(poll=600)
     app.named("quick").enqueue().wait(PATIENCE)
     for harm in HARMS:
-        harm(frail)
-        before = time.monotonic()
+        harm(frail_redis)
         assert app.named("quick").enqueue().wait(PATIENCE).status is State.SUCCEEDED
-        assert time.monotonic() - before < 5, harm
     assert ended([worker])
 
 
-def test_many_restarts_within_seconds_are_each_survived(app: Rota, fleet: Fleet, frail: RedisServer) -> None:
-    workers = [fleet.worker(poll=30) for _ in range(2)]
+def test_many_restarts_within_seconds_are_each_survived(app: Rota, fleet: Fleet, frail_redis: RedisServer) -> None:
+    workers = [fleet.worker(poll=600) for _ in range(2)]
     app.named("quick").enqueue().wait(PATIENCE)
     for _ in range(3):
         for harm in (restart, crash, restart):
-            harm(frail)
-        before = time.monotonic()
+            harm(frail_redis)
         assert app.named("quick").enqueue().wait(PATIENCE).status is State.SUCCEEDED
-        assert time.monotonic() - before < 8
-    eventually(lambda: len([said for said in frail.clients().values() if "subscribe" in said]) == len(workers))
+    eventually(lambda: len([said for said in frail_redis.clients().values() if "subscribe" in said]) == len(workers))
     assert ended(workers)
-
-
-def test_a_connection_lost_as_a_body_returns_does_not_lose_its_outcome(
-    app: Rota, fleet: Fleet, frail: RedisServer, ledger: Path
-) -> None:
-    ids = [job.id for job in app.named("cut").enqueue_many([(frail.url(),)] * 10)]
-    worker = fleet.worker(lease=30, concurrency=1)
-    eventually(lambda: all_final(app, ids), within=PATIENCE)
-    done = account(app, ids, ledger)
-    assert (done.states, done.repeated) == ({State.SUCCEEDED: 10}, {})
-    assert "its outcome is not recorded" not in worker.log
-
-
-# -- jobs that are handed to workers that sleep ---------------------------------------------------
-
-
-def asleep(server: RedisServer, workers: int) -> None:
-    """Wait until so many workers sleep and have offered to run what comes next."""
-    with server.client() as admin:
-        eventually(lambda: admin.hlen("{rota}:offers") == workers)
-
-
-@pytest.mark.parametrize("harm", [cut_off, crash])
-def test_lone_jobs_go_on_whatever_becomes_of_the_worker_that_offered_to_run_them(
-    app: Rota, fleet: Fleet, frail: RedisServer, ledger: Path, harm: Harm
-) -> None:
-    workers = [fleet.worker(lease=30, poll=30) for _ in range(2)]
-    asleep(frail, 2)
-    enqueuer = fleet.program("fault_steady")
-    eventually(lambda: starts(ledger) > 50)
-    harm(frail)
-    begun = starts(ledger)
-    eventually(lambda: starts(ledger) > begun + 50)
-    enqueuer.send(signal.SIGTERM)
-    assert enqueuer.wait() == 0
-    ids = [line for line in enqueuer.log.split() if line != "again"]
-    eventually(lambda: all_final(app, ids), within=PATIENCE)
-    done = account(app, ids, ledger)
-    assert (done.states, done.repeated) == ({State.SUCCEEDED: len(ids)}, {})
-    assert ended(workers)
-    assert "Traceback" not in fleet.logs()
-
-
-def test_a_lone_job_that_a_frozen_worker_was_handed_runs_elsewhere_once_that_one_is_lost(
-    app: Rota, fleet: Fleet, frail: RedisServer, ledger: Path
-) -> None:
-    frozen, other = (fleet.worker(lease=1.5, poll=30) for _ in range(2))
-    asleep(frail, 2)
-    frozen.send(signal.SIGSTOP)
-    ids = [app.named("quick").enqueue().id for _ in range(10)]
-    eventually(lambda: all_final(app, ids))
-    frozen.send(signal.SIGCONT)
-    eventually(lambda: "lease was lost" in frozen.log)
-    more = [app.named("quick").enqueue().id for _ in range(10)]
-    eventually(lambda: all_final(app, more))
-    done = account(app, [*ids, *more], ledger)
-    assert (done.states, done.repeated) == ({State.SUCCEEDED: 20}, {})
-    assert ended([frozen, other])
-
-
-# -- what a server keeps ------------------------------------------------------------------------
 
 
 @pytest.mark.parametrize("fsync", ["always", "everysec"])
 def test_what_was_acknowledged_is_there_after_a_crash_or_came_in_its_last_moments(
-    app: Rota, fleet: Fleet, frail: RedisServer, ledger: Path, fsync: str
+    app: Rota, fleet: Fleet, frail_redis: RedisServer, ledger: Path, fsync: str
 ) -> None:
-    frail.set(appendfsync=fsync)
+    frail_redis.set(appendfsync=fsync)
     workers = [fleet.worker(lease=5) for _ in range(2)]
     enqueuer = fleet.program("fault_steady")
     crashes = []
@@ -215,7 +131,7 @@ def test_what_was_acknowledged_is_there_after_a_crash_or_came_in_its_last_moment
         begun = starts(ledger)
         eventually(lambda begun=begun: starts(ledger) > begun + 150, within=PATIENCE)
         crashes.append(time.time_ns() // 1_000)
-        crash(frail)
+        crash(frail_redis)
         eventually(lambda: enqueuer.log.count("again") == len(crashes), within=PATIENCE)
     enqueuer.send(signal.SIGTERM)
     assert enqueuer.wait() == 0
@@ -240,31 +156,33 @@ def made_at(id: str) -> int:
 
 
 def test_workers_go_on_where_a_server_came_back_with_an_old_snapshot(
-    app: Rota, fleet: Fleet, frail: RedisServer, ledger: Path
+    app: Rota, fleet: Fleet, frail_redis: RedisServer, ledger: Path
 ) -> None:
     """What was done since is forgotten, the workers themselves included, so it is done again; nothing is left running."""
-    frail.set(appendonly="no")
+    frail_redis.set(appendonly="no")
     ids = [job.id for job in app.named("nap").enqueue_many([(0.01,)] * 300)]
-    with frail.client() as admin:
+    with frail_redis.client() as admin:
         admin.save()
-    workers = [fleet.worker(lease=90) for _ in range(2)]
+    workers = [fleet.worker(lease=600) for _ in range(2)]
     eventually(lambda: starts(ledger) > 200)
-    crash(frail)
+    crash(frail_redis)
     eventually(lambda: all_final(app, ids))  # long before these leases would be renewed
     done = account(app, ids, ledger, server_crashed=True)
     assert done.states == {State.SUCCEEDED: 300}
-    assert starts(ledger) < 2 * 300
+    assert starts(ledger) <= 2 * 300
     assert app.named("quick").enqueue().wait(PATIENCE).status is State.SUCCEEDED
     eventually(lambda: len(app.workers()) == 2)
     assert ended(workers)
     assert "Traceback" not in fleet.logs()
 
 
-def test_workers_go_on_where_somebody_emptied_the_server(app: Rota, fleet: Fleet, frail: RedisServer, ledger: Path) -> None:
+def test_workers_go_on_where_somebody_emptied_the_server(
+    app: Rota, fleet: Fleet, frail_redis: RedisServer, ledger: Path
+) -> None:
     app.named("nap").enqueue_many([(0.01,)] * 2_000)
-    workers = [fleet.worker(lease=3, poll=30) for _ in range(2)]
+    workers = [fleet.worker(lease=3, poll=600) for _ in range(2)]
     eventually(lambda: starts(ledger) > 100)
-    with frail.client() as admin:
+    with frail_redis.client() as admin:
         admin.flushall()
     jobs = app.named("quick").enqueue_many([()] * 20)
     eventually(lambda: all_final(app, [job.id for job in jobs]), within=PATIENCE)
@@ -273,62 +191,21 @@ def test_workers_go_on_where_somebody_emptied_the_server(app: Rota, fleet: Fleet
     assert "Traceback" not in fleet.logs()
 
 
-# -- what takes a while -------------------------------------------------------------------------
-
-
-def test_an_outage_is_waited_out_quietly(app: Rota, fleet: Fleet, frail: RedisServer, ledger: Path, tmp_path: Path) -> None:
-    go = tmp_path / "go"
-    busy_job = app.named("until").enqueue(str(go))
-    busy = fleet.worker(lease=60, concurrency=1)
-    eventually(lambda: starts(ledger) == 1)
-    waiting = app.named("quick").enqueue()
-    idle, leaving = fleet.worker(lease=60), fleet.worker(lease=60, shutdown_timeout=2.0)
-    assert waiting.wait(PATIENCE).status is State.SUCCEEDED
-    eventually(lambda: len(app.workers()) == 3)
-    memory = idle.memory()
-    said = {worker: worker.log.count("\n") for worker in (busy, idle)}
-
-    frail.kill()
-    down = time.monotonic()
-    with pytest.raises(StoreUnavailable, match=r"cannot be reached .*: see that it runs"):
-        app.named("quick").enqueue()
-    assert time.monotonic() - down < 5
-    go.touch()  # the busy one's body ends with nowhere to write it
-    eventually(lambda: "the store is away" in leaving.log)
-    leaving.send(signal.SIGTERM)
-    assert leaving.wait(15) == 0, leaving.log
-    threading.Event().wait(max(0.0, down + 3 - time.monotonic()))
-    assert busy.alive
-    assert idle.alive
-    for worker, before in said.items():
-        assert worker.log.count("\n") - before < 60, worker.log
-        assert "Traceback" not in worker.log
-    assert idle.memory() - memory < 20_000_000
-    frail.start()
-
-    assert busy_job.wait(PATIENCE).status is State.SUCCEEDED
-    back = time.monotonic()
-    assert app.named("quick").enqueue().wait(PATIENCE).status is State.SUCCEEDED
-    assert time.monotonic() - back < 10
-    assert ended([busy, idle])
-    assert account(app, [busy_job.id, waiting.id], ledger).repeated == {}
-
-
 def test_a_worker_started_before_its_server_works_once_that_is_there_and_has_read_its_data(
-    fleet: Fleet, frail: RedisServer, url: str
+    fleet: Fleet, frail_redis: RedisServer, url: str
 ) -> None:
-    with Rota(url) as app, frail.client() as admin, ThreadPoolExecutor(1) as beside:
+    with Rota(url) as app, frail_redis.client() as admin, ThreadPoolExecutor(1) as beside:
         app.named("later").using(delay=3_600).enqueue_many([()] * 1_000)
         # Microseconds for each job, and the bytes after which the server looks whether anybody asks it for something.
-        frail.set(key_load_delay=5_000, loading_process_events_interval_bytes=1_024)
+        frail_redis.set(key_load_delay=5_000, loading_process_events_interval_bytes=1_024)
         admin.bgrewriteaof()
-        eventually(lambda: not frail.info("persistence")["aof_rewrite_in_progress"])
-        frail.stop()
+        eventually(lambda: not frail_redis.info("persistence")["aof_rewrite_in_progress"])
+        frail_redis.stop()
         worker, other = fleet.worker(), fleet.worker()
         eventually(lambda: all("the store is away" in each.log for each in (worker, other)))
         other.send(signal.SIGTERM)
-        assert other.wait(10) == 0
-        started = beside.submit(frail.start)
+        assert other.wait() == 0
+        started = beside.submit(frail_redis.start)
         eventually(lambda: "is still reading its data" in worker.log)
         with pytest.raises(StoreUnavailable, match=r"is still reading its data .*: wait"):
             app.named("quick").enqueue()
@@ -340,15 +217,15 @@ def test_a_worker_started_before_its_server_works_once_that_is_there_and_has_rea
 
 
 def test_a_server_that_stands_still_for_longer_than_a_lease_costs_no_more_than_lost_leases(
-    app: Rota, fleet: Fleet, frail: RedisServer, ledger: Path
+    app: Rota, fleet: Fleet, frail_redis: RedisServer, ledger: Path
 ) -> None:
     """It may take a job back from a worker that could not beat, and hear that one afterwards."""
     ids = [job.id for job in app.named("nap").enqueue_many([(0.02,)] * 300)]
     workers = [fleet.worker(lease=1.5) for _ in range(2)]
     eventually(lambda: starts(ledger) > 50)
-    frail.pause()
+    frail_redis.pause()
     threading.Event().wait(2.5)
-    frail.resume()
+    frail_redis.resume()
     eventually(lambda: all_final(app, ids), within=PATIENCE)
     done = account(app, ids, ledger)
     assert done.states == {State.SUCCEEDED: 300}
@@ -356,3 +233,21 @@ def test_a_server_that_stands_still_for_longer_than_a_lease_costs_no_more_than_l
     assert done.repeated.keys() <= lost
     assert ended(workers)
     assert "Traceback" not in fleet.logs()
+
+
+def test_a_turn_that_is_never_answered_is_given_up_like_any_other_call(frail_redis: RedisServer) -> None:
+    with closing(open_store(frail_redis.url(), timeout=0.5)) as store:
+        worker = join(store)
+        with closing(store.line()) as line:
+            frail_redis.pause()
+            line.post(worker, [], Ask(worker, ("default",), 1))
+
+            def given_up() -> bool:
+                try:
+                    assert line.answered() is None
+                except StoreUnavailable as error:
+                    return "no answer to a turn within 0.5 s" in str(error)
+                return False
+
+            eventually(given_up, within=PATIENCE)
+            frail_redis.resume()

@@ -8,16 +8,16 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from kit import PATIENCE, Fleet
+from kit import PATIENCE, Fleet, rows_of
 
 from accounts import account, starts
 from redis_servers import RedisServer, Sentinel, serving
 from rota import Rota
 from rota.errors import StoreUnavailable
-from rota.model import JobRow, State
+from rota.model import State
 from working import eventually
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(120)]
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
 
 @pytest.fixture
@@ -35,8 +35,8 @@ def replica(primary: RedisServer) -> Iterator[RedisServer]:
 
 @pytest.fixture
 def sentinel(primary: RedisServer, replica: RedisServer) -> Iterator[Sentinel]:
-    """It watches both, and takes the primary for dead after half a second."""
-    sentinel = Sentinel(primary, patience=500)
+    """It watches both, and takes a primary for dead after two seconds: a busy system keeps one silent for less."""
+    sentinel = Sentinel(primary, patience=2_000)
     try:
         sentinel.start()
         eventually(lambda: sentinel.replicas() == 1, within=PATIENCE)
@@ -49,10 +49,6 @@ def sentinel(primary: RedisServer, replica: RedisServer) -> Iterator[Sentinel]:
 def url(sentinel: Sentinel) -> str:
     host, port = sentinel.address
     return f"redis+sentinel://{host}:{port}/{sentinel.name}"
-
-
-def rows_of(app: Rota, ids: list[str]) -> list[JobRow]:
-    return [row for step in range(0, len(ids), 500) for row in app.store.get(ids[step : step + 500])]
 
 
 def test_workers_go_on_at_the_replica_that_took_over(
@@ -72,7 +68,8 @@ def test_workers_go_on_at_the_replica_that_took_over(
     assert replica.info("replication")["role"] == "master"
     acknowledged = enqueuer.log.split().index("again")
     ids = [line for line in enqueuer.log.split() if line != "again"]
-    there = {row.id for row in rows_of(app, ids)}
+    # A Sentinel may doubt the new primary at first, too.
+    there = eventually(lambda: {row.id for row in rows_of(app, ids)}, within=PATIENCE)
     lost = [number for number, job in enumerate(ids) if job not in there]
     assert lost == list(range(acknowledged - len(lost), acknowledged))  # the last of those that the first one took
     kept = [job for job in ids if job in there]

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 import redis
-from kit import PATIENCE, Fleet
+from kit import PATIENCE, Fleet, all_final
 
 from accounts import account, starts
 from redis_servers import RedisServer, serving
@@ -19,7 +19,7 @@ from rota.errors import StoreUnavailable
 from rota.model import State
 from working import eventually
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(60)]
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
 RULES = "on >secret ~{rota}* &{rota}* +@read +@write +@scripting +@pubsub +@connection +@transaction +time +info"
 """What a user needs; the words of the refusal name the same."""
@@ -37,13 +37,6 @@ def url(frail: RedisServer) -> str:
     return frail.url()
 
 
-def all_final(app: Rota, ids: list[str]) -> bool:
-    return all(row.state.final for step in range(0, len(ids), 500) for row in app.store.get(ids[step : step + 500]))
-
-
-# -- no memory ----------------------------------------------------------------------------------
-
-
 def test_without_memory_workers_keep_their_jobs_and_end_them_and_new_ones_are_refused(
     app: Rota, fleet: Fleet, frail: RedisServer, ledger: Path, tmp_path: Path
 ) -> None:
@@ -51,12 +44,12 @@ def test_without_memory_workers_keep_their_jobs_and_end_them_and_new_ones_are_re
     long = [app.named(task).using(max_attempts=1).enqueue(str(go)) for task in ("until", "auntil", "grumble")]
     waiting = app.named("quick").using(max_attempts=1).enqueue_many([()] * 200)
     soon = app.named("quick").using(delay=1.0).enqueue()
-    first = fleet.worker(concurrency=3, lease=1.5)
+    first = fleet.worker(concurrency=3, lease=5)
     eventually(lambda: starts(ledger) == 3)
     frail.set(maxmemory="1mb", maxmemory_policy="noeviction")
     with pytest.raises(StoreUnavailable, match=r"no memory left .*: raise its maxmemory, or delete old jobs"):
         app.named("quick").enqueue()
-    second = fleet.worker(concurrency=3, lease=1.5)  # one that starts now works as well
+    second = fleet.worker(concurrency=3, lease=5)  # one that starts now works as well
     eventually(lambda: all_final(app, [soon.id, *(job.id for job in waiting)]), within=PATIENCE)
     began = {worker.id: worker.lease_until for worker in app.workers()}
     eventually(lambda: all(worker.lease_until > began[worker.id] + 3_000_000 for worker in app.workers()))
@@ -74,9 +67,6 @@ def test_without_memory_workers_keep_their_jobs_and_end_them_and_new_ones_are_re
         worker.send(signal.SIGTERM)
         assert worker.wait() == 0
         assert "Traceback" not in worker.log
-
-
-# -- no disk ------------------------------------------------------------------------------------
 
 
 @contextmanager
@@ -114,25 +104,25 @@ def refuses(admin: redis.Redis) -> bool:
 
 @pytest.mark.parametrize("failing", [no_snapshots, full_disk])
 def test_a_server_that_cannot_write_to_its_disk_is_waited_for(
-    app: Rota, fleet: Fleet, frail: RedisServer, ledger: Path, failing: Callable[[RedisServer], object]
+    app: Rota, fleet: Fleet, frail: RedisServer, ledger: Path, tmp_path: Path, failing: Callable[[RedisServer], object]
 ) -> None:
-    ids = [job.id for job in app.named("nap").enqueue_many([(0.01,)] * 300)]
+    go = tmp_path / "go"
+    long = app.named("until").enqueue(str(go))
+    ids = [long.id, *(job.id for job in app.named("nap").enqueue_many([(0.01,)] * 300))]
     worker = fleet.worker(lease=30)
     eventually(lambda: starts(ledger) > 100)
     with failing(frail):
         with pytest.raises(StoreUnavailable, match=r"cannot write to its disk .*: free disk, or look at its log"):
             app.named("quick").enqueue()
         eventually(lambda: "cannot write to its disk" in worker.log)
-        assert not all_final(app, ids)  # it is read all the same
+        assert app.get(long.id).status is State.RUNNING  # it is read all the same
+        go.touch()
     eventually(lambda: all_final(app, ids), within=PATIENCE)
     done = account(app, ids, ledger)
-    assert (done.states, done.repeated) == ({State.SUCCEEDED: 300}, {})
+    assert (done.states, done.repeated) == ({State.SUCCEEDED: 301}, {})
     worker.send(signal.SIGTERM)
     assert worker.wait() == 0
     assert "Traceback" not in worker.log
-
-
-# -- no right -----------------------------------------------------------------------------------
 
 
 def test_a_worker_whose_password_comes_to_be_right_works_from_then_on(fleet: Fleet, frail: RedisServer) -> None:
@@ -181,9 +171,6 @@ def test_a_server_that_is_too_old_is_refused(fleet: Fleet) -> None:
         worker = fleet.program("fault_worker", "{}", url=server.url())
         assert worker.wait() != 0
         assert "is older than Redis 6.2" in worker.log
-
-
-# -- what is odd --------------------------------------------------------------------------------
 
 
 @pytest.mark.parametrize(

@@ -46,25 +46,52 @@ def app(url: str) -> Iterator[Rota]:
         yield app
 
 
+class Tallies:
+    """Looks at the places that workers count themselves."""
+
+    def __init__(self, postgres: psycopg.Connection, schema: str) -> None:
+        self._postgres = postgres
+        self._query = sql.SQL("select coalesce(sum(taken), 0) from {}.rota_tallies").format(sql.Identifier(schema))
+        self.most = 0
+
+    def watch(self, seconds: float) -> None:
+        """Look for so long, again and again: they come and go within milliseconds."""
+        end = time.monotonic() + seconds
+        while True:
+            [[taken]] = self._postgres.execute(self._query).fetchall()
+            self.most = max(self.most, int(str(taken)))
+            if (left := end - time.monotonic()) <= 0:
+                return
+            time.sleep(min(left, 0.01))
+
+
+@pytest.fixture
+def tallies(url: str, app: Rota) -> Iterator[Tallies]:
+    """Of the store's tables, which the app has made."""
+    app.migrate()
+    database, schema = url.split("&schema=")
+    with psycopg.connect(database, autocommit=True) as postgres:
+        yield Tallies(postgres, unquote(schema))
+
+
 def start(fleet: Fleet, number: int) -> Program:
     """The first has the slots for all slow jobs that may run at once; the others have few."""
     served = {"queues": ["slow"], "concurrency": PLACES} if number == 0 else {"queues": ["default"], "concurrency": 60}
     return fleet.program("fault_ample", json.dumps({"lease": LEASE, "poll": 0.5} | served))
 
 
-@pytest.mark.timeout(120)
+@pytest.mark.timeout(300)
 def test_a_wide_limit_holds_while_workers_are_killed_frozen_and_cut_off(
-    app: Rota, fleet: Fleet, url: str, postgres_server: PostgresServer
+    app: Rota, fleet: Fleet, tallies: Tallies, postgres_server: PostgresServer
 ) -> None:
     chance = random.Random(11)
     ids: list[str] = []
-    counted: list[int] = []
     workers = [start(fleet, number) for number in range(WORKERS)]
     killed: dict[int, int] = {}
     frozen: dict[Program, float] = {}
     eventually(lambda: len(app.store.workers()) == WORKERS)
     end = time.monotonic() + STRETCH
-    while (now := time.monotonic()) < end:
+    while (now := time.monotonic()) < end or not tallies.most:
         waiting = sum(each.jobs for each in app.stats().counts if not each.state.final)
         if waiting < 1_500:
             for _ in range(20):
@@ -77,11 +104,10 @@ def test_a_wide_limit_holds_while_workers_are_killed_frozen_and_cut_off(
                     .using(queue="slow", max_attempts=50)
                     .enqueue_many([()] * chance.choice((20, 600)))
                 ]
-        counted.append(tallies(url))
         for worker in [worker for worker, until in frozen.items() if now >= until]:
             del frozen[worker]
             worker.send(signal.SIGCONT)
-        time.sleep(chance.uniform(0.05, 0.5))
+        tallies.watch(chance.uniform(0.05, 0.5))
         victim = chance.randrange(WORKERS)
         match chance.choice(("cut", "cut", "cut", "freeze", "kill", "cut all")):
             case "kill":
@@ -102,19 +128,9 @@ def test_a_wide_limit_holds_while_workers_are_killed_frozen_and_cut_off(
 
     done = account(app, ids, fleet.ledger)
     assert set(done.states) == {State.SUCCEEDED}
-    assert max(counted) > 0, "no worker counted places, so this test shows nothing"
     most = most_at_once(lines(fleet.ledger), killed, lost(app, ids))
     assert PLACES * 3 // 4 < most <= PLACES
     eventually(lambda: all(room.running == 0 for room in app.store.rooms()))
-
-
-def tallies(url: str) -> int:
-    """How many places workers count."""
-    database, schema = url.split("&schema=")
-    with psycopg.connect(database) as postgres:
-        query = sql.SQL("select coalesce(sum(taken), 0) from {}.rota_tallies")
-        [[taken]] = postgres.execute(query.format(sql.Identifier(unquote(schema)))).fetchall()
-    return int(str(taken))
 
 
 def connections(server: PostgresServer) -> list[int]:

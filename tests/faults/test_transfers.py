@@ -7,12 +7,12 @@ import random
 from collections import Counter
 
 import pytest
-from kit import PATIENCE, Fleet, Program
+from kit import Fleet, Program
 
 from effects import effects, prepare, transaction
 from rota import Rota
 from rota.model import State
-from working import eventually
+from working import grown
 
 SQL = pytest.mark.parametrize("shared_url", ["sqlite", "postgres"], indirect=True)
 pytestmark = [pytest.mark.slow, SQL]
@@ -24,13 +24,15 @@ POINTS = ("before the effects", "before the finish", "before the commit", "after
 """Where a transfer may kill its own process: everything that it does lies between two of these."""
 BY_THEMSELVES = 16
 FROM_OUTSIDE = 18
+STEP = TRANSFERS // 20
+"""So many transfers come in after each kill from outside: none of these is too late."""
 
 
 def start(fleet: Fleet) -> Program:
     return fleet.program("fault_transfers", json.dumps({"lease": 1.5, "poll": 0.5, "concurrency": 4}))
 
 
-@pytest.mark.timeout(120)
+@pytest.mark.timeout(300)
 def test_two_thousand_transfers_under_thirty_kills_are_each_made_once(app: Rota, url: str, fleet: Fleet) -> None:
     chance = random.Random(7)
     app.store.open()
@@ -43,17 +45,17 @@ def test_two_thousand_transfers_under_thirty_kills_are_each_made_once(app: Rota,
     for n in range(BY_THEMSELVES):
         at = TRANSFERS // BY_THEMSELVES * n + chance.randrange(50)
         calls[at] = (*calls[at][:3], POINTS[n % len(POINTS)])
-    jobs = app.named("transfer").using(max_attempts=100).enqueue_many(calls)
+    jobs = app.named("transfer").using(max_attempts=100).enqueue_many(calls[:STEP])
 
     def made() -> int:
         return sum(count.jobs for count in app.stats().counts if count.state is State.SUCCEEDED)
 
     workers = [start(fleet), start(fleet)]
     died = killed = 0
-    next_kill = 40
+    next_kill = STEP // 2
 
-    def all_made() -> bool:
-        """Whether all are; until then a worker that died is replaced, and now and then one is killed."""
+    def looked_after() -> int:
+        """How many are made; whenever that is asked a worker that died is replaced, and now and then one is killed."""
         nonlocal died, killed, next_kill
         for place, worker in enumerate(workers):
             if not worker.alive:
@@ -62,13 +64,15 @@ def test_two_thousand_transfers_under_thirty_kills_are_each_made_once(app: Rota,
         done = made()
         place = killed % len(workers)
         if done >= next_kill and killed < FROM_OUTSIDE and workers[place].alive:
-            next_kill += (TRANSFERS - 200) // FROM_OUTSIDE
+            next_kill += STEP
             workers[place].kill()
             workers[place] = start(fleet)
             killed += 1
-        return done == TRANSFERS
+            more = calls[len(jobs) :] if killed == FROM_OUTSIDE else calls[len(jobs) : len(jobs) + STEP]
+            jobs.extend(app.named("transfer").using(max_attempts=100).enqueue_many(more))
+        return done
 
-    eventually(all_made, within=2 * PATIENCE)
+    grown(looked_after, TRANSFERS)
     assert died + killed >= 30, (died, killed)
     steps = [[job.id for job in jobs[step : step + 500]] for step in range(0, TRANSFERS, 500)]
     assert Counter(row.state for ids in steps for row in app.store.get(ids)) == {State.SUCCEEDED: TRANSFERS}

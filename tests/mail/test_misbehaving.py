@@ -148,8 +148,6 @@ def test_nonsense_is_put_off(mailer: MakeMailer, answer: str) -> None:
         assert server.letters == []
 
 
-# -- some of several ----------------------------------------------------------------------------
-
 THREE = ["ada@example.org", "bo@example.org", "cy@example.org"]
 
 

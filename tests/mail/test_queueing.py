@@ -85,7 +85,7 @@ def test_a_worker_that_is_killed_in_the_middle_loses_no_letter(tmp_path: Path, m
             assert worker.wait(30) == -signal.SIGKILL
         assert server.hold is not None
         server.hold.set()
-        with working(app, lease=1.0):
+        with working(app, lease=5.0):
             first.wait(timeout=30)
             second.wait(timeout=30)
     assert (first.status, second.status) == (State.SUCCEEDED, State.SUCCEEDED)
@@ -169,9 +169,6 @@ def test_a_password_shows_nowhere_where_variables_are_shown() -> None:
 def test_the_environment_says_where_mail_goes(app: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("ROTA_MAIL_URL", "smtp://shop:sesame@smtp.example.com")
     assert repr(Mailer(app)) == "<Mailer deliver to smtp.example.com:587>"
-
-
-# -- for development ----------------------------------------------------------------------------
 
 
 def test_a_folder_has_each_letter_as_a_file_in_order(app: Rota, tmp_path: Path, mailer: MakeMailer) -> None:

@@ -20,9 +20,6 @@ NOW: Micros = 1_750_000_000 * SECOND
 MINUTE, HOUR = 60 * SECOND, 3_600 * SECOND
 
 
-# -- the table ----------------------------------------------------------------------------------
-
-
 def usage_before(vector: Vector) -> dict[Instance, Usage]:
     """What the earlier jobs of a vector left of each instance."""
     found: dict[Instance, Usage] = {}
@@ -73,8 +70,6 @@ def _offset(moment: Micros | None) -> Micros | None:
 def test_every_vector_has_a_name_of_its_own() -> None:
     assert len({vector.name for vector in VECTORS}) == len(VECTORS) >= 40
 
-
-# -- whatever happens ---------------------------------------------------------------------------
 
 LIMITS = ("a", "b", "r", "s")
 KEYS = ("", "1", "2")
@@ -354,9 +349,6 @@ def test_the_work_grows_with_the_jobs_and_their_limits_alone(jobs: int) -> None:
     admission = admit([Candidate(f"{n}", needed) for n in range(jobs)], sizes, usage, NOW, MANY)
     assert len(admission.held) == jobs - jobs // 2
     assert usage.asked <= 2 * jobs * len(LIMITS)
-
-
-# -- sleep --------------------------------------------------------------------------------------
 
 
 @pytest.mark.parametrize(

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from rota.clock import SECOND
-from rota.model import JobRow, LimitRow, State, WorkerRow
+from rota.model import JobRow, LimitRow, PauseRow, Seal, State, WorkerRow
 from rota.rules.explain import explain
 from rota.rules.rooms import Room, look
 from rota.rules.sizes import Concurrency, Rate, Size
@@ -150,9 +150,6 @@ def test_a_queued_job_says_that_its_limit_is_full_already() -> None:
     assert explain(job(State.QUEUED), NOW, LIVE, room(Concurrency(2), 1), ahead=0).sentences[1].startswith("It is the next")
 
 
-# -- rooms --------------------------------------------------------------------------------------
-
-
 def test_a_size_that_was_set_counts_and_one_of_another_kind_does_not() -> None:
     row = LimitRow("dock", "", 2, 0)
     assert (look(row, [], Concurrency(2), Concurrency(3), NOW).size, look(row, [], None, Concurrency(3), NOW).size) == (
@@ -172,3 +169,52 @@ def test_a_room_whose_time_of_closing_is_over_is_open() -> None:
 
 def test_a_room_that_only_the_end_of_a_job_opens_has_no_moment_for_that() -> None:
     assert (room(Concurrency(1), 1).full, room(Concurrency(1), 1).opens_at) == (True, None)
+
+
+LEAVING = Seal("s", "sqlite:///old.db", "sqlite:///new.db", NOW - MINUTE, leaving=True)
+MOVING = (
+    "The jobs of this store are being moved to sqlite:///new.db since 2030-03-17 17:45:40 UTC: go on there when `rota move` is "
+    "done"
+)
+REASON = f"{MOVING}; that is why it does not run here, with or without workers."
+
+
+@pytest.mark.parametrize(
+    ("waiting", "then"),
+    [
+        (job(State.QUEUED), [SINCE]),
+        (job(State.SCHEDULED), [SINCE]),
+        (job(State.SCHEDULED, due=NOW + 90 * MINUTE), ["It is due at 2030-03-17 19:16:40+00:00, in 90 min."]),
+        (HELD, [SINCE, "Limit 'dock' holds it."]),
+    ],
+)
+@pytest.mark.parametrize("workers", [[], LIVE, [worker(queues=["mail"])], [worker("pack")]])
+def test_beneath_a_seal_it_is_said_first_that_the_jobs_are_moved_and_nothing_of_workers(
+    waiting: JobRow, then: list[str], workers: list[WorkerRow]
+) -> None:
+    found = explain(waiting, NOW, workers, room(Concurrency(2), 2), ["a", "b"], ahead=3, seal=LEAVING)
+    assert found.sentences == [REASON, *then]
+    assert found.seal == LEAVING
+
+
+def test_beneath_a_seal_a_pause_is_told_and_no_way_to_end_it() -> None:
+    for until, end in ((None, ""), (NOW + MINUTE, ", until 2030-03-17 17:47:40+00:00, for another 60 s")):
+        pause = PauseRow("goods", NOW - 30 * SECOND, until, "Ada")
+        said = explain(job(State.QUEUED), NOW, pause=pause, seal=LEAVING).sentences
+        assert said == [REASON, SINCE, f"Queue 'goods' has been paused by Ada for 30 s{end}."]
+
+
+def test_beneath_a_seal_a_running_job_is_the_next_stores() -> None:
+    running = job(State.RUNNING, claim=2, claimed_at=NOW - 3 * SECOND, worker="w1")
+    taken = "The lease of that worker ran out before jobs were moved: the first worker where they go takes the job back."
+    for workers, name in (([worker(lease=-9 * SECOND)], "host:1 (w1)"), ([], "w1")):
+        said = explain(running, NOW, workers, seal=LEAVING).sentences
+        assert said == [REASON, f"It began 3.0 s ago on worker {name}, attempt 2 of 5. {taken}"]
+
+
+def test_beneath_a_seal_a_finished_job_says_where_the_jobs_are_and_how_it_ended() -> None:
+    """Why it does not run is no question, and to run it again would be refused."""
+    ended = job(State.FAILED, claim=5, took=4, reason="no", finished_at=NOW - 300 * SECOND)
+    [where, how] = explain(ended, NOW, seal=LEAVING).sentences
+    assert where == f"{MOVING}."
+    assert how.startswith("It failed 5 min ago")

@@ -28,6 +28,7 @@ def store_url(shared_url: str) -> str:
 
 @pytest.fixture
 def postgres(postgres_server: PostgresServer) -> Iterator[tuple[Store, Connection]]:
+    """For transactions beside which others write: a SQLite file has but one writer."""
     with postgres_server.schema() as url:
         store = open_store(url)
         store.open()
@@ -160,9 +161,6 @@ def test_a_second_finish_is_one_also_where_the_job_was_retried_by_hand(store: St
             finish_on(own, store, worker, job.id)
         own.rollback()
     assert state(store, job.id) is State.RUNNING
-
-
-# -- nobody waits: on Postgres, for a SQLite file has but one writer -----------------------------
 
 
 def test_nothing_that_a_worker_does_waits_for_the_transaction(postgres: tuple[Store, Connection]) -> None:

@@ -56,7 +56,7 @@ def test_a_worker_under_which_the_tables_are_changed_beyond_it_ends_in_words(
     go = threading.Event()
     app.task(lambda: go.wait(20), name="long")
     job = app.send("long")
-    worker = Worker(app, lease=1.5, shutdown_timeout=20)
+    worker = Worker(app, lease=6, shutdown_timeout=20)
     worker.start()
     eventually(lambda: job.refresh().status is State.RUNNING)
     migrated(url, "-- Older processes end.\n")

@@ -15,7 +15,7 @@ from rota.rules.limits import Limit
 from rota.rules.sizes import Concurrency
 from rota.stores import open_store
 from rota.stores.base import Store
-from rota.testing.contract.limits import MAIL, ONE, admit, ended, job, mail, settled, worker_of
+from rota.testing.contract.limit_scene import MAIL, ONE, admit, ended, job, mail, settled, worker_of
 from rota.testing.contract.scene import NOW, put
 
 HOUR = 3_600_000_000

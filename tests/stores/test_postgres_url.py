@@ -80,10 +80,17 @@ def test_a_url_that_cannot_be_right_is_refused_and_its_password_is_not_told(url:
     assert "URL" in told[0]
 
 
-@pytest.mark.parametrize("url", ["sqlite://[/jobs.db", "sqlite://[x]y/jobs.db"])
-def test_brackets_where_none_can_be_are_refused_in_words(url: str) -> None:
+@pytest.mark.parametrize(
+    "url", ["sqlite://[/jobs.db", "sqlite://[x]y/jobs.db", "sqlite:jobs.db", "sqlite:/jobs.db", "sqlite://jobs.db"]
+)
+def test_a_url_of_sqlite_that_cannot_be_right_is_refused_in_words(url: str) -> None:
     with pytest.raises(ConfigError, match=r"names no file: write sqlite:///relative\.db"):
         open_store(url)
+
+
+def test_a_store_in_memory_has_a_url_of_its_own() -> None:
+    with pytest.raises(ConfigError, match="write memory://"):
+        open_store("sqlite:///:memory:")
 
 
 @pytest.mark.parametrize(
@@ -180,3 +187,14 @@ def test_the_environment_counts_where_the_url_says_nothing(monkeypatch: pytest.M
     monkeypatch.setenv("PGDATABASE", "shop")
     assert read_url("postgresql://").place == "db1,db2/shop"
     assert read_url("postgresql://db3/").place == "db3/shop"
+
+
+@pytest.mark.parametrize("userinfo", ["shop:secret", "shop:secret#1", "shop:secret?1", "shop:", ":secret"])
+def test_what_is_shown_of_a_url_has_no_password(userinfo: str) -> None:
+    store = open_store(f"postgresql://{userinfo}@db1:5432,db2/jobs?sslpassword=secret&password=secret&application_name=a")
+    assert store.url == f"postgresql://{userinfo.partition(':')[0]}@db1:5432,db2/jobs?application_name=a"
+
+
+def test_a_url_that_cannot_be_right_is_refused() -> None:
+    with pytest.raises(ConfigError, match="colour"):
+        open_store("postgresql://h/db?colour=red")

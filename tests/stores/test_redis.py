@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 
 import pytest
 from redis import Redis
 
-from redis_servers import RedisServer, serving
+from redis_servers import RedisServer
 from rota.errors import SchemaMismatch
 from rota.model import Ask, Edit, Ended, Failed, Failure, Move, NewJob, Report, Seal, State, Succeeded, TaskRow
 from rota.stores import open_store
@@ -38,32 +37,14 @@ LASTING = {"{rota}:version", "{rota}:tasks"}
 MANY = 5_000
 
 
-@pytest.fixture(scope="module")
-def server() -> Iterator[RedisServer]:
-    with serving() as server:
-        yield server
-
-
 @pytest.fixture
-def keys(server: RedisServer) -> Iterator[Redis]:
-    """What sees the keys themselves; there are none at first."""
-    with server.client() as client:
-        client.flushall()
-        yield client
-
-
-@pytest.fixture
-def store(server: RedisServer, keys: Redis) -> Iterator[Store]:
-    with closing(open_store(server.url())) as store:
-        store.open()
-        yield store
+def store_url(server: RedisServer, keys: Redis) -> str:
+    """Where `store` is."""
+    return server.url()
 
 
 def left(keys: Redis) -> set[str]:
     return set(keys.scan_iter("*", count=1_000))
-
-
-# -- nothing is left over -----------------------------------------------------------------------
 
 
 @pytest.mark.parametrize("outcome", ["succeeded", "failed", "cancelled"])
@@ -115,9 +96,6 @@ def test_keys_of_another_prefix_are_left_alone(server: RedisServer, store: Store
         assert other.get([mine]) == store.get([theirs]) == []
         assert ids(claim(other, join(other))) == [theirs]
     assert {key.partition(":")[0] for key in left(keys)} == {"{rota}", "{other}"}
-
-
-# -- what others do to the server ---------------------------------------------------------------
 
 
 def test_a_server_that_forgot_the_scripts_is_told_them_again(store: Store, keys: Redis) -> None:
@@ -172,9 +150,6 @@ def test_a_store_that_was_emptied_is_one_without_jobs(store: Store, keys: Redis)
     assert state(store, queued(store)) is State.QUEUED
 
 
-# -- the layout ---------------------------------------------------------------------------------
-
-
 def test_a_newer_layout_is_refused_where_this_rota_does_not_know_it(server: RedisServer, store: Store, keys: Redis) -> None:
     worker = join(store)
     keys.hset("{rota}:version", mapping={"version": 2, "needs": 1})
@@ -208,9 +183,6 @@ def test_the_steps_that_make_the_layout_are_commands(server: RedisServer, keys: 
         command, key, *fields = text.replace('"', "").split()
         keys.execute_command(command, key, *fields)
         store.open()
-
-
-# -- sizes --------------------------------------------------------------------------------------
 
 
 def test_a_small_job_weighs_less_than_five_hundred_bytes(store: Store, keys: Redis) -> None:
@@ -261,7 +233,7 @@ def test_a_moment_at_the_end_of_the_calendar_is_kept_to_the_microsecond(store: S
     seal = Seal("a move", "there", "here", NOW, leaving=False)
     store.seal(seal)
     assert store.load(seal.id, wholes, now=NOW) == 2
-    store.unseal(seal.id)
+    store.unseal(seal)
     assert (row(store, near).due, row(store, far).due) == (last - 1, last)
     store.edit(Edit(run_at=5), [near, far], now=NOW)
     assert [each.due for each in claim(store, join(store))] == [5, 5]
@@ -278,14 +250,16 @@ def test_a_success_takes_back_the_reason_of_an_earlier_attempt(store: Store) -> 
     assert (row(store, job.id).reason, row(store, job.id).claim) == (None, 2)
 
 
-# -- connections --------------------------------------------------------------------------------
-
-
 def test_no_more_connections_are_open_than_allowed(server: RedisServer, keys: Redis) -> None:
     before = len(server.clients())
     with closing(open_store(server.url(), max_size=2)) as store, ThreadPoolExecutor(16) as threads:
         list(threads.map(lambda _: put(store, new()), range(500)))
         assert 1 <= len(server.clients()) - before <= 2
+
+
+def test_many_jobs_that_come_in_together_are_waited_for_longer_than_one(server: RedisServer, keys: Redis) -> None:
+    with closing(open_store(server.url(), timeout=0.1)) as store:
+        assert len(store.insert(new() for _ in range(40_000))) == 40_000
 
 
 def test_a_store_that_is_closed_leaves_no_connection(server: RedisServer, keys: Redis) -> None:

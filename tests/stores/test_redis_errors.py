@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import socket
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, suppress
 
 import pytest
@@ -54,6 +56,11 @@ def test_without_a_password_where_one_is_needed_the_user_is_refused(server: Redi
     refused(f"redis://127.0.0.1:{server.port}", StoreUnavailable, "refuses this user")
 
 
+def test_a_server_whose_commands_were_renamed_is_told_without_what_it_was_sent() -> None:
+    with serving(rename_command='EVALSHA ""') as server:
+        refused(server.url(), StoreError, r"has no such command \(unknown command 'EVALSHA'\): .*renamed or taken away")
+
+
 def test_a_database_that_is_not_there_is_told(server: RedisServer) -> None:
     refused(server.url(database=99), StoreError, "has no such database .*: correct its number in the URL")
 
@@ -67,9 +74,25 @@ def test_a_host_that_is_not_known_is_told() -> None:
     refused("redis://no-such-host.invalid", StoreUnavailable, "is not known here .*: correct its name")
 
 
+@pytest.mark.parametrize("answer", [b"HTTP/1.1 400 Bad Request\r\n\r\n", b"\x15\x03\x01\x00\x02\x02\x50"])
+def test_what_is_no_redis_is_told(answer: bytes) -> None:
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+
+        def speak() -> None:
+            with listener.accept()[0] as connection:
+                connection.recv(1_000)
+                connection.sendall(answer)
+                connection.recv(1_000)  # until the other side has read it and left
+
+        with ThreadPoolExecutor(1) as pool:
+            spoken = pool.submit(speak)
+            refused(f"redis://127.0.0.1:{listener.getsockname()[1]}", StoreError, "does not speak as Redis does .*rediss://")
+            spoken.result(30)
+
+
 def test_what_speaks_no_tls_is_told_to_those_who_want_it(server: RedisServer) -> None:
     url = server.url().replace("redis://", "rediss://")
-    refused(url, StoreUnavailable, "that it has TLS where the URL asks for that", timeout=0.5)
+    refused(url, StoreUnavailable, "that it has TLS where the URL asks for that", connect_timeout=0.5)
 
 
 def test_a_certificate_of_a_stranger_is_refused() -> None:
@@ -77,6 +100,11 @@ def test_a_certificate_of_a_stranger_is_refused() -> None:
         refused(f"rediss://127.0.0.1:{server.port}", StoreUnavailable, "cannot be made as secure as it must be .*ssl_ca_certs")
         with closing(open_store(server.url())) as store:
             store.open()
+        refused(f"redis://127.0.0.1:{server.port}", StoreUnavailable, "cannot be reached .*rediss:// where the port has TLS")
+        missing = server.url().replace("authority.pem", "other.pem")
+        refused(missing, StoreError, "names for TLS is not there .*: correct ssl_ca_certs")
+        server.authority.write_text("no certificate")
+        refused(server.url(), StoreError, "cannot be made as secure as it must be .*ssl_ca_certs")
 
 
 def test_a_server_that_stands_still_is_away() -> None:
@@ -157,6 +185,11 @@ def test_sentinels_that_do_not_know_the_service_are_told_apart_from_a_server_tha
     refused(f"redis+sentinel://{host}:{port}/rota", StoreUnavailable, "none of the Sentinels at")
 
 
+def test_what_a_sentinel_refuses_is_told_without_the_drivers_settings(server: RedisServer) -> None:
+    told = rf"\(No master found for 'shop' : 127\.0\.0\.1:{server.port} - [^<]*\): .*sentinel_password in the URL"
+    refused(f"redis+sentinel://127.0.0.1:{server.port}/shop", StoreUnavailable, told)
+
+
 @pytest.mark.parametrize(
     ("error", "kind", "told"),
     [
@@ -168,7 +201,9 @@ def test_sentinels_that_do_not_know_the_service_are_told_apart_from_a_server_tha
         ),
         (redis.exceptions.MasterDownError("Link with MASTER is down"), StoreUnavailable, "lost its primary"),
         (redis.ResponseError("NOREPLICAS Not enough good replicas to write."), StoreUnavailable, "min-replicas-to-write"),
-        (redis.exceptions.MovedError("866 10.0.0.2:6379"), StoreError, "point the URL at the one that it names"),
+        (redis.exceptions.MovedError("866 10.0.0.2:6379"), StoreUnavailable, "and names 10.0.0.2:6379 (866"),
+        (redis.exceptions.AskError("866 10.0.0.2:6379"), StoreUnavailable, "and names 10.0.0.2:6379 (866"),
+        (redis.exceptions.ClusterCrossSlotError("Keys in request"), StoreError, "what is between must heed their braces"),
         (redis.exceptions.ClusterDownError("The cluster is down"), StoreUnavailable, "cannot serve the jobs now"),
         (
             redis.exceptions.TryAgainError("Multiple keys while rehashing"),

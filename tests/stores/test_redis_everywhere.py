@@ -10,8 +10,8 @@ from contextlib import AbstractContextManager, closing, contextmanager
 
 import pytest
 
-from redis_servers import RedisServer, Sentinel, serving
-from redis_versions import VERSIONS
+from redis_servers import Listen, RedisServer, Sentinel, serving
+from redis_versions import FETCHING, VERSIONS
 from rota import Limit, Retry, Rota, current_job
 from rota.clock import SECOND
 from rota.ids import new_id
@@ -19,6 +19,8 @@ from rota.model import Ask, Move, NewJob, State, WorkerRow
 from rota.stores import open_store
 from rota.stores.base import Store
 from working import eventually, working
+
+pytestmark = pytest.mark.timeout(FETCHING)
 
 RULES = "on >secret ~{rota}* &{rota}* +@read +@write +@scripting +@pubsub +@connection +@transaction +time +info"
 """A user who may touch nothing outside the prefix."""
@@ -28,9 +30,6 @@ DAY = 24 * 3_600 * SECOND
 
 Way = Callable[[], AbstractContextManager[tuple[str, RedisServer]]]
 """Starts a server, and tells the URL by which a store is reached there."""
-
-
-# -- every server -------------------------------------------------------------------------------
 
 
 @contextmanager
@@ -80,6 +79,16 @@ def test_every_version_does_all_of_it(name: str) -> None:
 def test_every_way_to_a_server_leads_to_all_of_it(way: Way) -> None:
     with way() as (url, server):
         do_all_of_it(url, server)
+
+
+@pytest.mark.parametrize("listen", ["tcp", "tls"])
+def test_a_url_that_says_valkey_leads_to_the_same_store(listen: Listen) -> None:
+    with serving(listen=listen) as server:
+        with Rota(server.url()) as app:
+            job = app.send("count", 1)
+        with Rota(server.url().replace("redis", "valkey", 1)) as app:
+            assert app.url.startswith("valkey")
+            assert app.get(job.id).status is State.QUEUED
 
 
 def do_all_of_it(url: str, server: RedisServer) -> None:
@@ -185,9 +194,6 @@ def now_of(app: Rota) -> int:
 def keys(server: RedisServer) -> set[str]:
     with server.client() as client:
         return set(client.scan_iter("*", count=1_000))
-
-
-# -- many at once -------------------------------------------------------------------------------
 
 
 def test_fifty_threads_share_a_few_connections(redis_server: RedisServer) -> None:

@@ -17,6 +17,7 @@ from rota.stores import open_store
 from rota.stores.base import Line, Store
 from rota.testing.contract.lines import SOON, answered, line_of, rung
 from rota.testing.contract.scene import LEASE, NOW, finish, join, new, put, queued, row, state
+from working import eventually
 
 AWHILE = 0.05
 """Seconds in which what is not to come would have come."""
@@ -173,14 +174,22 @@ def test_a_pause_takes_all_offers_back(store: Store) -> None:
         assert state(store, queued(store)) is State.QUEUED
 
 
-def test_what_was_handed_over_comes_with_the_next_answer_where_no_claim_was_ready(store: Store) -> None:
+def test_who_claims_nothing_any_more_takes_the_offer_back(store: Store) -> None:
+    """As a worker does that was stopped, while its bodies end."""
+    worker = sleeper(store)
+    with line_of(store) as line:
+        assert not offer(line, worker)
+        assert not rung(line, AWHILE)
+        assert state(store, queued(store)) is State.QUEUED
+
+
+def test_what_was_handed_over_to_who_claims_nothing_any_more_goes_back(store: Store) -> None:
     worker = sleeper(store)
     with line_of(store) as line:
         assert not offer(line, worker)
         job = queued(store)
-        assert rung(line, SOON)
-        line.post(worker, [], Ask(worker, ("other",), 1))
-        assert [claimed.id for claimed in answered(line).claimed] == [job]
+        eventually(lambda: not rung(line, AWHILE) and state(store, job) is State.QUEUED)
+        assert row(store, job).excused == 1
 
 
 def test_what_was_handed_over_and_never_read_goes_back_with_the_worker(store: Store) -> None:

@@ -2,21 +2,32 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
-from contextlib import closing
+from collections.abc import Callable, Mapping
 
 import pytest
 from redis import Redis
 
-from redis_servers import RedisServer, serving
+from redis_servers import RedisServer
 from rota.clock import SECOND
 from rota.model import Ample, Ask, Ended, LimitRow, Move, Report, Seal, State, Succeeded
 from rota.rules.instances import Instance
 from rota.rules.limits import Limit
 from rota.rules.sizes import Concurrency, Size
-from rota.stores import open_store
 from rota.stores.base import Store
-from rota.testing.contract.limits import MAIL, ONE, admit, close, ended, job, mail, room, running_and_held, settled, worker_of
+from rota.testing.contract.limit_scene import (
+    MAIL,
+    ONE,
+    admit,
+    close,
+    end,
+    ended,
+    job,
+    mail,
+    room,
+    running_and_held,
+    settled,
+    worker_of,
+)
 from rota.testing.contract.scene import LEASE, MINUTE, NOW, OUTCOMES, change, ids, put, row
 from rota.testing.limits import Declares
 
@@ -25,34 +36,16 @@ EACH_TENANT = mail(concurrency=Limit(1, key=lambda tenant: tenant, name="tenant"
 MANY = 4_000
 
 
-@pytest.fixture(scope="module")
-def server() -> Iterator[RedisServer]:
-    with serving() as server:
-        yield server
-
-
 @pytest.fixture
-def keys(server: RedisServer) -> Iterator[Redis]:
-    """What sees the keys themselves; there are none at first."""
-    with server.client() as client:
-        client.flushall()
-        yield client
-
-
-@pytest.fixture
-def store(server: RedisServer, keys: Redis) -> Iterator[Store]:
-    with closing(open_store(server.url())) as store:
-        store.open()
-        yield store
+def store_url(server: RedisServer, keys: Redis) -> str:
+    """Where `store` is."""
+    return server.url()
 
 
 def ample(store: Store, worker: str, enough: int, limit: int = 10) -> list[str]:
     """What a claim takes that does not look at each job: `mail` has a room with so many places before it is refused."""
     asked = Ask(worker, ("default",), limit, ample=Ample(((MAIL, "", enough),), {"mail": ((MAIL, ""),)}))
     return ids(store.finish(worker, [], asked, now=NOW).claimed)
-
-
-# -- claims that do not look at each job --------------------------------------------------------
 
 
 def test_an_ample_claim_takes_places_and_leaves_other_tasks_without(store: Store) -> None:
@@ -84,6 +77,30 @@ def test_an_ample_claim_is_refused_where_the_room_is_closed_or_holds_jobs(store:
     settled(store, worker, ONE)
     close(store, [Instance(MAIL)], 1, NOW - MINUTE)
     assert ample(store, worker, 100) == []
+
+
+def test_an_ample_claim_takes_what_stands_before_the_first_job_of_a_room_that_is_full(store: Store) -> None:
+    worker = worker_of(store)
+    put(store, job(), job())
+    assert len(settled(store, worker, ONE)) == 1
+    before, behind = [job("other", priority=1), job("other", priority=1, key="k")], job("other", priority=-1)
+    put(store, job(), *before, behind)
+    assert ample(store, worker, 100) == [each.id for each in before]
+    assert ample(store, worker, 100) == []
+    assert ids(settled(store, worker, ONE)) == [behind.id]
+    assert room(store, MAIL).held == 2
+
+
+def test_an_ample_claim_comes_after_held_jobs_that_may_have_room(store: Store) -> None:
+    worker = worker_of(store)
+    put(store, job(), job())
+    [running] = settled(store, worker, ONE)
+    put(store, job("other"))
+    end(store, worker, running)
+    assert ample(store, worker, 100) == []
+    assert len(settled(store, worker, ONE)) == 2
+    put(store, job("other"))
+    assert len(ample(store, worker, 100)) == 1
 
 
 @pytest.mark.parametrize("way", ["succeeded", "dropped", "failed", "left", "lost", "reported"])
@@ -120,9 +137,6 @@ def test_the_places_of_an_ample_claim_leave_with_the_job(store: Store) -> None:
     store.seal(Seal("m", "a", "b", NOW, leaving=True))
     [whole] = store.dump(None, 10)
     assert (whole.job.id, whole.job.state, whole.places) == (id, State.RUNNING, ((MAIL, ""),))
-
-
-# -- what comes between the steps of a claim ----------------------------------------------------
 
 
 class Meanwhile:
@@ -177,9 +191,6 @@ def test_a_worker_that_is_taken_for_dead_while_it_claims_gets_nothing(store: Sto
     assert store.rooms() == []
 
 
-# -- what a claim costs -------------------------------------------------------------------------
-
-
 def test_what_a_claim_does_is_no_more_where_much_is_held(store: Store, keys: Redis) -> None:
     worker = worker_of(store)
 
@@ -216,9 +227,6 @@ def test_a_held_job_whose_key_somebody_deleted_keeps_no_other_from_its_place(sto
     taken = settled(store, worker, ONE) or settled(store, worker, ONE, now=NOW + MINUTE)
     assert ids(taken) == [jobs[2].id]
     assert running_and_held(store, MAIL) == (1, 1)
-
-
-# -- rooms --------------------------------------------------------------------------------------
 
 
 def test_more_rooms_than_one_step_reads_are_told_and_pruned(store: Store) -> None:

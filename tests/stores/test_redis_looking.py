@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 from redis import Redis
 
-from redis_servers import RedisServer, serving
+from redis_servers import RedisServer
 from rota.clock import SECOND, Micros
 from rota.model import (
     FINAL,
@@ -65,25 +65,10 @@ LAST = "ffffffff-ffff-7fff-bfff-ffffffffffff"
 """No job sorts after it: a page that begins here is one of which it is not known how many jobs are on it."""
 
 
-@pytest.fixture(scope="module")
-def server() -> Iterator[RedisServer]:
-    with serving(appendonly="no") as server:
-        yield server
-
-
 @pytest.fixture
-def keys(server: RedisServer) -> Iterator[Redis]:
-    """What sees the keys themselves; there are none at first."""
-    with server.client() as client:
-        client.flushall()
-        yield client
-
-
-@pytest.fixture
-def store(server: RedisServer, keys: Redis) -> Iterator[Store]:
-    with closing(open_store(server.url())) as store:
-        store.open()
-        yield store
+def store_url(server: RedisServer, keys: Redis) -> str:
+    """Where `store` is."""
+    return server.url()
 
 
 def crowded(store: Store) -> dict[str, JobRow]:
@@ -121,9 +106,6 @@ def matching(rows: dict[str, JobRow], which: Filter) -> list[str]:
         and which.task in (None, rows[id].task)
         and which.worker in (None, rows[id].worker)
     ]
-
-
-# -- every way finds the same -------------------------------------------------------------------
 
 
 def test_whatever_is_looked_for_among_many_jobs_is_found_newest_first(store: Store, keys: Redis) -> None:
@@ -196,7 +178,7 @@ def test_the_jobs_of_a_worker_that_is_not_known_are_found_and_counted(store: Sto
     seal = Seal("1", "there", "here", NOW, leaving=False)
     store.seal(seal)
     assert store.load("1", [moved], now=NOW) == 1
-    store.unseal("1")
+    store.unseal(seal)
     assert store.unfinished() == [Unfinished("mail", State.RUNNING, worker, 1, NOW)]
     assert store.counts() == [Count("mail", "tests.task", State.RUNNING, 1, NOW)]
     assert ids(store.find(Filter((State.RUNNING,)), 10)) == ids(store.find(Filter(worker=worker), 10)) == [claimed.id]
@@ -205,9 +187,6 @@ def test_the_jobs_of_a_worker_that_is_not_known_are_found_and_counted(store: Sto
     store.leave(worker, now=NOW)
     change(store, Move.DELETE, claimed.id)
     assert left(keys) == {"{rota}:version"}
-
-
-# -- counting -----------------------------------------------------------------------------------
 
 
 def test_counts_and_the_oldest_of_each_kind_are_as_every_job_says(store: Store) -> None:
@@ -256,9 +235,6 @@ def test_what_flowed_is_counted_to_the_last_job(store: Store) -> None:
         assert ended == sum(many for at, many in moments.items() if at > NOW + 6 - span)
     assert ids(store.latest(State.SUCCEEDED, 1_500)) == ids(store.latest(State.SUCCEEDED, 5_000))[:1_500]
     assert len(store.latest(State.SUCCEEDED, 5_000)) == 2_450
-
-
-# -- no step keeps the server for long ----------------------------------------------------------
 
 
 def test_no_script_looks_at_more_than_a_thousand_jobs(store: Store, server: RedisServer) -> None:
@@ -352,9 +328,6 @@ def watched(server: RedisServer) -> Iterator[list[Script]]:
                     scripts[-1].jobs += told.count(":job:")
                 elif name not in ("MSET", "DEL"):
                     scripts[-1].members += told.count(" ")
-
-
-# -- nothing is left over -----------------------------------------------------------------------
 
 
 def left(keys: Redis) -> set[str]:

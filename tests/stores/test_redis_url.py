@@ -54,6 +54,23 @@ def address(**fields: object) -> Address:
                 sentinel=Sentinel("jobs", "s", SECRET),
             ),
         ),
+        ("valkey://me@db/1", address(shown="valkey://me@db/1", hosts=(("db", 6379),), db=1, username="me")),
+        (
+            "valkeys://:S3cr3t@db?ssl_ca_certs=/a",
+            address(shown="valkeys://db?ssl_ca_certs=/a", hosts=(("db", 6379),), password=SECRET, tls={"ssl_ca_certs": "/a"}),
+        ),
+        *(
+            (
+                f"{name}+sentinel://one/jobs",
+                address(
+                    shown=f"{name}+sentinel://one/jobs",
+                    hosts=(("one", 26379),),
+                    tls=tls,
+                    sentinel=Sentinel("jobs", None, None),
+                ),
+            )
+            for name, tls in (("valkey", None), ("valkeys", {}))
+        ),
         (
             "rediss+sentinel://one/jobs",
             address(
@@ -76,12 +93,19 @@ def test_a_url_means_what_it_says(url: str, meant: Address) -> None:
         ("redis:db", "cannot be read"),
         (f"redis://me:{SECRET}/@db", "cannot be read"),
         (f"redis://me:{SECRET}@db:port", "cannot be read"),
+        (f"redis://me:pa@{SECRET}@db", "cannot be read"),
+        (f"redis://me:12/{SECRET}@db", "cannot be read"),
+        (f"redis://me:12?{SECRET}@db", "cannot be read"),
+        (f"redis://me:12?a@{SECRET}=1@db", "cannot be read"),
+        (f"redis+sentinel://me:pa@{SECRET}@one,two/jobs", "cannot be read"),
         ("redis://db:0", "cannot be read"),
         ("redis://db:65536", "cannot be read"),
         ("redis://db#x", "cannot be read"),
         ("redis://db/jobs", "the database 'jobs' .* is no number"),
         ("redis://db?prefix", "'prefix' .* says nothing; after the . may stand prefix, db"),
+        ("redis://db?prefix=", "'prefix' .* says nothing"),
         ("redis://db?schema=x", "'schema' .* is not known"),
+        ("redis://db?timeout=3", r"timeout cannot stand in the Redis URL: .* keyword, as in Rota\(url, timeout=…\)"),
         ("redis://db?ssl_ca_certs=/a", "without TLS there is nothing to check; write rediss://"),
         ("rediss://db?ssl_check_hostname=1", "neither true nor false"),
         ("rediss://db?ssl_cert_reqs=some", "none of none, optional, required"),

@@ -18,9 +18,10 @@ from rota import Rota
 from rota.clock import SECOND
 from rota.errors import ConfigError, SchemaMismatch, StoreError, StoreUnavailable
 from rota.ids import new_id
-from rota.model import Ask, Ended, NewJob, State, Succeeded, WorkerRow
-from rota.stores import mounts, open_store, queries
+from rota.model import Ask, Ended, NewJob, Seal, State, Succeeded, WorkerRow
+from rota.stores import mounts, open_store, queries, sqlite_sealing
 from rota.stores.base import Store
+from rota.stores.database import Params, Row, Run
 from rota.stores.sql import SqlStore
 from rota.stores.sqlite import SqliteDatabase
 from rota.stores.sqlite_engine import FileEngine
@@ -63,9 +64,6 @@ def store(url: str) -> Iterator[Store]:
     store.open()
     yield store
     store.close()
-
-
-# -- the file -----------------------------------------------------------------------------------
 
 
 def test_a_missing_directory_is_named(tmp_path: Path) -> None:
@@ -136,9 +134,6 @@ def test_it_works_without_a_write_ahead_log(path: Path, url: str) -> None:
     store.close()
 
 
-# -- locks --------------------------------------------------------------------------------------
-
-
 def _create(url: str, barrier: threading.Barrier) -> None:
     barrier.wait()
     store = open_store(url)
@@ -186,9 +181,6 @@ def test_an_idle_claim_and_promotion_write_nothing(store: Store) -> None:
     line.close()
 
 
-# -- a full disk --------------------------------------------------------------------------------
-
-
 def test_a_full_disk_refuses_clearly_and_loses_nothing(store: Store) -> None:
     me = worker(store)
     store.insert([job() for _ in range(10)])
@@ -225,9 +217,6 @@ def test_heavy_jobs_are_claimed_beside_light_ones(store: Store) -> None:
     assert [len(claimed.args) - 2 for claimed in store.claim(Ask(me, ("q",), 10))] == sizes
 
 
-# -- forks --------------------------------------------------------------------------------------
-
-
 def test_a_forked_child_opens_anew(url: str) -> None:
     code = f"""if True:
         import os
@@ -246,9 +235,6 @@ def test_a_forked_child_opens_anew(url: str) -> None:
     """
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=False)
     assert done.stdout.strip() == "[4]", done.stderr
-
-
-# -- twins --------------------------------------------------------------------------------------
 
 
 def test_a_twin_outlives_its_store(url: str) -> None:
@@ -284,3 +270,27 @@ def test_asking_whether_the_file_is_there_makes_none(path: Path) -> None:
     store.open()
     assert store.there()
     store.close()
+
+
+def test_a_seal_that_goes_while_it_is_looked_at_is_seen_or_not(
+    path: Path, url: str, store: Store, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """It is taken off just when the look knows that it is there, and has not read it."""
+    seal = Seal("a move", url, "sqlite:////there.db", 1, leaving=True)
+    store.seal(seal)
+    look = sqlite_sealing.sealed
+
+    def meanwhile(run: Run) -> Seal | None:
+        def between(query: str, params: Params) -> list[Row]:
+            found = run(query, params)
+            if query == "sealing":
+                other.execute("drop table rota_seal")
+            return found
+
+        monkeypatch.undo()
+        return look(between)
+
+    with closing(sqlite3.connect(path)) as other:
+        monkeypatch.setattr(sqlite_sealing, "sealed", meanwhile)
+        assert store.sealed() in (seal, None)
+        assert store.sealed() is None

@@ -104,9 +104,10 @@ def store(path: Path) -> Iterator[Store]:
 
 
 def _sealed(store: Store, do: Callable[[], object]) -> None:
-    store.seal(Seal("s", "here", "there", 0, leaving=False))
+    seal = Seal("s", "here", "there", 0, leaving=False)
+    store.seal(seal)
     do()
-    assert store.unseal("s")
+    assert store.unseal(seal)
 
 
 def test_after_each_operation_the_log_can_be_emptied(path: Path, store: Store) -> None:

@@ -14,7 +14,7 @@ from rota.errors import StoreUnavailable
 from rota.ids import new_id
 from rota.model import Ended, State, Succeeded, WorkerRow
 from rota.stores import open_store, queries
-from rota.testing.contract.limits import ONE, admit
+from rota.testing.contract.limit_scene import ONE, admit
 from servers import PostgresServer
 from working import eventually
 

@@ -18,7 +18,7 @@ from rota import Rota
 from working import eventually
 
 TESTS = Path(__file__).parents[1]
-PATIENCE = 40.0
+PATIENCE = 60.0
 SHOP = """
 import os
 import time

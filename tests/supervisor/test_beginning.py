@@ -50,7 +50,7 @@ def test_a_setting_that_cannot_be_right_is_told_in_a_line(yard: Yard, options: t
 def test_closed_standard_streams_are_no_trouble(yard: Yard, app: Rota) -> None:
     parent = yard.start("--processes", "2", before=("sh", "-c", 'exec "$@" 0<&- 1>&- 2>&-', "sh"))
     yard.working(2)
-    assert app.named("quick").enqueue().wait(30).status is State.SUCCEEDED
+    assert app.named("quick").enqueue().wait(60).status is State.SUCCEEDED
     assert parent.stopped() == 0
 
 
@@ -84,5 +84,5 @@ def test_children_find_the_app_where_their_supervisor_was_told_to_look(yard: Yar
     (package / "tasks.py").write_text((tmp_path / "shop.py").read_text())
     job = app.named("quick").enqueue()
     parent = yard.start("--processes", "2", "--app-dir", "src", app="stall.tasks:app")
-    assert job.wait(30).status is State.SUCCEEDED
+    assert job.wait(60).status is State.SUCCEEDED
     assert parent.stopped() == 0

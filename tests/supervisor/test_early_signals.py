@@ -119,7 +119,7 @@ def test_with_nohup_it_goes_on(yard: Yard, app: Rota, seated: Early, options: tu
     (yard.folder / "end").touch()
     if options:
         parent.said("rolling restart: done")
-    assert app.named("quick").enqueue().wait(30).status is State.SUCCEEDED
+    assert app.named("quick").enqueue().wait(60).status is State.SUCCEEDED
     [worker] = psutil.Process(parent.pid).children()
     worker.send_signal(signal.SIGTERM)
     assert parent.wait() == 0

@@ -48,7 +48,7 @@ def test_as_process_one_it_heeds_signals_and_leaves_no_zombies(yard: Yard, app: 
     eventually(lambda: len(app.workers()) == 2, within=PATIENCE)
     supervisor = first_process(outer)
     orphan = yard.folder / "orphan"
-    assert app.named("orphan").enqueue(str(orphan)).wait(30).status is State.SUCCEEDED
+    assert app.named("orphan").enqueue(str(orphan)).wait(60).status is State.SUCCEEDED
     eventually(orphan.exists)
     eventually(lambda: [child.status() for child in supervisor.children()].count(psutil.STATUS_ZOMBIE) == 0)
     eventually(lambda: len(supervisor.children()) == 2)
@@ -93,7 +93,7 @@ def test_it_runs_on_a_system_without_the_signals_and_calls_of_unix(yard: Yard, a
     psutil.Process(first[0]).kill()
     eventually(lambda: len(app.workers()) == 2 and first[0] not in [row.pid for row in app.workers()], within=PATIENCE)
     job = app.named("quick").enqueue()
-    assert job.wait(30).status is State.SUCCEEDED
+    assert job.wait(60).status is State.SUCCEEDED
     assert starts(yard.ledger) == 1
     parent.send(signal.SIGINT)
     assert parent.wait() == 0

@@ -51,7 +51,7 @@ def test_a_process_that_has_grown_too_large_is_replaced_and_the_others_are_not(y
     (yard.folder / "leaks.py").write_text(LEAK)
     parent = yard.start("--processes", str(processes), "--max-memory", "200MB", app="leaks:app")
     before = yard.working(processes)
-    assert app.named("leak").enqueue(300).wait(30).status is State.SUCCEEDED
+    assert app.named("leak").enqueue(300).wait(60).status is State.SUCCEEDED
     [grown] = {line.pid for line in lines(yard.ledger)}
     parent.said(rf"\(pid {grown}\): another process takes its place: it has [23]\d\d MB in memory")
     eventually(lambda: grown not in [row.pid for row in app.workers()] and len(app.workers()) == processes, within=PATIENCE)
@@ -66,9 +66,9 @@ def test_what_is_due_while_its_successor_cannot_start_goes_on_working(yard: Yard
     good = (yard.folder / "shop.py").read_text()
     (yard.folder / "shop.py").write_text("this is no Python")
     for _ in range(2):
-        assert app.named("quick").enqueue().wait(30).status is State.SUCCEEDED
+        assert app.named("quick").enqueue().wait(60).status is State.SUCCEEDED
     parent.said("before it could take over from worker 1")
-    assert app.named("quick").enqueue().wait(30).status is State.SUCCEEDED
+    assert app.named("quick").enqueue().wait(60).status is State.SUCCEEDED
     (yard.folder / "shop.py").write_text(good)
     eventually(lambda: [row.pid for row in app.workers()] not in ([], [first]), within=PATIENCE)
     assert parent.stopped() == 0

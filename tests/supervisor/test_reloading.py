@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import time
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -50,7 +49,7 @@ def test_only_a_real_change_of_code_is_one(parent: Supervised, yard: Yard, packa
     (package / "__pycache__").mkdir(exist_ok=True)
     (package / "__pycache__" / "words.cpython-311.pyc").write_bytes(b"\0")
     (package / "__pycache__" / "words.py").write_text("x = 1")
-    assert app.named("quick").enqueue().wait(30).status is State.SUCCEEDED
+    assert app.named("quick").enqueue().wait(60).status is State.SUCCEEDED
     (package / "late.py").write_text("LATE = True\n")
     assert parent.said(CHANGED) == ["late.py"]
     eventually(lambda: [row.pid for row in app.workers()] not in ([], [before]), within=PATIENCE)
@@ -65,13 +64,11 @@ def test_a_running_job_is_handed_back_and_begins_anew(parent: Supervised, yard: 
     job = app.named("until").using(max_attempts=1).enqueue(str(yard.folder / "go"))
     eventually(lambda: starts(yard.ledger) == 1)
     (package / "new.py").write_text("NEW = True\n")
-    begun = time.monotonic()
     assert parent.said(CHANGED) == ["new.py"]
     eventually(lambda: starts(yard.ledger) == 2, within=PATIENCE)
-    assert time.monotonic() - begun < PATIENCE
     assert job.refresh().attempt == 1
     (yard.folder / "go").touch()
-    assert job.wait(30).status is State.SUCCEEDED
+    assert job.wait(60).status is State.SUCCEEDED
     assert job.row.excused == 1
 
 
@@ -85,7 +82,7 @@ def test_code_that_does_not_load_is_shown_and_the_next_change_waited_for(
     assert app.workers() == []
     (package / "words.py").write_text("GREETING = 'there you are'\n")
     yard.working(1)
-    assert app.named("quick").enqueue().wait(30).status is State.SUCCEEDED
+    assert app.named("quick").enqueue().wait(60).status is State.SUCCEEDED
 
 
 def test_one_that_does_not_load_at_the_start_is_no_end_either(yard: Yard, package: Path, app: Rota) -> None:

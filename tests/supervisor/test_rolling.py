@@ -46,7 +46,7 @@ def test_the_new_processes_run_the_new_code_also_behind_a_link_that_was_moved(ya
     (tmp_path / "next").rename(tmp_path / "current")
     parent.send(signal.SIGHUP)
     parent.said(DONE)
-    assert app.send("two").wait(30).status is State.SUCCEEDED
+    assert app.send("two").wait(60).status is State.SUCCEEDED
     assert parent.stopped() == 0
 
 
@@ -60,7 +60,7 @@ def test_a_new_process_that_does_not_start_ends_it_and_the_others_go_on(yard: Ya
     parent.said(r"rolling restart: worker 1 \(pid \d+\) ended with status 1 before it worked, so no more are replaced")
     assert sorted(process.pid for process in parent.processes()) == sorted(before)
     assert parent.log.count("SyntaxError: ") == 1
-    assert app.named("quick").enqueue().wait(30).status is State.SUCCEEDED
+    assert app.named("quick").enqueue().wait(60).status is State.SUCCEEDED
     (yard.folder / "shop.py").write_text(good)
     parent.send(signal.SIGHUP)
     parent.said(DONE)

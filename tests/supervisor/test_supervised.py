@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import os
 import re
 import signal
 import sys
@@ -13,6 +12,7 @@ import psutil
 import pytest
 
 from accounts import account, lines, starts
+from freezing import freeze
 from rota import Rota, State
 from supervisor.conftest import PATIENCE, Yard
 from working import eventually
@@ -145,7 +145,7 @@ def test_a_process_that_does_not_end_in_time_is_killed(yard: Yard, app: Rota) ->
     (yard.folder / "impatient.py").write_text(IMPATIENT)
     parent = yard.start(module="impatient")
     [first, _] = yard.working(2)
-    os.kill(first, signal.SIGSTOP)
+    freeze(first, yard.url)  # so that the other can end
     assert parent.stopped() == 1
     assert f"(pid {first}) has not ended in time and is killed" in parent.log
     assert parent.log.count("has not ended in time") == 1
@@ -215,6 +215,6 @@ def test_programs_that_jobs_start_are_no_children_of_the_supervisor(yard: Yard, 
         "    open(path, 'w').write(said)\n"
     )
     parent = yard.start("--processes", "1", app="tell:app")
-    assert app.named("tell").enqueue(str(told)).wait(30).status is State.SUCCEEDED
+    assert app.named("tell").enqueue(str(told)).wait(60).status is State.SUCCEEDED
     assert told.read_text() == "None ['0', '1', '2', '3']\n"
     assert parent.stopped() == 0

@@ -1,29 +1,18 @@
-"""Assertions about what was enqueued find it, and otherwise say what is there."""
+"""What was enqueued is found by what it is, and so by assertions."""
 
 from __future__ import annotations
 
-import asyncio
 import re
-import sqlite3
-from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from pathlib import Path
 from typing import Any
 
-import aiosqlite
-import psycopg
 import pytest
 
-from fresh import fresh_url
 from rota import Rota
 from rota.errors import ArgumentsError, ConfigError, NotSupported
 from rota.testing import (
     Clock,
-    aassert_enqueued,
-    aassert_not_enqueued,
-    aassert_nothing_enqueued,
-    aenqueued,
     assert_enqueued,
     assert_not_enqueued,
     assert_nothing_enqueued,
@@ -38,13 +27,6 @@ from testkit.conftest import Shop
 class Item:
     sku: str
     number: int = 1
-
-
-def said(error: pytest.ExceptionInfo[AssertionError]) -> list[str]:
-    return str(error.value).splitlines()
-
-
-# -- what is found ------------------------------------------------------------------------------
 
 
 def test_a_job_is_found_by_its_arguments_however_they_were_given(shop_anywhere: Shop) -> None:
@@ -108,9 +90,6 @@ def test_until_when_a_key_counts_is_an_option_like_others(shop_anywhere: Shop) -
         shop_anywhere.app.drain()
 
 
-# -- what is no longer known --------------------------------------------------------------------
-
-
 @pytest.fixture
 def clock(shop_anywhere: Shop) -> Clock:
     shop_anywhere.app.clock = Clock()
@@ -169,9 +148,6 @@ def test_a_key_that_counted_until_the_start_is_no_longer_known(shop_anywhere: Sh
     in_doubt(task.using(key="b"), "key")
     task.enqueue(2)
     assert_not_enqueued(task.using(key="b"), 2)
-
-
-# -- what is listed -----------------------------------------------------------------------------
 
 
 def test_jobs_are_listed_by_what_is_asked(shop: Shop) -> None:
@@ -253,165 +229,6 @@ def test_what_no_job_could_be_is_refused(shop: Shop) -> None:
         assert_not_enqueued(shop.send_receipt, "forty-two")
     with pytest.raises(ConfigError, match="is no task"):
         assert_enqueued(print)  # type: ignore[arg-type]
-
-
-# -- what a failure says ------------------------------------------------------------------------
-
-
-def test_a_failure_shows_in_what_the_jobs_differ(shop: Shop) -> None:
-    shop.send_receipt.enqueue(41)
-    shop.send_receipt.using(queue="slow").enqueue(42, "de")
-    with pytest.raises(AssertionError) as error:
-        assert_enqueued(shop.send_receipt.using(queue="mail"), 42)
-    assert said(error) == [
-        "no such job was enqueued: shop.send_receipt(order_id=42, lang='en') with queue='mail'",
-        "of this task there are 2 jobs:",
-        "  shop.send_receipt(order_id=41, lang='en') on queue 'mail', queued",
-        "      order_id: 41, expected 42",
-        "  shop.send_receipt(order_id=42, lang='de') on queue 'slow', queued",
-        "      lang: 'de', expected 'en'",
-        "      queue: 'slow', expected 'mail'",
-    ]
-
-
-def test_a_failure_shows_the_lines_of_long_arguments_that_differ(shop: Shop) -> None:
-    shop.index.enqueue({"words": list(range(40)), "pages": [1]})
-    with pytest.raises(AssertionError) as error:
-        assert_enqueued(shop.index, {"words": list(range(40)), "pages": [2]})
-    lines = said(error)
-    assert "      document, expected (-) and there (+):" in lines
-    assert "        - {'pages': [2]," in lines
-    assert "        + {'pages': [1]," in lines
-
-
-def test_a_failure_shows_where_long_texts_differ(shop: Shop) -> None:
-    @shop.app.task(name="write")
-    def write(text: str, note: str = "") -> None: ...
-
-    write.enqueue(f"{'x' * 500}y{'z' * 500}", "n" * 500)
-    with pytest.raises(AssertionError) as error:
-        assert_enqueued(write, f"{'x' * 500}w{'z' * 500}")
-    [expected] = [line for line in said(error) if line.startswith("        - ")]
-    [found] = [line for line in said(error) if line.startswith("        + ")]
-    assert ("w" in expected, found) == (True, expected.replace("-", "+").replace("w", "y"))
-    assert f"      note: '{'n' * 58}…, expected ''" in said(error)
-
-
-def test_of_many_jobs_the_nearest_alone_show_how_long_arguments_differ(shop: Shop) -> None:
-    words = list(range(400))
-    shop.index.enqueue_many([({"words": words, "year": [number]},) for number in range(1_000)])
-    nearest = shop.index.using(queue="default").enqueue({"words": words, "year": [1_000]})
-    nearest.edit(queue="other")
-    with pytest.raises(AssertionError) as error:
-        assert_enqueued(shop.index.using(queue="other"), {"words": words, "year": [-1]})
-    lines = said(error)
-    assert lines[1] == "of this task there are 1001 jobs:"
-    assert lines[2].endswith("on queue 'other', queued")
-    assert [line for line in lines if "'year'" in line] == [
-        line for page in (1_000, 0, 1) for line in ("        -  'year': [-1]}", f"        +  'year': [{page}]}}")
-    ]
-    assert sum("document: other than {" in line for line in lines) == 7
-
-
-def test_a_failure_without_such_a_task_shows_the_others(shop: Shop) -> None:
-    with pytest.raises(AssertionError) as error:
-        assert_enqueued(shop.send_receipt, 42)
-    assert said(error)[1:] == ["nothing was enqueued at all"]
-    shop.close_order.enqueue(42)
-    with pytest.raises(AssertionError) as error:
-        assert_enqueued(shop.send_receipt)
-    assert said(error) == [
-        "no such job was enqueued: shop.send_receipt(…)",
-        "of this task there is none, but:",
-        "  shop.close_order(order_id=42) on queue 'default', queued",
-    ]
-
-
-def test_a_failure_shows_what_was_not_to_be(shop: Shop) -> None:
-    shop.send_receipt.enqueue_many([(number,) for number in range(12)])
-    with pytest.raises(AssertionError) as error:
-        assert_not_enqueued(shop.send_receipt, 3)
-    assert said(error)[1:] == ["there is one job:", "  shop.send_receipt(order_id=3, lang='en') on queue 'mail', queued"]
-    with pytest.raises(AssertionError) as error:
-        assert_nothing_enqueued(shop.app)
-    lines = said(error)
-    assert (lines[0], len(lines), lines[-1]) == ("nothing was to be enqueued, and 12 jobs were:", 12, "  … and 2 more")
-
-
-def test_one_job_that_was_not_to_be_is_told_of_as_one(shop: Shop) -> None:
-    shop.send_receipt.enqueue(1)
-    with pytest.raises(AssertionError) as error:
-        assert_nothing_enqueued(shop.app)
-    assert said(error)[0] == "nothing was to be enqueued, and 1 job was:"
-
-
-# -- in transactions ----------------------------------------------------------------------------
-
-
-@pytest.fixture(params=["sqlite", "postgres"])
-def own(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[tuple[Shop, sqlite3.Connection | psycopg.Connection]]:
-    """A shop, and a connection of the test's own to its store's database."""
-    with fresh_url(request.param, request, tmp_path) as url:
-        shop = Shop(url)
-        shop.app.migrate()
-        connection = sqlite3.connect(tmp_path / "jobs.db") if request.param == "sqlite" else psycopg.connect(_plain(url))
-        yield shop, connection
-        connection.close()
-        shop.app.close()
-
-
-def _plain(url: str) -> str:
-    """The URL without what is Rota's own."""
-    from urllib.parse import parse_qsl, urlencode, urlsplit, urlunsplit
-
-    parts = urlsplit(url)
-    return urlunsplit(parts._replace(query=urlencode([pair for pair in parse_qsl(parts.query) if pair[0] != "schema"])))
-
-
-def test_a_job_of_an_open_transaction_is_seen_on_its_connection_alone(
-    own: tuple[Shop, sqlite3.Connection | psycopg.Connection],
-) -> None:
-    shop, connection = own
-    within = shop.send_receipt.using(connection=connection)
-    within.enqueue(42)
-    assert_enqueued(within, 42)
-    with shop.app.within(connection):
-        job = assert_enqueued(shop.send_receipt, 42)
-        assert enqueued(shop.app, task=shop.send_receipt, status="queued") == [job]
-        assert enqueued(shop.app, status="failed") == []
-        with pytest.raises(AssertionError, match="nothing was to be enqueued, and 1 job was"):
-            assert_nothing_enqueued(shop.app)
-    assert_not_enqueued(shop.send_receipt, 42)
-    connection.rollback()
-    assert_not_enqueued(within, 42)
-    assert_nothing_enqueued(shop.app)
-    within.enqueue(43)
-    connection.commit()
-    assert_enqueued(shop.send_receipt, 43)
-
-
-def test_connections_that_are_awaited_see_theirs(tmp_path: Path) -> None:
-    shop = Shop(f"sqlite:///{tmp_path / 'jobs.db'}")
-    shop.app.migrate()
-
-    async def check() -> None:
-        async with aiosqlite.connect(tmp_path / "jobs.db") as connection:
-            within = shop.send_receipt.using(connection=connection)
-            await within.aenqueue(42)
-            await aassert_enqueued(within, 42)
-            await aassert_not_enqueued(shop.send_receipt, 42)
-            await aassert_nothing_enqueued(shop.app)
-            async with shop.app.within(connection):
-                assert await aenqueued(shop.app) == await aenqueued(shop.app, task=within) != []
-                with pytest.raises(AssertionError, match="nothing was to be enqueued, and 1 job was"):
-                    await aassert_nothing_enqueued(shop.app)
-            with pytest.raises(ConfigError, match="await"):
-                assert_enqueued(within, 42)
-            await connection.rollback()
-
-    asyncio.run(check())
-    assert_nothing_enqueued(shop.app)
-    shop.app.close()
 
 
 def test_an_eager_app_says_that_it_keeps_no_jobs() -> None:

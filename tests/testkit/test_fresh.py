@@ -176,9 +176,6 @@ def test_a_worker_may_work_it(shop: Shop) -> None:
         shop.close_order.enqueue(7).wait(30)
 
 
-# -- the clock ----------------------------------------------------------------------------------
-
-
 def test_all_goes_by_the_clock(shop_anywhere: Shop) -> None:
     clock = Clock(START)
     with fresh_store(shop_anywhere.app, clock=clock) as app:

@@ -220,9 +220,6 @@ def test_the_tests_in_the_guide_pass_as_written(pytester: pytest.Pytester) -> No
     result.assert_outcomes(passed=3)
 
 
-# -- without pytest -----------------------------------------------------------------------------
-
-
 class Receipts(unittest.TestCase):
     """What the guide says of unittest."""
 

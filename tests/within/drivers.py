@@ -120,9 +120,6 @@ async def _done(answer: Any) -> None:
         await answer
 
 
-# -- SQLite -------------------------------------------------------------------------------------
-
-
 def path_of(url: str) -> str:
     return url.removeprefix("sqlite:///")
 
@@ -178,9 +175,6 @@ async def aiosqlite_own(url: str) -> AsyncIterator[Own]:
         yield AsyncOwn(connection, connection.execute, around, marks(connection.execute))
 
 
-# -- Postgres -----------------------------------------------------------------------------------
-
-
 @asynccontextmanager
 async def psycopg_own(url: str) -> AsyncIterator[Own]:
     with psycopg.connect(url) as connection:
@@ -218,9 +212,6 @@ async def asyncpg_pooled(url: str) -> AsyncIterator[Own]:
     pool = asyncpg.create_pool(**asyncpg_place(url), min_size=1, max_size=1)
     async with pool, pool.acquire() as connection:
         yield AsyncOwn(connection, connection.execute, connection.transaction, connection.transaction)
-
-
-# -- SQLAlchemy ---------------------------------------------------------------------------------
 
 
 @contextmanager
@@ -291,9 +282,6 @@ def sqlalchemy_async_session(driver: str) -> Opener:
             yield AsyncOwn(session, execute, session.begin, session.begin_nested)
 
     return opened
-
-
-# -- Django -------------------------------------------------------------------------------------
 
 
 def django_database(url: str) -> dict[str, Any]:

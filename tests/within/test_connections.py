@@ -51,9 +51,6 @@ async def ause(shop: Shop, connection: Any) -> None:
     assert len({first.id, *(job.id for job in many)}) == 3
 
 
-# -- what callers taught their connections ------------------------------------------------------
-
-
 def a_dict(cursor: sqlite3.Cursor, row: tuple[Any, ...]) -> dict[str, Any]:
     return dict(zip((column[0] for column in cursor.description), row, strict=True))
 
@@ -189,9 +186,6 @@ def test_in_a_pipeline_of_the_callers(postgres_shop: Shop) -> None:
 
     asyncio.run(main())
     assert postgres_shop.found() == ([1, 2, 3], [1, 3, 4, 5])
-
-
-# -- where no transaction is open ---------------------------------------------------------------
 
 
 def wrong_at_last() -> Iterator[tuple[object, ...]]:
@@ -338,8 +332,6 @@ def test_a_connection_is_asked_once_where_it_leads(postgres_shop: Shop) -> None:
             next(dialect.check(connection))
         connection.rollback()
 
-
-# -- what is imported ---------------------------------------------------------------------------
 
 ONE_DRIVER = """
 import sqlite3, sys

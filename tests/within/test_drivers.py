@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Callable, Iterator
+from typing import Any
 
 import pytest
 
@@ -15,9 +15,8 @@ from working import eventually, working
 
 On = Callable[..., None]
 
-LONG_POLL = 20.0
-PROMPT = 5.0
-"""Seconds that are far below the poll, and far above what a busy machine needs to start a job."""
+SELDOM: dict[str, Any] = {"poll": 600.0, "lease": 1800.0}
+"""How a worker looks and beats by itself long after a test gave up waiting: what starts before, it was rung for."""
 
 
 def test_after_the_commit_the_job_is_there_with_what_belongs_to_it(shop: Shop, on: On) -> None:
@@ -150,16 +149,14 @@ def test_in_a_block_every_job_of_the_app_goes_over_the_connection(shop: Shop, on
 
 
 def test_a_sleeping_worker_starts_the_job_promptly_once_it_is_committed(shop: Shop, on: On) -> None:
-    with working(shop.app, poll=LONG_POLL):
+    with working(shop.app, **SELDOM):
         eventually(lambda: shop.app.workers()[0].asleep)
 
         async def use(own: Own) -> None:
             async with own.transaction():
                 job = await own.enqueue(shop.send_receipt.using(connection=own.connection), 7)
                 assert shop.found() == ([], [])
-                before = time.monotonic()
             eventually(lambda: job.refresh().status is State.SUCCEEDED)
-            assert time.monotonic() - before < PROMPT
 
         on(use)
 

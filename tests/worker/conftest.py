@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import threading
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -10,6 +11,12 @@ import pytest
 
 import never_imported
 from rota import Rota
+
+
+@pytest.fixture(autouse=True)
+def lively(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Workers beat ten times a second while jobs run, in place of once: about so long a cancel takes to arrive."""
+    monkeypatch.setattr("rota.worker.pulse._BUSY", 0.1)
 
 
 @pytest.fixture
@@ -37,3 +44,11 @@ def endless_import(store_url: str) -> Iterator[Rota]:
 @pytest.fixture
 def ledger(tmp_path: Path) -> Path:
     return tmp_path / "ledger"
+
+
+@pytest.fixture
+def go() -> Iterator[threading.Event]:
+    """Lets go whatever waits for it, at the end of the test at the latest."""
+    event = threading.Event()
+    yield event
+    event.set()

@@ -267,9 +267,6 @@ def test_bodies_on_another_loop_share_no_context(app: Rota, gate: Gate) -> None:
         gate.open.set()
 
 
-# -- who it is ----------------------------------------------------------------------------------
-
-
 @pytest.mark.parametrize("how", ["itself", "in a task of its own", "in a callback"])
 def test_the_log_names_the_job_that_blocks_and_the_place(
     app: Rota, gate: Gate, caplog: pytest.LogCaptureFixture, how: str
@@ -342,9 +339,6 @@ def test_a_job_is_handed_back_when_too_many_loops_are_blocked(app: Rota, gate: G
         eventually(lambda: worker._crew.free == 1)
 
 
-# -- the end ------------------------------------------------------------------------------------
-
-
 def test_a_stop_hands_back_what_has_not_begun_although_the_loop_is_blocked(app: Rota, gate: Gate) -> None:
     @app.task
     async def blocks() -> None:
@@ -376,7 +370,7 @@ def test_a_stop_ends_soon_although_every_loop_is_blocked(app: Rota, gate: Gate) 
         eventually(lambda: loops_blocked(worker, loops=4))
         before = time.monotonic()
         worker.stop()
-        assert time.monotonic() - before < 10
+        assert time.monotonic() - before < PATIENCE  # and not as long as they are
     for job in jobs:
         assert (job.refresh().status, job.row.attempt, job.row.excused) == (State.QUEUED, 0, 1)
 

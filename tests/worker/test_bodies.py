@@ -6,6 +6,7 @@ import asyncio
 import os
 import sys
 import threading
+import time
 from collections.abc import Callable, Coroutine
 from contextvars import ContextVar
 from pathlib import Path
@@ -16,6 +17,7 @@ import pytest
 from asgiref.sync import async_to_sync
 
 from rota import Rota, current_job
+from rota.clock import SECOND
 from rota.model import State
 from working import eventually, working
 
@@ -249,10 +251,11 @@ def test_progress_of_an_isolated_body_arrives_while_it_runs(isolated: Rota, ledg
 
 
 def test_what_a_body_took_does_not_include_the_wait_for_a_slot(app: Rota) -> None:
-    go = threading.Event()
+    begun, go = threading.Event(), threading.Event()
 
     @app.task
     def first() -> None:
+        begun.set()
         go.wait(PATIENCE)
 
     @app.task
@@ -260,7 +263,10 @@ def test_what_a_body_took_does_not_include_the_wait_for_a_slot(app: Rota) -> Non
 
     with working(app, concurrency=1):
         one, other = first.enqueue(), second.enqueue()
-        eventually(lambda: one.refresh().status is State.RUNNING)
-        threading.Timer(0.5, go.set).start()
+        assert begun.wait(PATIENCE)
+        threading.Event().wait(0.5)
+        gone = time.monotonic()
+        go.set()
         other.wait(PATIENCE)
-        assert (other.row.took or 0) < 400_000 < (one.wait(PATIENCE).row.took or 0)
+        assert (other.row.took or 0) <= (time.monotonic() - gone) * SECOND
+        assert (one.wait(PATIENCE).row.took or 0) >= SECOND // 2

@@ -66,7 +66,7 @@ def test_a_retry_by_hand_leaves_a_body_alone_that_had_finished_its_job(
         def succeeded(job: CurrentJob, result: str) -> None:
             told.append(result)
 
-        with working(app, lease=1.5) as worker:
+        with working(app, lease=30) as worker:
             job = pay.enqueue()
             assert committed.wait(10)
             job.retry()

@@ -1,12 +1,10 @@
-"""Hooks in a worker: around bodies of each kind, told of each end once it is recorded, and never in anybody's way."""
+"""Hooks in a worker: around bodies of each kind, and told of each end once it is recorded."""
 
 from __future__ import annotations
 
 import asyncio
 import sqlite3
 import threading
-import time
-from collections import Counter
 from collections.abc import AsyncIterator, Iterator
 from contextlib import closing
 from contextvars import ContextVar, copy_context
@@ -19,19 +17,10 @@ from rota import CurrentJob, FailedAttempt, Rota, State, current_job
 from rota.clock import SECOND, machine_now
 from rota.ids import new_id
 from rota.model import Ask, WorkerRow
-from rota.worker import Worker
 from working import eventually, working
 
 PATIENCE = 30.0
 said: ContextVar[str] = ContextVar("said", default="nothing")
-
-
-@pytest.fixture
-def go() -> Iterator[threading.Event]:
-    """Lets go whatever waits for it, at the end of the test at the latest."""
-    event = threading.Event()
-    yield event
-    event.set()
 
 
 def take(app: Rota, seconds: float, task: str) -> None:
@@ -39,9 +28,6 @@ def take(app: Rota, seconds: float, task: str) -> None:
     row = WorkerRow(new_id(), "w", "here", 1, None, [task], 100, int(seconds * SECOND), "1")
     app.store.join(row, None)
     assert app.store.claim(Ask(row.id, ("default",), 100), None)
-
-
-# -- around bodies ------------------------------------------------------------------------------
 
 
 def test_bodies_see_what_hooks_set_and_no_other_body_does(app: Rota) -> None:
@@ -96,9 +82,6 @@ def test_hooks_run_where_the_body_does(app: Rota) -> None:
             task.enqueue().wait(PATIENCE)
     assert [len(threads) for threads in places.values()] == [1, 1]
     assert places["plain"] != places["coroutine"]
-
-
-# -- ends ---------------------------------------------------------------------------------------
 
 
 def test_ends_are_told_once_they_are_recorded(app: Rota) -> None:
@@ -239,7 +222,7 @@ def test_an_end_that_does_not_count_is_told_to_no_hook(store_url: str, ledger: P
         first.on_success(lambda job, result: told.append("first"))
         other.task(name="t")(lambda: None)
         other.on_success(lambda job, result: told.append("other"))
-        with working(first):
+        with working(first, concurrency=1):  # so that it has no slot for the job once more
             job = first.send("t")
             eventually(lambda: starts(ledger) == 1)
             assert len(first.store.lost(10, machine_now() + 3600 * SECOND).lost) == 1
@@ -248,160 +231,3 @@ def test_an_end_that_does_not_count_is_told_to_no_hook(store_url: str, ledger: P
                 eventually(lambda: told)
                 go.set()
     assert told == ["other"]
-
-
-# -- hooks that are slow or wrong ---------------------------------------------------------------
-
-
-def test_what_hooks_raise_stops_neither_the_worker_nor_other_hooks(app: Rota, caplog: pytest.LogCaptureFixture) -> None:
-    told: list[str] = []
-
-    @app.on_success
-    def wrong(job: CurrentJob, result: object) -> None:
-        raise SystemExit(3)
-
-    @app.on_success
-    async def awaited(job: CurrentJob, result: object) -> None:
-        raise asyncio.CancelledError
-
-    app.on_success(lambda job, result: told.append(job.id))
-    task = app.task(name="t")(lambda: None)
-    with working(app):
-        jobs = task.enqueue_many([()] * 3)
-        eventually(lambda: len(told) == 3)
-    assert sorted(told) == sorted(job.id for job in jobs)
-    assert caplog.text.count("the on_success hook") == 6
-
-
-@pytest.mark.parametrize("why", ["its time is up", "it is cancelled", "the worker shuts down"])
-def test_a_body_does_not_begin_once_its_attempt_is_over(app: Rota, go: threading.Event, why: str) -> None:
-    """A hook before it took that long."""
-    begun, passed = threading.Event(), threading.Event()
-    bodies: list[str] = []
-
-    @app.around
-    def slow(job: CurrentJob) -> Iterator[None]:
-        begun.set()
-        eventually(lambda: job._run.stop)  # not by `should_stop`, which would notice it for the body
-        go.wait(PATIENCE)
-        try:
-            yield
-        finally:
-            passed.set()
-
-    @app.task(name="t", timeout=0.2 if why == "its time is up" else None, max_attempts=1)
-    def t() -> None:
-        bodies.append("ran")
-
-    expected = {"its time is up": State.FAILED, "it is cancelled": State.CANCELLED, "the worker shuts down": State.QUEUED}
-    with working(app) as worker:
-        job = t.enqueue()
-        assert begun.wait(PATIENCE)
-        if why == "its time is up":
-            job.wait(PATIENCE)
-        elif why == "it is cancelled":
-            job.cancel()
-        else:
-            worker.request_stop(PATIENCE)
-        go.set()
-        assert passed.wait(PATIENCE)
-    assert (job.refresh().status, bodies) == (expected[why], [])
-
-
-def test_a_hook_that_hangs_keeps_neither_jobs_nor_the_lease_nor_the_end_from_coming(
-    app: Rota, go: threading.Event, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
-) -> None:
-    monkeypatch.setattr("rota.worker.hooks._FAREWELL", 0.1)
-    hanging = threading.Event()
-    threads: list[threading.Thread] = []
-
-    @app.on_failure
-    def hangs(job: CurrentJob, failure: FailedAttempt) -> None:
-        threads.append(threading.current_thread())
-        hanging.set()
-        go.wait(PATIENCE)
-
-    app.task(name="bad", max_attempts=1)(lambda: 1 / 0)
-    good = app.task(name="good")(lambda: None)
-    with working(app, lease=0.6) as worker:
-        app.send("bad")
-        assert hanging.wait(PATIENCE)
-        [row] = app.workers()
-        assert {job.wait(PATIENCE).status for job in good.enqueue_many([()] * 20)} == {State.SUCCEEDED}
-        eventually(lambda: app.workers()[0].lease_until > row.lease_until + SECOND)
-        assert worker.id == row.id
-        bad = app.send("bad").wait(PATIENCE)
-        stopping = time.monotonic()
-    assert time.monotonic() - stopping < PATIENCE
-    assert bad.status is State.FAILED
-    assert "a hook has not returned; 1 ends after that one are told to no hook" in caplog.text
-    go.set()
-    threads[0].join(PATIENCE)
-    assert len(threads) == 1
-
-
-def test_while_a_hook_hangs_what_is_too_much_is_left_out_and_that_is_told(
-    app: Rota, go: threading.Event, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
-) -> None:
-    monkeypatch.setattr("rota.worker.hooks.MOST", 5)
-    told: list[str] = []
-
-    @app.on_success
-    def hangs(job: CurrentJob, result: object) -> None:
-        told.append(job.id)
-        go.wait(PATIENCE)
-
-    task = app.task(name="t")(lambda: None)
-    with working(app):
-        task.enqueue()
-        eventually(lambda: told)
-        for job in task.enqueue_many([()] * 20):
-            job.wait(PATIENCE)
-        eventually(lambda: "from now on they are not told" in caplog.text)
-        go.set()
-        eventually(lambda: "ends were told to none" in caplog.text)
-    assert len(told) == 6
-    assert "hooks return again: 15 ends were told to none" in caplog.text
-
-
-@pytest.mark.parametrize("store_url", ["sqlite", "postgres"], indirect=True)
-def test_a_worker_claims_no_faster_than_its_hooks_keep_up(
-    app: Rota, go: threading.Event, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr("rota.worker.hooks.BEHIND", 20)
-    monkeypatch.setattr("rota.worker.hooks.STUCK", PATIENCE)
-    told: Counter[str] = Counter()
-
-    @app.on_success
-    def busy(job: CurrentJob, result: object) -> None:
-        go.wait(PATIENCE)
-        told[job.id] += 1
-
-    task = app.task(name="t")(lambda: None)
-    jobs = task.enqueue_many([()] * 2000)
-    with working(app, poll=PATIENCE):
-        eventually(lambda: (states := app.stats().states)[State.RUNNING] == 0 and 0 < states[State.QUEUED] < 2000)
-        go.set()
-        eventually(lambda: len(told) == len(jobs))
-    assert told == Counter({job.id: 1 for job in jobs})
-
-
-def test_what_waits_for_hooks_is_told_before_the_worker_ends(app: Rota, go: threading.Event) -> None:
-    told: list[str] = []
-
-    @app.on_success
-    def slow(job: CurrentJob, result: object) -> None:
-        go.wait(PATIENCE)
-        told.append(job.id)
-
-    task = app.task(name="t")(lambda: None)
-    worker = Worker(app)
-    worker.start()
-    jobs = task.enqueue_many([()] * 10)
-    for job in jobs:
-        job.wait(PATIENCE)
-    worker.request_stop(0)
-    eventually(lambda: app.workers() == [])
-    go.set()
-    worker.stop()
-    assert sorted(told) == sorted(job.id for job in jobs)

@@ -15,7 +15,7 @@ import pytest
 from rota import Job, Rota
 from rota.model import State
 from rota.worker import Worker
-from working import eventually
+from working import eventually, working
 
 
 @pytest.mark.parametrize("store_url", ["sqlite", "postgres"], indirect=True)
@@ -99,6 +99,48 @@ def test_a_worker_whose_pulse_stops_ends(store_url: str, caplog: pytest.LogCaptu
         assert app.workers() == []
 
 
+class Wordless(BaseException):
+    def __str__(self) -> str:
+        raise RuntimeError("no words")
+
+
+@pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
+def test_a_worker_whose_pulse_stops_for_what_has_no_words_ends(store_url: str, caplog: pytest.LogCaptureFixture) -> None:
+    def clock() -> datetime:
+        if threading.current_thread().name == "rota-pulse":
+            raise Wordless
+        return datetime.now(UTC)
+
+    with Rota(store_url, clock=clock) as app:
+        worker = Worker(app, lease=0.6)
+        assert worker.run() == 1
+        assert worker.trouble is not None
+        assert "the lease cannot be kept, so the worker ends: Wordless: <its message cannot be shown" in worker.trouble
+        assert worker.trouble in caplog.text
+        assert app.workers() == []
+
+
+@pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
+def test_a_worker_says_why_it_ends_where_that_has_no_words(store_url: str, caplog: pytest.LogCaptureFixture) -> None:
+    """And leaves the store, although there is no clock to tell it the time."""
+    ends = threading.Event()
+
+    def clock() -> datetime:
+        if ends.is_set():
+            raise Wordless
+        return datetime.now(UTC)
+
+    with Rota(store_url, clock=clock) as app:
+        worker = Worker(app, poll=0.05)
+        worker.start()
+        eventually(app.workers)
+        ends.set()
+        assert worker.wait(30)
+        assert worker.trouble is not None
+        assert "Wordless: <its message cannot be shown" in worker.trouble
+        assert "the worker ends: " in caplog.text
+
+
 class Full(logging.Handler):
     """Fails for each line of the thread that keeps the lease."""
 
@@ -147,6 +189,20 @@ def test_a_worker_whose_slots_are_all_kept_by_bodies_without_end_ends(
     assert app.workers() == []
     assert {job.refresh().status for job in jobs} == {State.FAILED}
     assert (waiting.refresh().status, waiting.attempt) == (State.QUEUED, 0)
+
+
+@pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
+def test_a_worker_that_cannot_say_what_is_odd_about_its_store_works(app: Rota) -> None:
+    """Here a table is not what its name says. Whether the worker can do its work, its work tells."""
+
+    @app.task
+    def quick() -> None: ...
+
+    job = quick.enqueue()
+    with closing(sqlite3.connect(str(app.stats().facts["path"]), isolation_level=None)) as file:
+        file.execute("create table rota_seal (strange text)")
+    with working(app):
+        assert job.wait(30).status is State.SUCCEEDED
 
 
 def refuse_claims(app: Rota) -> None:

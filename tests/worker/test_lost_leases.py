@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import threading
 import time
+from collections.abc import Sequence
 from contextlib import ExitStack
 from pathlib import Path
 
@@ -12,12 +13,14 @@ import pytest
 
 from accounts import account, note, noted, starts
 from rota import Rota
-from rota.clock import SECOND, machine_now
-from rota.model import State
+from rota.clock import SECOND, Micros, machine_now
+from rota.model import Pulse, Report, State
+from rota.stores.sql import SqlStore
 from working import eventually, working
 
 PATIENCE = 30.0
 LEASE = 60
+SHORT = 1.5
 
 
 @pytest.mark.parametrize("store_url", ["sqlite", "postgres"], indirect=True)
@@ -58,6 +61,36 @@ def test_the_slow_end_of_a_timed_out_attempt_leaves_the_one_that_took_over_alone
                 assert job.wait(PATIENCE).status is State.SUCCEEDED
         assert [attempt.outcome for attempt in job.attempts()] == ["lost"]
         assert account(first, [job.id], ledger).starts == 2
+
+
+@pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
+def test_a_worker_that_stood_still_right_after_a_beat_does_not_take_itself_for_lost(
+    app: Rota, ledger: Path, go: threading.Event, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """It is to look for lost workers next, and its own lease has run out meanwhile."""
+    beat, stood_still = SqlStore.beat, threading.Event()
+
+    @app.task(name="long")
+    def long() -> None:
+        with noted(ledger):
+            go.wait(PATIENCE)
+
+    def stand_still(store: SqlStore, worker: str, running: Sequence[Report], now: Micros | None = None) -> Pulse:
+        answer = beat(store, worker, running, now)
+        if running and not stood_still.is_set():
+            time.sleep(2 * SHORT)
+            alone.bury("another")  # which has it look in this very round
+            stood_still.set()
+        return answer
+
+    monkeypatch.setattr(SqlStore, "beat", stand_still)
+    with working(app, lease=SHORT) as alone:
+        job = app.send("long")
+        assert stood_still.wait(PATIENCE)
+        eventually(lambda: app.workers()[0].lease_until > machine_now())
+        go.set()
+        assert job.wait(PATIENCE).status is State.SUCCEEDED
+    assert (job.attempt, starts(ledger)) == (1, 1)
 
 
 @pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)

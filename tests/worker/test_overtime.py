@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import threading
+import time
 from collections.abc import Iterator
 
 import pytest
 
 from rota import Rota
+from rota.clock import SECOND
 from rota.model import State
 from working import eventually, working
 
@@ -28,7 +30,10 @@ def hasty(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("rota.worker.overtime._PATIENCE", 0.3)
 
 
-def test_the_ledger_does_not_wait_for_the_retry_function(app: Rota, go: threading.Event) -> None:
+def test_the_ledger_does_not_wait_for_the_retry_function(
+    app: Rota, go: threading.Event, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("rota.worker.overtime._PATIENCE", 3 * PATIENCE)
     asked, answer = threading.Event(), threading.Event()
     threads = []
 
@@ -48,7 +53,7 @@ def test_the_ledger_does_not_wait_for_the_retry_function(app: Rota, go: threadin
     with working(app, concurrency=2):
         job = stuck.enqueue()
         assert asked.wait(PATIENCE)
-        assert quick.enqueue().wait(4).status is State.SUCCEEDED  # sooner than it is given up
+        assert quick.enqueue().wait(PATIENCE).status is State.SUCCEEDED  # sooner than it is given up
         assert job.refresh().status is State.RUNNING
         answer.set()
         eventually(lambda: job.refresh().status is State.SCHEDULED)
@@ -62,7 +67,14 @@ def test_the_ledger_does_not_wait_for_the_retry_function(app: Rota, go: threadin
 def test_where_the_retry_function_blocks_the_job_waits_as_by_default_and_its_slot_goes_on(
     app: Rota, go: threading.Event
 ) -> None:
-    @app.task(timeout=0.1, retry=lambda attempt, error: go.wait(PATIENCE) and 100)
+    asked: list[float] = []
+
+    def ask(attempt: int, error: BaseException) -> float:
+        asked.append(time.monotonic())
+        go.wait(PATIENCE)
+        return 100
+
+    @app.task(timeout=0.1, retry=ask)
     def stuck() -> None:
         go.wait(PATIENCE)
 
@@ -70,17 +82,20 @@ def test_where_the_retry_function_blocks_the_job_waits_as_by_default_and_its_slo
     def quick() -> None: ...
 
     with working(app, concurrency=1):
+        before = time.monotonic()
         job = stuck.enqueue()
         assert quick.enqueue().wait(PATIENCE).status is State.SUCCEEDED
         [attempt] = eventually(job.attempts)
         assert (job.refresh().reason, job.row.due - attempt.ended_at) == (TOLD, 3_000_000)
-        assert attempt.took < 300_000
+        assert attempt.took <= (asked[0] - before) * SECOND  # what it waited for the answer is not the body's time
         go.set()
 
 
 @pytest.mark.usefixtures("hasty")
-def test_a_retry_function_that_does_not_answer_is_not_asked_again_until_it_does(app: Rota, go: threading.Event) -> None:
-    asked = []
+def test_a_retry_function_that_does_not_answer_is_not_asked_again_until_it_does(
+    app: Rota, go: threading.Event, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    asked, end = list[int](), threading.Event()
 
     def ask(attempt: int, error: BaseException) -> float:
         asked.append(attempt)
@@ -89,7 +104,7 @@ def test_a_retry_function_that_does_not_answer_is_not_asked_again_until_it_does(
 
     @app.task(timeout=0.1, retry=ask)
     def stuck(number: int) -> None:
-        go.wait(PATIENCE) if number < 3 else threading.Event().wait(1.0)
+        (go if number < 3 else end).wait(PATIENCE)
 
     with working(app, concurrency=3, shutdown_timeout=0.1):
         for number in (1, 2):
@@ -99,8 +114,10 @@ def test_a_retry_function_that_does_not_answer_is_not_asked_again_until_it_does(
         assert len(asked) == 1
         go.set()
         eventually(lambda: not any(thread.name == "rota-overtime" for thread in threading.enumerate()))
+        monkeypatch.setattr("rota.worker.overtime._PATIENCE", PATIENCE)  # now it answers, however late
         job = stuck.enqueue(3)
         eventually(lambda: job.refresh().status is State.SCHEDULED)
+        end.set()
         assert job.reason == "timed out after 0.1 s"
 
 

@@ -5,23 +5,29 @@ from __future__ import annotations
 import threading
 import time
 from collections import Counter
+from typing import Any
 
 import pytest
 
 from rota import Limit, Rota
+from rota.clock import SECOND, machine_now
 from rota.model import State
 from rota.worker import Worker
 from working import eventually, working
 
 PATIENCE = 30.0
-LONG_POLL = 20.0
-PROMPT = 5.0
-"""Seconds that are far below the poll, and far above what a busy machine needs."""
+SELDOM: dict[str, Any] = {"poll": 600.0, "lease": 1800.0}
+"""How a worker looks and beats by itself long after a test gave up waiting: what starts before, it was rung for."""
+
+
+def knows(worker: Worker, *queues: str) -> bool:
+    """Whether a worker knows that these queues are paused, and no others."""
+    return worker._ledger is not None and worker._ledger._lookout.paused == set(queues)
 
 
 def heard(worker: Worker, *queues: str) -> None:
-    """Wait until a worker knows that these queues are paused, and no others."""
-    eventually(lambda: worker._ledger is not None and worker._ledger._lookout.paused == set(queues))
+    """Wait until it does."""
+    eventually(lambda: knows(worker, *queues))
 
 
 @pytest.mark.parametrize("queues", [None, ["mail", "other"]], ids=["all queues", "named queues"])
@@ -29,9 +35,8 @@ def test_a_sleeping_worker_hears_of_a_pause_at_once_and_wakes_when_it_ends(app: 
     @app.task(queue="mail")
     def quick() -> None: ...
 
-    with working(app, poll=LONG_POLL, queues=queues) as worker:
+    with working(app, **SELDOM, queues=queues) as worker:
         quick.enqueue().wait(PATIENCE)
-        before = time.monotonic()
         app.pause("mail")
         heard(worker, "mail")
         jobs = quick.enqueue_many([()] * 5)
@@ -41,23 +46,20 @@ def test_a_sleeping_worker_hears_of_a_pause_at_once_and_wakes_when_it_ends(app: 
         app.resume("mail")
         for job in jobs:
             assert job.wait(PATIENCE).status is State.SUCCEEDED
-        assert time.monotonic() - before < LONG_POLL
 
 
 def test_a_pause_until_a_moment_ends_by_itself(app: Rota) -> None:
     @app.task(queue="mail")
     def quick() -> None: ...
 
-    with working(app, poll=LONG_POLL) as worker:
+    with working(app, **SELDOM) as worker:
         quick.enqueue().wait(PATIENCE)
+        end = machine_now() + SECOND
         app.pause("mail", until=1.0)
-        heard(worker, "mail")
+        eventually(lambda: knows(worker, "mail") or machine_now() > end)
         job = quick.enqueue()
-        before = time.monotonic()
         assert job.wait(PATIENCE).status is State.SUCCEEDED
-        assert time.monotonic() - before < PROMPT
-        assert job.row.claimed_at is not None
-        assert job.row.claimed_at >= app.store.pauses()[0].at + 1_000_000
+        assert (job.row.claimed_at or 0) >= end
 
 
 def test_a_pause_that_was_there_before_the_worker_is_heeded(app: Rota) -> None:
@@ -66,10 +68,10 @@ def test_a_pause_that_was_there_before_the_worker_is_heeded(app: Rota) -> None:
 
     app.pause("default")
     job, marker = quick.enqueue(), quick.using(queue="other").enqueue()
-    with working(app, poll=LONG_POLL):
+    with working(app, **SELDOM):
         assert marker.wait(PATIENCE).status is State.SUCCEEDED
         assert job.refresh().status is State.QUEUED
-    with working(app, poll=LONG_POLL):  # a pause outlives its workers
+    with working(app, **SELDOM):  # a pause outlives its workers
         marker = quick.using(queue="other").enqueue().wait(PATIENCE)
         assert job.refresh().status is State.QUEUED
         app.resume("default")
@@ -88,7 +90,7 @@ def test_a_busy_worker_finishes_what_runs_and_hands_back_what_has_not_begun(app:
     def quick() -> None: ...
 
     jobs = slow.enqueue_many([()] * 50)
-    with working(app, poll=LONG_POLL, concurrency=2) as worker:
+    with working(app, **SELDOM, concurrency=2) as worker:
         assert begun.acquire(timeout=PATIENCE)
         assert begun.acquire(timeout=PATIENCE)
         app.pause("mail")
@@ -109,23 +111,25 @@ def test_a_busy_worker_finishes_what_runs_and_hands_back_what_has_not_begun(app:
 
 
 def test_what_becomes_due_meanwhile_waits_for_the_resume(app: Rota) -> None:
-    tried: list[float] = []
+    tried, go = list[int](), threading.Event()
 
     @app.task(queue="mail", retry=0.2, max_attempts=2)
     def fails_once() -> None:
-        tried.append(time.monotonic())
+        tried.append(1)
         if len(tried) == 1:
+            go.wait(PATIENCE)
             raise ValueError("not yet")
 
     @app.task(queue="other")
     def quick() -> None: ...
 
-    with working(app, poll=LONG_POLL) as worker:
+    with working(app, **SELDOM) as worker:
         again = fails_once.enqueue()
-        eventually(lambda: again.refresh().attempt == 1 and again.status is not State.RUNNING)
+        eventually(lambda: tried)
         app.pause("mail")
-        later = fails_once.using(delay=0.1).enqueue()
         heard(worker, "mail")
+        later = fails_once.using(delay=0.1).enqueue()
+        go.set()
         eventually(lambda: {again.refresh().status, later.refresh().status} == {State.QUEUED})
         assert quick.enqueue().wait(PATIENCE).status is State.SUCCEEDED
         assert len(tried) == 1
@@ -139,7 +143,7 @@ def test_an_idle_worker_of_paused_queues_alone_rests(app: Rota) -> None:
     def quick() -> None: ...
 
     app.pause("mail")
-    with working(app, poll=LONG_POLL, queues=["mail"]) as worker:
+    with working(app, **SELDOM, queues=["mail"]) as worker:
         heard(worker, "mail")
         job = quick.enqueue()
         pause = threading.Event()
@@ -162,7 +166,7 @@ def test_under_limits_a_paused_queue_takes_no_room_from_another(app: Rota) -> No
     app.pause("mail")
     waiting = mail.enqueue_many([()] * 5)
     served = post.enqueue_many([()] * 5)
-    with working(app, poll=LONG_POLL) as worker:
+    with working(app, **SELDOM) as worker:
         for job in served:
             assert job.wait(PATIENCE).status is State.SUCCEEDED
         heard(worker, "mail")

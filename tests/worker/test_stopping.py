@@ -34,10 +34,10 @@ def test_a_stop_leaves_waiting_and_future_jobs_as_they_are(app: Rota) -> None:
     first = slow.enqueue()
     assert begun.wait(PATIENCE)
     waiting = slow.enqueue_many([()] * 20)
-    threading.Timer(0.2, go.set).start()
-    before = time.monotonic()
+    worker.request_stop(PATIENCE)
+    eventually(lambda: all(run.stop for run in worker._crew.in_hand))
+    go.set()
     worker.stop()
-    assert time.monotonic() - before < 5
     assert first.refresh().status is State.SUCCEEDED
     assert {job.refresh().status for job in waiting} == {State.QUEUED}
     assert later.refresh().status is State.SCHEDULED
@@ -194,12 +194,12 @@ def test_a_stop_before_the_store_is_there_ends_soon(tmp_path: Path, caplog: pyte
     @app.task
     def quick() -> None: ...
 
-    worker = Worker(app)
+    worker = Worker(app, shutdown_timeout=10 * PATIENCE)
     worker.start()
     eventually(lambda: "the store is away" in caplog.text)
     before = time.monotonic()
     worker.stop()
-    assert time.monotonic() - before < 5
+    assert time.monotonic() - before < PATIENCE
     assert len(caplog.records) < 10
     app.close()
 

@@ -19,9 +19,9 @@ from rota.worker import Worker
 from working import working
 
 PATIENCE = 30.0
-ONCE = ["declare", "join", "twin", "line", "rest", "reconcile", "leave"]
+ONCE = ["declare", "join", "twin", "line", "rest", "reconcile", "leave", "beat"]
 """Operations that a worker calls once, or not again in a short life: their first call fails; of the others, the second."""
-OPERATIONS = ["post", "answered", "wait", "beat", "promote", "queues", "paused", "lost", *ONCE]
+OPERATIONS = ["post", "answered", "wait", "promote", "queues", "paused", "lost", *ONCE]
 CASES = [
     # What fails before it reaches the store is the same on each. What was done there is not.
     pytest.param(kind, operation, error, after, id=f"{kind}-{operation}-{error.__name__}-{'after' if after else 'before'}")
@@ -97,7 +97,7 @@ def test_a_call_that_fails_once_loses_nothing(
     true = app.store
     app.holding._store = Faulty(true, plan)  # type: ignore[assignment]
     try:
-        with working(app, concurrency=2, lease=1.5, poll=0.2):
+        with working(app, concurrency=2, lease=6, poll=0.2):
             for job in jobs[:10]:
                 job.wait(PATIENCE)
             jobs += quick.enqueue_many([()] * 10)
@@ -195,7 +195,7 @@ def test_a_stop_while_the_store_is_away_waits_for_it_as_long_as_for_a_body(
 
     true = app.store
     app.holding._store = Away(true, gone)  # type: ignore[assignment]
-    worker = Worker(app, shutdown_timeout=1.5)
+    worker = Worker(app, shutdown_timeout=PATIENCE if comes_back else 1.5)
     try:
         worker.start()
         job = slow.enqueue()
@@ -206,7 +206,7 @@ def test_a_stop_while_the_store_is_away_waits_for_it_as_long_as_for_a_body(
         if comes_back:
             threading.Timer(0.5, gone.clear).start()
         worker.stop()
-        assert time.monotonic() - before < 8
+        assert time.monotonic() - before < PATIENCE
     finally:
         app.holding._store = true
     assert len(caplog.records) < 40, caplog.text

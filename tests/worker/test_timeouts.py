@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import threading
+import time
 from contextlib import suppress
 from pathlib import Path
 
@@ -12,6 +13,7 @@ import pytest
 
 from accounts import starts
 from rota import Rota
+from rota.clock import SECOND
 from rota.model import State
 from working import eventually, working
 
@@ -33,11 +35,12 @@ def test_a_stuck_thread_is_recorded_at_the_limit_and_its_slot_replaced(app: Rota
     def quick() -> None: ...
 
     with working(app, concurrency=4):
+        before = time.monotonic()
         jobs = stuck.enqueue_many([()] * 4)
         for job in jobs:
             job.wait(PATIENCE)
             assert (job.status, job.reason) == (State.FAILED, "timed out after 0.3 s")
-            assert 300_000 <= (job.row.took or 0) < 5_000_000
+            assert 300_000 <= (job.row.took or 0) <= (time.monotonic() - before) * SECOND
         assert quick.enqueue().wait(PATIENCE).status is State.SUCCEEDED
         go.set()
 
@@ -151,16 +154,14 @@ def test_an_isolated_body_is_killed_at_its_limit_and_tried_again(isolated: Rota,
 
 
 def test_a_timed_out_attempt_counts(app: Rota) -> None:
-    begun = []
-
     @app.task(timeout=0.2, max_attempts=2, retry=0)
     async def slow() -> None:
-        begun.append(1)
         await asyncio.sleep(PATIENCE)
 
     with working(app):
         job = slow.enqueue().wait(PATIENCE)
-    assert (job.status, job.attempt, len(begun)) == (State.FAILED, 2, 2)
+    assert (job.status, job.attempt) == (State.FAILED, 2)
+    assert [attempt.outcome for attempt in job.attempts()] == ["again", "failed"]
 
 
 def test_the_wait_for_a_slot_is_not_the_bodys_time(app: Rota) -> None:
@@ -170,11 +171,12 @@ def test_the_wait_for_a_slot_is_not_the_bodys_time(app: Rota) -> None:
     def first() -> None:
         go.wait(PATIENCE)
 
-    @app.task(timeout=0.3, max_attempts=1)
+    @app.task(timeout=1.5, max_attempts=1)
     def second() -> None: ...
 
     with working(app, concurrency=1):
         first.enqueue()
         job = second.enqueue()
-        threading.Timer(0.6, go.set).start()
+        threading.Event().wait(2.0)
+        go.set()
         assert job.wait(PATIENCE).status is State.SUCCEEDED

@@ -6,26 +6,32 @@ import threading
 import time
 from typing import Any
 
+import pytest
+
 from rota import Rota
 from rota.model import State
 from rota.stores.base import Store
 from working import eventually, working
 
 PATIENCE = 30.0
-LONG_POLL = 20.0
-PROMPT = 5.0
-"""Seconds that are far below the poll, and far above what a busy machine needs to start a job."""
+SELDOM: dict[str, Any] = {"poll": 600.0, "lease": 1800.0}
+"""How a worker looks and beats by itself long after a test gave up waiting: what starts before, it was rung for."""
+
+SLOW_CLAIMS = """
+create function {schema}.slow() returns trigger language plpgsql as $$ begin perform pg_sleep(0.3); return new; end $$;
+create trigger slow before update on {schema}.rota_jobs for each row when (new.claim > old.claim)
+execute function {schema}.slow()
+"""
+"""A claim takes as long as on a busy server."""
 
 
 def test_single_jobs_start_long_before_the_poll(app: Rota) -> None:
     @app.task
     def quick() -> None: ...
 
-    with working(app, poll=LONG_POLL):
+    with working(app, **SELDOM):
         for _ in range(10):
-            before = time.monotonic()
             assert quick.enqueue().wait(PATIENCE).status is State.SUCCEEDED
-            assert time.monotonic() - before < PROMPT
 
 
 class Looked:
@@ -56,15 +62,13 @@ def test_an_idle_worker_looks_again_each_poll_for_as_long_as_it_sleeps(app: Rota
 
 
 def test_the_first_job_ever_on_a_queue_nobody_knew_starts_promptly(app: Rota) -> None:
-    with working(app, poll=LONG_POLL):
+    with working(app, **SELDOM):
         eventually(lambda: app.workers())
 
         @app.task(queue="quite new")
         def quick() -> None: ...
 
-        before = time.monotonic()
         assert quick.enqueue().wait(PATIENCE).status is State.SUCCEEDED
-        assert time.monotonic() - before < PROMPT
 
 
 def test_a_backlog_does_not_hide_a_queue_that_is_new(app: Rota) -> None:
@@ -78,12 +82,10 @@ def test_a_backlog_does_not_hide_a_queue_that_is_new(app: Rota) -> None:
     @app.task
     def urgent() -> None: ...
 
-    steady.enqueue_many([()] * 2_000)
-    with working(app, poll=LONG_POLL, concurrency=2, shutdown_timeout=0.5):
+    steady.enqueue_many([()] * 4_000)  # which take longer than the test waits
+    with working(app, **SELDOM, concurrency=2, shutdown_timeout=0.5):
         assert begun.wait(PATIENCE)
-        before = time.monotonic()
         assert urgent.using(queue="quite new", priority=100).enqueue().wait(PATIENCE).status is State.SUCCEEDED
-        assert time.monotonic() - before < PROMPT
 
 
 def test_what_another_process_of_the_app_enqueues_starts_promptly(store_url: str) -> None:
@@ -94,11 +96,9 @@ def test_what_another_process_of_the_app_enqueues_starts_promptly(store_url: str
         @app.task(name="quick")
         def quick() -> None: ...
 
-        with working(app, poll=LONG_POLL):
+        with working(app, **SELDOM):
             other.send("quick").wait(PATIENCE)
-            before = time.monotonic()
             assert other.send("quick").wait(PATIENCE).status is State.SUCCEEDED
-            assert time.monotonic() - before < PROMPT
 
 
 def test_a_job_due_sooner_than_all_others_starts_when_due(app: Rota) -> None:
@@ -106,11 +106,9 @@ def test_a_job_due_sooner_than_all_others_starts_when_due(app: Rota) -> None:
     def quick() -> None: ...
 
     quick.using(delay=3600).enqueue()
-    with working(app, poll=LONG_POLL):
+    with working(app, **SELDOM):
         eventually(lambda: app.workers())
-        before = time.monotonic()
         assert quick.using(delay=0.5).enqueue().wait(PATIENCE).status is State.SUCCEEDED
-        assert time.monotonic() - before < PROMPT
 
 
 def test_a_retry_by_hand_wakes_the_worker(app: Rota) -> None:
@@ -122,17 +120,15 @@ def test_a_retry_by_hand_wakes_the_worker(app: Rota) -> None:
         if len(tried) == 1:
             raise ValueError("no")
 
-    with working(app, poll=LONG_POLL):
+    with working(app, **SELDOM):
         job = bad.enqueue().wait(PATIENCE)
-        before = time.monotonic()
         assert job.retry().wait(PATIENCE).status is State.SUCCEEDED
-        assert time.monotonic() - before < PROMPT
 
 
 def test_an_idle_worker_rests(app: Rota) -> None:
     """It neither turns in a circle nor writes: its threads use next to no time."""
-    with working(app, poll=LONG_POLL):
-        eventually(lambda: app.workers())
+    with working(app, **SELDOM):
+        eventually(lambda: any(row.asleep for row in app.workers()))
         pause = threading.Event()
         pause.wait(1.5)  # the looks that follow falling asleep
         before = time.process_time()
@@ -147,10 +143,27 @@ def test_an_outcome_is_written_promptly_though_nothing_else_happens(app: Rota) -
     def slow() -> None:
         go.wait(PATIENCE)
 
-    with working(app, poll=LONG_POLL, concurrency=2):
+    with working(app, **SELDOM, concurrency=2):
         job = slow.enqueue()
         eventually(lambda: job.refresh().status is State.RUNNING)
-        before = time.monotonic()
         go.set()
         assert job.wait(PATIENCE).status is State.SUCCEEDED
-        assert time.monotonic() - before < PROMPT
+
+
+@pytest.mark.parametrize("store_url", ["postgres"], indirect=True)
+def test_a_job_that_comes_while_a_claim_is_under_way_is_claimed_next(app: Rota) -> None:
+    """The claim has looked before that job was there, and its answer comes after the ring."""
+
+    @app.task
+    def quick() -> None: ...
+
+    database = app.store._database  # type: ignore[attr-defined]
+    with database._pool.session(database._queries) as session:
+        session.driver().execute(SLOW_CLAIMS.format(schema=database._queries.quoted).encode())
+    with working(app, queues=["default"], **SELDOM):
+        eventually(lambda: any(row.asleep for row in app.workers()))
+        time.sleep(1.5)  # until it has looked for the last time before the poll
+        jobs = [quick.enqueue()]
+        time.sleep(0.1)
+        jobs.append(quick.enqueue())
+        assert [job.wait(PATIENCE).status for job in jobs] == [State.SUCCEEDED] * 2

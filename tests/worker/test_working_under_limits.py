@@ -46,6 +46,7 @@ def test_two_workers_together_run_no_more_than_the_limit_allows(app: Rota) -> No
     @app.task(concurrency=2)
     def narrow() -> None:
         with crowd.inside():
+            eventually(lambda: crowd.most >= 2)  # so that it is full at some time
             time.sleep(0.01)
 
     jobs = narrow.enqueue_many([()] * 30)
@@ -83,7 +84,7 @@ def test_what_a_limit_holds_goes_on_when_no_claim_has_met_it_full_for_a_while(ap
         time.sleep(0.02)
 
     slow.enqueue_many([()] * 400)  # two seconds of work, if nothing waits for a poll
-    with working(app, poll=120.0, concurrency=8):
+    with working(app, poll=600, concurrency=8):
         eventually(lambda: app.stats().states[State.SUCCEEDED] == 400, within=60.0)
 
 
@@ -138,7 +139,7 @@ def test_starts_of_a_rate_are_an_interval_apart_and_go_on_without_a_poll(app: Ro
     def spaced() -> None: ...
 
     jobs = spaced.enqueue_many([()] * 12)
-    with working(app, concurrency=4, poll=60), working(app, concurrency=4, poll=60):
+    with working(app, concurrency=4, poll=600), working(app, concurrency=4, poll=600):
         for job in jobs:
             assert job.wait(PATIENCE).status is State.SUCCEEDED
     moments = sorted(row.claimed_at or 0 for row in app.store.get([job.id for job in jobs]))
@@ -152,6 +153,7 @@ def test_each_key_has_a_room_of_its_own_beside_one_for_all(app: Rota) -> None:
     @app.task(concurrency=[Limit(1, key=lambda tenant: tenant), 3])
     def build(tenant: str) -> None:
         with everyone.inside(), crowds[tenant].inside():
+            eventually(lambda: everyone.most >= 3)  # so that it is full at some time
             time.sleep(0.01)
 
     jobs = build.enqueue_many([(tenant,) for tenant in "abcd" for _ in range(6)])
@@ -236,7 +238,7 @@ def test_however_a_job_ends_its_place_is_given_back(app: Rota, outcome: str) -> 
 def test_a_partners_own_limit_closes_the_room_for_every_job(app: Rota) -> None:
     told = threading.Event()
 
-    @app.task(rate="50/s", retry=0)
+    @app.task(rate="2/s", retry=0)
     def call() -> None:
         if not told.is_set():
             told.set()
@@ -279,7 +281,7 @@ def test_a_faster_rate_counts_at_once_for_what_a_slow_one_held(app: Rota) -> Non
     def call() -> None: ...
 
     jobs = call.enqueue_many([()] * 10)
-    with working(app, poll=60):
+    with working(app, poll=600):
         eventually(lambda: app.stats().states[State.HELD] == 9)
         app.set_limit("rate of call", "100/s")
         for job in jobs:
@@ -293,7 +295,7 @@ def test_a_faster_rate_counts_at_once_for_what_a_slow_one_held(app: Rota) -> Non
     @later.task(name="call", rate="100/s")
     def faster() -> None: ...
 
-    with working(later, poll=60):
+    with working(later, poll=600):
         for job in more:
             assert job.wait(PATIENCE).status is State.SUCCEEDED
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import click
+from msgspec.structs import replace
 
 from rota.cli.filters import whole_id
 from rota.cli.place import reach_existing, reaches_app
@@ -11,6 +12,10 @@ from rota.cli.saying import say, styled
 from rota.cli.tables import paragraph
 from rota.cli.words import COLOURS
 from rota.codec.text import clean
+from rota.model import State
+from rota.rules.explain import Explanation
+
+_MORE = "Which limits its task has, and which jobs fill them, is known to its code: --app with the app that has it tells more."
 
 
 @click.command(short_help="Why a job is not running.")
@@ -31,6 +36,8 @@ def explain(ctx: click.Context, id: str, as_json: bool) -> None:
     """
     app = reach_existing(ctx)
     found = app.explain(whole_id(app, id))
+    if found.task not in app.tasks and _depends_on_code(found):
+        found = replace(found, sentences=[*found.sentences, _MORE])
     if as_json:
         write_json(explanation_record(found))
         return
@@ -38,3 +45,12 @@ def explain(ctx: click.Context, id: str, as_json: bool) -> None:
     for sentence in found.sentences:
         for line in paragraph(clean(sentence, 4_000), first="  "):
             say(line)
+
+
+def _depends_on_code(found: Explanation) -> bool:
+    """Whether the code of the job's task could tell more of why it waits."""
+    if found.seal is not None:
+        return False
+    if found.status is State.HELD:
+        return found.room is None or found.room.size is None or (found.room.running > 0 and not found.holders)
+    return found.status is State.QUEUED

@@ -11,7 +11,8 @@ from msgspec.structs import asdict, astuple
 
 from rota.app import Rota
 from rota.cli.place import now_of
-from rota.cli.records import job_record, moment, queue_record, room_record, worker_record
+from rota.cli.records import job_record, queue_record, room_record, worker_record
+from rota.cli.values import moment
 from rota.clock import SECOND, Micros
 from rota.model import Flow, JobRow, State, Unfinished, WorkerRow
 from rota.queues import Queue, listed

@@ -11,10 +11,11 @@ from rota.cli import changes
 from rota.cli.durations import brief
 from rota.cli.explain import explain
 from rota.cli.filters import filters, given, whole_id
-from rota.cli.place import now_of, reach_existing, reaches_app
-from rota.cli.records import arguments, attempt_record, job_record, moment, value, write_json
+from rota.cli.place import now_of, reach_existing, reaches_app, told_again
+from rota.cli.records import attempt_record, job_record, write_json
 from rota.cli.saying import say, styled
 from rota.cli.tables import Cell, Column, name_column, screen_width, write_table
+from rota.cli.values import arguments, moment, value
 from rota.cli.words import COLOURS, ago, short_id, when
 from rota.clock import SECOND, Micros
 from rota.codec.text import clean
@@ -129,12 +130,12 @@ def show(ctx: click.Context, id: str, as_json: bool) -> None:
         write_json(job_record(row) | {"attempts": [attempt_record(each) for each in attempts]})
         return
     names = {worker.id: worker.name for worker in app.workers()}
-    _facts(row, names, now_of(app))
+    _facts(row, names, now_of(app), told_again(ctx))
     for each in attempts:
         _attempt(each, names)
 
 
-def _facts(row: JobRow, names: Mapping[str, str], now: int) -> None:
+def _facts(row: JobRow, names: Mapping[str, str], now: int, place: str) -> None:
     state = styled(row.state, fg=COLOURS[row.state], bold=True)
     asked = " (asked to stop)" if row.cancelling else ""
     say(styled(row.task, bold=True), "  ", state, asked)
@@ -156,7 +157,7 @@ def _facts(row: JobRow, names: Mapping[str, str], now: int) -> None:
     if row.reason is not None:
         _fact("reason", row.reason)
     if row.state is State.FAILED:
-        _fact("next", f"rota jobs retry {row.id}  (once what was wrong is mended)")
+        _fact("next", f"rota jobs retry {row.id}{place}  (once what was wrong is mended)")
     if row.progress is not None:
         _fact("progress", _progress(value(row.progress)))
     _arguments(row)

@@ -57,7 +57,11 @@ def limits(ctx: click.Context, most: int, as_json: bool) -> None:
         return
     now = now_of(app)
     write_table(COLUMNS, [room_cells(room, now) for room in rooms[:most]])
-    if len(rooms) > most and screen_width() is not None:
+    if screen_width() is None:
+        return
+    if any(room.size is None for room in rooms[:most]):
+        say(styled("? is known to the code of the tasks: name the app with --app", dim=True))
+    if len(rooms) > most:
         say(styled(f"{len(rooms) - most} more: raise --limit", dim=True))
 
 

@@ -2,22 +2,28 @@
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
 import click
 
 from rota import moving
-from rota.cli.records import Record, moment, write_json
+from rota.cli.progress import progress
+from rota.cli.records import Record, write_json
 from rota.cli.saying import say
+from rota.cli.values import moment
 from rota.cli.words import by_state, many
 from rota.codec.text import visible
+from rota.errors import StoreUnavailable
 from rota.model import Seal, State
 from rota.moving import Moved, Stage
 
-_LINES = 10
-"""So many lines tell how far it is, of moving and of checking each, where no bar can be shown."""
+_MOVED, _CHECKED = "moved", "checked"
+
+_GO_ON = (
+    "The move has begun, and neither store takes jobs: run the same command again, and it goes on where it was, or give it up "
+    "with --reopen in the place of --to"
+)
 
 
 @click.command(short_help="Move all jobs to another store.")
@@ -53,8 +59,8 @@ def move(ctx: click.Context, source: str, target: str | None, dry_run: bool, reo
     if dry_run:
         _tell_only(moving.look(source, target), as_json)
         return
-    with _progress() as tell:
-        moved = moving.move(source, target, tell)
+    with _progress() as tell, _told_to_go_on(tell) as told:
+        moved = moving.move(source, target, told)
     if as_json:
         write_json(_record(moved))
     else:
@@ -115,7 +121,7 @@ def _reopen(source: str, yes: bool, as_json: bool) -> None:
         if not click.confirm(visible(question)):
             say("nothing was changed")
             raise click.exceptions.Exit(1)
-    moving.reopen(source)
+    moving.reopen(source, seal)
     if as_json:
         write_json(_seal_record(seal))
         return
@@ -128,40 +134,28 @@ def _seal_record(seal: Seal) -> Record:
 
 
 @contextmanager
-def _progress() -> Iterator[Callable[[Stage], object]]:
-    """How far it is, on the standard error stream: bars on a terminal, else a line now and then."""
-    if sys.stderr is None:
-        yield moving.untold
-    elif sys.stderr.isatty():
-        with _bars() as tell:
-            yield tell
-    else:
-        yield _Lines()
+def _told_to_go_on(tell: Callable[[Stage], object]) -> Iterator[Callable[[Stage], object]]:
+    """Say how to go on where a move ends halfway: a bar vanishes, and nothing else would be left to see."""
+    begun = False
+
+    def heard(stage: Stage) -> None:
+        nonlocal begun
+        begun = True
+        tell(stage)
+
+    try:
+        yield heard
+    except StoreUnavailable as error:
+        if begun:
+            raise StoreUnavailable(f"{error}. {_GO_ON}") from error
+        raise
+    except KeyboardInterrupt:
+        if begun:
+            say(f"rota: interrupted. {_GO_ON}", err=True)
+        raise
 
 
 @contextmanager
-def _bars() -> Iterator[Callable[[Stage], object]]:
-    from rich.console import Console
-    from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, TimeRemainingColumn
-
-    columns = (TextColumn("{task.description}"), BarColumn(), MofNCompleteColumn(), TimeRemainingColumn())
-    with Progress(*columns, console=Console(stderr=True), transient=True) as bars:
-        tasks = {checking: bars.add_task(_doing(checking), total=None) for checking in (False, True)}
-        yield lambda stage: bars.update(tasks[stage.checking], completed=stage.jobs, total=stage.total)
-
-
-class _Lines:
-    """A line at each tenth of the way."""
-
-    def __init__(self) -> None:
-        self._told = {False: 0, True: 0}
-
-    def __call__(self, stage: Stage) -> None:
-        part = stage.jobs * _LINES // max(stage.total, 1)
-        if part > self._told[stage.checking]:
-            self._told[stage.checking] = part
-            say(f"{_doing(stage.checking)}: {stage.jobs} of {many(stage.total)}", err=True)
-
-
-def _doing(checking: bool) -> str:
-    return "checked" if checking else "moved"
+def _progress() -> Iterator[Callable[[Stage], object]]:
+    with progress((_MOVED, _CHECKED)) as show:
+        yield lambda stage: show(_CHECKED if stage.checking else _MOVED, stage.jobs, stage.total)

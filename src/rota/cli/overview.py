@@ -70,7 +70,8 @@ def _head(seen: Glance, width: int | None) -> list[str]:
     running = sum(queue.states[State.RUNNING] for queue in seen.queues)
     waits = [queue.oldest for queue in seen.queues if queue.oldest is not None and not queue.paused]
     oldest = f", the oldest waits {ago(min(waits), seen.now)}" if waits else ""
-    due = sum(queue.due for queue in seen.queues)
+    # While no worker queues what is due, it is not counted.
+    due = sum(queue.due for queue in seen.queues) or ("some" if waits else 0)
     store = visible(seen.store)
     clock = f"{at(seen.now):%H:%M:%S} UTC"
     if width is not None and len(store) + len(clock) + 2 > width:

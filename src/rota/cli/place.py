@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import shlex
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any, TypeVar
@@ -15,12 +16,12 @@ from rota.app import Rota
 from rota.cli.finding import find_app
 from rota.clock import Micros
 from rota.errors import StoreError
-from rota.stores import open_store
+from rota.stores import as_it_is, open_store
 
 F = TypeVar("F", bound=Callable[..., Any])
 
-_WITHOUT_TABLES = ("redis", "rediss", "unix", "redis+sentinel", "rediss+sentinel")
-"""The schemes of stores that keep jobs under keys."""
+_WITHOUT_TABLES = ("redis", "rediss", "valkey", "valkeys", "unix")
+"""The schemes of stores that keep jobs under keys, without what may follow a plus."""
 
 
 class Place(Struct):
@@ -75,29 +76,44 @@ def reach(ctx: click.Context) -> Rota:
         raise click.UsageError(
             "say where the jobs are: --app module:attribute (or ROTA_APP), or --url sqlite:///jobs.db (or ROTA_URL)"
         )
-    return _closing(ctx, Rota(url))
+    return _closing(ctx, Rota(url, **as_it_is(url)))
+
+
+def told_again(ctx: click.Context) -> str:
+    """The options by which the place was named on this command line, for a command that is to be copied; no password."""
+    place = _place(ctx)
+    url = None if place.url is None else shlex.quote(place.url) if "@" not in place.url else "…"
+    named = {
+        "--app": place.app and shlex.quote(place.app),
+        "--app-dir": place.app_dir and shlex.quote(place.app_dir),
+        "--url": url,
+    }
+    return "".join(f" {option} {value}" for option, value in named.items() if value)
 
 
 def reach_existing(ctx: click.Context) -> Rota:
     """`reach`, for commands that look at or change what is there: what is not there is not made."""
     app = reach(ctx)
     if not app.there():
-        raise StoreError(f"there {_lacking(app.url)}: nothing was enqueued there yet; `rota migrate` makes what is missing")
+        raise StoreError(f"there {_lacking(app.url)}; `rota migrate` makes what is missing")
     return app
 
 
 def _lacking(url: str) -> str:
     scheme, _, path = url.partition("://")
     file = Path(unquote(path[1:]))
+    nothing = "nothing was enqueued there yet"
     if scheme == "sqlite" and not file.exists():
-        return f"is no SQLite file {file} (of {url}, seen from {Path.cwd()})"
+        return f"is no SQLite file {file} (of {url}, seen from {Path.cwd()}): {nothing}"
     place = open_store(url).url
-    return f"are no tables of Rota's in {place}" if has_tables(url) else f"is no store of Rota's in {place}"
+    if has_tables(url):
+        return f"are no tables of Rota's in {place}: {nothing}"
+    return f"is no store of Rota's in {place}: {nothing}, or with another prefix, which stands in the URL"
 
 
 def has_tables(url: str) -> bool:
     """Whether the store of this URL keeps jobs in tables, which SQL makes."""
-    return url.strip().partition(":")[0].lower() not in _WITHOUT_TABLES
+    return url.strip().partition(":")[0].partition("+")[0].lower() not in _WITHOUT_TABLES
 
 
 def now_of(app: Rota) -> Micros:

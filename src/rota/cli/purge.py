@@ -2,15 +2,21 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
+
 import click
 
+from rota.app import Rota
 from rota.cli.durations import duration
+from rota.cli.mending import mend
 from rota.cli.place import reach_existing, reaches_app
 from rota.cli.records import write_json
 from rota.cli.saying import say
 from rota.cli.words import by_state, many
 from rota.codec.text import visible
+from rota.errors import StoreSealed
 from rota.model import State
+from rota.operate import STEP
 
 
 @click.command(short_help="Delete finished jobs that are old enough.")
@@ -35,6 +41,8 @@ def purge(
 
     With an age, only the states that have one are touched. Without any, the app's keep_ settings count.
 
+    Where somebody deleted keys of a store in Redis, what is left of it is put right first.
+
     \b
     Examples:
       rota purge --app shop.tasks:app --dry-run
@@ -43,14 +51,26 @@ def purge(
     app = reach_existing(ctx)
     ages = {"succeeded": succeeded, "failed": failed, "cancelled": cancelled}
     keep = {state: age for state, age in ages.items() if age is not None}
+    if not dry_run:
+        with suppress(StoreSealed):  # whether there is something to delete is to be seen, and then it is refused
+            mend(app)  # first, since jobs that are missing where they are looked for would be counted too few
     numbers = app.purgeable(**keep)
     total = sum(numbers.values())
-    if total and not dry_run:
-        if not yes and not click.confirm(visible(f"Delete {many(total)} ({by_state(numbers)}) from {app.store.url}?")):
-            say("nothing was deleted")
-            ctx.exit(1)
+    question = f"Delete {many(total)} ({by_state(numbers)}) from {app.store.url}?"
+    if total and not (dry_run or yes or click.confirm(visible(question))):
+        say("nothing was deleted")
+        ctx.exit(1)
+    if not dry_run and total:
         numbers = app.purge(**keep)
+    elif not dry_run:
+        _forget_rooms(app)
     _tell(numbers, dry_run, as_json)
+
+
+def _forget_rooms(app: Rota) -> None:
+    """Forget the rooms of limits that nobody needs, as each purge does, and delete no job, for nobody was asked about any."""
+    with suppress(StoreSealed):  # beneath a seal they stay, as all does
+        app.store.prune({}, STEP, app.now())
 
 
 def _tell(numbers: dict[State, int], dry_run: bool, as_json: bool) -> None:

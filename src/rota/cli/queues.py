@@ -74,13 +74,13 @@ def pause(ctx: click.Context, name: str, span: float | None, until: datetime | N
     if span is not None and until is not None:
         raise click.UsageError("--for and --until are both given: pass one of them")
     app = reach_existing(ctx)
-    known = [queue.name for queue in app.queues()]
+    known = sorted({queue.name for queue in app.queues()} | {task.queue for task in app.store.declarations()})
     app.pause(name, until if until is not None else span, _me() if by is None else by)
     paused = _found(app, name)
     if name not in known:
         others = ", ".join(known) or "none"
         say(
-            f"rota: no unfinished job is on queue {name!r}, and neither a worker nor this app names it, but paused it is; "
+            f"rota: no unfinished job is on queue {name!r}, and no worker, task or app names it, but paused it is; "
             f"the queues that are known are: {others}",
             err=True,
         )

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from rota.clock import SECOND, Micros, at
+from rota.cli.values import arguments, moment, span, value
 from rota.codec.text import json_visible
-from rota.model import AttemptRow, Changed, JobRow, Migration, WorkerRow
+from rota.model import AttemptRow, Changed, JobRow, Migration, Seal, WorkerRow
 from rota.operate import Stats
 
 if TYPE_CHECKING:
@@ -113,7 +113,12 @@ def explanation_record(found: Explanation) -> Record:
         "ahead": found.ahead,
         "paused": found.pause is not None,
         "paused_until": None if found.pause is None else moment(found.pause.until),
+        "moved": None if found.seal is None else _moved(found.seal),
     }
+
+
+def _moved(seal: Seal) -> Record:
+    return {"from": seal.source, "to": seal.target, "since": moment(seal.at), "done": seal.done}
 
 
 def changed_record(changed: Changed) -> Record:
@@ -180,32 +185,3 @@ def migrations_record(due: Sequence[Migration], new: bool) -> Record:
 
 def _key(text: str) -> Any:
     return value(text) if text else None
-
-
-# -- values -------------------------------------------------------------------------------------
-
-
-def moment(micros: Micros | None) -> str | None:
-    return None if micros is None else at(micros).isoformat()
-
-
-def span(micros: Micros | None) -> float | None:
-    return None if micros is None else micros / SECOND
-
-
-def value(text: str | None) -> Any:
-    """A stored payload; as its text where it is no JSON."""
-    if text is None:
-        return None
-    try:
-        return json.loads(text)
-    except (ValueError, RecursionError):
-        return text
-
-
-def arguments(text: str) -> tuple[Any, Any]:
-    """A job's arguments by position and by name."""
-    payload = value(text)
-    if not isinstance(payload, dict):
-        return [payload], {}
-    return payload.pop("*", []), payload

@@ -74,6 +74,8 @@ def send(
         "max_attempts": max_attempts,
     }
     app = reach(ctx)
+    if app.url.startswith("memory:"):
+        raise click.UsageError("the store memory:// ends with this command, and the job with it: name one that lasts")
     job = _enqueue(app, name, positional, named, options)
     if job.existed:
         say(f"rota: an unfinished job of {name} has the key {key!r}, so none was added", err=True)
@@ -87,9 +89,11 @@ def _enqueue(app: Rota, name: str, args: list[Any], kwargs: dict[str, Any], opti
     """Enqueue through the task where its code is here, so that its arguments are checked, else by its name."""
     task = app.tasks.get(name)
     if task is None:
-        if app.store.declared(name) is None:
+        known = app.store.declared(name) is not None
+        job = app.named(name).using(**options).enqueue(*args, **kwargs)
+        if not known and not job.existed:
             _doubt(app, name)
-        return app.named(name).using(**options).enqueue(*args, **kwargs)
+        return job
     typed, by_name = task.signature.decode(encode_untyped(tuple(args), kwargs, app.max_payload))
     return task.using(**options).enqueue(*typed, **by_name)
 

@@ -12,6 +12,7 @@ from rota.cli.durations import duration
 from rota.cli.early import release
 from rota.cli.place import load, names_app
 from rota.cli.sizes import size
+from rota.errors import RotaError
 
 if TYPE_CHECKING:
     from rota.supervisor.link import Link
@@ -172,6 +173,11 @@ def _run(worker: Worker, link: Link | None) -> int:
 
         worker.signs = Announcer(Notifier())
     known = threading.enumerate()
-    status = worker.run()
+    try:
+        status = worker.run()
+    except RotaError:
+        if worker.trouble is None:
+            raise
+        status = 1  # the log has said why
     see_to_the_end(status, known)
     return status

@@ -7,9 +7,10 @@ from collections.abc import Sequence
 import click
 
 from rota.cli.place import now_of, reach_existing, reaches_app
-from rota.cli.records import job_record, value, worker_record, write_json
+from rota.cli.records import job_record, worker_record, write_json
 from rota.cli.saying import say, styled
 from rota.cli.tables import Cell, Column, name_column, write_table
+from rota.cli.values import value
 from rota.cli.words import ago, many, short_id
 from rota.clock import Micros
 from rota.model import Filter, JobRow, State, WorkerRow

@@ -8,9 +8,9 @@ annotations carry what JSON cannot (dates, UUIDs, enums, dataclasses, …). Acce
 * an aware `datetime` comes back as the same moment with a fixed offset; the name of its zone is lost.
 """
 
-from rota.codec.failures import failure_of
+from rota.codec.failures import failure_of, kind_and_message, message_of
 from rota.codec.signature import Signature
 from rota.codec.text import clean, show
 from rota.codec.untyped import encode_untyped
 
-__all__ = ["Signature", "clean", "encode_untyped", "failure_of", "show"]
+__all__ = ["Signature", "clean", "encode_untyped", "failure_of", "kind_and_message", "message_of", "show"]

@@ -30,8 +30,30 @@ def failure_of(error: BaseException) -> Failure:
     >>> failure_of(ValueError("no such order")).message
     'no such order'
     """
-    message = _message(error)
+    message = message_of(error)
     return Failure(type=_type(error), message=clean(message, MESSAGE), trace=_middle_cut(_trace(error, message), TRACE))
+
+
+def message_of(error: BaseException) -> str:
+    """What the exception says, which never raises.
+
+    >>> message_of(ValueError("no such order"))
+    'no such order'
+    """
+    try:
+        # The text of a subclass of str might have methods of its own: what is kept is plain.
+        return str.__str__(str(error))
+    except BaseException as odd:  # noqa: BLE001  # the exception's own code may raise anything
+        return f"<its message cannot be shown: str() raised {type(odd).__name__}>"
+
+
+def kind_and_message(error: BaseException) -> str:
+    """The exception's type, without where it is from, and what it says, which never raises.
+
+    >>> kind_and_message(ValueError("no such order"))
+    'ValueError: no such order'
+    """
+    return f"{_type(error).rpartition('.')[2]}: {message_of(error)}"
 
 
 def _trace(error: BaseException, message: str) -> str:
@@ -67,7 +89,7 @@ def _one(error: BaseException, message: str | None, seen: set[int], depth: int) 
     if error.__traceback__ is not None:
         yield "Traceback (most recent call last):"
         yield from _frames(error.__traceback__)
-    text = clean(_message(error) if message is None else message, MESSAGE)
+    text = clean(message_of(error) if message is None else message, MESSAGE)
     yield f"{_type(error)}: {text}" if text else _type(error)
     yield from _notes(error)
     if isinstance(error, BaseExceptionGroup):
@@ -130,14 +152,6 @@ def _notes(error: BaseException) -> Iterator[str]:
         return
     except BaseException as odd:  # noqa: BLE001  # the note's own code may raise anything
         yield f"<a note that cannot be shown: {type(odd).__name__}>"
-
-
-def _message(error: BaseException) -> str:
-    try:
-        # The text of a subclass of str might have methods of its own: what is kept is plain.
-        return str.__str__(str(error))
-    except BaseException as odd:  # noqa: BLE001  # the exception's own code may raise anything
-        return f"<its message cannot be shown: str() raised {type(odd).__name__}>"
 
 
 def _type(error: BaseException) -> str:

@@ -44,6 +44,8 @@ class Form(NamedTuple):
     """How many arguments may be given by position to a plain function."""
     complete: bool
     """Whether no parameter has a default, so that nothing is ever left out."""
+    sure: tuple[object, ...]
+    """Each parameter's type, where a value of just that type surely comes back as it is; `None` where that must be seen."""
 
 
 def form_of(function: Callable[..., Any], name: str) -> Form:
@@ -64,6 +66,7 @@ def form_of(function: Callable[..., Any], name: str) -> Form:
         plain=plain,
         positionals=sum(parameter.kind is NAMED for parameter in parameters),
         complete=all(parameter.default is Parameter.empty for parameter in parameters),
+        sure=tuple(kind if kind in (int, str, bool) else None for kind in types.values()),
     )
 
 

@@ -39,14 +39,22 @@ _STEP = re.compile(r"\.[^.\[\]]+|\[\d+\]|\[\.\.\.\]")
 
 
 def _small(sentence: str) -> str:
-    return sentence[:1].lower() + sentence[1:]
+    written = next((f", which is written {example}" for kind, example in _WRITTEN.items() if sentence.endswith(kind)), "")
+    return sentence[:1].lower() + sentence[1:] + written
+
+
+_WRITTEN = {
+    "RFC3339 encoded datetime": "2030-01-31T09:00:00+01:00",
+    "RFC3339 encoded date": "2030-01-31",
+    "RFC3339 encoded time": "09:00:00",
+}
 
 
 def _named(steps: list[str], complaint: str, payload: bytes | str, decoder: Decoder[Any]) -> list[str]:
     """The steps with the keys that msgspec leaves out of its paths, as far as they can be found."""
-    tree: Any = msgspec.json.decode(payload)
-    node, named = tree, []
+    named: list[str] = []
     try:
+        node = tree = msgspec.json.decode(payload)
         for step in steps:
             if step != "[...]":
                 node = node[int(step[1:-1]) if step[0] == "[" else step[1:]]
@@ -55,7 +63,7 @@ def _named(steps: list[str], complaint: str, payload: bytes | str, decoder: Deco
             _reduce(node, tree, complaint, decoder)
             [(key, node)] = node.items()
             named.append(f"[{brief(key)}]")
-    except (LookupError, TypeError, ValueError, AttributeError):
+    except (LookupError, TypeError, ValueError, AttributeError):  # msgspec's own errors are of ValueError
         pass  # the path is not what it seemed: what was found of it stands, the rest stays unnamed
     return named + steps[len(named) :]
 

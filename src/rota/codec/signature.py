@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
@@ -13,8 +14,11 @@ from msgspec.structs import asdict, astuple
 from rota.codec.exact import CERTAIN, find_loss, lossy, refuse_endless
 from rota.codec.form import KEYWORD_ONLY, NAMED, POSITIONAL_ONLY, VARARGS, VARKW, Form, form_of, result_decoder
 from rota.codec.misfit import misfit
-from rota.codec.wire import refusal, weigh, write
+from rota.codec.wire import behind, refusal, weigh, write
 from rota.errors import ArgumentsError, ConfigError
+
+_READABLE = sys.int_info.str_digits_check_threshold
+"""Characters up to which a payload holds no integer too long to be read, however low Python's limit is set; it is 640."""
 
 
 class Signature:
@@ -60,6 +64,8 @@ class Signature:
         try:
             filled = form.struct(*args, **kwargs)
         except TypeError:
+            filled = None
+        if filled is None:  # the words for it are found here, where its trace does not come along
             return self._encode_bound(form, self._bind(form, args, kwargs), limit)
         payload = self._write(form, filled)
         weigh(payload, limit, f"the payload of {self._name}")
@@ -77,6 +83,8 @@ class Signature:
         try:
             found = asdict(form.decoder.decode(text))
         except Exception:  # noqa: BLE001  # whatever it was, reading it in steps finds the words for it
+            found = None
+        if found is None:
             return self._decode_bound(form, text)
         if form.complete:
             return (), found
@@ -95,14 +103,16 @@ class Signature:
         whose = f"{self._name}: the result"
         try:
             payload = write(value)
-        except Exception as error:
-            raise refusal(value, whose, error) from error
+        except Exception as error:  # noqa: BLE001  # a type's own code may raise anything
+            raise refusal(value, whose, error) from behind(error)
         try:
-            back = decoder.decode(payload)
-        except Exception as error:
+            back, complaint = decoder.decode(payload), None
+        except Exception as error:  # noqa: BLE001  # a type's own code may raise anything
+            back, complaint = None, error
+        if complaint is not None:
             refuse_endless(value, whose)
-            said = misfit(error, payload, decoder, "result", {})
-            raise ArgumentsError(f"{self._name}: {said}; return what the annotation says, or change it") from error
+            said = misfit(complaint, payload, decoder, "result", {})
+            raise ArgumentsError(f"{self._name}: {said}; return what the annotation says, or change it") from behind(complaint)
         if loss := find_loss(value, back, whose):
             raise lossy(loss)
         return payload.decode()
@@ -112,9 +122,10 @@ class Signature:
         decoder = self._result or self._resolve_result()
         try:
             return decoder.decode(text)
-        except Exception as error:
+        except Exception as error:  # noqa: BLE001  # a type's own code may raise anything
             said = misfit(error, text, decoder, "result", {})
-            raise ArgumentsError(f"{self._name}: the stored result does not fit the return annotation: {said}") from error
+            told = f"{self._name}: the stored result does not fit the return annotation: {said}"
+            raise ArgumentsError(told) from behind(error)
 
     def _resolve(self) -> Form:
         self._form = self._form or form_of(self._function, self._name)
@@ -151,14 +162,14 @@ class Signature:
         try:
             raw = _RAW.decode(text)
             args = _RAW_LIST.decode(raw.pop("*", b"[]"))
-        except Exception as error:
-            raise ArgumentsError(f"{self._name}: the payload is not a JSON object of arguments: {error}") from error
+        except Exception as error:  # noqa: BLE001  # whatever it is, the text is to blame: no type's own code has run yet
+            raise ArgumentsError(f"{self._name}: the payload is not a JSON object of arguments: {error}") from None
         arguments = self._bind(form, tuple(args), raw)
         payload = write({form.labels[name]: value for name, value in arguments.items()})
         try:
             filled = form.decoder.decode(payload)
-        except Exception as error:
-            raise self._misfit(form, payload, error) from error
+        except Exception as error:  # noqa: BLE001  # a type's own code may raise anything
+            raise self._misfit(form, payload, error) from behind(error)
         return self._split(form, {name: value for name, value in _named(form, filled) if value is not UNSET})
 
     def _split(self, form: Form, arguments: dict[str, Any]) -> tuple[tuple[Any, ...], dict[str, Any]]:
@@ -180,24 +191,29 @@ class Signature:
     def _write(self, form: Form, filled: msgspec.Struct) -> bytes:
         try:
             return write(filled)
-        except Exception as error:
+        except Exception as error:  # noqa: BLE001  # a type's own code may raise anything
             for name, value in _named(form, filled):
                 try:
                     write(value)
                 except Exception as inner:  # noqa: BLE001  # a value's own code may raise anything
-                    raise refusal(value, f"{self._name}: {name}", inner) from error
-            raise ArgumentsError(f"{self._name}: the arguments cannot be stored: {error}") from error
+                    raise refusal(value, f"{self._name}: {name}", inner) from behind(inner)
+            raise ArgumentsError(f"{self._name}: the arguments cannot be stored: {error}") from behind(error)
 
     def _verify(self, form: Form, filled: msgspec.Struct, payload: bytes) -> None:
-        """Read the payload back and compare: nothing is enqueued that the worker would see otherwise."""
+        """Nothing is enqueued that the worker would see otherwise: unless it is sure, the payload is read back and compared."""
+        given = astuple(filled)
+        kinds = tuple(map(type, given))
+        if kinds == form.sure and len(payload) <= _READABLE:
+            return
         try:
-            back = form.decoder.decode(payload)
-        except Exception as error:
+            back, complaint = form.decoder.decode(payload), None
+        except Exception as error:  # noqa: BLE001  # a type's own code may raise anything
+            back, complaint = None, error
+        if complaint is not None:
             for name, value in _named(form, filled):
                 refuse_endless(value, f"{self._name}: {name}")
-            raise self._misfit(form, payload, error) from error
-        given, got = astuple(filled), astuple(back)
-        kinds = tuple(map(type, given))
+            raise self._misfit(form, payload, complaint) from behind(complaint)
+        got = astuple(back)
         if CERTAIN.issuperset(kinds) and kinds == tuple(map(type, got)) and given == got:
             return
         for name, one, other in zip(form.names, given, got, strict=True):

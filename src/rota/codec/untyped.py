@@ -8,7 +8,7 @@ from typing import Any
 import msgspec
 
 from rota.codec.exact import refuse_endless
-from rota.codec.wire import refusal, weigh, write
+from rota.codec.wire import behind, refusal, weigh, write
 from rota.errors import ArgumentsError
 
 
@@ -27,13 +27,13 @@ def encode_untyped(args: tuple[Any, ...], kwargs: Mapping[str, Any], limit: int)
     call = {"*": args, **kwargs} if args else kwargs
     try:
         payload = write(call)
-    except Exception as error:
+    except Exception as error:  # noqa: BLE001  # a value's own code may raise anything
         for path, value in _named(args, kwargs):
             try:
                 write(value)
             except Exception as inner:  # noqa: BLE001  # a value's own code may raise anything
-                raise refusal(value, path, inner) from error
-        raise ArgumentsError(f"the arguments cannot be stored: {error}") from error
+                raise refusal(value, path, inner) from behind(inner)
+        raise ArgumentsError(f"the arguments cannot be stored: {error}") from behind(error)
     weigh(payload, limit, "the payload of this job")
     _skim(payload)
     if any(word in payload for word in _ENDLESS):
@@ -50,7 +50,7 @@ def _skim(payload: bytes) -> None:
     try:
         _skimmed(payload)
     except (msgspec.DecodeError, RecursionError) as error:
-        raise ArgumentsError(f"the arguments cannot be stored, they would not be read back: {error}") from error
+        raise ArgumentsError(f"the arguments cannot be stored, they would not be read back: {error}") from None
 
 
 _skimmed = msgspec.json.Decoder(dict[str, msgspec.Raw]).decode

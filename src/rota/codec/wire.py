@@ -45,6 +45,13 @@ def refusal(value: object, path: str, error: BaseException) -> ArgumentsError:
     return ArgumentsError(f"{path} cannot be stored: {_reason(part, error)}")
 
 
+def behind(error: BaseException | None) -> BaseException | None:
+    """What is worth telling beside the words for an error: what a type's own code raised, and nothing where there is none."""
+    while isinstance(error, _WORDS_ENOUGH):
+        error = error.__cause__
+    return error
+
+
 def parts(value: object) -> Iterator[tuple[str, object]]:
     """What a value is made of, each part with its step of the path. A mapping's keys are parts of it, too."""
     if isinstance(value, Mapping):
@@ -89,13 +96,18 @@ def a_type(value: object) -> str:
     return name if value is None else f"{'an' if name[0] in 'aeioAEIO' else 'a'} {name}"
 
 
-def _lower(value: object) -> object:
+def lower(value: object) -> object:
+    """What stands for a value that msgspec knows nothing of: a path's text. Raises `Formless` for any other."""
     if isinstance(value, PurePath):
         return str(value)
-    raise TypeError(f"{type(value).__qualname__} has no form in JSON")
+    raise Formless(f"{type(value).__qualname__} has no form in JSON")
 
 
-_encode = msgspec.json.Encoder(enc_hook=_lower).encode
+class Formless(TypeError):
+    """A value that has no form in JSON."""
+
+
+_encode = msgspec.json.Encoder(enc_hook=lower).encode
 
 
 def _culprit(value: object, path: str, error: BaseException) -> tuple[str, object, BaseException]:
@@ -122,3 +134,6 @@ def _reason(value: Any, error: BaseException) -> str:
 
 
 _PLAIN = frozenset({str, int, float, bytes})
+
+_WORDS_ENOUGH = (msgspec.MsgspecError, Formless, UnicodeEncodeError, RecursionError)
+"""Errors whose traces say no more than their words."""

@@ -87,8 +87,6 @@ class Screen:
             command, gap, why = step.partition("    ")
             self._console.print(Text.assemble("  ", (command, "cyan"), gap, why))
 
-    # -- parts ----------------------------------------------------------------------------------
-
     def _head(self, scene: Scene) -> RenderableType:
         bar = Table.grid(expand=True, padding=(0, 1, 0, 0))
         bar.add_column()

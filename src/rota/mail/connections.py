@@ -62,8 +62,6 @@ class Connections:
         for session in idle:
             session.leave()
 
-    # -- inside ---------------------------------------------------------------------------------
-
     def _forget(self) -> None:
         """In a forked child: the connections are the parent's, which must not hear a word from here."""
         inherited, self._aside = self._aside, []

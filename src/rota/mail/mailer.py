@@ -148,8 +148,6 @@ class Mailer:
         )(deliver)
         """The task that sends what `deliver_later` queues."""
 
-    # -- sending --------------------------------------------------------------------------------
-
     def deliver(self, message: EmailMessage | Letter) -> Delivery:
         """Send the message now, and answer what became of each recipient, where at least one was accepted.
 
@@ -214,8 +212,6 @@ class Mailer:
 
     def __repr__(self) -> str:
         return f"<Mailer {self.task.name} to {self._place.name}>"
-
-    # -- in a worker ----------------------------------------------------------------------------
 
     def _perform(self, letter: Letter) -> Delivery:
         """The body of the task."""

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from rota.codec import clean
 
 if TYPE_CHECKING:
-    from rota.mail.smtp import Session
+    from rota.mail.timed import TimedSMTP
 
 BUSY = 421
 """What a server answers that has no time or closes down."""
@@ -35,8 +35,8 @@ class Reply:
 class Replies:
     """The lines that a server sends, read until a deadline: what smtplib reads from."""
 
-    def __init__(self, session: Session) -> None:
-        self._session = session
+    def __init__(self, client: TimedSMTP) -> None:
+        self._client = client
         self.pending = b""
         self._until = 0.0
         self._left = _LONGEST_REPLY
@@ -48,9 +48,9 @@ class Replies:
 
     def readline(self, limit: int) -> bytes:
         while b"\n" not in self.pending and len(self.pending) < limit:
-            self._session.allow(self._until)
-            assert self._session.sock is not None
-            more = self._session.sock.recv(4096)
+            self._client.allow(self._until)
+            assert self._client.sock is not None
+            more = self._client.sock.recv(4096)
             self._left -= len(more)
             if self._left < 0:
                 raise OSError("it answered at endless length")

@@ -1,8 +1,4 @@
-"""A connection to a mail server, on the standard library's smtplib: what that lacks is a limit on how long each step takes.
-
-Its time-outs begin anew with each byte, so a server that sends one now and then holds it for ever; here a step has a deadline,
-and so has the whole.
-"""
+"""A connection to a mail server: what is said to it, and what its answers mean for the letter."""
 
 from __future__ import annotations
 
@@ -11,35 +7,32 @@ import socket
 import ssl
 import time
 from base64 import b64encode
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from contextlib import suppress
-from functools import cache
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, TypeVar
 
 from rota.codec import clean
 from rota.mail.errors import DeliveryFailed, DeliveryPutOff
 from rota.mail.letter import Delivery, Letter
-from rota.mail.replies import BUSY, LONGEST_WORDS, Replies, Reply, without
+from rota.mail.replies import BUSY, LONGEST_WORDS, Reply
+from rota.mail.timed import TimedSMTP, tls_context
 
 if TYPE_CHECKING:
     from rota.mail.places import Server
 
 T = TypeVar("T")
-_CHUNK = 16_384
-"""Bytes of a letter for which the server has the time of a step."""
 _GOODBYE = 2.0
 """Seconds that saying goodbye may take."""
 
 
-class Session(smtplib.SMTP):
+class Session(TimedSMTP):
     """One connection, greeted and signed in. Every method raises `DeliveryFailed` or `DeliveryPutOff` and nothing else.
 
     `step` is the most seconds that the server may take for one answer, `whole` for all of a delivery or of the way in.
     """
 
     def __init__(self, server: Server, step: float, whole: float) -> None:
-        super().__init__(local_hostname="", timeout=step)  # its own way to a name asks the network, without a limit
-        self.server = server
+        super().__init__(server, step, whole)
         self.used = 0
         """How many letters went over it."""
         self.clean = False
@@ -49,18 +42,12 @@ class Session(smtplib.SMTP):
         self.since = 0.0
         """When it was put aside, by `time.monotonic`."""
         self._host = server.host
-        self._step = step
-        self._secrets: tuple[str, ...] = ()
-        self._doing = "the connection"
-        self._begin(whole)
         try:
             self._guarded(self._enter)
         except BaseException:
             self.close()
             raise
         self.clean = True
-
-    # -- what it is for -------------------------------------------------------------------------
 
     def deliver(self, letter: Letter, whole: float) -> Delivery:
         """Hand the letter over, within so many seconds, and answer what was said of each recipient."""
@@ -100,8 +87,6 @@ class Session(smtplib.SMTP):
             self._ask("QUIT", "QUIT")
         self.close()
 
-    # -- the way in -----------------------------------------------------------------------------
-
     def _enter(self) -> None:
         self._heed(Reply(*self.connect(self.server.host, self.server.port)), 2)
         self.local_hostname = self.server.hello or _own_name(self.sock)
@@ -126,7 +111,7 @@ class Session(smtplib.SMTP):
         if self.sock is None or self.file is None or self.file.pending:
             raise self._put_off("it said more than it was asked before TLS began, as one would who sits in between")
         self.allow(time.monotonic() + self._step)
-        self.sock = _context(self.server.cafile).wrap_socket(self.sock, server_hostname=self.server.host)
+        self.sock = tls_context(self.server.cafile).wrap_socket(self.sock, server_hostname=self.server.host)
         self.file = None
         self.ehlo_resp = self.helo_resp = None
         self.esmtp_features = {}
@@ -143,8 +128,6 @@ class Session(smtplib.SMTP):
             self._say("AUTH", _base64(password), 2)
         else:
             raise self._put_off(f"it takes no user and password here (AUTH is {' '.join(offered) or 'not offered'})")
-
-    # -- a letter -------------------------------------------------------------------------------
 
     def _parameters(self, letter: Letter, size: int) -> str:
         """What is said with MAIL FROM. Raises `DeliveryFailed` for what the server has said it cannot do."""
@@ -220,8 +203,6 @@ class Session(smtplib.SMTP):
         self.clean = self.sent
         return delivery
 
-    # -- words and answers ----------------------------------------------------------------------
-
     def _say(self, doing: str, line: str, wanted: int | None = None) -> Reply:
         """Send a line and answer the reply, which must be of the wanted kind. A server that closes down is always told of."""
         reply = self._ask(doing, line)
@@ -274,80 +255,11 @@ class Session(smtplib.SMTP):
             why += " after the whole letter was sent, which may have been delivered"
         return DeliveryPutOff(f"{self.server.name} {why} ({self._doing})", ambiguous=self.sent)
 
-    # -- time -----------------------------------------------------------------------------------
-
-    def _begin(self, whole: float) -> None:
-        self._whole_ends = time.monotonic() + whole
-
-    def _left_of_whole(self) -> float:
-        return self._whole_ends - time.monotonic()
-
-    def allow(self, until: float) -> None:
-        """Give the socket the time until then, by `time.monotonic`, and no longer than the whole has left."""
-        left = min(until, self._whole_ends) - time.monotonic()
-        if left <= 0:
-            raise TimeoutError
-        assert self.sock is not None
-        self.sock.settimeout(left)
-
-    def _get_socket(self, host: str, port: int, timeout: float) -> socket.socket:
-        made = self._reach(socket.getaddrinfo(host, port, type=socket.SOCK_STREAM))
-        made.settimeout(max(0.001, min(self._step, self._left_of_whole())))
-        made.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        if self.server.tls == "tls":
-            self._doing = "TLS"
-            try:
-                made = _context(self.server.cafile).wrap_socket(made, server_hostname=self.server.host)
-            except BaseException:
-                made.close()
-                raise
-        self._doing = "the greeting"
-        return made
-
-    def _reach(self, addresses: Sequence[tuple[Any, ...]]) -> socket.socket:
-        """The first of a server's addresses that answers; all of them together have the time of one step."""
-        until = time.monotonic() + min(self._step, self._left_of_whole())
-        failed: OSError = TimeoutError()
-        for place, (family, kind, protocol, _, address) in enumerate(addresses):
-            made = socket.socket(family, kind, protocol)
-            made.settimeout(max(0.001, (until - time.monotonic()) / (len(addresses) - place)))
-            try:
-                made.connect(address)
-                return made
-            except OSError as error:
-                made.close()
-                failed = error
-        raise failed
-
-    def getreply(self) -> tuple[int, bytes]:
-        if self.file is None:
-            self.file = Replies(self)
-        self.file.begin(time.monotonic() + self._step)
-        code, text = super().getreply()
-        return code, without(self._secrets, text)
-
-    def send(self, s: object) -> None:
-        """As the base has it, a piece at a time, each of which has the time of a step."""
-        text = s if isinstance(s, bytes) else str(s).encode(self.command_encoding)
-        if self.sock is None:
-            raise smtplib.SMTPServerDisconnected("it is closed")
-        for start in range(0, len(text), _CHUNK):
-            self.allow(time.monotonic() + self._step)
-            self.sock.sendall(text[start : start + _CHUNK])
-
-    # -- words for errors -----------------------------------------------------------------------
-
     def _failed(self, why: str) -> DeliveryFailed:
         return DeliveryFailed(f"{self.server.name}: {why}")
 
     def _put_off(self, why: str) -> DeliveryPutOff:
         return DeliveryPutOff(f"{self.server.name}: {why}")
-
-
-@cache
-def _context(cafile: str | None) -> ssl.SSLContext:
-    """Trusts who the system trusts, or the file's certificates alone, and wants the name to be right."""
-    return ssl.create_default_context(cafile=cafile)
 
 
 def _own_name(sock: socket.socket | None) -> str:

@@ -16,6 +16,7 @@ from rota.moving.sides import Side
 _NAMED = 10
 """Jobs that differ and are named."""
 _BYTES = 16
+"""Of a digest."""
 
 _encode = msgspec.msgpack.Encoder().encode
 
@@ -57,17 +58,29 @@ def differences(ours: Side, theirs: Side, seal: Seal, sent: Sum, tell: Callable[
     ]
     if (sent.digest, sent.attempts) != (arrived.digest, arrived.attempts):
         told += _jobs(ours, theirs)
-    elif _counted(ours) != _counted(theirs):
-        told.append("the jobs are the same, and the stores count them otherwise by queue, task and state")
+    elif (mine := _counted(ours)) != _counted(theirs):
+        told.append(_miscounted(mine, sent))
     return told + _rest(ours, theirs, seal)
+
+
+def _miscounted(counted: Counter[tuple[str, str, State]], sent: Sum) -> str:
+    """What to say where the jobs are the same, and what the stores count is not."""
+    missing = counted.total() - sent.jobs
+    if missing > 0:
+        return (
+            f"all jobs that the source has are in the target, but the source counts {missing} more: they were deleted there by "
+            "hand, or for want of memory. Give this move up with `rota move --reopen`, have `rota purge` put that right, and "
+            "move again to a place without jobs"
+        )
+    return "the jobs are the same, and the stores count them otherwise by queue, task and state"
 
 
 def _rest(ours: Side, theirs: Side, seal: Seal) -> list[str]:
     """What is no job. The target may have more of it."""
     here, there = ours.store, theirs.store
-    told = [f"the target lacks the task {each.name}" for each in here.declarations() if each not in there.declarations()]
-    told += [f"the target lacks the pause of {each.queue}" for each in here.pauses() if each not in there.pauses()]
-    sizes = there.overrides()
+    tasks, pauses, sizes = there.declarations(), there.pauses(), there.overrides()
+    told = [f"the target lacks the task {each.name}" for each in here.declarations() if each not in tasks]
+    told += [f"the target lacks the pause of {each.queue}" for each in here.pauses() if each not in pauses]
     told += [f"the target lacks the size of {name}" for name, size in here.overrides().items() if sizes.get(name) != size]
     if lacking := sum(there.load_rooms(seal.id, rooms) for rooms in ours.rooms()):
         told.append(f"{lacking} rooms of limits remembered other moments in the target")

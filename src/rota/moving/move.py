@@ -13,7 +13,7 @@ from rota.ids import new_id
 from rota.model import Filter, Seal, State, Whole
 from rota.moving.comparing import Sum, differences
 from rota.moving.sides import Side, at_hand, both
-from rota.moving.terms import check, check_other, check_taken, sealed_away
+from rota.moving.terms import check, check_other, check_paused, check_taken, check_under_way, sealed_away
 
 
 class Stage(Struct, frozen=True):
@@ -24,6 +24,7 @@ class Stage(Struct, frozen=True):
     jobs: int
     """How many jobs were read."""
     total: int
+    """How many there are to read."""
 
 
 class Moved(Struct, frozen=True):
@@ -32,6 +33,7 @@ class Moved(Struct, frozen=True):
     source: str
     """Where the jobs come from, without a password."""
     target: str
+    """Where they went, likewise."""
     states: dict[State, int]
     """How many jobs the source has in each state; every state is there."""
     attempts: int
@@ -78,14 +80,17 @@ def move(source: str, target: str, tell: Tell = untold) -> Moved:
     """
     with both(source, target) as (ours, theirs):
         seal = _begun(ours, theirs)
-        if seal.done and theirs.store.sealed() is None:
+        if seal.done:  # what was compared then is as it was, or in use by now
+            if (left_on := theirs.store.sealed()) is not None and left_on.id == seal.id:
+                theirs.store.unseal(left_on)
             _bring_lost_workers(ours, theirs)
             return Moved(ours.place, theirs.place, ours.states(), 0, 0, "", [])
         sent, loaded = _copied(ours, theirs, seal, tell)
         found = differences(ours, theirs, seal, sent, lambda jobs: tell(Stage(checking=True, jobs=jobs, total=sent.jobs)))
+        check_under_way(ours, seal)
         if not found:
-            ours.store.seal(replace(seal, done=True))
-            theirs.store.unseal(seal.id)
+            ours.store.seal(replace(seal, done=True))  # refused where another run took over, or gave up, since the check
+            theirs.store.unseal(replace(seal, leaving=False))
             _bring_lost_workers(ours, theirs)
         return Moved(ours.place, theirs.place, sent.states, sent.attempts, loaded, sent.digest, found)
 
@@ -106,57 +111,100 @@ def left(source: str) -> Seal:
         return sealed_away(store)
 
 
-def reopen(source: str) -> Seal:
+def reopen(source: str, seal: Seal | None = None) -> Seal:
     """Have a store whose jobs were moved away, or are being moved, take and give jobs again; answers the seal that it had.
 
     So a move is given up. What the target has by then stays there: where all had arrived it may have run there already.
-    Raises `StoreError` for a store whose jobs were not moved.
+    Raises `StoreError` for a store whose jobs were not moved, and where `seal` is given, as `left` answers it, and it has
+    another by now.
     """
     with at_hand(source) as store:
-        seal = sealed_away(store)
-        store.unseal(seal.id)
-        return seal
-
-
-# -- what it does, in its order -----------------------------------------------------------------
+        present = sealed_away(store)
+        if (seal is not None and seal != present) or not store.unseal(present):
+            raise StoreError("the move has gone on since it was looked at, or ended: look again, and then give it up")
+        return present
 
 
 def _begun(ours: Side, theirs: Side) -> Seal:
-    """The seal of the move, with both stores sealed: of one that goes on, or a new one."""
+    """The seal of the move, with both stores sealed by this run: of one that goes on, or a new one."""
     seal = check(ours, theirs)
-    if seal is not None and (seal.done or theirs.store.sealed() is not None):
+    if seal is not None and seal.done:
         return seal
-    wanted = seal or Seal(new_id(), ours.place, theirs.place, ours.store.vitals().now, leaving=True)
+    if seal is not None:
+        return _taken_over(ours, theirs, replace(seal, run=_run(int(seal.run[:4] or 0) + 1)))
+    wanted = Seal(new_id(), ours.place, theirs.place, ours.store.vitals().now, leaving=True, run=_run(1))
     try:
-        if seal is None:
-            ours.store.seal(wanted)
-            ours.check_idle()  # a worker may have come before
-            check_other(theirs, wanted)
+        ours.store.seal(wanted)
+        ours.check_idle()  # a worker may have come before
+        check_other(theirs, wanted)
         _prepare(ours, theirs, wanted)
     except RotaError:
-        if seal is None:
-            with suppress(StoreError):  # what is told is why it did not begin
-                ours.store.unseal(wanted.id)
+        # What another run has taken over by now stays, and with that all that it brought.
+        _lift(theirs, replace(wanted, leaving=False))
+        _lift(ours, wanted)
         raise
     return wanted
 
 
+def _run(number: int) -> str:
+    return f"{number:04d} {new_id()}"
+
+
+def _lift(side: Side, seal: Seal) -> None:
+    """Take this very seal off again, if it came on: an error may have come before it, or in place of the reply."""
+    with suppress(StoreError):  # what is told is why the move did not begin
+        if side.store.sealed() == seal:  # else this would wait for the same transactions once more
+            side.store.unseal(seal)
+
+
+def _taken_over(ours: Side, theirs: Side, seal: Seal) -> Seal:
+    """Go on with a move: from here on this run alone may end it."""
+    ours.store.seal(seal)
+    if theirs.store.sealed() is None:
+        _prepare(ours, theirs, seal)
+        return seal
+    arriving = replace(seal, leaving=False)
+    theirs.store.seal(arriving)
+    try:
+        _check_begun(ours, theirs, seal)
+    except RotaError:
+        found = ours.store.sealed()
+        if found is not None and found.done:
+            theirs.store.unseal(arriving)  # a later run ended the move and opened the target just before it was sealed here
+        raise
+    return seal
+
+
 def _prepare(ours: Side, theirs: Side, seal: Seal) -> None:
     """Bring what is no job, and then seal the target, which says that this was done."""
+    check_under_way(ours, seal)  # else this might change what is in use by now
     source, target = ours.store, theirs.store
     target.declare(source.declarations())
+    there = {each.queue: each for each in target.pauses()}
     for pause in source.pauses():
-        target.resume(pause.queue)  # one of the target's own would keep its beginning
+        present = there.get(pause.queue)
+        if present == pause:
+            continue  # another run of this move may have put it on, and would lose it by being sealed out in between
+        if present is not None:
+            target.resume(pause.queue)  # else it would keep its beginning
         target.pause(pause.queue, pause.until, None, pause.by, now=pause.at)
     for name, size in source.overrides().items():
         target.set_limit(name, size)
-    target.seal(replace(seal, leaving=False))
+    arriving = replace(seal, leaving=False)
+    target.seal(arriving)
     try:
-        theirs.check_idle()
-        check_taken(ours, theirs)
+        _check_begun(ours, theirs, seal)
     except RotaError:
-        target.unseal(seal.id)
+        target.unseal(arriving)  # nothing has been brought yet, unless by a run that has taken over
         raise
+
+
+def _check_begun(ours: Side, theirs: Side, seal: Seal) -> None:
+    """Raise for what came before the target was sealed."""
+    check_under_way(ours, seal)
+    theirs.check_idle()
+    check_taken(ours, theirs)
+    check_paused(ours, theirs)
 
 
 def _copied(ours: Side, theirs: Side, seal: Seal, tell: Tell) -> tuple[Sum, int]:
@@ -172,6 +220,7 @@ def _copied(ours: Side, theirs: Side, seal: Seal, tell: Tell) -> tuple[Sum, int]
         for whole in page:
             sent.add(whole)
         if rest := [whole for whole in page if whole.job.id > there]:
+            check_under_way(ours, seal)
             loaded += _load(theirs, seal, rest)
         tell(Stage(checking=False, jobs=sent.jobs, total=total))
     for rooms in ours.rooms():
@@ -186,6 +235,8 @@ def _load(theirs: Side, seal: Seal, jobs: Sequence[Whole]) -> int:
     except StoreUnavailable:
         raise
     except StoreError as error:
+        if theirs.store.sealed() is None:
+            raise  # it is no job's fault
         if len(jobs) == 1:
             raise StoreError(f"the job {jobs[0].job.id} cannot be written to {theirs.place}: {error}") from error
     return sum(_load(theirs, seal, [whole]) for whole in jobs)

@@ -9,7 +9,7 @@ from pathlib import Path
 from rota.clock import SECOND
 from rota.errors import ConfigError, NotSupported, StoreError
 from rota.model import RoomRow, State, Whole
-from rota.stores import open_store
+from rota.stores import as_it_is, open_store
 from rota.stores.base import Store
 
 PAGE = 1_000
@@ -69,7 +69,7 @@ def both(source: str, target: str) -> Iterator[tuple[Side, Side]]:
     """Source and target, opened. The source must be there; what is missing in the target is made."""
     with at_hand(source) as store:
         ours = Side(store)
-        other = open_store(target)
+        other = open_store(target, **as_it_is(target))
         try:
             _check_able(other)
             other.open()
@@ -81,17 +81,22 @@ def both(source: str, target: str) -> Iterator[tuple[Side, Side]]:
 @contextmanager
 def at_hand(url: str) -> Iterator[Store]:
     """A store that must be there, opened."""
-    store = open_store(url)
+    store = open_store(url, **as_it_is(url))
     try:
         _check_able(store)
         if not store.there():
-            raise StoreError(
-                f"there is nothing of Rota's in {store.url}, seen from {Path.cwd()}: no job was enqueued there yet"
-            )
+            raise StoreError(f"there is nothing of Rota's in {store.url}{_missed(store.url)}")
         store.open()
         yield store
     finally:
         store.close()
+
+
+def _missed(url: str) -> str:
+    """Why there may be nothing where jobs are looked for."""
+    if url.startswith("sqlite:"):
+        return f", seen from {Path.cwd()}: no job was enqueued there yet"
+    return ": no job was enqueued there yet, or jobs lie under another schema or prefix, which stands in the URL"
 
 
 def _check_able(store: Store) -> None:

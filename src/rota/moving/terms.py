@@ -6,8 +6,10 @@ from rota.errors import ConfigError, StoreError
 from rota.model import Filter, Seal
 from rota.moving.sides import Side
 from rota.stores.base import Store
+from rota.stores.sealing import check_before, given_up
 
 _NEWEST = 100
+_KINDS = "file, schema or prefix"
 
 
 def check(ours: Side, theirs: Side) -> Seal | None:
@@ -17,9 +19,9 @@ def check(ours: Side, theirs: Side) -> Seal | None:
     leaving, arriving = ours.store.sealed(), theirs.store.sealed()
     if leaving is None:
         if arriving is not None:
-            raise StoreError(f"nothing else can be moved to {theirs.place}: {arriving.words}")
+            raise StoreError(f"nothing else can be moved to {theirs.place}: {_taken(arriving)}")
         ours.check_idle()
-        _check_free(theirs)
+        _check_free(ours, theirs)
         return None
     if not leaving.leaving:
         raise StoreError(f"nothing can be moved from {ours.place} yet: {leaving.words}")
@@ -28,7 +30,7 @@ def check(ours: Side, theirs: Side) -> Seal | None:
         return leaving
     if arriving is None and leaving.target == theirs.place:
         if not leaving.done:
-            _check_free(theirs)
+            _check_free(ours, theirs)
         return leaving
     hint = "" if leaving.done else f"; go on with that, or give it up with `rota move --from {ours.place} --reopen`"
     raise StoreError(f"nothing can be moved from {ours.place} to {theirs.place}: {leaving.words}{hint}")
@@ -48,6 +50,25 @@ def check_taken(ours: Side, theirs: Side) -> None:
         _refuse(theirs)
 
 
+def check_paused(ours: Side, theirs: Side) -> None:
+    """Raise where a pause of the source's is not the target's: somebody resumed the queue there just before it was sealed."""
+    there = theirs.store.pauses()
+    for pause in ours.store.pauses():
+        if pause not in there:
+            raise StoreError(
+                f"{pause.queue} was resumed in {theirs.place} while the move began, or paused anew, by somebody or by another "
+                "`rota move`: move again"
+            )
+
+
+def check_under_way(ours: Side, seal: Seal) -> None:
+    """Raise where the move was given up or ended since, or another run took over: this one may have stood still."""
+    found = ours.store.sealed()
+    if found is None or found.id != seal.id:
+        raise given_up(seal)
+    check_before(found, seal)
+
+
 def sealed_away(store: Store) -> Seal:
     """The seal of a store that jobs were moved from. Raises `StoreError` where there is none."""
     seal = store.sealed()
@@ -56,19 +77,37 @@ def sealed_away(store: Store) -> Seal:
     if not seal.leaving:
         raise StoreError(
             f"{store.url} takes no jobs, because {seal.words}. Where that move was given up, what has arrived here is part of "
-            "what is there: remove this file or schema"
+            f"what is there: remove this {_KINDS}"
         )
     return seal
 
 
-def _check_free(side: Side) -> None:
-    side.check_idle()
-    if side.store.find(Filter(), 1):
-        _refuse(side)
+def _taken(seal: Seal) -> str:
+    """Why the store that has this seal is no target, and what to do: told to whoever wants to move something else there."""
+    if not seal.leaving:
+        return f"{seal.words}. Where that move was given up, throw away what has arrived, or name another {_KINDS}"
+    if not seal.done:
+        return seal.words
+    return f"it keeps the jobs that were moved from it to {seal.target}. Name another {_KINDS}, or delete this one first"
+
+
+def _check_free(ours: Side, theirs: Side) -> None:
+    theirs.check_idle()
+    newest = theirs.store.find(Filter(), 1)
+    if newest and ours.store.get([newest[0].id]):
+        raise StoreError(
+            f"{theirs.place} has jobs ({_many(theirs)}), and {ours.place} has the newest of them too: where both are the same "
+            f"store, there is nothing to move; else move to a store without jobs, such as another {_KINDS}"
+        )
+    if newest:
+        _refuse(theirs)
 
 
 def _refuse(side: Side) -> None:
     raise StoreError(
-        f"{side.place} has jobs of its own ({sum(side.states().values())}): move to a store that has none, such as another "
-        "schema or file"
+        f"{side.place} has jobs of its own ({_many(side)}): move to a store that has none, such as another {_KINDS}"
     )
+
+
+def _many(side: Side) -> int:
+    return sum(side.states().values())

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, assert_never
 from msgspec import Struct
 
 from rota.clock import SECOND, Micros, at
-from rota.model import JobRow, PauseRow, State, WorkerRow
+from rota.model import JobRow, PauseRow, Seal, State, WorkerRow
 
 if TYPE_CHECKING:  # without limits nothing of them is loaded
     from rota.rules.rooms import Room
@@ -36,6 +36,8 @@ class Explanation(Struct, frozen=True):
     """How many queued jobs of its queue come before it; `None` where it is not queued, or there are too many to look at."""
     pause: PauseRow | None = None
     """The pause of its queue, where it is unfinished and does not run."""
+    seal: Seal | None = None
+    """Where jobs are being moved to another store, or were: from which to which. Beneath it nobody can run any."""
 
     def __str__(self) -> str:
         return "\n".join(self.sentences)
@@ -49,11 +51,16 @@ def explain(
     holders: Sequence[str] = (),
     ahead: int | None = None,
     pause: PauseRow | None = None,
+    seal: Seal | None = None,
 ) -> Explanation:
-    """The explanation of a job, from what the store has of it, the workers, the full room that holds it or would, and the
-    pause of its queue."""
-    said = [each for each in _sentences(job, now, workers, room, holders, ahead, pause) if each]
-    return Explanation(job.id, job.task, job.queue, job.state, job.due, said, room, list(holders), ahead, pause)
+    """The explanation of a job, from what the store has of it, the workers, the full room that holds it or would, the pause
+    of its queue, and the store's seal. Beneath a seal nothing is advised that it would refuse."""
+    if seal is None:
+        said = _sentences(job, now, workers, room, holders, ahead, pause)
+    else:
+        said = _beneath(seal, job, now, workers, pause)
+    told = [each for each in said if each]
+    return Explanation(job.id, job.task, job.queue, job.state, job.due, told, room, list(holders), ahead, pause, seal)
 
 
 def _sentences(
@@ -85,6 +92,27 @@ def _sentences(
             assert_never(job.state)
 
 
+def _beneath(seal: Seal, job: JobRow, now: Micros, workers: Sequence[WorkerRow], pause: PauseRow | None) -> list[str]:
+    """Where the jobs go first; then what would be so of this one without that, and no word of who would run it."""
+    where = seal.words[0].upper() + seal.words[1:]
+    why = f"{where}; that is why it does not run here, with or without workers."
+    paused = "" if pause is None else f"{_said_of(pause, now)}."
+    match job.state:
+        case State.SCHEDULED:
+            return [why, _due(job, now) if job.due > now else _waiting(job, now), _last(job), paused]
+        case State.QUEUED:
+            return [why, _waiting(job, now), _last(job), paused]
+        case State.HELD:
+            held = "A limit holds it." if job.held_by is None else f"Limit {job.held_by[0]!r} holds it."
+            return [why, _waiting(job, now), paused, held, _last(job)]
+        case State.RUNNING:
+            return [why, _left(job, now, workers), "It was asked to stop." if job.cancelling else ""]
+        case State.SUCCEEDED | State.FAILED | State.CANCELLED:
+            return [f"{where}.", _finished(job, now)]
+        case _:
+            assert_never(job.state)
+
+
 def _due(job: JobRow, now: Micros) -> str:
     if job.due > now:
         return f"It is due at {_moment(job.due)}, in {_span(job.due - now)}."
@@ -105,11 +133,17 @@ def _last(job: JobRow) -> str:
 
 
 def _paused(pause: PauseRow, now: Micros) -> str:
+    if pause.until is not None:
+        return f"{_said_of(pause, now)}."
+    return f"{_said_of(pause, now)}: let it go on with rota queues resume {quote(pause.queue)}."
+
+
+def _said_of(pause: PauseRow, now: Micros) -> str:
     who = f" by {pause.by}" if pause.by else ""
     said = f"Queue {pause.queue!r} has been paused{who} for {_span(max(0, now - pause.at))}"
-    if pause.until is not None:
-        return f"{said}, until {_moment(pause.until)}, for another {_span(max(0, pause.until - now))}."
-    return f"{said}: let it go on with rota queues resume {quote(pause.queue)}."
+    if pause.until is None:
+        return said
+    return f"{said}, until {_moment(pause.until)}, for another {_span(max(0, pause.until - now))}"
 
 
 def _before(ahead: int | None) -> str:
@@ -159,15 +193,29 @@ def _who(holders: Sequence[str]) -> str:
 
 def _running(job: JobRow, now: Micros, workers: Sequence[WorkerRow]) -> str:
     since = "" if job.claimed_at is None else f"for {_span(max(0, now - job.claimed_at))} "
-    said = f"It has been running {since}on {{}}, attempt {job.attempt} of {job.max_attempts}."
-    worker = next((worker for worker in workers if worker.id == job.worker), None)
-    if worker is None:
-        return said.format(f"worker {job.worker}")
-    said = said.format(f"worker {worker.name} ({worker.id})")
-    if worker.lease_until > now:
+    worker = _worker_of(job, workers)
+    said = f"It has been running {since}on {_named(job, worker)}, attempt {job.attempt} of {job.max_attempts}."
+    if worker is None or worker.lease_until > now:
         return said
     late = _span(now - worker.lease_until)
     return f"{said} The lease of that worker ran out {late} ago: any other worker takes the job back."
+
+
+def _left(job: JobRow, now: Micros, workers: Sequence[WorkerRow]) -> str:
+    """Of a job that runs beneath a seal, which no store gets while the lease of a worker holds."""
+    since = "" if job.claimed_at is None else f"{_span(max(0, now - job.claimed_at))} ago "
+    began = f"It began {since}on {_named(job, _worker_of(job, workers))}, attempt {job.attempt} of {job.max_attempts}."
+    return (
+        f"{began} The lease of that worker ran out before jobs were moved: the first worker where they go takes the job back."
+    )
+
+
+def _worker_of(job: JobRow, workers: Sequence[WorkerRow]) -> WorkerRow | None:
+    return next((worker for worker in workers if worker.id == job.worker), None)
+
+
+def _named(job: JobRow, worker: WorkerRow | None) -> str:
+    return f"worker {job.worker}" if worker is None else f"worker {worker.name} ({worker.id})"
 
 
 def _finished(job: JobRow, now: Micros) -> str:

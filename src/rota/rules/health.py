@@ -9,7 +9,7 @@ from shlex import quote
 from msgspec import Struct
 
 from rota.clock import SECOND, Micros
-from rota.model import Count, PauseRow, State, WorkerRow
+from rota.model import FINAL, Count, PauseRow, Seal, State, WorkerRow
 
 _DUE = frozenset({State.QUEUED, State.HELD})
 _NAMED = 10
@@ -25,6 +25,8 @@ _DEPLOY: Micros = 3600 * SECOND
 class Trouble(StrEnum):
     """The kinds of problem that `check` knows."""
 
+    SEALED = "sealed"
+    """The jobs are being moved to another store, or were, so that nothing runs."""
     LEASE = "lease"
     """A worker's lease ran out and nobody took its jobs back."""
     UNKNOWN_TASK = "unknown-task"
@@ -61,11 +63,15 @@ def problems(
     now: Micros,
     pauses: Sequence[PauseRow] = (),
     max_pause: Micros | None = None,
+    seal: Seal | None = None,
 ) -> list[Problem]:
     """Every problem there is, the gravest kind first. `running` says how many jobs a worker whose lease ran out still has.
 
-    That jobs of a paused queue wait is no problem.
+    That jobs of a paused queue wait is no problem. Beneath a seal nobody can run any, so of what follows from that no word is
+    said.
     """
+    if seal is not None:
+        return [_sealed(seal, counts), *(Problem(Trouble.STORE, warning) for warning in warnings if warning != seal.words)]
     paused = {pause.queue: pause for pause in pauses if pause.until is None or pause.until > now}
     set_aside = [count for count in counts if count.queue in paused]
     counts = [count for count in counts if count.queue not in paused]
@@ -93,6 +99,11 @@ def due(counts: Sequence[Count], now: Micros) -> list[Count]:
 def late(workers: Sequence[WorkerRow], now: Micros) -> list[WorkerRow]:
     """The workers whose lease ran out."""
     return [worker for worker in workers if worker.lease_until <= now]
+
+
+def _sealed(seal: Seal, counts: Sequence[Count]) -> Problem:
+    text = f"{seal.words}; that is why no job runs here, with or without workers"
+    return Problem(Trouble.SEALED, text, sum(count.jobs for count in counts if count.state not in FINAL))
 
 
 def _several(names: Sequence[str]) -> str:

@@ -4,27 +4,32 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from importlib import import_module
+from typing import Any
 
 from rota.errors import ConfigError, DriverMissing, StoreUnavailable
 from rota.stores.base import Limits, Line, Store
 
-__all__ = ["Limits", "Line", "Store", "open_store", "try_to_open"]
+__all__ = ["Limits", "Line", "Store", "as_it_is", "open_store", "try_to_open"]
 
 _BUILT_IN = {
     "sqlite": "rota.stores.sqlite:open_sqlite",
     "memory": "rota.stores.sqlite:open_memory",
     "postgresql": "rota.stores.postgres:open_postgres",
     "postgres": "rota.stores.postgres:open_postgres",
-    "redis": "rota.stores.redis.store:open_redis",
-    "rediss": "rota.stores.redis.store:open_redis",
     "unix": "rota.stores.redis.store:open_redis",
-    "redis+sentinel": "rota.stores.redis.store:open_redis",
-    "rediss+sentinel": "rota.stores.redis.store:open_redis",
+    **{
+        f"{name}{way}": "rota.stores.redis.store:open_redis"
+        for name in ("redis", "rediss", "valkey", "valkeys")
+        for way in ("", "+sentinel")
+    },
 }
 
 _SHORTLY = 1.0
 """Seconds that a SQLite file is waited for by somebody who may be the one who locks it."""
-_EXTRAS = {"postgresql": "postgres", "postgres": "postgres", "redis": "redis", "rediss": "redis", "unix": "redis"}
+_EXTRAS = {
+    **dict.fromkeys(("postgresql", "postgres"), "postgres"),
+    **dict.fromkeys(("redis", "rediss", "valkey", "valkeys", "unix"), "redis"),
+}
 """The extra that brings the driver of a scheme."""
 
 
@@ -42,6 +47,11 @@ def open_store(url: str, **options: object) -> Store:
         return opener(url, **options)
     except TypeError as error:
         raise ConfigError(f"the store {scheme}:// does not take these options ({', '.join(options)}): {error}") from error
+
+
+def as_it_is(url: str) -> dict[str, Any]:
+    """The options of a store of which no more than the URL is known: they change nothing that its app may have chosen."""
+    return {"journal": "kept"} if url.strip().lower().startswith("sqlite:") else {}
 
 
 def try_to_open(url: str, **options: object) -> None:

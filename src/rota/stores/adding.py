@@ -16,18 +16,33 @@ HEAVIEST = 8 * 1024 * 1024
 """Characters of arguments that are sent together, about."""
 
 
+class Ahead:
+    """An iterator of jobs whose next one can be looked at."""
+
+    def __init__(self, jobs: Iterable[NewJob]) -> None:
+        self.rest: Iterator[NewJob] = iter(jobs)
+        """What comes behind the next one."""
+        self.head = next(self.rest, None)
+        """The next job; `None` when there is none left."""
+
+    def chunk(self, most: int = MOST) -> list[NewJob]:
+        """The next jobs, not too many and not too heavy for one parameter."""
+        chunk: list[NewJob] = []
+        weight = 0
+        while (job := self.head) is not None and len(chunk) < most:
+            weight += len(job.args)
+            if chunk and weight > HEAVIEST:
+                break
+            chunk.append(job)
+            self.head = next(self.rest, None)
+        return chunk
+
+
 def chunked(jobs: Iterable[NewJob], most: int = MOST) -> Iterator[list[NewJob]]:
-    """The jobs in lists that are not too long and not too heavy for one parameter."""
-    chunk: list[NewJob] = []
-    weight = 0
-    for job in jobs:
-        if chunk and (len(chunk) == most or weight + len(job.args) > HEAVIEST):
-            yield chunk
-            chunk, weight = [], 0
-        chunk.append(job)
-        weight += len(job.args)
-    if chunk:
-        yield chunk
+    """All jobs in such lists."""
+    ahead = Ahead(jobs)
+    while ahead.head is not None:
+        yield ahead.chunk(most)
 
 
 def add(run: Run, jobs: Sequence[NewJob], now: Micros | None) -> list[Inserted]:

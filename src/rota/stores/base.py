@@ -2,6 +2,7 @@
 
 A store makes each operation one atomic step. It waits for other transactions and for nothing else: a store that is away
 is the caller's to try again. It decides nothing that a rule can decide.
+It is long because each operation's promise stands here, for whoever writes a store.
 Operations that depend on the time take `now`: `None` means the store's own clock, a number replaces it.
 Any thread may call any operation; a store that finds itself in a forked child opens anew.
 An unreachable, full or locked store raises `StoreUnavailable`; nothing was changed then, except that the reply to a commit
@@ -152,8 +153,6 @@ class Store(Protocol):
         """The name and the text of each step that makes the tables from nothing, in order. The store is not touched."""
         ...
 
-    # -- jobs come in ---------------------------------------------------------------------------
-
     def insert(self, jobs: Iterable[NewJob], now: Micros | None = None) -> list[Inserted]:
         """Add jobs, all or none, and ring sleeping workers; durable on return.
 
@@ -171,8 +170,6 @@ class Store(Protocol):
     def declared(self, name: str) -> TaskRow | None:
         """The defaults that a worker last declared for this task."""
         ...
-
-    # -- workers --------------------------------------------------------------------------------
 
     def join(self, worker: WorkerRow, now: Micros | None = None) -> None:
         """Make the worker known, with a lease of `worker.lease` from now. Its id must be new.
@@ -230,8 +227,6 @@ class Store(Protocol):
         A job that someone asked to cancel is cancelled instead, and counts among them.
         """
         ...
-
-    # -- the hot path ---------------------------------------------------------------------------
 
     def claim(self, ask: Ask, now: Micros | None = None) -> list[Claimed]:
         """Claim the first `limit` queued jobs: larger priority first, then earlier due, then id, over all queues asked for.
@@ -334,8 +329,6 @@ class Store(Protocol):
         """
         ...
 
-    # -- looking and changing -------------------------------------------------------------------
-
     def get(self, ids: Sequence[str]) -> list[JobRow]:
         """The jobs with these ids, in no promised order; unknown ids are left out."""
         ...
@@ -404,19 +397,21 @@ class Store(Protocol):
         """The store's clock, size and warnings."""
         ...
 
-    # -- moving to another store ----------------------------------------------------------------
-
     def seal(self, seal: Seal) -> None:
-        """Let nothing be changed from now on: until `unseal`, whoever tries is told `seal.words` in a `StoreError`.
+        """Let nothing be changed from now on: until `unseal`, whoever tries is told `seal.words` in a `StoreSealed`.
 
         Jobs, workers, tasks, limits and queues stay as they are, for older processes and connections of a caller's own as
-        well; looking goes on. What was under way has ended when this returns, or `StoreUnavailable` says what has not. Another
-        seal with the same id takes the place of the first; raises `StoreError` where there is one with another id.
+        well; looking goes on. What was under way has ended when this returns, or `StoreUnavailable` says what has not. Beneath
+        a seal that says `done` the error is `for_good`, by which a worker knows that it has nothing to wait for.
+
+        Another seal with the same id takes the place of the first if it is of the same run or a later one, until one says
+        `done`, which only the run that came last may. Where there is no seal, one that says `done` or takes over comes too
+        late: the move was given up. Any seal that may not be put on raises `StoreError` and changes nothing.
         """
         ...
 
-    def unseal(self, id: str) -> bool:
-        """Lift the seal with this id, and answer whether there was one."""
+    def unseal(self, seal: Seal) -> bool:
+        """Lift this very seal, and answer whether it was there: one that another run took over, or that is done now, stays."""
         ...
 
     def sealed(self) -> Seal | None:

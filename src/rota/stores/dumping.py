@@ -21,7 +21,10 @@ _FIRST = "00000000-0000-0000-0000-000000000000"
 
 
 def dump(read: Read, after: str | None, limit: int) -> list[Whole]:
-    """The next jobs: their ids are looked up first, with what each weighs, so that no more is read than memory should hold."""
+    """The next jobs behind this id, in the order of ids, at most so many.
+
+    The ids are looked up first, with what each weighs, so that no more is read than memory should hold.
+    """
     ids = _light(read("dump_ids", {"after": after or _FIRST, "limit": limit}))
     if not ids:
         return []
@@ -49,11 +52,13 @@ def load(run: Run, jobs: Sequence[Whole], now: Micros | None) -> int:
 
 
 def dump_rooms(read: Read, after: RoomRow | None, limit: int) -> list[RoomRow]:
+    """The next rooms that remember something, by name and key."""
     name, key = ("", "") if after is None else (after.name, after.key)
     return [RoomRow(*row) for row in read("dump_rooms", {"name": name, "key": key, "limit": limit})]
 
 
 def load_rooms(run: Run, rooms: Sequence[RoomRow]) -> int:
+    """Have rooms remember the later of two moments, and say how many did not yet."""
     if not rooms:
         return 0
     [[changed]] = run("load_rooms", {"rooms": as_json([astuple(room) for room in rooms])})

@@ -85,11 +85,13 @@ class Statement:
 def told_by_postgres(error: BaseException) -> tuple[str | None, str]:
     """The code that Postgres gave a driver's error, where it tells that, and the error in words.
 
-    Most have it as an attribute; pg8000 raises with all that the server said.
+    Most have it as an attribute; pg8000 raises with all that the server said. SQLAlchemy before 2.1 has the class of asyncpg's
+    error before its words.
     """
     said = error.args[0] if error.args and isinstance(error.args[0], dict) else {}
     state = getattr(error, "sqlstate", None) or getattr(error, "pgcode", None) or said.get("C")
-    return (state if isinstance(state, str) else None), str(said.get("M") or error)
+    words = str(said.get("M") or error).removeprefix(f"{type(error.__cause__)}: ")
+    return (state if isinstance(state, str) else None), words
 
 
 class Dialect(Protocol):

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import os
-import threading
 from collections.abc import Callable, Iterable, Sequence
 from itertools import chain
 from typing import TYPE_CHECKING, TypeVar
@@ -14,10 +12,11 @@ from rota.clock import Micros
 from rota.errors import ConfigError, SchemaMismatch, StoreError, StoreUnavailable
 from rota.model import Inserted, Migration, NewJob, Seal, Vitals
 from rota.stores import rows, versions
-from rota.stores.adding import add, chunked, in_order, key_order, settle
+from rota.stores.adding import Ahead, add, in_order, key_order, settle
 from rota.stores.database import Call, Link, Params, Row, Run, Send
 from rota.stores.given import flag, text, whole
-from rota.stores.postgres_copy import Ahead, copy
+from rota.stores.once import Once
+from rota.stores.postgres_copy import copy
 from rota.stores.postgres_driver import Exchange, Session, bound
 from rota.stores.postgres_line import PostgresLine
 from rota.stores.postgres_migrating import Migrating, names
@@ -117,32 +116,23 @@ class PostgresDatabase:
         self._queries = queries
         self._pool = pool
         self._migrates = migrates
-        self._opened_in = 0
-        self._opening = threading.Lock()
+        self._opened = Once()
 
     def open(self) -> None:
-        if self._opened_in == os.getpid():
-            return
-        if self._opened_in:
-            self._opening = threading.Lock()  # this is a forked child, and a thread of the parent may have held it
-        with self._opening:
-            if self._opened_in != os.getpid():
-                if not self._fits():
-                    self._renew()
-                self._opened_in = os.getpid()
+        self._opened.do(self._look)
 
     def close(self) -> None:
-        self._opened_in = 0
+        self._opened.undo()
         self._pool.close()
 
     def twin(self) -> PostgresDatabase:
         twin = PostgresDatabase(self.url, self._queries, self._pool.twin(), self._migrates)
-        twin._opened_in = self._opened_in  # the tables were looked at already
+        twin._opened = self._opened.twin()  # the tables were looked at already
         return twin
 
     def migrate(self) -> list[str]:
         ran = [] if self._fits() else self._migrate()
-        self._opened_in = os.getpid()
+        self._opened.done()
         return ran
 
     def pending(self) -> list[Migration]:
@@ -191,10 +181,10 @@ class PostgresDatabase:
 
         self._again(lambda session: Sealing(session, self._pool.place).seal(seal))
 
-    def unseal(self, id: str) -> bool:
+    def unseal(self, seal: Seal) -> bool:
         from rota.stores.postgres_sealing import Sealing
 
-        return self._again(lambda session: Sealing(session, self._pool.place).unseal(id))
+        return self._again(lambda session: Sealing(session, self._pool.place).unseal(seal))
 
     def sealed(self) -> Seal | None:
         found = self.read("sealed", {"schema": self._queries.schema})
@@ -212,15 +202,13 @@ class PostgresDatabase:
     def insert(self, jobs: Iterable[NewJob], now: Micros | None) -> list[Inserted]:
         if isinstance(jobs, list) and len(jobs) == 1:
             return self._insert_one(jobs[0], now)
-        chunks = chunked(jobs, _FIRST)
-        first = next(chunks, [])
-        more = chain.from_iterable(chunks)
-        following = next(more, None)
-        if following is not None:
+        ahead = Ahead(jobs)
+        first = ahead.chunk(_FIRST)
+        if (following := ahead.head) is not None:
             if isinstance(jobs, Sequence):
                 return self._insert_sequence(jobs, now)
             # What is left of an iterator cannot be read a second time.
-            return self._again(lambda session: self._insert_many(session, chain(first, [following], more), now), tries=1)
+            return self._again(lambda session: self._insert_many(session, chain(first, [following], ahead.rest), now), tries=1)
         if len(first) >= _MANY:
             return self._again(lambda session: self._insert_many(session, first, now))
         if len(first) == 1:
@@ -335,6 +323,11 @@ class PostgresDatabase:
                 ):
                     raise
         raise AssertionError("unreachable")
+
+    def _look(self) -> None:
+        """See that the tables are of this version."""
+        if not self._fits():
+            self._renew()
 
     def _fits(self) -> bool:
         with self._pool.session(self._queries, "kept") as session:  # the first look comes before a first insert most often

@@ -31,8 +31,8 @@ on conflict do nothing
 returning (select pg_notify(:channel, '') where exists (select 1 from rota_workers where asleep))
 
 -- name: copy
--- Take in many jobs at once.
-copy rota_jobs (id, task, queue, args, priority, due, state, max_attempts, key, key_waiting, created_at, context) from stdin
+-- Take in many jobs at once. What each has of its own comes first: the rest of a line is then made once for many.
+copy rota_jobs (id, args, context, task, queue, priority, due, state, max_attempts, key, key_waiting, created_at) from stdin
 
 -- name: clock
 -- The server's clock.

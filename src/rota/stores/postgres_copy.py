@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator
+from functools import lru_cache
 
 from psycopg import errors
 
 from rota.clock import Micros
 from rota.model import NewJob
 from rota.stores import rows
-from rota.stores.adding import HEAVIEST, MOST, chunked
+from rota.stores.adding import HEAVIEST, Ahead, chunked
 from rota.stores.postgres_driver import Session
 
 _LONGEST = 20_000
@@ -20,30 +20,6 @@ _SLICE = 250
 
 _SPECIAL = re.compile(r"[\\\t\n\r]")
 _ESCAPED = {"\\": "\\\\", "\t": "\\t", "\n": "\\n", "\r": "\\r"}
-
-
-class Ahead:
-    """An iterator of jobs whose next one can be looked at."""
-
-    def __init__(self, jobs: Iterable[NewJob]) -> None:
-        self._jobs: Iterator[NewJob] = iter(jobs)
-        self.head = next(self._jobs, None)
-        """The next job; `None` when there is none left."""
-
-    def take(self) -> NewJob:
-        job = self.head
-        assert job is not None
-        self.head = next(self._jobs, None)
-        return job
-
-    def chunk(self) -> list[NewJob]:
-        """The next jobs, as many as one insert takes."""
-        jobs: list[NewJob] = []
-        weight = 0
-        while self.head is not None and len(jobs) < MOST and weight < HEAVIEST:
-            weight += len(self.head.args)
-            jobs.append(self.take())
-        return jobs
 
 
 def copy(session: Session, jobs: Ahead, now: Micros) -> list[NewJob]:
@@ -69,27 +45,29 @@ def copy(session: Session, jobs: Ahead, now: Micros) -> list[NewJob]:
 def _stream(session: Session, jobs: Ahead, taken: list[NewJob], now: Micros) -> None:
     weight = 0
     lines: list[str] = []
+    job = jobs.head
     with session.driver().cursor() as cursor, cursor.copy(session.queries["copy"].text) as stream:
-        while jobs.head is not None and jobs.head.key is None and len(taken) < _LONGEST and weight < HEAVIEST:
-            job = jobs.take()
+        while job is not None and job.key is None and len(taken) < _LONGEST and weight < HEAVIEST:
             taken.append(job)
             weight += len(job.args)
-            lines.append(_line(job, now))
+            context = "\\N" if job.context is None else _text(job.context)
+            due = now + job.delay if job.run_at is None else job.run_at
+            shared = _shared(job.task, job.queue, job.priority, due, job.max_attempts, job.key_waiting, now)
+            lines.append(f"{job.id}\t{_text(job.args)}\t{context}\t{shared}")
             if len(lines) == _SLICE:
                 stream.write("".join(lines))
                 lines.clear()
+            job = next(jobs.rest, None)
+        jobs.head = job
         stream.write("".join(lines))
 
 
-def _line(job: NewJob, now: Micros) -> str:
-    """A row in the text form of COPY."""
-    due = now + job.delay if job.run_at is None else job.run_at
-    context = "\\N" if job.context is None else _text(job.context)
-    return (
-        f"{job.id}\t{_text(job.task)}\t{_text(job.queue)}\t{_text(job.args)}\t{job.priority}\t{due}\t"
-        f"{'scheduled' if due > now else 'queued'}\t{job.max_attempts}\t\\N\t{'t' if job.key_waiting else 'f'}\t{now}\t"
-        f"{context}\n"
-    )
+@lru_cache
+def _shared(task: str, queue: str, priority: int, due: Micros, max_attempts: int, key_waiting: bool, now: Micros) -> str:
+    """The end of a row in the text form of COPY: what jobs of one call have in common."""
+    state = "scheduled" if due > now else "queued"
+    waiting = "t" if key_waiting else "f"
+    return f"{_text(task)}\t{_text(queue)}\t{priority}\t{due}\t{state}\t{max_attempts}\t\\N\t{waiting}\t{now}\n"
 
 
 def _text(text: str) -> str:

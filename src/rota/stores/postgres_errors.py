@@ -8,6 +8,7 @@ import psycopg
 from msgspec import Struct
 
 from rota.errors import SchemaMismatch, StoreError, StoreUnavailable
+from rota.stores.sealing import refused
 
 READ_ONLY = "25006"
 """What a server that became a standby says to a write."""
@@ -193,7 +194,8 @@ def meaning(error: psycopg.Error, place: str) -> StoreError:
                 "schema, and select, insert, update and delete on its tables"
             )
         case "P0":  # a trigger's own words; where it stands in the database says nothing more
-            return StoreError(f"Postgres at {place} refused a change: {str(error).splitlines()[0]}")
+            words = str(error).splitlines()[0]
+            return refused(words) or StoreError(f"Postgres at {place} refused a change: {words}")
         case "XX":
             return StoreError(f"Postgres at {place} found damage or a fault of its own ({said}): look at its log")
         case "" if isinstance(error, psycopg.OperationalError | psycopg.InterfaceError):

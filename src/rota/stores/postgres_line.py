@@ -37,23 +37,23 @@ class PostgresLine:
             )
         if not self._wire.pooled:
             try:
-                with pool.errors():
+                with pool.errors:
                     self._wire.driver().execute(f"listen {queries.channel}".encode())
             except BaseException:
                 self.close()
                 raise
 
     def send(self, calls: Sequence[Call], durable: bool) -> None:
-        with self._pool.errors():
+        with self._pool.errors:
             self._wire.send(self._queries, calls, durable)
 
     def answered(self) -> list[list[Row]] | None:
-        with self._pool.errors():
+        with self._pool.errors:
             return self._wire.answered()
 
     def wait(self, timeout: float, bell: Bell, when_rung: Sequence[Call]) -> bool:
         wire = self._wire
-        with self._pool.errors():
+        with self._pool.errors:
             made = ready_made(self._queries, when_rung, durable=False)  # now, so that nothing is left to do when it rings
             if not wire.rang:
                 bell.wait(timeout, wire.socket)

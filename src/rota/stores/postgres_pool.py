@@ -2,10 +2,7 @@
 
 from __future__ import annotations
 
-import os
-import threading
-from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Mapping
 from typing import Any, Literal, LiteralString
 
 import psycopg
@@ -18,6 +15,8 @@ from rota.stores.postgres_errors import READ_ONLY, meaning
 from rota.stores.postgres_queries import Queries
 from rota.stores.postgres_url import PostgresUrl
 from rota.stores.postgres_wire import Wire
+from rota.stores.stock import Stock
+from rota.stores.telling import Telling
 
 Plans = Literal["anew", "kept"]
 """Whether a connection plans its statements anew at each run, or keeps their plans.
@@ -25,9 +24,6 @@ Plans = Literal["anew", "kept"]
 Planning takes a fifth of a lone insert's or claim's time. But a plan that was made while a table was empty would read the
 whole table for ever, so where plans are kept there are only those along an index, which is right for what is run often.
 """
-
-_PATIENCE = 30.0
-"""For how many seconds a thread waits until another gives a connection back."""
 
 
 class Pool:
@@ -42,44 +38,25 @@ class Pool:
         """Whether one was found that nobody was told of."""
         self._max_size = max_size
         self.place = url.place
-        self._start()
+        self.errors: Telling[psycopg.Error] = Telling(psycopg.Error, self.told)
+        """What connections are used within that are not lent."""
+        self._stock = Stock[Plans, Wire](["anew", "kept"], max_size, f"connections to Postgres at {self.place}")
         at_exit(self)
-
-    def _start(self) -> None:
-        self._lock = threading.Lock()
-        self._given_back = threading.Condition(self._lock)
-        self._idle: dict[Plans, list[Wire]] = {"anew": [], "kept": []}
-        self._open = 0
-        self._round = 0
-        self._pid = os.getpid()  # last: it tells other threads that all is ready
 
     def twin(self) -> Pool:
         """Another pool, which takes over what is idle here: whoever makes one means to work through that."""
-        self._after_fork()
         twin = Pool(self._url, self._settings, self.pooler, self._max_size)
         twin.met_pooler = self.met_pooler
-        with self._lock:
-            twin._idle, self._idle = self._idle, twin._idle
-            twin._open = sum(len(wires) for wires in twin._idle.values())
-            self._open -= twin._open
-            self._given_back.notify_all()
+        self._stock.hand_over(twin._stock)
         return twin
 
-    @contextmanager
-    def session(self, queries: Queries, plans: Plans = "anew") -> Iterator[Session]:
-        """A connection for one operation. The driver's errors leave as Rota's."""
-        try:
-            wire, lent_in = self.lend(plans)
-            try:
-                yield Session(wire, queries)
-            finally:
-                self.give_back(wire, lent_in, plans)
-        except psycopg.Error as error:
-            raise self._told(error) from error
+    def session(self, queries: Queries, plans: Plans = "anew") -> Loan:
+        """A connection for one operation: `with pool.session(queries) as session`. The driver's errors leave as Rota's."""
+        return Loan(self, queries, plans)
 
     def connect(self, plans: Plans = "anew") -> Wire:
         """A new connection that is the caller's own."""
-        with self.errors():
+        with self.errors:
             settings = {"client_encoding": "utf8", **self._settings}
             connection = psycopg.connect(self._url.conninfo, autocommit=True, prepare_threshold=None, **settings)
             try:
@@ -107,49 +84,29 @@ class Pool:
 
     def close(self) -> None:
         """Close what is idle now, and the rest when it comes back."""
-        self._after_fork()
-        with self._lock:
-            idle = [wire for wires in self._idle.values() for wire in wires]
-            self._idle = {"anew": [], "kept": []}
-            self._open -= len(idle)
-            self._round += 1
-            self._given_back.notify_all()
-        for wire in idle:
+        for wire in self._stock.clear():
             wire.close()
 
     close_idle = close
 
-    @contextmanager
-    def errors(self) -> Iterator[None]:
-        """The driver's errors leave as Rota's."""
-        try:
-            yield
-        except psycopg.Error as error:
-            raise self._told(error) from error
-
-    def _told(self, error: psycopg.Error) -> StoreError:
+    def told(self, error: psycopg.Error) -> StoreError:
         if error.sqlstate == READ_ONLY:
             self.close()  # another server takes the writes now, and only a new connection can lead there
         return meaning(error, self.place)
 
     def lend(self, plans: Plans) -> tuple[Wire, int]:
         """A connection, and what else `give_back` must be told."""
-        self._after_fork()
         while True:
-            with self._lock:
-                if not (self._idle[plans] or self._open < self._max_size):
-                    self._wait_for_one()
-                lent_in = self._round
-                wire, planned = self._pick(plans)
+            wire, planned, lent_in = self._stock.take(plans)
             if wire is None:
                 try:
                     return self.connect(plans), lent_in
-                except StoreUnavailable:
-                    if (instead := self._instead(plans)) is None:
+                except StoreUnavailable:  # the server may have no room for another
+                    if (instead := self._stock.instead()) is None:
                         raise
                     wire, planned = instead
                 except BaseException:
-                    self._forget()
+                    self._stock.forget()
                     raise
             try:
                 if not wire.closed and wire.quiet:  # else the server went away
@@ -161,56 +118,35 @@ class Pool:
                 raise
             self._drop(wire)
 
-    def _pick(self, plans: Plans) -> tuple[Wire | None, Plans]:
-        """An idle connection that plans so, else none, for which there is room, else an idle one that plans otherwise."""
-        if self._idle[plans]:
-            return self._idle[plans].pop(), plans
-        if self._open < self._max_size:
-            self._open += 1
-            return None, plans
-        other: Plans = "kept" if plans == "anew" else "anew"
-        return self._idle[other].pop(), other
-
-    def _instead(self, plans: Plans) -> tuple[Wire, Plans] | None:
-        """An idle connection that plans otherwise, if any, for the server has no room for the one that was to be opened."""
-        other: Plans = "kept" if plans == "anew" else "anew"
-        with self._lock:
-            self._open -= 1
-            if self._idle[other]:
-                return self._idle[other].pop(), other
-            self._given_back.notify()
-        return None
-
-    def _wait_for_one(self) -> None:
-        """Until there is an idle connection or room for another; the lock is held."""
-        if not self._given_back.wait_for(lambda: any(self._idle.values()) or self._open < self._max_size, _PATIENCE):
-            raise StoreUnavailable(
-                f"all {self._max_size} connections to Postgres at {self.place} have been busy for {_PATIENCE:g} s: "
-                "end what holds them, or raise max_size"
-            )
-
     def give_back(self, wire: Wire, lent_in: int, plans: Plans) -> None:
-        if not wire.idle:
-            wire.close()
-        with self._lock:
-            if not wire.closed and lent_in == self._round:
-                self._idle[plans].append(wire)
-                self._given_back.notify()
-                return
-        self._drop(wire)
+        """Take a connection back; one on which something is under way, or that was lent before a `close`, is closed."""
+        if wire.closed or not wire.idle or not self._stock.put(wire, plans, lent_in):
+            self._drop(wire)
 
     def _drop(self, wire: Wire) -> None:
         wire.close()
-        self._forget()
+        self._stock.forget()
 
-    def _forget(self) -> None:
-        with self._lock:
-            self._open -= 1
-            self._given_back.notify()
 
-    def _after_fork(self) -> None:
-        if self._pid != os.getpid():
-            self._start()  # the connections are the parent's, and were disowned
+class Loan:
+    """A connection while it is lent, as a session. A class for the sake of speed, as `Telling` is."""
+
+    __slots__ = ("_lent_in", "_plans", "_pool", "_queries", "_wire")
+
+    def __init__(self, pool: Pool, queries: Queries, plans: Plans) -> None:
+        self._pool = pool
+        self._queries = queries
+        self._plans = plans
+
+    def __enter__(self) -> Session:
+        with self._pool.errors:
+            self._wire, self._lent_in = self._pool.lend(self._plans)
+        return Session(self._wire, self._queries)
+
+    def __exit__(self, _: object, error: BaseException | None, __: object) -> None:
+        self._pool.give_back(self._wire, self._lent_in, self._plans)
+        if isinstance(error, psycopg.Error):
+            raise self._pool.told(error) from error
 
 
 _SET_UP: LiteralString = """

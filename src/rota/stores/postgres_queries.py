@@ -40,11 +40,14 @@ class Query:
         self.text = qualify(self.unqualified).encode()
         # In the text form a text would end at its first null character; the server refuses one in the binary form.
         self.formats = [_BINARY if _type(name) == "text" else _TEXT for name in self.names]
-        self._writers = [(name, _WRITERS.get(_type(name), _plain)) for name in self.names]
+        self._writers = [(name, _WRITERS.get(_type(name))) for name in self.names]
 
     def values(self, params: Params) -> list[bytes | None]:
         """The parameters as they are sent."""
-        return [None if (value := params[name]) is None else write(value) for name, write in self._writers]
+        return [
+            None if (value := params[name]) is None else write(value) if write else str(value).encode()
+            for name, write in self._writers
+        ]
 
     def _numbered(self, found: re.Match[str]) -> str:
         name = found[1]
@@ -87,10 +90,6 @@ def _type(name: str) -> str:
     return _TYPES.get(name, "text")
 
 
-def _plain(value: object) -> bytes:
-    return str(value).encode()
-
-
 def _uuid(value: str) -> bytes | None:
     """A page that begins at no job's id begins at the newest."""
     return value.encode() if _UUID(value) else None
@@ -106,4 +105,5 @@ def _ids(values: Sequence[str]) -> bytes:
     return "{{{}}}".format(",".join(filter(_UUID, values))).encode()
 
 
-_WRITERS: dict[str, Callable[[Any], bytes | None]] = {"uuid": _uuid, "text[]": _array, "uuid[]": _ids}
+_WRITERS: dict[str, Callable[[Any], bytes | None]] = {"text": str.encode, "uuid": _uuid, "text[]": _array, "uuid[]": _ids}
+"""What writes parameters that are no numbers."""

@@ -16,7 +16,7 @@ from rota.stores import sealing
 from rota.stores.database import Run
 from rota.stores.postgres_driver import Session, bound
 from rota.stores.postgres_migrating import ended, named
-from rota.stores.sealing import TABLES, check_same, check_there, literal, written
+from rota.stores.sealing import TABLES, check_before, check_there, literal, refusal, written
 
 T = TypeVar("T")
 
@@ -25,6 +25,7 @@ _PATIENCE = 5.0
 
 
 def sealed(run: Run, schema: str) -> Seal | None:
+    """The seal on a schema. To look waits for nobody."""
     found = run("sealed", {"schema": schema})
     return sealing.read(found[0][0]) if found else None
 
@@ -50,8 +51,8 @@ class Sealing:
     def seal(self, wanted: Seal) -> None:
         self._transaction(lambda: self._seal(wanted))
 
-    def unseal(self, id: str) -> bool:
-        return self._transaction(lambda: self._unseal(id))
+    def unseal(self, seal: Seal) -> bool:
+        return self._transaction(lambda: self._unseal(seal))
 
     def _transaction(self, do: Callable[[], T]) -> T:
         try:
@@ -75,10 +76,10 @@ class Sealing:
     def _seal(self, wanted: Seal) -> None:
         self._lock("share row exclusive")
         present = sealed(self._session.run, self._queries.schema)
-        check_same(present, wanted.id)
+        check_before(present, wanted)
         self._execute(
             f"create or replace function {self._function}() returns trigger language plpgsql as "
-            f"{literal(f'begin raise exception using message = {literal(wanted.words)}; end')}"
+            f"{literal(f'begin raise exception using message = {literal(refusal(wanted))}; end')}"
         )
         self._execute(f"comment on function {self._function}() is {literal(written(wanted))}")
         if present is not None:
@@ -89,10 +90,9 @@ class Sealing:
                 f"when (current_setting('rota.lifted', true) is distinct from 'on') execute function {self._function}()"
             )
 
-    def _unseal(self, id: str) -> bool:
+    def _unseal(self, seal: Seal) -> bool:
         self._lock("access exclusive")
-        present = sealed(self._session.run, self._queries.schema)
-        if present is None or present.id != id:
+        if sealed(self._session.run, self._queries.schema) != seal:
             return False
         for table in TABLES:
             self._execute(f"drop trigger rota_sealed on {self._queries.table(table)}")

@@ -146,7 +146,10 @@ class Wire:
     def answers(self) -> list[list[Row]]:
         """Wait for the rows of each query of the oldest transaction under way. Raises what the server said to any of them."""
         while (found := self.answered()) is None:
-            ready([self._libpq.socket])
+            if self._poll is not None:
+                self._poll.poll()
+            else:
+                ready([self._libpq.socket])
             self._take_in()
         return found
 
@@ -154,11 +157,11 @@ class Wire:
         """The same, or `None` while the answers are not all here; for one who waits by other means."""
         libpq = self._libpq
         while self._expected and not libpq.is_busy():
-            self.heed()
             result = libpq.get_result()
             if result is None:  # it stands between the results of two statements
                 continue
             if result.status == _DONE:
+                self.heed()
                 return self._taken()
             self._note(result)
         self.heed()

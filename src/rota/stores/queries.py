@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from functools import cache
 from pathlib import Path
 
@@ -21,7 +21,8 @@ def load(dialect: str) -> Mapping[str, str]:
     return _named(_read("queries.sql")) | _named(_read(f"{dialect}.sql"))
 
 
-def migrations(dialect: str) -> list[tuple[int, str, str]]:
+@cache
+def migrations(dialect: str) -> Sequence[tuple[int, str, str]]:
     """The number, name and text of each migration of a dialect, in order."""
     found = sorted((_HERE / "migrations" / dialect).iterdir(), key=lambda file: file.name)
     scripts = [file for file in found if file.name.endswith(".sql")]

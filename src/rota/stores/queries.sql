@@ -331,6 +331,10 @@ delete from rota_limits where name = :name
 -- The rooms of a limit.
 select name, key from rota_rooms where name = :name
 
+-- name: astray_rooms
+-- A room that is to be looked at later than any claim says, which is a minute ahead: the clock was set back since.
+select 1 from rota_rooms where look_at > :now + 120000000 limit 1
+
 -- name: holding_rooms
 -- The rooms that hold jobs and are not to be looked at yet.
 select name, key from rota_rooms where look_at > :now

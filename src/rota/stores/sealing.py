@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import msgspec
 
-from rota.errors import StoreError
+from rota.errors import StoreError, StoreSealed
 from rota.model import Seal
 from rota.stores.rows import as_json
 
@@ -20,13 +20,34 @@ TABLES = (
     "rota_queues",
 )
 """The tables beneath a seal: all but that of migrations, and what workers count, which nobody tells without claiming."""
+_SEALED, _FOR_GOOD = "SEALED: ", "SEALED FOR GOOD: "
+"""What refusals begin with: a driver tells of them in an error like any other, of which there is but the text."""
+
+
+def refusal(seal: Seal) -> str:
+    """What the store itself says to whoever would change something."""
+    return f"{_FOR_GOOD if seal.done else _SEALED}{seal.words}"
+
+
+def refused(said: str) -> StoreSealed | None:
+    """The error that this is, where it is a seal's refusal.
+
+    >>> refused("SEALED: the jobs of this store are being moved")
+    StoreSealed('the jobs of this store are being moved')
+    """
+    for mark, for_good in ((_SEALED, False), (_FOR_GOOD, True)):
+        if said.startswith(mark):
+            return StoreSealed(said.removeprefix(mark), for_good)
+    return None
 
 
 def written(seal: Seal) -> str:
+    """A seal as the store keeps it beside what it refuses."""
     return as_json(seal)
 
 
 def read(text: str) -> Seal:
+    """The same back."""
     return msgspec.json.decode(text, type=Seal)
 
 
@@ -34,6 +55,29 @@ def check_same(present: Seal | None, id: str) -> None:
     """Raise `StoreError` where there is another seal than the one with this id."""
     if present is not None and present.id != id:
         raise StoreError(f"this store is sealed already: {present.words}")
+
+
+def check_before(present: Seal | None, wanted: Seal) -> None:
+    """Raise `StoreError` where a seal may not be put on, given the one that is there.
+
+    So a move has one run at a time that may end it, the one that came last, and what was given up or has ended stays so.
+    """
+    check_same(present, wanted.id)
+    if present is None:
+        if wanted.done or wanted.takes_over:
+            raise given_up(wanted)
+    elif present.done and not wanted.done:
+        raise StoreError(f"another `rota move` has ended this move meanwhile: {present.words}")
+    elif present.run > wanted.run or (wanted.done and present.run != wanted.run):
+        raise StoreError(f"another `rota move` goes on with this move: {present.words}")
+
+
+def given_up(seal: Seal) -> StoreError:
+    """What a run is told whose seal on the source is gone."""
+    return StoreError(
+        f"this move was given up meanwhile, with `rota move --reopen`: {seal.source} takes jobs again, and what has arrived in "
+        f"{seal.target} is to be thrown away"
+    )
 
 
 def check_there(present: Seal | None, id: str) -> None:

@@ -89,8 +89,6 @@ class SqlStore:
     def schema(self) -> list[tuple[str, str]]:
         return self._database.schema()
 
-    # -- jobs come in ---------------------------------------------------------------------------
-
     def insert(self, jobs: Iterable[NewJob], now: Micros | None = None) -> list[Inserted]:
         return self._database.insert(jobs, now)
 
@@ -105,8 +103,6 @@ class SqlStore:
     def declared(self, name: str) -> TaskRow | None:
         found = self._database.read("declared", {"name": name})
         return TaskRow(*found[0]) if found else None
-
-    # -- workers --------------------------------------------------------------------------------
 
     def join(self, worker: WorkerRow, now: Micros | None = None) -> None:
         # The worker may know other sizes of limits than those who held jobs by them.
@@ -160,8 +156,6 @@ class SqlStore:
 
     def reconcile(self, worker: str, in_hand: Sequence[str], now: Micros | None = None) -> int:
         return self._database.work(lambda run: moves.reconcile(run, worker, in_hand, now))
-
-    # -- the hot path ---------------------------------------------------------------------------
 
     def claim(self, ask: Ask, now: Micros | None = None) -> list[Claimed]:
         return self.finish(ask.worker, [], ask, now).claimed
@@ -229,8 +223,6 @@ class SqlStore:
             self._dialect = self._database.dialect()
         return self._dialect
 
-    # -- looking and changing -------------------------------------------------------------------
-
     def get(self, ids: Sequence[str]) -> list[JobRow]:
         return [rows.job(row) for row in self._database.read("get", {"ids": list(ids)})]
 
@@ -282,6 +274,8 @@ class SqlStore:
             if not self._database.read("idle_rooms", {"limit": 1, "now": now}):
                 break
             self._database.send([("prune_rooms", {"limit": _ROOMS * limit, "now": now})], durable=False)
+        if self._database.read("astray_rooms", {"now": now}):
+            self._database.send([("look_again", {"now": now})], durable=False)
         return deleted
 
     def prunable(self, ages: Mapping[State, Micros], now: Micros | None = None) -> dict[State, int]:
@@ -294,13 +288,11 @@ class SqlStore:
         vitals, seal = self._database.vitals(), self._database.sealed()
         return vitals if seal is None else replace(vitals, warnings=[seal.words, *vitals.warnings])
 
-    # -- moving to another store ----------------------------------------------------------------
-
     def seal(self, seal: Seal) -> None:
         self._database.seal(seal)
 
-    def unseal(self, id: str) -> bool:
-        return self._database.unseal(id)
+    def unseal(self, seal: Seal) -> bool:
+        return self._database.unseal(seal)
 
     def sealed(self) -> Seal | None:
         return self._database.sealed()

@@ -15,8 +15,9 @@ from rota.stores.adding import add, chunked, settle
 from rota.stores.database import Call, Link, Params, Row, Run, Send
 from rota.stores.given import flag, number
 from rota.stores.sql import SqlStore
-from rota.stores.sqlite_engine import Cursor, Engine, FileEngine, MemoryEngine
+from rota.stores.sqlite_engine import Engine, FileEngine, MemoryEngine
 from rota.stores.sqlite_line import CommitWatch, DirectLine, MemoryWatch
+from rota.stores.sqlite_queries import Cursor
 
 if TYPE_CHECKING:
     from rota.stores.foreign import Dialect
@@ -29,7 +30,8 @@ def open_sqlite(
 ) -> SqlStore:
     """The store in the file of `sqlite:///relative.db` or `sqlite:////absolute.db`; nothing is opened yet.
 
-    `journal="delete"` does without a write-ahead log. `network="refuse"` raises `ConfigError` when the file lies on a
+    `journal="delete"` does without a write-ahead log, and "kept" leaves that as it is in a file that has jobs already. All who
+    use a file at once must agree on it. `network="refuse"` raises `ConfigError` when the file lies on a
     network or shared file system, where SQLite's locks cannot be trusted. With `migrate=False` tables that are missing or old
     are refused instead of changed. `patience` is for how many seconds a write waits for other processes.
     Raises `ConfigError` naming the path when it cannot be written.
@@ -37,8 +39,8 @@ def open_sqlite(
     path = _path(url)
     flag("migrate", migrate)
     number("patience", patience, least=0)
-    if journal not in {"wal", "delete"}:
-        raise ConfigError(f"journal={journal!r} is not known: it is 'wal' or 'delete'")
+    if journal not in {"wal", "delete", "kept"}:
+        raise ConfigError(f"journal={journal!r} is not known: it is 'wal', 'delete' or 'kept'")
     if network not in {"warn", "refuse"}:
         raise ConfigError(f"network={network!r} is not known: it is 'warn' or 'refuse'")
     mounts.check_writable(path)
@@ -127,18 +129,18 @@ class SqliteDatabase:
         self.open()
         self._engine.write(lambda cursor: sqlite_sealing.seal(cursor, seal), durable=True)
 
-    def unseal(self, id: str) -> bool:
+    def unseal(self, seal: Seal) -> bool:
         from rota.stores import sqlite_sealing
 
         self.open()
-        return self._engine.write(lambda cursor: sqlite_sealing.unseal(cursor, id), durable=True)
+        return self._engine.write(lambda cursor: sqlite_sealing.unseal(cursor, seal), durable=True)
 
     def sealed(self) -> Seal | None:
         if not self.read("sealing", {}):
             return None
         from rota.stores import sqlite_sealing
 
-        return sqlite_sealing.sealed(self.read)
+        return self._engine.look(lambda cursor: sqlite_sealing.sealed(cursor.run))
 
     def beneath(self, seal: str, do: Callable[[Run], T]) -> T:
         from rota.stores import sqlite_sealing
@@ -147,13 +149,13 @@ class SqliteDatabase:
         return self._engine.write(lambda cursor: sqlite_sealing.beneath(cursor, seal, do), durable=True)
 
     def insert(self, jobs: Iterable[NewJob], now: Micros | None) -> list[Inserted]:
+        present = machine_now() if now is None else now
+        if isinstance(jobs, list) and len(jobs) == 1:
+            return self._insert_one(jobs[0], present)
         chunks = chunked(jobs)
         first = next(chunks, None)
         if first is None:
             return []
-        present = machine_now() if now is None else now
-        if len(first) == 1:
-            return self._insert_one(first[0], present)
 
         def write(run: Run) -> list[Inserted]:
             answers = add(run, first, present)
@@ -171,7 +173,8 @@ class SqliteDatabase:
 
     def _insert_one(self, job: NewJob, present: Micros) -> list[Inserted]:
         """A lone job, without the way through JSON; only when it was not added is it looked up why."""
-        [added] = self.send([("insert_one", rows.job_params(job, present))])
+        self.open()
+        added = self._engine.write_one("insert_one", rows.job_params(job, present))
         return [Inserted(job.id)] if added else self.work(lambda run: settle(run, [job], 0, present))
 
     def rest(self, worker: str, asleep: bool) -> None:
@@ -226,6 +229,9 @@ def _path(url: str) -> Path:
         parts = urlsplit(url)
     except ValueError as error:  # a bracket where a host would be
         raise wrong from error
-    if parts.netloc or parts.query or parts.fragment or not parts.path.strip("/"):
+    slashes = url.partition(":")[2].startswith("///")  # without them a path would lose its first letter
+    if not slashes or parts.netloc or parts.query or parts.fragment or not parts.path.strip("/"):
         raise wrong
+    if parts.path == "/:memory:":
+        raise ConfigError(f"{url!r} is how others write a store in memory: write memory://")
     return Path(unquote(parts.path[1:]))

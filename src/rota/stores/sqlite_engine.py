@@ -4,30 +4,25 @@ from __future__ import annotations
 
 import os
 import random
-import re
 import sqlite3
 import threading
 import time
-from collections.abc import Callable, Iterator
-from contextlib import closing, contextmanager
-from functools import cache
-from importlib import import_module
+from collections.abc import Callable
+from contextlib import closing
 from operator import methodcaller
 from pathlib import Path
 from typing import Protocol, TypeVar
 
-import msgspec
-
 from rota import forks
-from rota.clock import machine_now
 from rota.errors import ConfigError, SchemaMismatch, StoreError, StoreUnavailable
 from rota.model import Migration
-from rota.stores import queries, versions
+from rota.stores import versions
 from rota.stores.database import Params, Row
 from rota.stores.exits import at_exit
-from rota.stores.rows import as_json
 from rota.stores.sqlite_errors import meaning
 from rota.stores.sqlite_line import Commits
+from rota.stores.sqlite_queries import Cursor
+from rota.stores.telling import Telling
 
 T = TypeVar("T")
 
@@ -35,31 +30,8 @@ _OLDEST = (3, 35, 0)
 _LOG_LIMIT = 64 * 1024 * 1024
 _FORK_PATIENCE = 5.0
 """Seconds that a fork waits for a transaction of another thread."""
-_LIST = re.compile(r"\bin :(\w+)")
 _TEXT = methodcaller("decode", "utf-8", "surrogateescape")
 """Reads any bytes: where one job's arguments are damaged, it is they that are refused, and no look at others fails."""
-
-
-class Cursor:
-    """Runs named queries on one connection."""
-
-    def __init__(self, connection: sqlite3.Connection) -> None:
-        self._connection = connection
-
-    def run(self, query: str, params: Params) -> list[Row]:
-        bound = {name: bind(name, value) for name, value in params.items()}
-        answer: list[Row] | None = None
-        for statement in forms()[query]:
-            cursor = self._connection.execute(statement, bound)
-            if answer is None and cursor.description is not None:
-                answer = cursor.fetchall()
-                if cursor.description[0][0] == "packed":
-                    answer = _unpacked(answer[0][0])
-        return answer or []
-
-    def script(self, text: str) -> None:
-        for statement in queries.statements(text):
-            self._connection.execute(statement)
 
 
 class Engine(Protocol):
@@ -85,7 +57,15 @@ class Engine(Protocol):
 
     def read(self, query: str, params: Params) -> list[Row]: ...
 
+    def look(self, do: Callable[[Cursor], T]) -> T:
+        """Several reads of one moment."""
+        ...
+
     def write(self, do: Callable[[Cursor], T], durable: bool) -> T: ...
+
+    def write_one(self, query: str, params: Params) -> list[Row]:
+        """Run a query of one statement, durably: it is a transaction by itself."""
+        ...
 
     def vitals(self) -> tuple[list[str], dict[str, str | int | float]]: ...
 
@@ -101,6 +81,7 @@ class FileEngine:
         self.path = path
         self._journal = journal
         self._patience = patience
+        self._errors: Telling[sqlite3.Error] = Telling(sqlite3.Error, lambda error: meaning(error, self.path, self._patience))
         self._inherited: list[sqlite3.Connection | None] = []
         self._holds: list[threading.Lock] = []
         self._start()
@@ -132,7 +113,7 @@ class FileEngine:
             self._inherited += [self._writer, self._reader]
             self._start()
         if self._writer is None:
-            with self._writing, self._errors():
+            with self._writing, self._errors:
                 if self._writer is None:
                     return self._open(migrates)
         return []
@@ -157,29 +138,41 @@ class FileEngine:
         """What is seen in the file as it is, `None` where there is none: nothing is made or set."""
         if not self.path.exists():
             return None
-        with self._errors(), closing(self.connect()) as reader:
+        with self._errors, closing(self.connect()) as reader:
             return look(reader)
 
     def read(self, query: str, params: Params) -> list[Row]:
-        with self._reading, self._errors():
+        with self._reading, self._errors:
             return Cursor(self._open_still(self._reader)).run(query, params)
 
+    def look(self, do: Callable[[Cursor], T]) -> T:
+        with self._reading, self._errors:
+            reader = self._open_still(self._reader)
+            reader.execute("begin")
+            return _commit(reader, do)
+
     def write(self, do: Callable[[Cursor], T], durable: bool) -> T:
+        return self._written(lambda writer: self._transaction(writer, do), durable)
+
+    def write_one(self, query: str, params: Params) -> list[Row]:
+        return self._written(lambda writer: self._until_free(lambda: Cursor(writer).run(query, params)), durable=True)
+
+    def _written(self, write: Callable[[sqlite3.Connection], T], durable: bool) -> T:
         if self._written_by == threading.get_ident():  # it would wait for itself, and all other processes for it
             raise _nested(self.path)
-        with self._writing, self._errors():
+        with self._writing, self._errors:
             writer = self._open_still(self._writer)
             self._written_by = threading.get_ident()
             try:
                 if durable is not self._full_sync:
                     writer.execute(f"pragma synchronous = {'full' if durable else 'normal'}")
                     self._full_sync = durable
-                return self._transaction(writer, do)
+                return write(writer)
             finally:
                 self._written_by = None
 
     def connect(self) -> sqlite3.Connection:
-        with self._errors():
+        with self._errors:
             connection = sqlite3.connect(self.path, isolation_level=None, check_same_thread=False, cached_statements=256)
             connection.text_factory = _TEXT
             connection.execute(f"pragma busy_timeout = {int(self._patience * 1000)}")
@@ -245,6 +238,9 @@ class FileEngine:
         return ran
 
     def _prepare(self, writer: sqlite3.Connection) -> list[str]:
+        if self._journal == "kept":
+            [found] = writer.execute("pragma journal_mode").fetchone()
+            self._journal = found if _made(writer) else "wal"
         self._until_free(lambda: writer.execute(f"pragma journal_mode = {self._journal}").fetchone())
         writer.execute("pragma synchronous = full")
         self._full_sync = True
@@ -261,33 +257,24 @@ class FileEngine:
         self._until_free(lambda: connection.execute("begin immediate"))
         return _commit(connection, do)
 
-    def _until_free(self, attempt: Callable[[], object]) -> None:
-        """Try until no other process is in the way.
+    def _until_free(self, attempt: Callable[[], T]) -> T:
+        """Try until no other process is in the way, and answer what the attempt did.
 
         SQLite's own wait backs off to a tenth of a second, so newcomers overtake those who wait; here all look about as often.
         """
         deadline = time.monotonic() + self._patience
         while True:
             try:
-                attempt()
+                return attempt()
             except sqlite3.OperationalError as error:
                 if not error.sqlite_errorname.startswith(("SQLITE_BUSY", "SQLITE_LOCKED")) or time.monotonic() > deadline:
                     raise
-            else:
-                return
             time.sleep(random.uniform(0.0005, 0.003))  # noqa: S311  # spreads waiters, guards nothing
 
     def _one(self, statement: str) -> Row:
-        with self._reading, self._errors():
+        with self._reading, self._errors:
             row: Row = self._open_still(self._reader).execute(statement).fetchone()
             return row
-
-    @contextmanager
-    def _errors(self) -> Iterator[None]:
-        try:
-            yield
-        except sqlite3.Error as error:
-            raise meaning(error, self.path, self._patience) from error
 
 
 class MemoryEngine:
@@ -332,6 +319,11 @@ class MemoryEngine:
             assert self._connection is not None
             return Cursor(self._connection).run(query, params)
 
+    def look(self, do: Callable[[Cursor], T]) -> T:
+        with self._lock:
+            assert self._connection is not None
+            return do(Cursor(self._connection))
+
     def write(self, do: Callable[[Cursor], T], durable: bool) -> T:
         with self._lock:
             assert self._connection is not None
@@ -348,6 +340,9 @@ class MemoryEngine:
             self.commits.add()
         return answer
 
+    def write_one(self, query: str, params: Params) -> list[Row]:
+        return self.write(lambda cursor: cursor.run(query, params), durable=True)
+
     def close(self) -> None:
         with self._lock:
             if self._connection is not None and self._pid == os.getpid():
@@ -356,13 +351,6 @@ class MemoryEngine:
 
     def vitals(self) -> tuple[list[str], dict[str, str | int | float]]:
         return [], {"store": "memory", "version": sqlite3.sqlite_version}
-
-
-def _unpacked(text: str) -> list[Row]:
-    try:
-        return list(msgspec.json.decode(text))
-    except UnicodeEncodeError:  # bytes that are no UTF-8 are in it, which this does not read
-        return list(import_module("json").loads(text))
 
 
 def _commit(connection: sqlite3.Connection, do: Callable[[Cursor], T]) -> T:
@@ -387,22 +375,6 @@ def _made(connection: sqlite3.Connection) -> bool:
 
 def _fits(connection: sqlite3.Connection) -> bool:
     return _made(connection) and versions.fits(Cursor(connection).run, "sqlite")
-
-
-def bind(name: str, value: object) -> object:
-    """A parameter as the driver takes it: a list is one, as JSON."""
-    if isinstance(value, list):
-        return as_json(value)
-    return machine_now() if name == "now" and value is None else value
-
-
-@cache
-def forms() -> dict[str, list[str]]:
-    """The statements of each query."""
-    return {
-        name: queries.statements(_LIST.sub(r"in (select value from json_each(:\1))", text))
-        for name, text in queries.load("sqlite").items()
-    }
 
 
 def _nested(path: Path | str) -> StoreError:

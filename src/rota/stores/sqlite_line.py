@@ -17,11 +17,13 @@ from rota.stores.sqlite_touch import touches
 
 _GLANCE = 0.008
 """Seconds between two looks where the system does not tell of writes. A look takes 7 microseconds and takes no lock."""
-_BLIND = 0.1
+_BLIND = 0.25
 """The same where it does: a write from another system that shares the file would not be told of."""
 _ALERT = 0.05
 """Seconds after a write in which to look often: the system tells of it before it is committed."""
 _NEXT = 0.0005
+_SHARE = 8
+"""After that it looks again when an eighth of the time since the write has passed: the disk may be slow to take it."""
 
 
 class Watch(Protocol):
@@ -75,7 +77,7 @@ class CommitWatch:
         self._connection = connect()
         self._seen = self._version()
         self._touches = touches([path, Path(f"{path}-wal")])
-        self._alert_until = 0.0
+        self._touched_at = float("-inf")
 
     def wait(self, timeout: float, bell: Bell) -> bool:
         deadline = time.monotonic() + timeout
@@ -99,11 +101,12 @@ class CommitWatch:
         """Until there may be a commit to see, or the bell rings: whether it did."""
         if self._touches is None:
             return bell.wait(min(left, _GLANCE))
-        if now < self._alert_until:
+        since = now - self._touched_at
+        if since < _ALERT:
             return bell.wait(min(left, _NEXT))
-        rung = bell.wait(min(left, _BLIND), self._touches.file)
+        rung = bell.wait(min(left, _BLIND, since / _SHARE), self._touches.file)
         if self._touches.touched():
-            self._alert_until = time.monotonic() + _ALERT
+            self._touched_at = time.monotonic()
         return rung
 
     def _version(self) -> int:

@@ -8,13 +8,14 @@ from typing import TypeVar
 from rota.model import Seal
 from rota.stores import sealing
 from rota.stores.database import Run
-from rota.stores.sealing import TABLES, check_same, check_there, literal, written
-from rota.stores.sqlite_engine import Cursor
+from rota.stores.sealing import TABLES, check_before, check_there, literal, refusal, written
+from rota.stores.sqlite_queries import Cursor
 
 T = TypeVar("T")
 
 
 def sealed(run: Run) -> Seal | None:
+    """The seal, inside a transaction: else its table may go between the two reads."""
     if not run("sealing", {}):
         return None
     [[text]] = run("sealed", {})
@@ -22,8 +23,8 @@ def sealed(run: Run) -> Seal | None:
 
 
 def seal(cursor: Cursor, wanted: Seal) -> None:
-    """Put a seal on, inside a transaction; one with the same id goes."""
-    check_same(sealed(cursor.run), wanted.id)
+    """Put a seal on, inside a transaction; see `check_before`."""
+    check_before(sealed(cursor.run), wanted)
     _take_off(cursor)
     cursor.script("create table rota_seal (seal text not null, lifted integer not null)")
     cursor.run("note_seal", {"seal": written(wanted)})
@@ -31,13 +32,12 @@ def seal(cursor: Cursor, wanted: Seal) -> None:
         # SQLite takes no parameter here, and before 3.47 nothing but a literal.
         cursor.script(
             f"create trigger {name} before {change} on {table} "  # noqa: S608  # the names are ours, and the words are quoted
-            f"when not (select lifted from rota_seal) begin select raise(abort, {literal(wanted.words)}); end"
+            f"when not (select lifted from rota_seal) begin select raise(abort, {literal(refusal(wanted))}); end"
         )
 
 
-def unseal(cursor: Cursor, id: str) -> bool:
-    present = sealed(cursor.run)
-    if present is None or present.id != id:
+def unseal(cursor: Cursor, seal: Seal) -> bool:
+    if sealed(cursor.run) != seal:
         return False
     _take_off(cursor)
     return True

@@ -37,7 +37,10 @@ class Exited(Struct, frozen=True):
 
 
 class Child:
-    """A process, started when this is made. Raises `OSError` where the system cannot start it."""
+    """A process, started when this is made. Raises `OSError` where the system cannot start it.
+
+    Two threads of its own post what becomes of it: one what it says, the other its end, after all that was said.
+    """
 
     def __init__(
         self, number: int, name: str | None, command: Sequence[str], folder: str, post: Callable[[Heard | Exited], None]
@@ -102,8 +105,6 @@ class Child:
         except ValueError:
             return f"was killed by signal {-status}"
 
-    # -- signs of life --------------------------------------------------------------------------
-
     def hear(self, word: str, rest: str) -> None:
         """Take note of what it said."""
         now = time.monotonic()
@@ -145,8 +146,6 @@ class Child:
             self._behind_since = now
         return now - self._behind_since
 
-    # -- what it is told ------------------------------------------------------------------------
-
     def say(self, *words: str) -> None:
         with suppress(OSError):  # it has ended, or has not read for very long
             os.write(self._to_child, " ".join(words).encode() + b"\n")
@@ -164,8 +163,6 @@ class Child:
 
     def close(self) -> None:
         os.close(self._to_child)
-
-    # -- threads of its own ---------------------------------------------------------------------
 
     def _read(self) -> None:
         with os.fdopen(self._from_child, "rb", buffering=0) as said:

@@ -32,7 +32,10 @@ class Stoppable(Protocol):
 
 
 class Link:
-    """Made before the app is loaded. Gives the signs that `rota.worker.signs.Signs` describes."""
+    """Made before the app is loaded. Gives the signs that `rota.worker.signs.Signs` describes.
+
+    What the supervisor says is heard by a thread of its own, which stops the worker or tells it of dead ones.
+    """
 
     every = _EVERY
 
@@ -72,8 +75,6 @@ class Link:
         """What people call this process among the others, and its supervisor does as well: by its name, or by its number."""
         return self.name or str(os.getpid())
 
-    # -- signs of life --------------------------------------------------------------------------
-
     def alive(self) -> None:
         self._seldom(b"alive")
 
@@ -104,8 +105,6 @@ class Link:
     def _say(self, line: bytes) -> None:
         with suppress(OSError):  # it is gone, or so busy that the pipe is full: the work goes on
             os.write(self._writes, line + b"\n")
-
-    # -- what it is told ------------------------------------------------------------------------
 
     def _listen(self) -> None:
         with os.fdopen(self._reads, "rb", buffering=0) as told:

@@ -138,8 +138,6 @@ class Supervisor:
             case Signalled(number):
                 self._signalled(number)
 
-    # -- starting -------------------------------------------------------------------------------
-
     def _start(self, slot: Slot) -> Child | None:
         """Start a process for this slot; `None` where the system could not."""
         plan = self._plan
@@ -180,8 +178,6 @@ class Supervisor:
         if slot.coming is None and self._turnover.done(slot):
             log.info("rolling restart: done, every worker is a new process")
             self._notifier.ready(_workers(len(self._slots)))
-
-    # -- ends -----------------------------------------------------------------------------------
 
     def _exited(self, child: Child) -> None:
         child.close()
@@ -247,8 +243,6 @@ class Supervisor:
             else:
                 self._slots[child.number - 1].dead.append(worker)
 
-    # -- looking after --------------------------------------------------------------------------
-
     def _look_after(self, now: float) -> None:
         for child in self._children():
             if child.kill_at is not None and now >= child.kill_at and not child.killed:
@@ -299,8 +293,6 @@ class Supervisor:
         """Let a process end that is not needed any more: it has the time of a stop for its jobs."""
         self._leaving.add(child)
         child.stop("stop", self._plan.shutdown_timeout + self._plan.grace)
-
-    # -- signals and files ----------------------------------------------------------------------
 
     def _signalled(self, number: int) -> None:
         if number == getattr(signal, "SIGHUP", None) and (not self._terminal or _has_terminal()):

@@ -15,7 +15,8 @@ from rota.errors import ConfigError
 from rota.model import JobRow
 from rota.options import Options, changed, given_after
 from rota.task import BoundTask, NamedTask
-from rota.testing.arguments import alike, called, in_short, named, stored, unlike
+from rota.testing.arguments import named
+from rota.testing.values import alike, called, in_short, stored, unlike
 
 Target = BoundTask[..., Any] | NamedTask
 """A task, perhaps with options, or a task by its name."""

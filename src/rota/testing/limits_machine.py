@@ -149,8 +149,6 @@ class LimitsMachine(RuleBasedStateMachine):
         for name in self.store.overrides():
             self.store.set_limit(name, None, now=self.now)
 
-    # -- what may happen ------------------------------------------------------------------------
-
     @initialize(some=st.lists(jobs, max_size=8))
     def begin(self, some: list[NewJob]) -> None:
         self.join()
@@ -328,8 +326,6 @@ class LimitsMachine(RuleBasedStateMachine):
             self.overrides[name] = size
         assert self.store.overrides() == self.overrides
 
-    # -- what always holds ----------------------------------------------------------------------
-
     @invariant()
     def places_are_those_of_running_jobs(self) -> None:
         running: dict[Instance, int] = {}
@@ -342,8 +338,6 @@ class LimitsMachine(RuleBasedStateMachine):
             assert row.held_by is not None
             held[row.held_by] = held.get(row.held_by, 0) + 1
         assert {(each.name, each.key): each.held for each in rooms if each.held} == held
-
-    # -- how it is done -------------------------------------------------------------------------
 
     def _admit(self, worker: str, queues: tuple[str, ...], slots: int, limit: int, at_once: int | None = None) -> Round:
         found = self.store.admit(Ask(worker, queues, limit, slots, at_once), self.code, now=self.now)

@@ -10,7 +10,7 @@ from rota.block import Block
 from rota.clock import Micros
 from rota.codec.wire import brief
 from rota.errors import ConfigError, NotSupported
-from rota.model import Filter, JobRow, NewJob, State
+from rota.model import FINAL, Filter, JobRow, NewJob, State
 from rota.stores import rows
 from rota.stores.database import Steps
 from rota.testing.expected import Expected
@@ -23,6 +23,15 @@ _PAGE = 1_000
 def check_app(app: object) -> None:
     if not isinstance(app, Rota):
         raise ConfigError(f"{brief(app)} is no app: pass the Rota whose jobs are to be looked at, and what else by its name")
+
+
+def check_kept(app: Rota) -> None:
+    """Refuse to say that a job is not there where the app deletes some as they finish."""
+    if gone := sorted(FINAL - app.settings.kept):
+        raise NotSupported(
+            f"this app deletes jobs as soon as they have {' or '.join(gone)} (keep_{gone[0]}=0), so what is there does not say "
+            "what was enqueued: use rota.testing.fresh_store(app) or the fixture rota_app, under which they stay"
+        )
 
 
 def connection_of(app: Rota, expected: Expected | None = None) -> object:

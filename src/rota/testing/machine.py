@@ -136,8 +136,6 @@ class StoreMachine(RuleBasedStateMachine):
         assert all(each.after is None for each in self.store.change(Move.DELETE, left, now=self.now))
         assert self.store.workers() == []
 
-    # -- what may happen ------------------------------------------------------------------------
-
     @initialize(jobs=st.lists(new_jobs, max_size=4))
     def begin(self, jobs: list[NewJob]) -> None:
         self.join()
@@ -352,8 +350,6 @@ class StoreMachine(RuleBasedStateMachine):
             if job.id not in left:
                 del self.reference.jobs[job.id]
                 self.ended.pop(job.id, None)
-
-    # -- what always holds ----------------------------------------------------------------------
 
     @invariant()
     def pauses_are_the_same(self) -> None:

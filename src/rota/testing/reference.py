@@ -76,8 +76,6 @@ class Reference:
         self.pauses: dict[str, Micros | None] = {}
         """Until when each queue is paused."""
 
-    # -- jobs come in ---------------------------------------------------------------------------
-
     def insert(self, jobs: Iterable[NewJob], now: Micros) -> list[Inserted]:
         return [self._insert_one(job, now) for job in jobs]
 
@@ -105,8 +103,6 @@ class Reference:
         holders = [job for job in self.jobs.values() if job.holds_key and (job.task, job.key) == (task, key)]
         assert len(holders) <= 1, f"the key {key!r} is held by {len(holders)} jobs"
         return holders[0] if holders else None
-
-    # -- workers --------------------------------------------------------------------------------
 
     def join(self, worker: str, lease: Micros, now: Micros) -> None:
         self.leases[worker] = now + lease
@@ -153,8 +149,6 @@ class Reference:
             if not self.claimed_by(worker):
                 del self.leases[worker]
 
-    # -- the hot path ---------------------------------------------------------------------------
-
     def claim(self, ask: Ask) -> list[Job]:
         if ask.worker not in self.leases:
             return []
@@ -200,8 +194,6 @@ class Reference:
     def next_due(self, now: Micros) -> Micros | None:
         return min((max(0, job.due - now) for job in self.jobs.values() if job.state is State.SCHEDULED), default=None)
 
-    # -- pauses ---------------------------------------------------------------------------------
-
     def pause(self, queue: str, until: Micros | None) -> None:
         self.pauses[queue] = until
 
@@ -211,8 +203,6 @@ class Reference:
     def paused(self, now: Micros) -> Paused:
         there = {queue: until for queue, until in self.pauses.items() if until is None or until > now}
         return Paused(frozenset(there), min((until - now for until in there.values() if until is not None), default=None))
-
-    # -- changing -------------------------------------------------------------------------------
 
     def change(self, move: Move, ids: Sequence[str], now: Micros) -> list[Changed]:
         return [self._change_one(move, id, now) for id in ids]
@@ -270,8 +260,6 @@ class Reference:
             for job in self.jobs.values()
             if job.finished_at is not None and job.state in ages and job.finished_at < now - ages[job.state]
         ]
-
-    # -- how a job goes on ----------------------------------------------------------------------
 
     def _end(self, job: Job, state: State, now: Micros, *outcomes: str | None) -> None:
         """End a job; `outcomes` is what is remembered of its attempt, where it was in one that did not succeed."""

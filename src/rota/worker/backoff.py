@@ -6,6 +6,8 @@ import logging
 import random
 import threading
 
+from rota.codec import message_of
+
 log = logging.getLogger("rota")
 _FIRST = 0.1
 _LONGEST = 5.0
@@ -24,10 +26,13 @@ class Backoff:
 
     def pause(self, what: str, error: BaseException | None) -> None:
         """Say what is wrong, and sleep until the next try is due or someone is in a hurry."""
-        wait = min(_FIRST * 2**self._tries, self._longest) * (0.75 + random.random() / 2)  # noqa: S311
-        self._tries = min(self._tries + 1, 10)
-        log.warning("%s; next try in %.1f s%s", what, wait, f": {error}" if error is not None else "")
+        wait = self._next()
+        log.warning("%s; next try in %.1f s%s", what, wait, f": {message_of(error)}" if error is not None else "")
         self._hurry.wait(wait)
+
+    def rest(self) -> None:
+        """The same where all was said."""
+        self._hurry.wait(self._next())
 
     def over(self) -> None:
         """The store answered."""
@@ -39,3 +44,8 @@ class Backoff:
     def tries(self) -> int:
         """How many tries failed in a row."""
         return self._tries
+
+    def _next(self) -> float:
+        wait: float = min(_FIRST * 2**self._tries, self._longest) * (0.75 + random.random() / 2)  # noqa: S311
+        self._tries = min(self._tries + 1, 10)
+        return wait

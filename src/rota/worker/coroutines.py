@@ -31,7 +31,10 @@ _FAREWELL = 2.0
 
 
 class Coroutines:
-    """The first loop starts when the first coroutine comes; another one when every one before it is blocked."""
+    """The first loop starts when the first coroutine comes; another one when every one before it is blocked.
+
+    That is for a thread of its own to find, the watch, which asks each loop that has bodies for signs of life.
+    """
 
     def __init__(self, crew: Crew, hand_over: Callable[[Sequence[Run]], None]) -> None:
         self._crew = crew
@@ -102,8 +105,6 @@ class Coroutines:
                     (left if following.on_loop else plain).append(following)
         if plain:
             self._hand_over(plain)
-
-    # -- the watch ------------------------------------------------------------------------------
 
     def _serve(self) -> None:
         """Look at the loops while there are bodies on them, and sleep while there are none."""

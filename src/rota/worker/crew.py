@@ -8,21 +8,25 @@ import time
 from collections import deque
 from collections.abc import Callable, Sequence
 
-from rota.attempt import Run
+from rota.attempt import LOST, Run
 from rota.bell import Bell
 from rota.forks import end_fork
 from rota.model import Outcome, Succeeded
 
 Start = Callable[[Sequence[Run]], None]
+Owns = Callable[[str], bool]
+"""Whether what was claimed under this id of the worker's is surely its own still."""
 
 
 class Crew:
     """Keeps bodies to `slots` at a time, in the order in which they were claimed.
 
     A slot goes from a body that ended straight to the next job, without the ledger, so it never waits for the store.
+    Whoever runs bodies calls `end`, `next`, `set_aside`, `take_back`, `look_at_lease` and `watch`, in any thread; the other
+    methods are for the thread that leads.
     """
 
-    def __init__(self, slots: int, bell: Bell, start: Start) -> None:
+    def __init__(self, slots: int, bell: Bell, start: Start, owns: Owns) -> None:
         self.start = start
         """Gives bodies that have a slot to those who can run them."""
         self.slots = slots
@@ -33,6 +37,7 @@ class Crew:
         """Every job that was added and has not ended."""
         self.timed: set[Run] = set()
         """Those that have a deadline; the ledger watches it."""
+        self._owns = owns
         self._pid = os.getpid()
         self._lock = threading.Lock()
         self._waiting: deque[Run] = deque()
@@ -47,8 +52,6 @@ class Crew:
         self._choked_at = 0.0
         self._owed: set[Run] = set()
         """Those that go on after their slot went to another, and get the next that becomes free."""
-
-    # -- for the ledger -------------------------------------------------------------------------
 
     def add(self, runs: Sequence[Run]) -> list[Run]:
         """Take claimed jobs in hand, and answer those that found a slot free: they are to be started."""
@@ -136,8 +139,6 @@ class Crew:
         """For how many seconds every slot has been kept by a body whose job ended without it: nothing can begin."""
         return time.monotonic() - self._choked_at if len(self._blocked) == self.slots else 0.0
 
-    # -- for whoever runs bodies ----------------------------------------------------------------
-
     def end(self, run: Run, outcome: Outcome) -> bool:
         """Hand in a job's outcome, and answer whether the caller still has its slot. Only the first call for a job counts.
 
@@ -188,6 +189,11 @@ class Crew:
             while self._owed and self._free:
                 self._owed.pop()
                 self._free -= 1
+
+    def look_at_lease(self, run: Run) -> None:
+        """Keep a body from beginning whose lease is over: its process was held up, and another may have run the job by now."""
+        if not self._owns(run.worker):
+            run.warn(LOST)
 
     def watch(self, run: Run) -> None:
         """Start the body's clock as it begins, and watch it where its task has a time-out."""

@@ -56,6 +56,10 @@ class Identity:
         self.forgotten = False
         self.told_at = time.monotonic()
 
+    def owns(self, worker: str) -> bool:
+        """Whether what was claimed under this id is surely its own still."""
+        return worker == self.row.id and not self.held_up
+
     @property
     def held_up(self) -> bool:
         """Whether it was not heard of for longer than its lease, so that what is its own may be another's by now."""

@@ -7,23 +7,23 @@ It is long because one thread decides all of this, in an order that matters.
 from __future__ import annotations
 
 import logging
+import threading
 import time
 from collections import deque
 from collections.abc import Mapping
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from msgspec import Struct
-from msgspec.structs import replace
-
 from rota.app import Rota
-from rota.attempt import Run
+from rota.attempt import LOST, Run
 from rota.bell import Bell
+from rota.codec import message_of
 from rota.errors import SchemaMismatch, StoreUnavailable
-from rota.model import Ask, Claimed, Ended, Places, Tally, Turn
-from rota.rules.decide import unknown
-from rota.rules.pace import STALE_SECONDS, Pace
+from rota.model import Ask, Claimed, Places, Tally, Turn
+from rota.rules.pace import STALE_SECONDS
 from rota.stores.base import Line, Store
 from rota.worker.backoff import FATAL_TRIES, Backoff
+from rota.worker.claiming import Claiming, Posted
 from rota.worker.crew import Crew
 from rota.worker.doubt import Doubt
 from rota.worker.hooks import HookThread
@@ -31,7 +31,6 @@ from rota.worker.identity import Identity
 from rota.worker.lookout import Lookout
 from rota.worker.overtime import Overtime
 from rota.worker.recorder import Handed, Recorder
-from rota.worker.restraint import Restraint
 from rota.worker.signs import Signs
 from rota.worker.stopping import Stopping, hand_back
 from rota.worker.tally import TallyBook
@@ -46,21 +45,13 @@ _TOGETHER = 0.005
 """Seconds that an outcome waits for others while there are jobs waiting for slots."""
 _FAREWELL = 2.0
 """Seconds after the last hand-back for which transactions of bodies are waited for that are still open."""
-_LEAST_OVERLAP = 100
-"""So many jobs must have ended for a turn to be sent while another is under way; a smaller one costs more than it gains."""
-
-
-class Posted(Struct, frozen=True):
-    """A turn that is under way."""
-
-    handed: list[Handed]
-    ends: list[Ended]
-    ask: Ask | None
-    worker: str
 
 
 class Ledger:
-    """Owns the worker's claims from the store's side."""
+    """Owns the worker's claims from the store's side.
+
+    Any thread may `ring`, `stop` and `fail` it, and hear whether it `failed`; all else is for the thread that leads.
+    """
 
     def __init__(
         self, app: Rota, store: Store, crew: Crew, bell: Bell, identity: Identity, lookout: Lookout, poll: float, signs: Signs
@@ -77,27 +68,21 @@ class Ledger:
         self.hooks = HookThread(app, store, self.ring)
         self._recorder = Recorder(app, store, self.hooks)
         self._within = Within(app, store, self._recorder)
-        self._tallies = TallyBook(identity.id)
-        self._restraint = Restraint(crew)
-        self._pace = Pace(crew.slots)
         self._stopping = Stopping(crew)
+        self._posted: deque[Posted] = deque()
+        self._claiming = Claiming(app, crew, identity, lookout, self._stopping, self.hooks, self._posted)
         self._doubt = Doubt(app, store)
         self._backoff = Backoff(self._stopping.hurry)
         self._line: Line | None = None
-        self._posted: deque[Posted] = deque()
         self._pending: dict[str, list[Handed]] = {}
         """What ended and was not sent yet, by the worker id under which it was claimed."""
-        self._turned_at = time.monotonic()
-        self._own: Run | None = None
-        """A job for the thread that claimed it."""
         self._errors = 0
         """How many unforeseen errors came since a turn was answered and all else was done as well."""
         self._heard = False
         """Whether a turn was answered since the last of them."""
-        self.failed = False
-        """Whether it ended because it could not do its work."""
-
-    # -- for other threads ----------------------------------------------------------------------
+        self.failed: str | None = None
+        """Why it ended where it could not do its work."""
+        self._failing = threading.Lock()
 
     def ring(self) -> None:
         """There may be work in the store."""
@@ -109,12 +94,14 @@ class Ledger:
         self._stopping.begin(handback_in)
         self._bell.ring()
 
-    def fail(self) -> None:
-        """The worker cannot do its work: hand everything back and end."""
-        self.failed = True
+    def fail(self, why: str) -> None:
+        """The worker cannot do its work: hand everything back and end. Why is said once, whoever finds it first."""
+        with self._failing:
+            first, self.failed = self.failed is None, self.failed or why
+        if first:
+            with suppress(BaseException):  # the log may be what it falls over
+                log.critical("%s", why)
         self.stop(0.0)
-
-    # -- the thread that leads ------------------------------------------------------------------
 
     def lead(self) -> Run | None:
         """Work until there is a job for this thread to run, and answer it; another thread is to lead then.
@@ -123,8 +110,8 @@ class Ledger:
         """
         try:
             while not self._done() and self._goes_on():
-                if (own := self._own) is not None:
-                    self._own = None
+                if (own := self._claiming.own) is not None:
+                    self._claiming.own = None
                     return own
         except BaseException:
             self.close()
@@ -143,15 +130,22 @@ class Ledger:
             self._step()
         except StoreUnavailable as error:
             self._lose_line()
+            if error.for_good:
+                self.fail(f"the worker ends: {message_of(error)}")
+                for run in list(self._crew.in_hand):
+                    run.interrupt(LOST)  # its job is to be run by others, from another store
+                return False
             if self._stopping.past_handback() and self._backoff.tries >= 3:
                 log.warning("the store is away at the end: jobs come back when the lease runs out")
                 return False
-            self._backoff.pause("the store is away", error)
+            if self.failed is None:
+                self._backoff.pause("the store is away", error)
+            else:  # such as that the jobs were moved: whoever read that needs no more of this store
+                self._backoff.rest()
             self._stopping.hurry.clear()  # a stop cuts one wait short; the tries after it have their waits again
         except SchemaMismatch as error:
             self._lose_line()
-            log.critical("this worker ends, and its jobs come back when the lease runs out: %s", error)
-            self.failed = True
+            self.fail(f"this worker ends, and its jobs come back when the lease runs out: {message_of(error)}")
             return False
         except Exception:
             self._lose_line()
@@ -159,8 +153,7 @@ class Ledger:
             self._heard = False
             log.exception("the ledger met an error and goes on")
             if self._errors >= FATAL_TRIES:
-                log.critical("the ledger cannot go on after %d errors in a row", self._errors)
-                self.failed = True
+                self.fail(f"the ledger cannot go on after {self._errors} errors in a row")
                 return False
             self._stopping.wait(min(0.05 * 2**self._errors, 2.0))
         return True
@@ -179,22 +172,22 @@ class Ledger:
         self._overtime.end_overdue()
         if self._stopping.begun:
             self._stopping.wind_down()
-        elif self._overtime.choked():
-            self.fail()
+        elif why := self._overtime.choked():
+            self.fail(why)
         elif self._crew.stalled() > STALE_SECONDS:
             hand_back(self._crew, self._crew.unstarted(), "it waited for a slot too long")
-            self._pace = Pace(self._crew.slots, weight=self._pace.weight)  # what it learnt of its speed is no longer so
+            self._claiming.unlearn()
         self._doubt.heed()
         if self._doubt.there and not self._posted:  # what a turn under way claims would be taken for lost
             self._reconcile()
         if self._within.look():
             self._lookout.ring()  # a place of a limit may be free, or a job be queued again
         line = self._line or self._connect()
-        if not self._hear(line) or self._own is not None:
+        if not self._hear(line) or self._claiming.own is not None:
             return
         if self._may_post(line):
             self._post(line)
-            if not self._hear(line) or self._own is not None:
+            if not self._hear(line) or self._claiming.own is not None:
                 return
         if not self._stopping.begun:
             self._lookout.heed_pauses(jobs_wait=self._crew.waiting > 0)
@@ -208,6 +201,7 @@ class Ledger:
     def begin_on(self, line: Line) -> None:
         """Use this line until it breaks."""
         self._line = line
+        self._claiming.turns = line.ahead
         self._lookout.ring()  # what came while nobody listened
         self._lookout.heed()
 
@@ -219,7 +213,7 @@ class Ledger:
     def _lose_line(self) -> None:
         """After an error: what was under way is to be sent again."""
         self._doubt.begin()
-        self._tallies.doubt()
+        self._claiming.tallies.doubt()
         self._recorder.resent = True
         for posted in reversed(self._posted):
             if posted.handed:
@@ -243,27 +237,7 @@ class Ledger:
             return False
         if self._within.next_at is not None and time.monotonic() >= self._within.next_at:
             return True
-        return (
-            bool(self._pending)
-            or not self._tallies.known
-            or (self._lookout.look and not self._stopping.begun and self._room() > 0)
-        )
-
-    def _room(self) -> int:
-        """How many jobs to claim now, with those that are on their way counted as in hand."""
-        coming = sum(posted.ask.limit for posted in self._posted if posted.ask is not None)
-        limiting = self._app.limiting
-        if limiting is not None and not self._crew.free and not self._restraint.lets_wait(limiting):
-            return 0  # a job under a limit is claimed when it can begin
-        if self.hooks.wanted and self.hooks.behind:
-            return 0  # what ends now would be too much for them
-        turns = 1 if self._line is None else self._line.ahead
-        most = None if limiting is None else self._restraint.most_in_hand(limiting)
-        return self._pace.room(self._crew.load + coming, turns, None if most is None else most - self._unwritten())
-
-    def _unwritten(self) -> int:
-        """How many jobs ended of which the store knows nothing yet: their places under limits are not free for it."""
-        return self._crew.ended + sum(len(posted.handed) for posted in self._posted)
+        return bool(self._pending) or not self._claiming.tallies.known or self._claiming.wanted()
 
     def _post(self, line: Line) -> None:
         """Send what ended and ask for more, if there is cause."""
@@ -278,32 +252,28 @@ class Ledger:
             self._record_singly(former, self._pending[former])
         handed = self._pending.get(worker, [])
         if self._app.limiting is not None:
-            if self._tallies.worker != worker:
-                self._tallies = TallyBook(worker)
+            if self._claiming.tallies.worker != worker:
+                self._claiming.tallies = TallyBook(worker)
             self._turn_under_limits(line, worker, handed, self._app.limiting)
-            self._ring_at(line)
+            self._claiming.ring_at()
             return
-        ask = self._ask(worker, finishing=bool(handed))
+        ask = self._claiming.ask(worker, finishing=bool(handed))
         if handed or ask is not None:
             self._send(line, worker, handed, ask)
-        self._ring_at(line)
-
-    def _ask(self, worker: str, finishing: bool) -> Ask | None:
-        """What to claim now, if anything."""
-        ask = None if self._stopping.begun else self._lookout.ask(self._room(), finishing)
-        return ask if ask is None or ask.worker == worker else None  # it may have a new id since a moment ago
+        self._claiming.ring_at()
 
     def _turn_under_limits(self, line: Line, worker: str, handed: list[Handed], limiting: Limiting) -> None:
         """Write what ended, which gives back the places it took, and claim: after that, or beside it where there are plenty."""
         finishing = bool(handed)
-        if (ask := self._ample_ask(line, worker, finishing, limiting)) is not None:
+        claiming = self._claiming
+        if line.ample and (ask := claiming.ample_ask(worker, finishing, limiting)) is not None:
             self._send(line, worker, handed, ask)
             return
-        if not (self._tallies.known or self._posted):
+        if not (claiming.tallies.known or self._posted):
             self._send(line, worker, handed, None)
             return
         if handed:
-            if self._restraint.lets_wait(limiting):
+            if claiming.restraint.lets_wait(limiting):
                 self._send(line, worker, handed, None)
             elif any(run.tallied for run, _ in handed):
                 self._send(line, worker, handed, None)  # a claim that came before it would find these places taken
@@ -311,28 +281,17 @@ class Ledger:
                 return
             elif self._record_together(worker, handed):
                 self._lookout.look = True
-        if (ask := self._ask(worker, finishing)) is None:
+        if (ask := claiming.ask(worker, finishing)) is None:
             return
-        ask = self._restraint.kept_to(ask, limiting)
+        ask = claiming.restraint.kept_to(ask, limiting)
         found = self._store.admit(ask, limiting, self._app.now())
         self._check_lease()
         self._answered()
         self._begin(found.claimed, worker, found.places)
-        if self._restraint.in_vain:
-            self._tallies.doubt()  # the store may have forgotten what it was told
-        self._restraint.heed(found, self._crew.load + self._unwritten())
+        if claiming.restraint.in_vain:
+            claiming.tallies.doubt()  # the store may have forgotten what it was told
+        claiming.restraint.heed(found, self._crew.load + claiming.unwritten())
         self._lookout.after_round(ask, found)
-
-    def _ample_ask(self, line: Line, worker: str, finishing: bool, limiting: Limiting) -> Ask | None:
-        """What to claim along with what ended, under limits that are likely to be far from full."""
-        if not (line.ample and self._restraint.amply_now(limiting)):
-            return None
-        ask = self._ask(worker, finishing)
-        ample = None if ask is None else limiting.ample(ask.limit)
-        if ask is None or ample is None:
-            return None
-        self._tallies.cover(ample)
-        return replace(ask, ample=ample) if self._tallies.known or not self._posted else None
 
     def _send(self, line: Line, worker: str, handed: list[Handed], ask: Ask | None) -> None:
         ends = [self._recorder.ended(run, outcome) for run, outcome in handed]
@@ -340,15 +299,15 @@ class Ledger:
         more = () if tally is None else (tally,)
         line.post(worker, ends, ask, self._app.now(), *more)
         self._pending.pop(worker, None)
-        self._posted.append(Posted(handed, ends, ask, worker))
+        self._posted.append(Posted(handed, ends, ask, worker, self._lookout.rings))
 
     def _to_tell(self, handed: list[Handed], ask: Ask | None) -> Tally | None:
         """What to tell the store of places that this worker counts, once these have ended; `None` where there is no need."""
         if self._app.limiting is None:
             return None
-        given = self._tallies.gave_back(run for run, _ in handed)
-        if not self._tallies.known:
-            return None if self._posted else self._tallies.whole()
+        given = self._claiming.tallies.gave_back(run for run, _ in handed)
+        if not self._claiming.tallies.known:
+            return None if self._posted else self._claiming.tallies.whole()
         amply = ask is not None and ask.ample is not None
         return Tally({room: -many for room, many in given.items()}) if given or amply else None
 
@@ -365,13 +324,13 @@ class Ledger:
             self._record_singly(worker, handed)
         else:
             del self._pending[worker]
-            self._settle(Posted(handed, ends, None, worker), turn)
+            self._settle(Posted(handed, ends, None, worker, self._lookout.rings), turn)
         return any(end.places for end in ends)
 
     def _gave_back_beside(self, handed: list[Handed]) -> None:
         """These are told as ended by another way than the line."""
-        if self._tallies.gave_back(run for run, _ in handed):
-            self._tallies.doubt()
+        if self._claiming.tallies.gave_back(run for run, _ in handed):
+            self._claiming.tallies.doubt()
 
     def _hear(self, line: Line) -> bool:
         """Take in the answers that have come, and say whether the line can be used on."""
@@ -392,7 +351,7 @@ class Ledger:
             if turn is None:
                 break
             self._settle(self._posted.popleft(), turn)
-            self._ring_at(line)
+            self._claiming.ring_at()
         return True
 
     def _check_lease(self) -> None:
@@ -405,28 +364,24 @@ class Ledger:
         self._answered()
         ask = posted.ask
         ample = None if ask is None else ask.ample
-        places = {} if ample is None else {job.id: ample.places.get(job.task, ()) for job in turn.claimed}
-        self._begin(turn.claimed, posted.worker, places, tallied=ample is not None)
+        self._begin(turn.claimed, posted.worker, {} if ample is None else ample.places, tallied=ample is not None)
         self._recorder.tell(posted.handed, posted.ends, turn.counted)
-        self._learn(len(posted.ends))
+        self._claiming.learn(len(posted.ends))
+        if posted.ends:
+            self._signs.ended(len(posted.ends))
         if ask is not None and ample is not None:
-            self._restraint.heed_ample(len(turn.claimed), ask.limit)
+            self._claiming.restraint.heed_ample(len(turn.claimed), ask.limit)
             if len(turn.claimed) < ask.limit:
                 self._lookout.look = True  # it was refused, or there is no more: the next claim tells
                 return
         if ask is not None:
             self._lookout.after(ask, turn.claimed)
+            if posted.rings < self._lookout.rings:
+                self._lookout.look = True  # what it was rung for since may have come after this claim had looked
 
     def _answered(self) -> None:
         self._heard = True
         self._backoff.over()
-
-    def _ring_at(self, line: Line) -> None:
-        """Say after how many outcomes the bell is to ring: what ends while no turn can be sent is taken along next time."""
-        at = self._pace.ring_at(self._crew.waiting)
-        if self._posted:
-            at = max(at, _LEAST_OVERLAP) if len(self._posted) < line.ahead else 1 << 30
-        self._crew.ring_at = at
 
     def _record_singly(self, worker: str, handed: list[Handed]) -> None:
         self._gave_back_beside(handed)
@@ -434,40 +389,10 @@ class Ledger:
         del self._pending[worker]
 
     def _begin(self, claimed: list[Claimed], worker: str, places: Mapping[str, Places], tallied: bool = False) -> None:
-        tasks = self._app.tasks
-        self._pace = self._pace.weighed(sum(len(job.args) for job in claimed), len(claimed))
-        known = [Run(job, tasks[job.task], worker) for job in claimed if job.task in tasks]
-        if (limiting := self._app.limiting) is not None:
-            for run in known:
-                run.places = places.get(run.job.id, ())
-                run.refusal = limiting.bad.pop(run.job.id, None)
-            if tallied:
-                self._tallies.took(known)
-        self._start(self._crew.add(known))
-        if len(known) < len(claimed):
-            for job in claimed:
-                if job.task not in tasks:
-                    self._pending.setdefault(worker, []).append((Run.unknown(job, worker), unknown(job)))
-
-    def _start(self, ready: list[Run]) -> None:
-        """Have these bodies run. A lone one is run by this thread: to wake another is a tenth of its wait for an idle worker.
-
-        A worker of one slot runs all its bodies in the same thread, which some libraries need.
-        """
-        lone = len(ready) == 1 and not (ready[0].on_loop or self._posted or self._crew.waiting)
-        if lone and self._own is None and self._crew.slots > 1:
-            self._own = ready[0]
-        elif ready:
-            self._crew.start(ready)
-
-    # -- looking after --------------------------------------------------------------------------
-
-    def _learn(self, ended: int) -> None:
-        now = time.monotonic()
-        if ended:
-            self._pace = self._pace.after(ended, now - self._turned_at)
-            self._signs.ended(ended)
-        self._turned_at = now
+        """Begin what was claimed, and keep what there is no task for to be handed back."""
+        unknown = self._claiming.begin(claimed, worker, places, tallied)
+        if unknown:
+            self._pending.setdefault(worker, []).extend(unknown)
 
     def _reconcile(self) -> None:
         """After a lost reply: have the store and this worker agree on what is in hand."""
@@ -479,7 +404,7 @@ class Ledger:
             self._identity.told_at = before
         else:
             self._identity.forgotten = True
-        self._tallies.doubt()  # what was handed back may be among what the store counts
+        self._claiming.tallies.doubt()  # what was handed back may be among what the store counts
         self._lookout.ring()
 
     def _sleep(self, line: Line) -> None:
@@ -498,13 +423,13 @@ class Ledger:
         ask = self._ask_when_rung()
         if line.wait(min(until) - now, self._bell, ask):
             self._lookout.ring()
+            self._lookout.heed()
             if ask is not None:
-                self._posted.append(Posted([], [], ask, ask.worker))
+                self._posted.append(Posted([], [], ask, ask.worker, self._lookout.rings))
+        self._hear(line)  # at once, for a sleeper's next job
 
     def _ask_when_rung(self) -> Ask | None:
-        """What a sleeper claims when it is rung. With a clock of the app's own a claim needs its moment."""
+        """What a sleeper claims when it is rung."""
         if self._posted or self._pending or self._doubt.begun or self._stopping.begun:
             return None
-        if self._app.clock is not None or self._app.limiting is not None:
-            return None
-        return self._lookout.ask_when_rung(self._room())
+        return self._claiming.ask_when_rung()

@@ -69,6 +69,8 @@ class Lookout:
         self._queues_at = 0.0
         self.look = True
         """Whether there may be work that was not asked for yet."""
+        self.rings = 0
+        """How many rings were heeded."""
 
     def ring(self) -> None:
         """There may be work; called by any thread."""
@@ -84,6 +86,7 @@ class Lookout:
         now = time.monotonic()
         if self._rung:
             self._rung = False
+            self.rings += 1
             self.look = True
             self._promote_at = min(self._promote_at, now + _SELDOM)
             self._look_at_pauses_by(self._paused_as_of + _SELDOM)  # it may have been for a pause, along with a job

@@ -18,7 +18,10 @@ HandOver = Callable[[Sequence[Run]], None]
 
 
 class Loop:
-    """Runs bodies side by side as long as none of them blocks it; whoever watches it asks it for signs of life."""
+    """Runs bodies side by side as long as none of them blocks it; whoever watches it asks it for signs of life.
+
+    What is public is for other threads; bodies begin, go on and end on the loop's own.
+    """
 
     def __init__(self, crew: Crew, hand_over: HandOver, number: int) -> None:
         """Starts the thread. Raises `RuntimeError` or `OSError` where the system has no more to give."""
@@ -42,8 +45,6 @@ class Loop:
         except RuntimeError:
             self._loop.close()
             raise
-
-    # -- for other threads ----------------------------------------------------------------------
 
     def start(self, runs: Sequence[Run]) -> bool:
         """Run these bodies, or answer that the loop is blocked. One wake-up of the loop serves them all."""
@@ -86,8 +87,6 @@ class Loop:
     def wind_up(self) -> None:
         """Cancel what still runs, give it a moment, and end the loop as soon as it can."""
         self._loop.call_soon_threadsafe(self._end)
-
-    # -- on the loop ----------------------------------------------------------------------------
 
     def _serve(self) -> None:
         loop = self._loop
@@ -139,6 +138,7 @@ class Loop:
         assert task is not None
         run.cancel = partial(self._loop.call_soon_threadsafe, task.cancel)
         try:
+            self._crew.look_at_lease(run)
             self._crew.watch(run)
             outcome = await aperform(run)
         except Exception as error:  # noqa: BLE001  # a task that ended here would take its slot and its job along

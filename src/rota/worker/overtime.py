@@ -60,15 +60,14 @@ class Overtime:
                     continue
             self._give_up(run)
 
-    def choked(self) -> bool:
-        """Whether bodies without end have kept every slot for so long that the worker will not do any more work; says so."""
+    def choked(self) -> str | None:
+        """Words for it where bodies without end have kept every slot for so long that the worker will do no more work."""
         if self._crew.choked() < CHOKED:
-            return False
-        log.critical(
-            "every slot (%d) is kept by a body that runs on after its time-out: the worker ends, for another to do its work",
-            self._crew.slots,
+            return None
+        return (
+            f"every slot ({self._crew.slots}) is kept by a body that runs on after its time-out: the worker ends, for another "
+            "to do its work"
         )
-        return True
 
     def _give_up(self, run: Run) -> None:
         """Have the failure of this body recorded, soon, and its slot given away: such bodies must not use up the worker.

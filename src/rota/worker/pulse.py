@@ -11,12 +11,12 @@ import threading
 import time
 from collections import deque
 from collections.abc import Callable, Sequence
-from contextlib import suppress
 
 from rota import events, operate
 from rota.app import Rota
 from rota.attempt import CANCELLED, Run
 from rota.clock import SECOND, Micros
+from rota.codec import kind_and_message, message_of
 from rota.errors import SchemaMismatch, StoreUnavailable
 from rota.model import Pulse as Answer
 from rota.model import Report
@@ -52,7 +52,7 @@ class Pulse:
         signs: Signs,
         hooks: HookThread,
         rung: Callable[[], None],
-        hopeless: Callable[[], None],
+        hopeless: Callable[[str], None],
     ) -> None:
         self._app = app
         self._store = store
@@ -89,9 +89,7 @@ class Pulse:
         try:
             self._beat_until_the_end()
         except BaseException as error:  # noqa: BLE001  # such as an exit that a clock or a handler of log records asks for
-            with suppress(BaseException):  # the log may be what stopped it
-                log.critical("the lease cannot be kept, so the worker ends: %s: %s", type(error).__name__, error)
-            self._hopeless()
+            self._hopeless(f"the lease cannot be kept, so the worker ends: {kind_and_message(error)}")
 
     def _beat_until_the_end(self) -> None:
         self._beat_at = time.monotonic() + self._interval  # joining was the first
@@ -102,17 +100,18 @@ class Pulse:
                 self._backoff.over()
                 errors = 0
             except StoreUnavailable as error:
+                if error.for_good:
+                    self._hopeless(f"the worker ends: {message_of(error)}")
+                    return
                 self._backoff.pause("the beat has no store", error)
             except SchemaMismatch as error:
-                log.critical("this worker hands its jobs back and ends: %s", error)
-                self._hopeless()
+                self._hopeless(f"this worker hands its jobs back and ends: {message_of(error)}")
                 return
             except Exception:
                 errors += 1
                 log.exception("the beat met an error and goes on")
                 if errors == FATAL_TRIES:
-                    log.critical("the lease cannot be kept after %d errors in a row: the worker ends", errors)
-                    self._hopeless()
+                    self._hopeless(f"the lease cannot be kept after {errors} errors in a row: the worker ends")
                 self._backoff.pause("the beat failed", None)
 
     def _round(self) -> None:
@@ -130,7 +129,8 @@ class Pulse:
             self._store.expire(self._dead[0], self._app.now())
             self._dead.popleft()
             self._reap_at = now
-        if now >= self._reap_at and not self._clock_was_set():
+        stood_still = time.monotonic() - now > self._interval  # so that its own lease may have run out since it beat
+        if now >= self._reap_at and not (stood_still or self._clock_was_set()):
             self._reap(now)
         if now >= self._prune_at:
             self._prune(now)
@@ -157,8 +157,6 @@ class Pulse:
         told = [(run, run.progress) for run in latest.values() if not run.finished]
         before = time.monotonic()
         answer = self._store.beat(worker, [Report(run.job.id, run.job.claim, said) for run, said in told], self._app.now())
-        if answer.alive:
-            self._identity.told_at = before
         for run, said in told:
             if run.progress is said:
                 run.progress = None
@@ -169,6 +167,7 @@ class Pulse:
                 self._lose(run)
         if answer.alive:
             self._obey([run for run, _ in told], answer)
+            self._identity.told_at = before  # not sooner: until then none of what is another's by now begins
         else:
             self._join_anew(worker)
 

@@ -41,7 +41,8 @@ class Recorder:
     def ended(self, run: Run, outcome: Outcome) -> Ended:
         """The record of an attempt, as it crosses to the store."""
         job, limiting = run.job, self._app.limiting
-        closes, closes_for = ((), 0) if limiting is None else limiting.closes(job, outcome)
+        closing = None if limiting is None or isinstance(outcome, Succeeded) else limiting.closes(job, outcome)
+        closes, closes_for = closing or ((), 0)
         return Ended(
             job.id, job.claim, outcome, run.took, keeps(outcome, self._app.settings.kept), run.places, closes, closes_for
         )
@@ -68,6 +69,8 @@ class Recorder:
         if len(counted) < len(ends) and self.resent:
             counted |= self._written_before(handed, counted)
         self.resent = False
+        if not ends:  # the turn only claimed
+            return
         hooked = self._hooks.wanted
         quiet = not log.isEnabledFor(logging.INFO)
         for (run, _), end in zip(handed, ends, strict=True):

@@ -25,15 +25,17 @@ _KEPT = 0.75
 
 
 class Restraint:
-    """Used by the ledger's thread alone."""
+    """Used by the ledger's thread alone. Its moments are those of `time.monotonic`."""
 
     def __init__(self, crew: Crew) -> None:
         self._crew = crew
         self._tight_until = 0.0
         self._fewer_until = 0.0
         self._most = 0
+        """How many jobs to have in hand at the most until then."""
         self._ample_from = self._ample_until = 0.0
         self._refused = 0
+        """How many claims in a row that did not look at each job got nothing."""
 
     def lets_wait(self, limiting: Limiting) -> bool:
         """Whether jobs under limits may be claimed that do not begin at once: while no limit was met of late."""

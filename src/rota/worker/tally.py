@@ -45,18 +45,17 @@ class TallyBook:
 
         What a former id of the worker's claimed is forgotten with that, and not counted.
         """
-        for run in runs:
-            if run.worker == self.worker:
-                run.tallied = True
-                self._in_hand.update(run.places)
+        ours = [run for run in runs if run.worker == self.worker]
+        for run in ours:
+            run.tallied = True
+        self._in_hand.update(_places(ours))
 
     def gave_back(self, runs: Iterable[Run]) -> Counter[tuple[str, str]]:
         """What these give back, which ended. Asked a second time it is nothing."""
-        given: Counter[tuple[str, str]] = Counter()
-        for run in runs:
-            if run.tallied and run.worker == self.worker:
-                run.tallied = False
-                given.update(run.places)
+        ended = [run for run in runs if run.tallied and run.worker == self.worker]
+        for run in ended:
+            run.tallied = False
+        given = _places(ended)
         self._in_hand.subtract(given)
         return given
 
@@ -64,3 +63,12 @@ class TallyBook:
         """What to tell so that the numbers are known, while nothing is under way."""
         self.known = True
         return Tally(dict(self._in_hand), whole=True)
+
+
+def _places(runs: list[Run]) -> Counter[tuple[str, str]]:
+    """How many places these have, by room. Most have the same, which is counted once for all."""
+    places: Counter[tuple[str, str]] = Counter()
+    for each, many in Counter([run.places for run in runs]).items():
+        for room in each:
+            places[room] += many
+    return places

@@ -5,6 +5,7 @@ from __future__ import annotations
 import logging
 import threading
 import time
+from collections import deque
 from collections.abc import Callable, Sequence
 from queue import SimpleQueue
 from typing import TYPE_CHECKING
@@ -31,7 +32,8 @@ class Threads:
         self._crew = crew
         self._hand_over = hand_over
         self._inbox: SimpleQueue[Run | Lead | None] = SimpleQueue()
-        self._idle = threading.Semaphore(0)
+        self._idle: deque[None] = deque()
+        """One for each thread that waits for a duty, or is about to: a semaphore would cost a lone job ten calls more."""
         self._threads: list[threading.Thread] = []
         self._starting = threading.Lock()
 
@@ -43,8 +45,11 @@ class Threads:
 
     def give(self, duty: Run | Lead) -> bool:
         """Have an idle thread or a new one see to this; false where the system gives no thread."""
-        if not (self._idle.acquire(blocking=False) or self._spawn()):
-            return False
+        try:
+            self._idle.pop()
+        except IndexError:
+            if not self._spawn():
+                return False
         self._inbox.put(duty)
         return True
 
@@ -88,7 +93,7 @@ class Threads:
             while (duty := self._inbox.get()) is not None:
                 if not self._serve(duty if isinstance(duty, Run) else self._lead(duty), process):
                     return
-                self._idle.release()
+                self._idle.append(None)
         finally:
             process.kill()
 
@@ -112,6 +117,7 @@ class Threads:
 
     def _outcome(self, run: Run, process: _Process) -> Outcome:
         try:
+            self._crew.look_at_lease(run)
             if run.task.isolated and run.refusal is None:
                 return process.child().perform(run, self._crew.watch)
             self._crew.watch(run)

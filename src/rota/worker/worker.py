@@ -18,7 +18,8 @@ from rota.app import Rota
 from rota.attempt import Run
 from rota.bell import Bell
 from rota.clock import SECOND, span
-from rota.errors import ConfigError, StoreUnavailable
+from rota.codec import kind_and_message, message_of
+from rota.errors import ConfigError, StoreSealed, StoreUnavailable
 from rota.model import UNFINISHED, Filter, WorkerRow
 from rota.options import check_queues
 from rota.settings import check_lease
@@ -39,8 +40,8 @@ if TYPE_CHECKING:
 
 log = logging.getLogger("rota")
 
-_SIGNAL_LOOK = 0.1
-"""Seconds between the main thread's looks at whether a signal came."""
+_SIGNAL_LOOK = 0.5
+"""Seconds between the main thread's looks at whether a signal came whose ring it did not hear."""
 
 
 class Worker:
@@ -51,6 +52,8 @@ class Worker:
     - `lease`: how long its jobs are its own after it was last heard of; it is heard of three times in that.
     - `poll`: the longest time between looks for work when nothing wakes it.
     - `shutdown_timeout`: how long a stop waits for running bodies before they are handed back.
+
+    `run` works in a process of its own; `start` and `stop` are for one beside others.
 
     Raises `ConfigError` for a setting that cannot be right and for tasks that cannot be run.
     """
@@ -82,8 +85,8 @@ class Worker:
         for task in app.tasks.values():
             task.signature.check()
         self._bell = Bell()
-        self._crew = Crew(concurrency, self._bell, self._start)
         self._identity = Identity(name, self.queues, list(app.tasks), concurrency, check_lease(lease), __version__)
+        self._crew = Crew(concurrency, self._bell, self._start, self._identity.owns)
         self._poll = poll_seconds
         if app.limiting is not None:
             with app.holding.at_hand() as store:  # one that is away is not waited for
@@ -102,6 +105,7 @@ class Worker:
         self._error: BaseException | None = None
         self._signals = 0
         self._heeded = 0
+        self._waker = Bell()  # of the main thread, where it has a process of its own
         self.signs: Signs = Unwatched()
         """Told by every thread of the worker that it is alive; to be set before the start."""
 
@@ -109,8 +113,6 @@ class Worker:
     def id(self) -> str:
         """Its id in the store; unique to this start."""
         return self._identity.id
-
-    # -- in a process of its own ----------------------------------------------------------------
 
     def run(self) -> int:
         """Work until SIGTERM or SIGINT, and answer the exit status: 0, or 1 when it could not do its work.
@@ -123,27 +125,28 @@ class Worker:
         try:
             thrift = Thrift()
             self.start()
-            while not self._ended.wait(_SIGNAL_LOOK):
+            while not self._ended.is_set():
+                self._waker.wait(min(_SIGNAL_LOOK, self.signs.every))
                 self._heed_signals()
                 self.signs.alive()
                 thrift.look(len(self._crew.in_hand), self._crew.moved_at)
         finally:
             for number, handler in former.items():
                 signal.signal(number, handler)
+            self._waker.close()
         if self._error is not None:
             raise self._error
         return 1 if self._ledger is not None and self._ledger.failed else 0
 
     def _on_signal(self, number: int, _frame: FrameType | None) -> None:
-        # It may interrupt any line of the main thread, one that holds a lock included, so it does nothing but count.
+        # It may interrupt any line of the main thread, one that holds a lock included, so it does nothing but count and ring.
         self._signals += 1
+        self._waker.ring()
 
     def _heed_signals(self) -> None:
-        if self._signals > self._heeded:
+        if self._signals > self._heeded and not self._ended.is_set():
             self._heeded += 1
             self.request_stop(self.shutdown_timeout if self._heeded == 1 else 0.0)
-
-    # -- beside others --------------------------------------------------------------------------
 
     def start(self) -> None:
         """Begin to work in threads of its own. Waits for no store: one that is away is tried again and again."""
@@ -188,8 +191,8 @@ class Worker:
     def trouble(self) -> str | None:
         """Why it ended by itself, in a line; `None` while it works and after a stop."""
         if self._error is not None:
-            return f"{type(self._error).__name__}: {self._error}"
-        return "it could not do its work" if self._ledger is not None and self._ledger.failed else None
+            return kind_and_message(self._error)
+        return None if self._ledger is None else self._ledger.failed
 
     def after_fall(self, trouble: str) -> None:
         """Say in the store what befell the worker whose place this one takes. To be called before the start."""
@@ -201,8 +204,6 @@ class Worker:
             self._identity.renew(), queues=[], tasks=[], concurrency=0, lease=span(lease, "lease"), trouble=trouble
         )
 
-    # -- the thread that leads ------------------------------------------------------------------
-
     def _lead(self) -> Run | None:
         """Be the ledger, from where another thread left off, up to this thread's own job or the end."""
         try:
@@ -212,11 +213,12 @@ class Worker:
         except BaseException as error:  # noqa: BLE001  # `run` raises it in the main thread
             self._error = error
             with suppress(BaseException):  # the log may be what it falls over
-                log.critical("the worker ends: %s", error)
+                log.critical("the worker ends: %s", message_of(error))
         try:
             self._wind_up()
         finally:
             self._ended.set()
+            self._waker.ring()
         return None
 
     def _begin(self) -> Ledger | None:
@@ -263,6 +265,8 @@ class Worker:
             except StoreUnavailable as error:
                 if store is not None:
                     store.close()
+                if error.for_good:
+                    raise
                 self._identity.take_on(self._identity.renew())  # the store may have heard of this one although no answer came
                 backoff.pause("the store is away", error)
             except BaseException:
@@ -284,8 +288,10 @@ class Worker:
             return
         try:
             self._store.leave(self._identity.id, self.app.now())
-        except Exception as error:  # noqa: BLE001  # the lease ends by itself
-            log.warning("the store could not be told of the end: %s", error)
+        except StoreSealed:
+            pass  # what the store has of this worker it keeps
+        except BaseException as error:  # noqa: BLE001  # the lease ends by itself, and all else is to be closed
+            log.warning("the store could not be told of the end: %s", message_of(error))
         if self._ledger is not None:
             self._ledger.hooks.close()
             self._ledger.close()  # its line, where it never led
@@ -328,7 +334,7 @@ class Worker:
     def _warnings(self, store: Store) -> list[str]:
         try:
             return [*self._nothing_on(store), *store.vitals().warnings]
-        except StoreUnavailable:
+        except Exception:  # noqa: BLE001  # what keeps it from its work the ledger meets and tells
             return []
 
     def _nothing_on(self, store: Store) -> list[str]:

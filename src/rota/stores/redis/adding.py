@@ -14,9 +14,14 @@ from rota.stores.redis import records
 from rota.stores.redis.client import MANY, Client
 from rota.stores.redis.scripts import command, loading, script
 
+_FOR_EACH = 0.0005
+"""Seconds for which a server may be busy with each of many jobs: twenty times what it takes where it is not hurried."""
+
 
 def insert(client: Client, jobs: Iterable[NewJob], now: Micros | None) -> list[Inserted]:
     """`Store.insert`."""
+    if isinstance(jobs, list | tuple) and len(jobs) == 1 and records.plain(jobs[0]):  # the most usual, one after the other
+        return [_insert_plain(client, jobs[0], now)]
     chunks = chunked(jobs, MANY)
     first = next(chunks, None)
     if first is None:
@@ -24,14 +29,11 @@ def insert(client: Client, jobs: Iterable[NewJob], now: Micros | None) -> list[I
     second = next(chunks, None)
     if second is not None:
         return _insert_many(client, chain([first, second], chunks), now)
-    if len(first) == 1 and records.plain(first[0]):
-        return [_insert_plain(client, first[0], now)]
     heads, single, alike = records.new(first)
     return _answers([job.id for job in first], client.run("insert", single, alike, now=now, packed=heads))
 
 
 def _insert_plain(client: Client, job: NewJob, now: Micros | None) -> Inserted:
-    """The most usual insert, of which callers make one after the other."""
     said = (records.bare(job.id), job.task, job.queue, job.priority, job.run_at, job.delay)
     client.run("insert_plain", *said, now=now, packed=records.head(job))
     return Inserted(job.id)
@@ -52,7 +54,7 @@ def _insert_many(client: Client, chunks: Iterable[Sequence[NewJob]], now: Micros
             except BaseException:
                 wire.close()  # which makes the server forget what it was sent
                 raise
-            found = wire.ask(command(b"EXEC"))
+            found = wire.ask(command(b"EXEC"), longer=_FOR_EACH * sum(map(len, ids)))
             assert isinstance(found, list)
             for answer in found:
                 if isinstance(answer, redis.ResponseError):

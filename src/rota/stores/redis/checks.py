@@ -6,7 +6,7 @@ from collections.abc import Mapping
 
 from rota.errors import StoreError
 from rota.model import Vitals
-from rota.stores.redis import moving, schema
+from rota.stores.redis import mending, moving, schema
 from rota.stores.redis.client import Client
 
 _CROWDED = 0.9
@@ -27,9 +27,10 @@ def vitals(client: Client) -> Vitals:
         "most_memory_bytes": int(info.get("maxmemory", 0)),
         "layout": schema.VERSION,
     }
+    now = int(time[0]) * 1_000_000 + int(time[1])
     seal = moving.sealed(client)
-    warnings = ([] if seal is None else [seal.words]) + _warnings(client, info)
-    return Vitals(int(time[0]) * 1_000_000 + int(time[1]), warnings, facts)
+    told = [None if seal is None else seal.words, mending.told(client, now)]
+    return Vitals(now, [*filter(None, told), *_warnings(client, info)], facts)
 
 
 def _warnings(client: Client, info: Mapping[str, str]) -> list[str]:

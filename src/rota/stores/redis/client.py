@@ -29,6 +29,8 @@ class Client:
         self.prefix = prefix
         self.base = b"{%b}" % prefix.encode()
         """What all keys begin with: the braces keep them on one node of a cluster."""
+        self._beginnings: dict[str, bytes] = {}
+        """Of the calls of each script."""
 
     def twin(self) -> Client:
         return Client(self.connections.twin(), self.prefix)
@@ -55,7 +57,11 @@ class Client:
 
     def called(self, name: str, *values: object, now: Micros | None = None, packed: bytes = b"") -> bytes:
         """The call of a script as it goes over the wire."""
-        return calling(script(name), self.base, _encode((now, *values)), packed)
+        beginning = self._beginnings.get(name)
+        if beginning is None:
+            beginning = self._beginnings[name] = calling(script(name), self.base, 2)
+        said = _encode((now, *values))
+        return b"%b$%d\r\n%b\r\n$%d\r\n%b\r\n" % (beginning, len(said), said, len(packed), packed)
 
     def key(self, name: str) -> bytes:
         return b"%b:%b" % (self.base, name.encode())

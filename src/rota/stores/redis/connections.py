@@ -2,11 +2,7 @@
 
 from __future__ import annotations
 
-import os
 import socket
-import threading
-from collections.abc import Iterator
-from contextlib import contextmanager
 from typing import Any
 
 import redis
@@ -16,14 +12,13 @@ from redis.connection import AbstractConnection
 from redis.retry import Retry
 from redis.sentinel import Sentinel
 
-from rota.errors import StoreError, StoreUnavailable
+from rota.errors import StoreError
 from rota.stores.exits import at_exit
 from rota.stores.redis.errors import meaning
 from rota.stores.redis.url import Address
 from rota.stores.redis.wire import Wire
-
-_PATIENCE = 30.0
-"""For how many seconds a thread waits until another gives a connection back."""
+from rota.stores.stock import Stock
+from rota.stores.telling import Telling
 
 _SILENCE = {"TCP_KEEPIDLE": 30, "TCP_KEEPINTVL": 10, "TCP_KEEPCNT": 3, "TCP_USER_TIMEOUT": 30_000}
 """What a network does that swallows packets without a word is noticed in half a minute to a minute, not after hours."""
@@ -43,106 +38,58 @@ class Connections:
         self._address = address
         self._waits = waits
         self._max_size = max_size
+        self.patience = waits.answer
+        """For how many seconds an answer is waited for, for those who read no sooner than something has come."""
         self.place = address.place
-        self._start()
+        self.errors: Telling[redis.RedisError] = Telling(redis.RedisError, self.told)
+        """What connections are used within that are not lent."""
+        self._stock = Stock[None, Wire]([None], max_size, f"connections to Redis at {self.place}")
         at_exit(self)
-
-    def _start(self) -> None:
-        self._given_back = threading.Condition()
-        self._idle: list[Wire] = []
-        self._open = 0
-        self._round = 0
-        self._pid = os.getpid()  # last: it tells other threads that all is ready
 
     def twin(self) -> Connections:
         return Connections(self._address, self._waits, self._max_size)
 
-    @contextmanager
-    def lend(self) -> Iterator[Wire]:
-        """A connection for one exchange. One in which something is left to be read does not come back."""
-        wire, lent_in = self._take()
-        try:
-            with self.errors():
-                yield wire
-        except BaseException as error:
-            if not isinstance(error.__cause__, redis.ResponseError):
-                wire.close()  # an answer may come that nobody waits for any more
-            raise
-        finally:
-            self._give_back(wire, lent_in)
+    def lend(self) -> Loan:
+        """A connection for one exchange: `with connections.lend() as wire`. The driver's errors leave as Rota's."""
+        return Loan(self)
 
     def connect(self) -> Wire:
         """A new connection that is the caller's own."""
-        with self.errors():
-            return Wire(self._made())
+        with self.errors:
+            return Wire(self._made(), self._waits.answer)
 
     def close(self) -> None:
         """Close what is idle now, and the rest when it comes back."""
-        self._after_fork()
-        with self._given_back:
-            idle, self._idle = self._idle, []
-            self._open -= len(idle)
-            self._round += 1
-            self._given_back.notify_all()
-        for wire in idle:
+        for wire in self._stock.clear():
             wire.close()
 
     close_idle = close
 
-    @contextmanager
-    def errors(self) -> Iterator[None]:
-        """The driver's errors leave as Rota's."""
-        try:
-            yield
-        except redis.RedisError as error:
-            raise self._told(error) from error
-
-    def _told(self, error: Exception) -> StoreError:
-        if isinstance(error, redis.exceptions.ReadOnlyError):
+    def told(self, error: redis.RedisError) -> StoreError:
+        if isinstance(error, redis.exceptions.ReadOnlyError | redis.exceptions.MovedError):
             self.close()  # another server takes the writes now, and only a new connection can lead there
         return meaning(error, self.place)
 
-    def _take(self) -> tuple[Wire, int]:
-        self._after_fork()
+    def take(self) -> tuple[Wire, int]:
+        """A connection, and what else `give_back` must be told."""
         while True:
-            with self._given_back:
-                if not self._given_back.wait_for(lambda: self._idle or self._open < self._max_size, _PATIENCE):
-                    raise StoreUnavailable(
-                        f"all {self._max_size} connections to Redis at {self.place} have been busy for {_PATIENCE:g} s: "
-                        "end what holds them, or raise max_size"
-                    )
-                lent_in = self._round
-                known = self._idle.pop() if self._idle else None
-                self._open += known is None
+            known, _, lent_in = self._stock.take(None)
             try:
                 if known is None:
                     return self.connect(), lent_in
                 if known.quiet:  # else the server went away
                     return known, lent_in
             except BaseException:
-                self._forget()
+                self._stock.forget()
                 raise
             known.close()
-            self._forget()
+            self._stock.forget()
 
-    def _give_back(self, wire: Wire, lent_in: int) -> None:
-        if not wire.closed:
-            with self._given_back:
-                if lent_in == self._round:
-                    self._idle.append(wire)
-                    self._given_back.notify()
-                    return
-        wire.close()
-        self._forget()
-
-    def _forget(self) -> None:
-        with self._given_back:
-            self._open -= 1
-            self._given_back.notify()
-
-    def _after_fork(self) -> None:
-        if self._pid != os.getpid():
-            self._start()  # the connections are the parent's, and the driver leaves them open for it
+    def give_back(self, wire: Wire, lent_in: int) -> None:
+        """Take one back, unless it is closed."""
+        if wire.closed or not self._stock.put(wire, None, lent_in):
+            wire.close()
+            self._stock.forget()
 
     def _made(self) -> AbstractConnection:
         address, waits = self._address, self._waits
@@ -150,7 +97,7 @@ class Connections:
             "db": address.db,
             "username": address.username,
             "password": address.password,
-            "socket_timeout": waits.answer,
+            "socket_timeout": waits.connect,  # for its first exchanges, such as TLS makes
             "socket_connect_timeout": waits.connect,
             "retry": Retry(NoBackoff(), 0),  # whoever sent a claim must hear that its answer is lost
             "protocol": 2,
@@ -181,13 +128,41 @@ class Connections:
         }
         if address.tls is not None:
             asked |= {"ssl": True, **address.tls}
-        sentinels = Sentinel(address.hosts, sentinel_kwargs=asked)  # type: ignore[no-untyped-call]
+        sentinels = Sentinel(address.hosts, sentinel_kwargs=asked)
         try:
-            host, port = sentinels.discover_master(address.sentinel.service)  # type: ignore[no-untyped-call]
+            host, port = sentinels.discover_master(address.sentinel.service)
             return str(host), int(port)
         finally:
             for client in sentinels.sentinels:
                 client.close()
+
+
+class Loan:
+    """A connection while it is lent. One in which something is left to be read does not come back.
+
+    A class, for what a generator makes of this costs a lone call as much as the lending itself.
+    """
+
+    __slots__ = ("_connections", "_lent_in", "_wire")
+
+    def __init__(self, connections: Connections) -> None:
+        self._connections = connections
+
+    def __enter__(self) -> Wire:
+        self._wire, self._lent_in = self._connections.take()
+        return self._wire
+
+    def __exit__(self, _: object, error: BaseException | None, __: object) -> None:
+        connections, wire = self._connections, self._wire
+        if error is None:
+            connections.give_back(wire, self._lent_in)
+            return
+        told = connections.told(error) if isinstance(error, redis.RedisError) else None
+        if not isinstance(error, redis.ResponseError):
+            wire.close()  # an answer may come that nobody waits for any more
+        connections.give_back(wire, self._lent_in)
+        if told is not None:
+            raise told from error
 
 
 def _keepalive() -> dict[int, int]:

@@ -54,20 +54,20 @@ def counts(client: Client) -> list[Count]:
     The numbers are kept. Of unfinished jobs the first of each task is looked up: exactly, unless a hundred thousand others that
     wait for the same are due before it. Of finished ones `oldest` is about when the first ended of those that are still there.
     """
-    numbers, now = _numbers(client)
-    dues = _first_dues(client, numbers, by_task=True)
-    if any(group.state is State.RUNNING for group in numbers):
+    kept, now = numbers(client)
+    dues = _first_dues(client, kept, by_task=True)
+    if any(group.state is State.RUNNING for group in kept):
         for each in running(client):
             group = Group(each.queue, each.task, State.RUNNING)
             dues[group] = min(each.oldest, dues.get(group, each.oldest))
-    return [Count(*group, number, dues.get(group, now)) for group, number in numbers.items()]
+    return [Count(*group, number, dues.get(group, now)) for group, number in kept.items()]
 
 
 def unfinished(client: Client) -> list[Unfinished]:
     """`Store.unfinished`; since when the first are due is known as `counts` knows it."""
-    numbers, now = _numbers(client)
+    kept, now = numbers(client)
     waiting: dict[Group, int] = {}
-    for (queue, _, state), number in numbers.items():
+    for (queue, _, state), number in kept.items():
         if state not in FINAL and state is not State.RUNNING:
             group = Group(queue, "", state)
             waiting[group] = waiting.get(group, 0) + number
@@ -114,19 +114,16 @@ def names(client: Client, kind: str) -> list[str]:
             return sorted(name.decode() for name in found)
 
 
-def _numbers(client: Client) -> tuple[dict[Group, int], Micros]:
+def numbers(client: Client, now: Micros | None = None) -> tuple[dict[Group, int], Micros]:
     """How many jobs are in each group, and the moment."""
-    numbers: dict[Group, int] = {}
+    kept: dict[Group, int] = {}
     cursor = ""
     while cursor != "0":
-        cursor, said, now = _counts(client.run("counts", cursor or "0", _NUMBERS))
+        cursor, said, moment = _counts(client.run("counts", cursor or "0", _NUMBERS, now=now))
         for at in range(0, len(said), 2):
             queue, task, state = said[at].split("\0")
-            numbers[Group(queue, task, State(state))] = int(said[at + 1])
-    return numbers, now
-
-
-# -- since when the first are due ---------------------------------------------------------------
+            kept[Group(queue, task, State(state))] = int(said[at + 1])
+    return kept, moment
 
 
 class Line(Struct):
@@ -160,10 +157,12 @@ class Search(Struct):
         return [line for line in self.lines if line.due < last]
 
     def met(self, group: Group, due: Micros) -> None:
+        """Note when a job is due that was come across."""
         if group in self.wanted:
             self.dues[group] = min(due, self.dues.get(group, due))
 
     def grow(self) -> None:
+        """Have the next look go further, as this one did not find all."""
         self.left -= self.step
         self.step = min(_FASTER * self.step, MANY)
 

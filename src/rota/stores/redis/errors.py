@@ -8,6 +8,7 @@ import redis
 from msgspec import Struct
 
 from rota.errors import StoreError, StoreUnavailable
+from rota.stores.sealing import refused
 
 
 class Known(Struct, frozen=True):
@@ -15,7 +16,7 @@ class Known(Struct, frozen=True):
 
     words: re.Pattern[str]
     told: str
-    """With `{place}` and `{said}`."""
+    """With `{place}` and `{said}`, and the groups of the words."""
     away: bool = True
     """Whether it may be over in a while, as of a store that is away."""
 
@@ -25,6 +26,12 @@ def _known(words: str, told: str, away: bool = True) -> Known:
 
 
 _KNOWN = (
+    _known(
+        # The first, for the driver adds what each Sentinel said, which may look like any of the others.
+        r"No master found|no sentinel",
+        "none of the Sentinels at {place} names a server that takes writes ({said}): see that they run, watch the service in "
+        "the URL, and let in who asks, perhaps with sentinel_password in the URL",
+    ),
     _known(
         r"\bOOM\b|used memory >",
         "Redis at {place} has no memory left ({said}): raise its maxmemory, or delete old jobs, as `rota purge` does",
@@ -49,9 +56,13 @@ _KNOWN = (
         "Redis at {place} takes no writes while too few replicas follow it ({said}): see to these, or to min-replicas-to-write",
     ),
     _known(
-        r"\b(MOVED|ASK|CROSSSLOT)\b",
-        "the node of the cluster at {place} is not the one that has the jobs ({said}): point the URL at the one that it names; "
-        "all keys of a prefix are on one",
+        r"\b(?:MOVED|ASK) \d+ (?P<node>\S+)",
+        "the node of a cluster that answered at {place} is not the one that has the jobs, and names {node} ({said}): point the "
+        "URL at that one; all keys of a prefix are on one",
+    ),
+    _known(
+        r"\bCROSSSLOT\b",
+        "the keys of a prefix are taken for those of several nodes at {place} ({said}): what is between must heed their braces",
         away=False,
     ),
     _known(
@@ -61,7 +72,8 @@ _KNOWN = (
     _known(
         r"\bNOPERM\b|has no permissions",
         "this user lacks a right in Redis at {place} ({said}): let it run all commands of @read, @write, @scripting, "
-        "@transaction, @pubsub, @connection, TIME and INFO on the keys and channels that begin with the prefix",
+        "@transaction, @pubsub, @connection, TIME and INFO on the keys and channels that begin with the prefix, and see that "
+        "the URL has the prefix meant for it",
         away=False,
     ),
     _known(
@@ -90,14 +102,21 @@ _KNOWN = (
         "Redis at {place} lets in nobody from another machine ({said}): set a password for it, and the address to bind to",
     ),
     _known(
-        r"(?i)\bSSL:|\[SSL|certificate verify|wrong version number|certificate is not valid",
+        r"connecting to [^ /]+:\d+\. No such file",
+        "a file that the URL of Redis at {place} names for TLS is not there ({said}): correct ssl_ca_certs, ssl_certfile or "
+        "ssl_keyfile in the URL",
+        away=False,
+    ),
+    _known(
+        r"(?i)\bSSL:|\[SSL|\[X509|certificate verify|wrong version number|certificate is not valid",
         "the connection to Redis at {place} cannot be made as secure as it must be ({said}): see whether the server has TLS on "
         "this port, and to ssl_ca_certs in the URL",
     ),
     _known(
-        r"No master found|no sentinel",
-        "none of the Sentinels at {place} names a server that takes writes ({said}): see that they run, and watch the "
-        "service in the URL",
+        r"Protocol error, got|Protocol Error: ",
+        "what answers at {place} does not speak as Redis does ({said}): correct host and port in the URL, and write rediss:// "
+        "where the port has TLS",
+        away=False,
     ),
     _known(
         r"Name or service not known|name resolution|nodename nor servname|No address associated",
@@ -110,6 +129,12 @@ _KNOWN = (
         away=False,
     ),
     _known(
+        r"(?i)unknown (redis |valkey |server )?command",
+        "the server at {place} has no such command ({said}): Rota needs a Redis or Valkey of which no command was renamed or "
+        "taken away",
+        away=False,
+    ),
+    _known(
         r"WRONGTYPE|Error running script|@user_script|unpack|attempt to",
         "what is in Redis at {place} is not as Rota left it ({said}): see who else writes keys under this prefix",
         away=False,
@@ -118,25 +143,33 @@ _KNOWN = (
 """The first of these that fits is what matters most."""
 
 
-_SEALED = "SEALED "
-"""What a script answers where the store is sealed, with the words of the seal."""
+_CLIENT = re.compile(r"<redis\.client\.Redis\(.*?host=([^,]*),port=(\d+).*?\)>\)>\)>")
+"""How the driver writes a Sentinel that it asked, with all its settings."""
+
+_ARGUMENTS = ", with args beginning with:"
+"""What a server goes on with that does not know a command: parts of scripts, or of jobs."""
+
+_CUT = re.compile(r"reset by peer|closed by server|Broken pipe")
+"""How a server takes leave, one that was to be spoken to over TLS among others."""
 
 
 def meaning(error: Exception, place: str) -> StoreError:
     """What a driver's error means to whoever runs jobs, in one line."""
-    said = " ".join(str(error).split()) or type(error).__name__
-    if said.startswith(_SEALED):
-        return StoreError(said.removeprefix(_SEALED))
+    said = _CLIENT.sub(r"\1:\2", " ".join(str(error).partition(_ARGUMENTS)[0].split())) or type(error).__name__
+    if sealed := refused(said):
+        return sealed
     for each in _KNOWN:
-        if each.words.search(f"{_code(error)}{said}"):
-            return (StoreUnavailable if each.away else StoreError)(each.told.format(place=place, said=said))
+        if found := each.words.search(f"{_code(error)}{said}"):
+            told = each.told.format(place=place, said=said, **found.groupdict())
+            return (StoreUnavailable if each.away else StoreError)(told)
     if isinstance(error, redis.TimeoutError):
         return StoreUnavailable(
             f"Redis at {place} does not answer ({said}): see that it runs, that it has TLS where the URL asks for that, that "
             "no firewall is between, and that nothing keeps it busy for so long"
         )
     if isinstance(error, redis.ConnectionError | OSError):
-        return StoreUnavailable(f"Redis at {place} cannot be reached ({said}): see that it runs and that the URL is right")
+        tls = ", with rediss:// where the port has TLS" if _CUT.search(said) else ""
+        return StoreUnavailable(f"Redis at {place} cannot be reached ({said}): see that it runs and that the URL is right{tls}")
     return StoreError(f"Redis at {place} refused a command: {said}")
 
 

@@ -11,13 +11,15 @@ from msgspec import Struct
 
 from rota.bell import Bell
 from rota.clock import Micros
-from rota.model import Ask, Claimed, Ended, Turn
+from rota.model import Ask, Claimed, Ended, Released, Turn
 from rota.stores.redis import records
 from rota.stores.redis.client import Client
 from rota.stores.redis.scripts import command, loading, script
 
 _FRESH = 4.0
 """Seconds after which an offer is made anew, when the sleeper next looks about it: one of a worker that is frozen gets old."""
+
+_NO_ROOM = "its worker claimed nothing any more when it came"
 
 
 class Posted(Struct, frozen=True):
@@ -48,11 +50,13 @@ class RedisLine:
         self._offered_at = 0.0
         self._handed: list[tuple[str, Claimed]] = []
         """Jobs that have come with a ring and of which no answer has told yet, each with the worker that it was handed to."""
+        self._waits_since = 0.0
+        """When the oldest turn under way was sent, or the one before it answered."""
         self._turns = client.connections.connect()
         self._ear = self._turns
         try:
             self._ear = client.connections.connect()
-            with client.connections.errors():
+            with client.connections.errors:
                 self._turns.ask(loading(script("turn")))
                 self._ear.ask(command(b"SUBSCRIBE", client.key("ring")))
         except BaseException:
@@ -68,20 +72,24 @@ class RedisLine:
         tally: object = None,  # nothing: how many places are taken is known here to the one
     ) -> None:
         called = self._client.called("turn", *turn_values(worker, ends, ask), now=now)
-        with self._client.connections.errors():
+        with self._client.connections.errors:
             self._turns.send(called)
         self._offered = None
+        if not self._posted:
+            self._waits_since = monotonic()
         self._posted.append(Posted(worker, ends, called))
 
     def answered(self) -> Turn | None:
         if not self._posted:
             return None
-        with self._client.connections.errors():
+        with self._client.connections.errors:
             if self._posted[0].called is None:
                 return Turn(frozenset(), self._taken(self._posted.popleft().worker))
             if not self._turns.ready:
+                self._check_patience()
                 return None
             posted = self._posted.popleft()
+            self._waits_since = monotonic()
             try:
                 answer = self._turns.read()
             except redis.exceptions.NoScriptError:  # somebody had the server forget it
@@ -90,22 +98,31 @@ class RedisLine:
         return Turn(counted, [*self._taken(posted.worker), *claimed])
 
     def wait(self, timeout: float, bell: Bell, when_rung: Ask | None = None) -> bool:
-        with self._client.connections.errors():
+        with self._client.connections.errors:
             rang = self._rang()
-            if when_rung is not None and not rang:
+            if when_rung is None and not self._posted:
+                self._decline()
+            elif when_rung is not None and not rang:
                 self._offer(when_rung)
-            if not (rang or self._handed or (self._posted and self._turns.ready)):  # several answers may have come at once
+            known = self._turns.ready if self._posted else bool(self._handed)  # several answers may have come at once
+            if not (rang or known):
                 bell.wait(timeout, self._turns.socket, self._ear.socket)
                 rang = self._rang()
         if when_rung is not None and rang:
             self.post(when_rung.worker, [], when_rung)
         elif when_rung is not None and self._handed:
             self._posted.append(Posted(when_rung.worker, (), None))
-        return rang or bool(self._handed)
+        return rang or (when_rung is not None and bool(self._handed))
 
     def close(self) -> None:
         self._turns.close()
         self._ear.close()
+
+    def _check_patience(self) -> None:
+        """Give a connection up whose other end stays there and says nothing, as any other call would."""
+        patience = self._client.connections.patience
+        if monotonic() - self._waits_since > patience:
+            raise redis.TimeoutError(f"no answer to a turn within {patience:g} s")
 
     def _offer(self, ask: Ask) -> None:
         """Offer to run what comes next, as this claim would."""
@@ -116,6 +133,17 @@ class RedisLine:
             self._listens_as = ask.worker
         self._client.run("offer", ask.worker, ask.queues)
         self._offered, self._offered_at = ask, monotonic()
+
+    def _decline(self) -> None:
+        """Take back an offer that stands, and return what came by it: the worker claims nothing now, as when it stops."""
+        handed, self._handed = self._handed, []
+        workers = {whose for whose, _ in handed}
+        if self._offered is not None:
+            workers.add(self._offered.worker)
+        for worker in workers:
+            ends = [Ended(job.id, job.claim, Released(_NO_ROOM)) for whose, job in handed if whose == worker]
+            self._client.run("turn", *turn_values(worker, ends, None))
+        self._offered = None
 
     def _rang(self) -> bool:
         """Whether all were rung since the last look; a job that was handed over is kept."""

@@ -91,9 +91,6 @@ def latest(client: Client, state: State, limit: int) -> list[JobRow]:
     return rows
 
 
-# -- along all jobs -----------------------------------------------------------------------------
-
-
 def _walk(client: Client, which: Filter, limit: int, before: str | None, most: int | None = None) -> Walk:
     """Look at jobs from the newest on until so many match, or, where given, at about `most` of them."""
     rows: list[JobRow] = []
@@ -110,9 +107,6 @@ def _walk(client: Client, which: Filter, limit: int, before: str | None, most: i
         if most is not None and looked >= most:
             return Walk(rows, before)
         step = limit - len(rows) if which == Filter() else 4 * step
-
-
-# -- through what finds jobs by their state -----------------------------------------------------
 
 
 def _gather(client: Client, which: Filter, limit: int, before: str | None) -> Gathered:
@@ -175,9 +169,6 @@ def _indexes(client: Client, which: Filter) -> Iterator[str]:
     else:
         queues = [which.queue] if which.queue is not None else names(client, "queued")
         yield from (key for _, key in lines(client, "queued", queues))
-
-
-# -- filters ------------------------------------------------------------------------------------
 
 
 def _filter(which: Filter) -> tuple[object, ...]:

@@ -18,32 +18,39 @@ _HEAVY = 8 * 1024 * 1024
 """So many bytes of jobs are dumped at once, and one job at least."""
 
 _present = msgpack.Decoder(str | None).decode
-_dumped = msgpack.Decoder(list[tuple[Told, list[records.Attempt]]]).decode
+_dumped = msgpack.Decoder(tuple[str | None, list[tuple[Told, list[records.Attempt]]]]).decode
 _loaded = msgpack.Decoder(int | str | None).decode
 
 
 def seal(client: Client, wanted: Seal) -> None:
-    """Put a seal on, or change the one with the same id."""
-    present = _present(client.run("seal", wanted.id, wanted.words, sealing.written(wanted)))
-    sealing.check_same(None if present is None else sealing.read(present), wanted.id)
+    """`Store.seal`."""
+    texts = sealing.refusal(wanted), sealing.written(wanted)
+    present = _present(client.run("seal", wanted.id, wanted.run, *texts, wanted.done, wanted.takes_over))
+    sealing.check_before(None if present is None else sealing.read(present), wanted)
 
 
-def unseal(client: Client, id: str) -> bool:
-    return msgpack.decode(client.run("unseal", id), type=bool)
+def unseal(client: Client, seal: Seal) -> bool:
+    """`Store.unseal`."""
+    return msgpack.decode(client.run("unseal", sealing.written(seal)), type=bool)
 
 
 def sealed(client: Client) -> Seal | None:
+    """`Store.sealed`."""
     found = client.send(b"HGET", client.key("seal"), b"text")
     return sealing.read(found.decode()) if isinstance(found, bytes) else None
 
 
 def dump(client: Client, after: str | None, limit: int) -> list[Whole]:
+    """`Store.dump`."""
     start = None if after is None else records.bare(after)
-    answer = client.run("dump", start, min(limit, MANY), _HEAVY)
-    return [_whole(told, attempts) for told, attempts in _dumped(answer)]
+    while True:
+        start, dumped = _dumped(client.run("dump", start, min(limit, MANY), _HEAVY))
+        if dumped or start is None:
+            return [_whole(told, attempts) for told, attempts in dumped]
 
 
 def load(client: Client, id: str, jobs: Sequence[Whole], now: Micros | None) -> int:
+    """`Store.load`."""
     sealing.check_there(sealed(client), id)
     added: int | str | None = _loaded(client.run("load", id, [_parts(job) for job in jobs], now=now))
     if isinstance(added, str):
@@ -55,6 +62,7 @@ def load(client: Client, id: str, jobs: Sequence[Whole], now: Micros | None) -> 
 
 
 def declarations(client: Client) -> list[TaskRow]:
+    """`Store.declarations`."""
     found = client.send(b"HGETALL", client.key("tasks"))
     assert isinstance(found, list)
     return sorted(

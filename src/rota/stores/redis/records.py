@@ -86,28 +86,30 @@ Attempt = tuple[int, int, str | None, Micros, str, Micros, str | None, str | Non
 """[claim, attempt, worker, ended at, outcome, took, type, message, trace]"""
 
 _ARGS, _CONTEXT, _RESULT, _REASON, _PROGRESS = "6", "19", "20", "21", "22"
+"""The numbers of fields whose texts may be kept aside."""
 _turn = msgpack.Decoder(tuple[list[str], list[Told]]).decode
 _told = msgpack.Decoder(Told).decode
 _jobs = msgpack.Decoder(list[Told]).decode
 _Worker = tuple[str, str, int, list[str] | None, list[str], int, Micros, str, Micros, str | None]
+"""[name, host, pid, queues, tasks, concurrency, lease, version, started at, trouble]"""
 _workers = msgpack.Decoder(list[tuple[str, _Worker, Micros, bool]]).decode
 _beat = msgpack.Decoder(tuple[bool, list[str], list[str], int | None]).decode
 _Loss = tuple[str, str, str, int, str, State, str]
+"""[id, task, queue, attempt, worker, state, worker's name]"""
 _losses = msgpack.Decoder(tuple[list[_Loss], Micros | None]).decode
 _promoted = msgpack.Decoder(tuple[int, Micros | None]).decode
 _pauses = msgpack.Decoder(tuple[Micros, list[tuple[str, tuple[Micros, Micros | None, str]]]]).decode
 _holders = msgpack.Decoder(list[int | str]).decode
 _attempt = msgpack.Decoder(Attempt).decode
 _Task = tuple[str, int, int]
+"""[queue, priority, max attempts]"""
 _task = msgpack.Decoder(_Task).decode
 _encode = msgpack.Encoder().encode
 
 _EXACT = 2**53
+"""Whole numbers up to this one are exact in scripts, whose numbers are double floats."""
 _SHORT = 250
 """Characters of arguments that surely are not to be kept aside."""
-
-
-# -- ids ----------------------------------------------------------------------------------------
 
 
 def bare(id: str) -> str:
@@ -116,10 +118,8 @@ def bare(id: str) -> str:
 
 
 def dashed(id: str) -> str:
+    """The id of a job as it is everywhere else."""
     return f"{id[:8]}-{id[8:12]}-{id[12:16]}-{id[16:20]}-{id[20:]}"
-
-
-# -- what scripts are given ---------------------------------------------------------------------
 
 
 def plain(job: NewJob) -> bool:
@@ -215,9 +215,6 @@ def _parts(failure: Failure) -> tuple[str, str, str]:
     return storable(failure.type), storable(failure.message), storable(failure.trace)
 
 
-# -- what they answer ---------------------------------------------------------------------------
-
-
 def turn(answer: bytes) -> tuple[list[str], list[Claimed]]:
     """The ids of attempts that did not count, and what was claimed."""
     stale, told = _turn(answer)
@@ -259,6 +256,7 @@ def claimed(told: Told) -> Claimed:
 
 
 def jobs(answer: bytes) -> list[JobRow]:
+    """Jobs in their order."""
     return [row(told) for told in _jobs(answer)]
 
 
@@ -313,6 +311,7 @@ def _text(value: str | bool | None, field: str, texts: Texts) -> str | None:
 
 
 def attempt(packed: bytes) -> AttemptRow:
+    """An attempt as it is kept."""
     return attempt_row(_attempt(packed))
 
 
@@ -339,11 +338,13 @@ def beat(answer: bytes) -> tuple[bool, frozenset[str], frozenset[str], int | Non
 
 
 def reaped(answer: bytes) -> Reaped:
+    """The jobs that were lost, and when to look again."""
     losses, next_in = _losses(answer)
     return Reaped([Lost(dashed(id), *rest) for id, *rest in losses], next_in)  # type: ignore[arg-type]
 
 
 def promoted(answer: bytes) -> Promoted:
+    """How many jobs are due by now, and when the next is."""
     return Promoted(*_promoted(answer))
 
 
@@ -360,4 +361,5 @@ def holders(answer: bytes) -> Iterable[tuple[int, str]]:
 
 
 def task(name: str, packed: bytes) -> TaskRow:
+    """The declared defaults of a task as they are kept."""
     return TaskRow(name, *_task(packed))

@@ -19,15 +19,18 @@ if TYPE_CHECKING:
     from rota.rules.sizes import Size
 
 _Room = tuple[str, int | None, int | None, Micros | None, Micros | None, Micros | None]
+"""[room, running, held, started at, keep until, closed until], a room being its name, NUL and its key"""
 _rooms = msgpack.Decoder(list[_Room]).decode
 _changed = msgpack.Decoder(int | None).decode
 
 
 def set_limit(client: Client, name: str, size: Size | None, now: Micros | None) -> None:
+    """`Store.set_limit`."""
     client.run("set_limit", name, None if size is None else f"{size}", now=now)
 
 
 def overrides(client: Client) -> dict[str, Size]:
+    """`Store.overrides`."""
     found = client.send(b"HGETALL", client.key("limits"))
     assert isinstance(found, list)
     if not found:
@@ -44,6 +47,11 @@ def rooms(client: Client) -> list[LimitRow]:
         name, _, key = room.partition("\0")
         told.append(LimitRow(name, key, running or 0, held or 0, started_at, closed_until))
     return told
+
+
+def room_names(client: Client) -> list[str]:
+    """All rooms, each by the name of its limit, NUL and its key."""
+    return [room for room, *_ in _along(client, None)]
 
 
 def prune_rooms(client: Client, now: Micros | None) -> None:
@@ -67,10 +75,8 @@ def by_name(flat: Sequence[str]) -> dict[str, str]:
     return dict(zip(flat[::2], flat[1::2], strict=True))
 
 
-# -- moving to another store --------------------------------------------------------------------
-
-
 def dump_rooms(client: Client, after: RoomRow | None, limit: int) -> list[RoomRow]:
+    """`Store.dump_rooms`."""
     told: list[RoomRow] = []
     start = None if after is None else f"{after.name}\0{after.key}"
     for room, _, _, started_at, keep_until, closed_until in _along(client, start):
@@ -83,6 +89,7 @@ def dump_rooms(client: Client, after: RoomRow | None, limit: int) -> list[RoomRo
 
 
 def load_rooms(client: Client, seal: str, rooms: Sequence[RoomRow]) -> int:
+    """`Store.load_rooms`."""
     sealing.check_there(moving.sealed(client), seal)
     changed = _changed(client.run("load_rooms", seal, [astuple(room) for room in rooms]))
     if changed is None:

@@ -34,6 +34,7 @@ def noted(client: Client) -> bool:
 
 
 def pending(client: Client) -> list[Migration]:
+    """`Store.pending`."""
     return [] if there(client) else [Migration(_NAME, older=False, remark="", locks=[])]
 
 

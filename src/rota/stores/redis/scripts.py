@@ -13,7 +13,7 @@ _FOLDER = Path(__file__).with_name("scripts")
 
 _PRELUDE = (
     *("ground", "together", "lines", "counting", "rooms", "ending", "jobs"),
-    *("claiming", "workers", "limits", "looking"),
+    *("claiming", "workers", "limits", "looking", "mending"),
 )
 """The files of the prelude, in the order in which one needs those before it."""
 
@@ -21,7 +21,7 @@ _COMMENT = re.compile(r"--[^\n]*\n?")
 _MAKING = re.compile(r"^local (?:function )?(\w+(?:, \w+)*)", re.MULTILINE)
 """The names that a stretch of the prelude makes."""
 _UNASKED = {
-    "sealed": ("It only reads.", "It works beneath a seal."),
+    "sealed": ("It only reads.", "It works beneath a seal.", "It looks for a seal itself."),
     "eased": ("It only reads.", "It takes memory."),
 }
 """What every script needs of the prelude, by what that makes, but for those that say one of these of themselves."""
@@ -74,11 +74,20 @@ def loading(script: Script) -> bytes:
     return command(b"SCRIPT", b"LOAD", script.text)
 
 
-def calling(script: Script, base: bytes, *given: bytes) -> bytes:
-    """The command that runs it. The base of all keys carries the hash tag by which a cluster finds their node."""
-    return command(b"EVALSHA", script.digest, b"1", base, *given)
+def calling(script: Script, base: bytes, given: int) -> bytes:
+    """The beginning of the command that runs it, behind which so many words follow.
+
+    The base of all keys carries the hash tag by which a cluster finds their node.
+    """
+    own = words(b"EVALSHA", script.digest, b"1", base)
+    return b"*%d\r\n%b" % (4 + given, own)
 
 
-def command(*words: bytes) -> bytes:
+def command(*said: bytes) -> bytes:
     """A command as it goes over the wire."""
-    return b"*%d\r\n%b" % (len(words), b"".join([b"$%d\r\n%b\r\n" % (len(word), word) for word in words]))
+    return b"*%d\r\n%b" % (len(said), words(*said))
+
+
+def words(*said: bytes) -> bytes:
+    """The words of a command as they go over the wire."""
+    return b"".join([b"$%d\r\n%b\r\n" % (len(word), word) for word in said])

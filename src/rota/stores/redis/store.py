@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import os
-import threading
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Generator, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from msgspec import msgpack
@@ -25,6 +23,7 @@ from rota.model import (
     Inserted,
     JobRow,
     LimitRow,
+    Mended,
     Migration,
     Move,
     NewJob,
@@ -48,11 +47,13 @@ from rota.model import (
 )
 from rota.stores.finishing import has_succeeded
 from rota.stores.given import flag, number, text, whole
+from rota.stores.once import Once
 from rota.stores.redis import changing, checks, counting, flowing, looking, moving, records, rooms, schema
 from rota.stores.redis.adding import insert
 from rota.stores.redis.client import MANY, Client, pieces
 from rota.stores.redis.connections import Connections, Waits
 from rota.stores.redis.line import RedisLine, turn, turn_values
+from rota.stores.redis.mending import Mending
 from rota.stores.redis.rooms import load_rooms
 from rota.stores.redis.url import read_url
 
@@ -76,7 +77,7 @@ def open_redis(
 ) -> RedisStore:
     """The store under a prefix in the Redis or Valkey of `redis://user:password@host:6379/0`; nothing is opened yet.
 
-    `rediss://` encrypts, `unix:///path/to/socket?db=0` goes through a socket, and
+    `valkey://` means the same, `rediss://` (or `valkeys://`) encrypts, `unix:///path/to/socket?db=0` goes through a socket, and
     `redis+sentinel://host:26379,host:26379/service/0` (or `rediss+sentinel://`) asks Sentinels for the server. `prefix` may
     stand in the URL and is "rota" by default; all keys begin with it, in braces. With `migrate=False` a place without a store
     is refused. At most `max_size` connections are open at once, besides those of twins and lines. The timeouts are in seconds:
@@ -101,35 +102,25 @@ class RedisStore:
         self.url = url
         self._client = client
         self._admitting: Admitting | None = None
+        self._mending = Mending(client)
         self._migrates = migrates
-        self._opened_in = 0
-        self._opening = threading.Lock()
+        self._opened = Once()
 
     def open(self) -> None:
-        if self._opened_in == os.getpid():
-            return
-        if self._opened_in:
-            self._opening = threading.Lock()  # this is a forked child, and a thread of the parent may have held it
-        with self._opening:
-            if self._opened_in != os.getpid():
-                if self._migrates:
-                    schema.make(self._client)
-                elif not schema.there(self._client):
-                    raise schema.refusal(self.url)
-                self._opened_in = os.getpid()
+        self._opened.do(self._look)
 
     def close(self) -> None:
-        self._opened_in = 0
+        self._opened.undo()
         self._client.connections.close()
 
     def twin(self) -> RedisStore:
         twin = RedisStore(self.url, self._client.twin(), self._migrates)
-        twin._opened_in = self._opened_in  # the layout was looked at already
+        twin._opened = self._opened.twin()  # the layout was looked at already
         return twin
 
     def migrate(self) -> list[str]:
         ran = schema.make(self._client)
-        self._opened_in = os.getpid()
+        self._opened.done()
         return ran
 
     def pending(self) -> list[Migration]:
@@ -140,8 +131,6 @@ class RedisStore:
 
     def schema(self) -> list[tuple[str, str]]:
         return schema.steps(self._client.prefix)
-
-    # -- jobs come in ---------------------------------------------------------------------------
 
     def insert(self, jobs: Iterable[NewJob], now: Micros | None = None) -> list[Inserted]:
         return insert(self._ready(), jobs, now)
@@ -154,8 +143,6 @@ class RedisStore:
         client = self._ready()
         found = client.send(b"HGET", client.key("tasks"), name.encode())
         return records.task(name, found) if isinstance(found, bytes) else None
-
-    # -- workers --------------------------------------------------------------------------------
 
     def join(self, worker: WorkerRow, now: Micros | None = None) -> None:
         added = self._ready().run("join", worker.id, worker.lease, records.worker_row(worker), now=now)
@@ -194,8 +181,6 @@ class RedisStore:
     def reconcile(self, worker: str, in_hand: Sequence[str], now: Micros | None = None) -> int:
         answer = self._ready().run("reconcile", worker, [records.bare(id) for id in in_hand], now=now)
         return msgpack.decode(answer, type=int)
-
-    # -- the hot path ---------------------------------------------------------------------------
 
     def claim(self, ask: Ask, now: Micros | None = None) -> list[Claimed]:
         return self.finish(ask.worker, [], ask, now).claimed
@@ -261,8 +246,6 @@ class RedisStore:
             "commit, note in a table of that database what is to be enqueued (an outbox), or use the store in that database"
         )
 
-    # -- looking and changing -------------------------------------------------------------------
-
     def get(self, ids: Sequence[str]) -> list[JobRow]:
         client = self._ready()
         return [row for piece in pieces(ids) for row in records.jobs(client.run("get", [records.bare(id) for id in piece]))]
@@ -297,7 +280,12 @@ class RedisStore:
     def prune(self, ages: Mapping[State, Micros], limit: int, now: Micros | None = None) -> dict[State, int]:
         deleted = changing.prune(self._ready(), ages, limit, now)
         rooms.prune_rooms(self._client, now)
+        self._mending.go_on(now)
         return deleted
+
+    def mend(self, now: Micros | None = None) -> Generator[Mended, None, None]:
+        self._ready()
+        return self._mending.all(now)
 
     def prunable(self, ages: Mapping[State, Micros], now: Micros | None = None) -> dict[State, int]:
         return changing.prunable(self._ready(), ages, now)
@@ -305,13 +293,11 @@ class RedisStore:
     def vitals(self) -> Vitals:
         return checks.vitals(self._ready())
 
-    # -- moving to another store ----------------------------------------------------------------
-
     def seal(self, seal: Seal) -> None:
         moving.seal(self._ready(), seal)
 
-    def unseal(self, id: str) -> bool:
-        return moving.unseal(self._ready(), id)
+    def unseal(self, seal: Seal) -> bool:
+        return moving.unseal(self._ready(), seal)
 
     def sealed(self) -> Seal | None:
         return moving.sealed(self._ready())
@@ -331,7 +317,12 @@ class RedisStore:
     def declarations(self) -> list[TaskRow]:
         return moving.declarations(self._ready())
 
-    # -------------------------------------------------------------------------------------------
+    def _look(self) -> None:
+        """Make the layout, or see that it is there."""
+        if self._migrates:
+            schema.make(self._client)
+        elif not schema.there(self._client):
+            raise schema.refusal(self.url)
 
     def _ready(self) -> Client:
         """What runs scripts, once the store is open."""

@@ -12,7 +12,7 @@ from msgspec import Struct
 from rota.errors import ConfigError
 
 _FORM = re.compile(
-    r"(?P<scheme>rediss?|unix|rediss?\+sentinel)://"
+    r"(?P<scheme>(?:redis|valkey)s?(?:\+sentinel)?|unix)://"
     r"(?:(?P<user>[^:@/?]*)(?::(?P<password>[^@/?]*))?@)?(?P<where>[^/?#]*)(?P<path>/[^?#]*)?(?:\?(?P<query>[^#]*))?",
     re.DOTALL | re.IGNORECASE,
 )
@@ -22,7 +22,10 @@ _LONGEST_PORT = 65_535
 
 _TLS = ("ssl_ca_certs", "ssl_ca_path", "ssl_certfile", "ssl_keyfile", "ssl_cert_reqs", "ssl_check_hostname")
 _OWN = ("prefix", "db", "sentinel_username", "sentinel_password")
+_ENCRYPTING = ("rediss", "valkeys")
 _CHECKS = ("none", "optional", "required")
+_KEYWORDS = ("migrate", "max_size", "connect_timeout", "timeout")
+"""What `Rota` is told of a store in Redis beside its URL."""
 
 
 class Sentinel(Struct, frozen=True):
@@ -65,7 +68,8 @@ def read_url(url: str) -> Address:
     scheme, where, path = found["scheme"].lower(), found["where"], found["path"] or ""
     query = _query(found["query"] or "")
     tls = {name: _tls(name, value) for name, value in query.items() if name in _TLS}
-    if tls and not scheme.startswith("rediss"):
+    encrypts = scheme.partition("+")[0] in _ENCRYPTING
+    if tls and not encrypts:
         raise ConfigError(f"{', '.join(tls)}: without TLS there is nothing to check; write rediss:// in the URL")
     user = None if found["user"] is None else unquote(found["user"]) or None
     password = None if found["password"] is None else unquote(found["password"])
@@ -94,7 +98,7 @@ def read_url(url: str) -> Address:
         db=_database(db or "0"),
         username=user,
         password=password,
-        tls=tls if scheme.startswith("rediss") else None,
+        tls=tls if encrypts else None,
         sentinel=sentinel,
         prefix=query.get("prefix"),
     )
@@ -103,8 +107,12 @@ def read_url(url: str) -> Address:
 def _query(text: str) -> dict[str, str]:
     query = {}
     for part in filter(None, text.split("&")):
-        name, equals, value = part.partition("=")
-        if not equals or name not in (*_OWN, *_TLS):
+        name, _, value = part.partition("=")
+        if "@" in name:
+            _misread()
+        if name in _KEYWORDS:
+            raise ConfigError(f"{name} cannot stand in the Redis URL: pass it to Rota as a keyword, as in Rota(url, {name}=…)")
+        if not value or name not in (*_OWN, *_TLS):
             raise ConfigError(
                 f"{name!r} in the Redis URL is not known, or says nothing; after the ? may stand {', '.join((*_OWN, *_TLS))}"
             )
@@ -123,7 +131,7 @@ def _tls(name: str, value: str) -> str | bool:
 
 
 def _host(text: str, port: int) -> tuple[str, int]:
-    found = re.fullmatch(r"(?P<host>\[[^\]]+\]|[^:\[\]]*)(?::(?P<port>[0-9]+))?", text)
+    found = re.fullmatch(r"(?P<host>\[[^\]@]+\]|[^:\[\]@]*)(?::(?P<port>[0-9]+))?", text)
     if found is None:
         _misread()
     number = int(found["port"] or port)
@@ -133,6 +141,8 @@ def _host(text: str, port: int) -> tuple[str, int]:
 
 
 def _database(text: str) -> int:
+    if "@" in text:
+        _misread()
     if not (text.isascii() and text.isdigit()):
         raise ConfigError(f"the database {text!r} in the Redis URL is no number: it is 0 unless the server has several")
     return int(text)
@@ -148,6 +158,6 @@ def _misread() -> NoReturn:
     """What was to be a password may stand anywhere in the URL then, so nothing of it is shown."""
     raise ConfigError(
         "the Redis URL cannot be read: it is written redis://user:password@host:6379/0, rediss:// with TLS, "
-        "unix:///path/to/socket, or redis+sentinel://host:26379,host:26379/service/0; in user and password @ is written %40, "
-        "/ %2F, : %3A and % %25"
+        "unix:///path/to/socket, or redis+sentinel://host:26379,host:26379/service/0, and valkey may stand for redis; in user "
+        "and password @ is written %40, / %2F, : %3A and % %25"
     )

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import select
+
 import redis
 from redis.connection import AbstractConnection
 
@@ -9,13 +11,19 @@ from redis.connection import AbstractConnection
 class Wire:
     """A connection that is open. Owned by one thread at a time; its errors are the driver's."""
 
-    def __init__(self, connection: AbstractConnection) -> None:
+    def __init__(self, connection: AbstractConnection, patience: float) -> None:
+        """Connect as it says, and from then on wait for so many seconds for an answer."""
         self._connection = connection
+        self._patience = patience
         try:
             connection.connect()  # type: ignore[no-untyped-call]
+            self._wait_at_most(patience)
         except BaseException:
             self.close()
             raise
+        self._poll = select.poll() if hasattr(select, "poll") else None  # Windows has none
+        if self._poll is not None:
+            self._poll.register(self.socket, select.POLLIN)
 
     def send(self, sent: bytes) -> None:
         """Send a command, and do not wait for its answer."""
@@ -26,10 +34,15 @@ class Wire:
         """The oldest answer not read yet: bytes, a whole number, `None`, or a list of these. Raises what the server says."""
         return self._connection.read_response(disable_decoding=True)
 
-    def ask(self, sent: bytes) -> object:
-        """Send a command and wait for its answer; no other may be under way."""
+    def ask(self, sent: bytes, longer: float = 0.0) -> object:
+        """Send a command and wait for its answer, so many seconds longer than else; no other may be under way."""
         self.send(sent)
-        return self.read()
+        if not longer:
+            return self.read()
+        self._wait_at_most(self._patience + longer)
+        answer = self.read()
+        self._wait_at_most(self._patience)
+        return answer
 
     @property
     def ready(self) -> bool:
@@ -41,7 +54,7 @@ class Wire:
     def quiet(self) -> bool:
         """Whether it is still there, and nothing has come that nobody asked for."""
         try:
-            return not self.ready
+            return not self.ready if self._poll is None else not (self.closed or self._poll.poll(0))
         except redis.RedisError:
             return False
 
@@ -59,6 +72,9 @@ class Wire:
 
     def close(self) -> None:
         self._connection.disconnect()  # type: ignore[no-untyped-call]
+
+    def _wait_at_most(self, seconds: float) -> None:
+        self._connection._sock.settimeout(seconds)  # type: ignore[attr-defined]  # it is there, for it is connected
 
     def _check(self) -> None:
         """The driver would connect anew, to a server that knows nothing of what was sent and who listens."""

@@ -26,12 +26,16 @@ from rota.testing.contract.claims import Claiming
 from rota.testing.contract.edits import Editing, EditingHeld
 from rota.testing.contract.extremes import Extremes
 from rota.testing.contract.finishing import FinishingAfter
+from rota.testing.contract.held_jobs import HeldJobs
 from rota.testing.contract.inserts import Inserting
 from rota.testing.contract.keys import Keys
 from rota.testing.contract.leases import Leases
 from rota.testing.contract.lifetime import Lifetime
+from rota.testing.contract.limit_claims import LimitClaims
+from rota.testing.contract.limit_places import LimitPlaces
 from rota.testing.contract.limit_races import LimitRaces
-from rota.testing.contract.limits import Holding, Limiting
+from rota.testing.contract.limit_sizes import LimitSizes
+from rota.testing.contract.limit_table import LimitTable
 from rota.testing.contract.looking import Looking
 from rota.testing.contract.moving import Moving
 from rota.testing.contract.outcomes import Outcomes
@@ -65,8 +69,11 @@ class StoreContract(
     Pausing,
     Pruning,
     Extremes,
-    Limiting,
-    Holding,
+    LimitTable,
+    LimitPlaces,
+    HeldJobs,
+    LimitSizes,
+    LimitClaims,
     Sleeping,
     Turns,
     Races,

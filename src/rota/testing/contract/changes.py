@@ -91,8 +91,6 @@ class Changing:
         changed = change(store, move, job.id)
         assert changed == Changed(job.id, before, state(store, job.id))
 
-    # -- cancel ---------------------------------------------------------------------------------
-
     @pytest.mark.parametrize("before", [State.SCHEDULED, State.QUEUED])
     def test_a_waiting_job_is_cancelled_at_once(self, store: Store, before: State) -> None:
         job = job_in(store, before, join(store))
@@ -116,8 +114,6 @@ class Changing:
         (again,) = claim(store, worker)
         assert finish(store, worker, again, OUTCOMES["again"])
         assert state(store, claimed.id) == State.SCHEDULED
-
-    # -- retry ----------------------------------------------------------------------------------
 
     @pytest.mark.parametrize("before", [State.SCHEDULED, State.SUCCEEDED, State.FAILED, State.CANCELLED])
     def test_a_retried_job_is_due_now_with_its_attempts_before_it(self, store: Store, before: State) -> None:
@@ -161,8 +157,6 @@ class Changing:
             finish(store, worker, claimed, OUTCOMES["failed"])
             assert change(store, Move.RETRY, id).after is State.QUEUED
 
-    # -- delete ---------------------------------------------------------------------------------
-
     def test_a_deleted_job_leaves_nothing(self, store: Store) -> None:
         worker = join(store)
         claimed = running(store, worker)
@@ -170,8 +164,6 @@ class Changing:
         assert change(store, Move.DELETE, claimed.id) == Changed(claimed.id, State.FAILED, None)
         assert (everything(store), store.attempts(claimed.id), store.counts()) == ([], [], [])
         assert change(store, Move.DELETE, claimed.id) == Changed(claimed.id, None, None)
-
-    # -- many at once ---------------------------------------------------------------------------
 
     @pytest.mark.parametrize("move", [Move.CANCEL, Move.RETRY, Move.DELETE])
     def test_answers_come_in_the_order_asked_and_unknown_jobs_are_told(self, store: Store, move: Move) -> None:

@@ -121,8 +121,6 @@ class Claiming:
             kept = row(store, claimed.id)
             assert (kept.claim, kept.excused, kept.attempt) == (number, excused, number - excused)
 
-    # -- time -----------------------------------------------------------------------------------
-
     def test_a_job_that_is_not_due_is_never_claimed(self, store: Store) -> None:
         worker = join(store)
         id = queued(store, delay=SECOND, priority=100)

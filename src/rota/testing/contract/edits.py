@@ -7,7 +7,7 @@ import pytest
 from rota.clock import Micros
 from rota.model import MOVES, Again, Changed, Edit, Move, State
 from rota.stores.base import Store
-from rota.testing.contract.limits import HELD, MAIL, ONE, admit, ended, job, running_and_held, settled, worker_of
+from rota.testing.contract.limit_scene import HELD, MAIL, ONE, admit, ended, job, running_and_held, settled, worker_of
 from rota.testing.contract.lines import SOON
 from rota.testing.contract.scene import (
     BROKEN,

@@ -31,8 +31,6 @@ OVER = NOW + LEASE
 
 
 class Leases:
-    # -- beating --------------------------------------------------------------------------------
-
     def test_a_beat_renews_the_lease_by_the_workers_own_length(self, store: Store) -> None:
         quick, slow = join(store, lease=SECOND), join(store, lease=MINUTE, now=NOW + 1)
         assert store.beat(quick, [], now=NOW + 900_000) == Pulse(alive=True)
@@ -112,8 +110,6 @@ class Leases:
         before = row(store, id)
         assert not store.beat(worker, [Report(id, 1, "1")], now=OVER).alive
         assert (store.workers(), row(store, id)) == ([], before)
-
-    # -- losing ---------------------------------------------------------------------------------
 
     def test_a_lost_job_is_queued_at_once_while_attempts_remain(self, store: Store) -> None:
         worker = join(store)

@@ -11,7 +11,7 @@ from rota.rules.instances import Instance
 from rota.rules.limits import Limit
 from rota.rules.sizes import Concurrency
 from rota.stores.base import Store
-from rota.testing.contract.limits import admit, ended, job, mail, settled, worker_of
+from rota.testing.contract.limit_scene import admit, ended, job, mail, settled, worker_of
 from rota.testing.contract.races import at_once
 from rota.testing.contract.scene import NOW, ids, put
 from rota.testing.limits import Declares

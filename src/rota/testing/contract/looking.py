@@ -43,8 +43,6 @@ def _populated(store: Store) -> dict[str, JobRow]:
 
 
 class Looking:
-    # -- get ------------------------------------------------------------------------------------
-
     def test_jobs_are_got_in_every_state_and_unknown_ones_left_out(self, store: Store) -> None:
         worker = join(store)
         jobs = {job_in(store, wanted, worker).id: wanted for wanted in CLAIMED_FIRST}
@@ -55,8 +53,6 @@ class Looking:
     def test_getting_nothing_is_fine(self, store: Store) -> None:
         queued(store)
         assert store.get([]) == store.get([new_id()]) == []
-
-    # -- find -----------------------------------------------------------------------------------
 
     def test_jobs_are_found_newest_first_live_and_finished_alike(self, store: Store) -> None:
         worker = join(store)
@@ -135,8 +131,6 @@ class Looking:
         queued(store)
         assert (found(store, worker=one), found(store, worker=two)) == ([mine.id], [theirs.id])
 
-    # -- counts ---------------------------------------------------------------------------------
-
     def test_counts_tell_jobs_by_queue_task_and_state_and_the_oldest_due(self, store: Store) -> None:
         _populated(store)
         queued(store, queue="mail", task="shop.a", run_at=NOW - 5)
@@ -152,8 +146,6 @@ class Looking:
 
     def test_an_empty_store_counts_nothing(self, store: Store) -> None:
         assert store.counts() == []
-
-    # -- queues ---------------------------------------------------------------------------------
 
     def test_queues_are_those_under_which_jobs_may_be_claimed(self, store: Store) -> None:
         worker = join(store)

@@ -29,7 +29,7 @@ from rota.model import (
 from rota.rules.limits import Limit
 from rota.stores.base import Store
 from rota.testing.contract.extremes import some_text
-from rota.testing.contract.limits import admit, end, job, mail, settled, worker_of
+from rota.testing.contract.limit_scene import admit, end, job, mail, settled, worker_of
 from rota.testing.contract.races import at_once
 from rota.testing.contract.scene import (
     BROKEN,
@@ -88,7 +88,7 @@ def load(store: Store, *jobs: Whole) -> int:
     try:
         return store.load(HERE.id, jobs, now=NOW)
     finally:
-        assert store.unseal(HERE.id)
+        assert store.unseal(HERE)
 
 
 def load_rooms(store: Store, *rooms: RoomRow) -> int:
@@ -96,12 +96,10 @@ def load_rooms(store: Store, *rooms: RoomRow) -> int:
     try:
         return store.load_rooms(HERE.id, rooms)
     finally:
-        assert store.unseal(HERE.id)
+        assert store.unseal(HERE)
 
 
 class Moving:
-    # -- dumping --------------------------------------------------------------------------------
-
     def test_an_empty_store_dumps_nothing(self, store: Store) -> None:
         assert store.dump(None, 10) == []
         assert store.dump_rooms(None, 10) == []
@@ -151,8 +149,6 @@ class Moving:
         page = store.dump(None, 1_000)
         assert 1 <= len(page) < 7
         assert [(each.job.id, each.job.args) for each in dumped(store)] == [(each.id, big) for each in jobs]
-
-    # -- loading --------------------------------------------------------------------------------
 
     @STATES_MOVED
     def test_a_job_arrives_as_it_was(self, store: Store, wanted: State) -> None:
@@ -259,8 +255,6 @@ class Moving:
         assert [each.job.id for each in dumped(store)] == [each.job.id for each in jobs]
         assert sum(each.jobs for each in store.counts()) == len(jobs)
 
-    # -- what becomes of them -------------------------------------------------------------------
-
     def test_queued_jobs_are_claimed_in_their_order_with_what_they_had(self, store: Store) -> None:
         late, early = whole(due=NOW - 1, key=None), whole(due=NOW - 2, key=None)
         urgent = whole(priority=1, looks=3, context="{}")
@@ -350,8 +344,6 @@ class Moving:
         assert change(store, Move.DELETE, sent.job.id).after is None
         assert (dumped(store), store.counts(), store.attempts(sent.job.id)) == ([], [], [])
         assert [each.existed for each in put(store, new(key="k"))] == [False]
-
-    # -- rooms and tasks ------------------------------------------------------------------------
 
     def test_rooms_are_dumped_page_by_page_and_arrive_as_they_were(self, store: Store) -> None:
         rooms = [RoomRow("rate", f'"{n}"', NOW - n, NOW + n, None if n % 2 else NOW + MINUTE) for n in range(25)]

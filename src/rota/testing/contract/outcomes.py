@@ -140,8 +140,6 @@ class Outcomes:
     def test_finishing_nothing_is_fine(self, store: Store) -> None:
         assert store.finish(join(store), [], now=NOW) == Turn(frozenset(), [])
 
-    # -- the fence ------------------------------------------------------------------------------
-
     @pytest.mark.parametrize("outcome", OUTCOMES)
     def test_an_attempt_that_was_taken_over_changes_nothing(self, store: Store, outcome: str) -> None:
         stale = join(store)
@@ -221,8 +219,6 @@ class Outcomes:
         claimed = running(store, worker)
         assert finish(store, worker, claimed, Succeeded(), now=NOW + 10 * LEASE)
 
-    # -- cancelled meanwhile --------------------------------------------------------------------
-
     @pytest.mark.parametrize("outcome", OUTCOMES)
     def test_a_job_that_someone_asked_to_cancel_does_not_go_back_to_wait(self, store: Store, outcome: str) -> None:
         worker = join(store)
@@ -230,8 +226,6 @@ class Outcomes:
         change(store, Move.CANCEL, claimed.id)
         assert finish(store, worker, claimed, OUTCOMES[outcome], keep=outcome in FINAL)
         assert state(store, claimed.id) == (outcome if outcome in FINAL else State.CANCELLED)
-
-    # -- attempts -------------------------------------------------------------------------------
 
     @pytest.mark.parametrize(
         ("outcome", "failure"),

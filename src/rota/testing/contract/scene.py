@@ -137,8 +137,6 @@ def everything(store: Store) -> list[JobRow]:
     return store.find(Filter(), 1_000_000)[::-1]
 
 
-# -- a job in each state ------------------------------------------------------------------------
-
 STATES = tuple(state for state in State if state is not State.HELD)
 """The states that a job reaches without limits."""
 

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import suppress
 from threading import Event
 
 import pytest
 from msgspec.structs import replace
 
-from rota.errors import StoreError
+from rota.errors import StoreError, StoreSealed
 from rota.model import (
     Ask,
     Edit,
@@ -23,7 +24,7 @@ from rota.model import (
 )
 from rota.rules.sizes import read_size
 from rota.stores.base import Store
-from rota.testing.contract.limits import admit, mail
+from rota.testing.contract.limit_scene import admit, mail
 from rota.testing.contract.lines import answered, line_of
 from rota.testing.contract.races import at_once
 from rota.testing.contract.scene import (
@@ -95,16 +96,16 @@ def _populated(store: Store) -> tuple[str, str]:
 class Sealing:
     def test_an_unsealed_store_says_so(self, store: Store) -> None:
         assert store.sealed() is None
-        assert store.unseal("a move") is False
+        assert store.unseal(AWAY) is False
 
     @pytest.mark.parametrize("what", CHANGES)
     def test_beneath_a_seal_nothing_changes_and_whoever_tries_is_told_why(self, store: Store, what: str) -> None:
         id, worker = _populated(store)
         before = (dumped(store), store.counts(), store.workers(), store.pauses(), store.overrides(), store.declarations())
         store.seal(AWAY)
-        with pytest.raises(StoreError) as refused:
+        with pytest.raises(StoreSealed) as refused:
             CHANGES[what](store, id, worker)
-        assert AWAY.words in str(refused.value)
+        assert (str(refused.value), refused.value.for_good) == (AWAY.words, False)
         assert before == (
             dumped(store),
             store.counts(),
@@ -118,7 +119,7 @@ class Sealing:
     def test_all_goes_on_once_a_seal_is_lifted(self, store: Store, what: str) -> None:
         id, worker = _populated(store)
         store.seal(AWAY)
-        assert store.unseal(AWAY.id) is True
+        assert store.unseal(AWAY) is True
         assert store.sealed() is None
         CHANGES[what](store, id, worker)
 
@@ -128,7 +129,7 @@ class Sealing:
         assert store.sealed() == seal
         assert seal.words in store.vitals().warnings
         assert "it's" not in seal.words
-        with pytest.raises(StoreError) as refused:
+        with pytest.raises(StoreSealed) as refused:
             queued(store)
         assert seal.target in str(refused.value)
 
@@ -140,9 +141,9 @@ class Sealing:
             with line_of(twin) as line:
                 store.seal(AWAY)
                 assert twin.sealed() == AWAY
-                with pytest.raises(StoreError, match="being moved"):
+                with pytest.raises(StoreSealed, match="being moved"):
                     queued(twin)
-                with pytest.raises(StoreError, match="being moved"):
+                with pytest.raises(StoreSealed, match="being moved"):
                     line.post(worker, [], Ask(worker, ("default",), 1), now=NOW)
                     answered(line)
         finally:
@@ -153,12 +154,73 @@ class Sealing:
         done = replace(AWAY, done=True)
         store.seal(done)
         assert store.sealed() == done
-        with pytest.raises(StoreError, match="were moved to postgresql://here/shop"):
+        with pytest.raises(StoreSealed, match="were moved to postgresql://here/shop") as refused:
             queued(store)
+        assert refused.value.for_good
         with pytest.raises(StoreError, match="were moved to"):
             store.seal(replace(AWAY, id="another"))
-        assert store.unseal("another") is False
+        assert store.unseal(replace(AWAY, id="another")) is False
         assert store.sealed() == done
+
+    def test_what_is_done_seals_no_store_whose_move_was_given_up(self, store: Store) -> None:
+        done = replace(AWAY, done=True)
+        store.seal(AWAY)
+        store.unseal(AWAY)
+        with pytest.raises(StoreError, match="was given up meanwhile"):
+            store.seal(done)
+        assert store.sealed() is None
+        queued(store)
+        store.seal(AWAY)
+        store.seal(done)
+        store.seal(done)
+        assert store.sealed() == done
+
+    def test_a_run_that_takes_over_alone_may_end_the_move(self, store: Store) -> None:
+        first, second = replace(AWAY, run="0001 a"), replace(AWAY, run="0002 b")
+        with pytest.raises(StoreError, match="was given up meanwhile"):
+            store.seal(second)  # there is nothing to take over
+        store.seal(first)
+        store.seal(second)
+        for late in (first, replace(first, done=True), replace(AWAY, run="0002 a")):
+            with pytest.raises(StoreError, match="another `rota move` goes on"):
+                store.seal(late)
+        assert store.unseal(first) is False
+        assert store.sealed() == second
+        done = replace(second, done=True)
+        store.seal(done)
+        with pytest.raises(StoreError, match="has ended this move meanwhile"):
+            store.seal(replace(AWAY, run="0003 c"))
+        assert store.unseal(second) is False
+        assert store.sealed() == done
+        assert store.unseal(done) is True
+        queued(store)
+
+    def test_a_target_is_taken_over_sealed_or_not(self, store: Store) -> None:
+        store.seal(replace(HERE, run="0002 b"))
+        store.seal(replace(HERE, run="0003 c"))
+        with pytest.raises(StoreError, match="another `rota move` goes on"):
+            store.seal(replace(HERE, run="0002 b"))
+        assert store.unseal(replace(HERE, run="0002 b")) is False
+        assert store.unseal(replace(HERE, run="0003 c")) is True
+
+    def test_of_an_end_and_a_giving_up_at_once_one_stands(self, store: Store) -> None:
+        done = replace(AWAY, done=True)
+
+        def end(twin: Store) -> bool:
+            with suppress(StoreError):
+                twin.seal(done)
+                return True
+            return False
+
+        def give_up(twin: Store) -> bool:
+            return twin.unseal(AWAY)
+
+        for _ in range(5):
+            store.seal(AWAY)
+            ended, given_up = at_once(store, [end, give_up])
+            assert ended is not given_up
+            assert store.sealed() == (done if ended else None)
+            store.unseal(done)
 
     def test_a_sealed_store_keeps_all_that_was_let_in_before(self, store: Store) -> None:
         sealed = Event()
@@ -168,7 +230,7 @@ class Sealing:
             for _ in range(10_000):
                 try:
                     told += ids(put(twin, new(), new()))
-                except StoreError:
+                except StoreSealed:
                     return told
             raise AssertionError("nothing was refused")
 

@@ -66,8 +66,6 @@ class Workers:
         store.leave(second, now=NOW)
         assert (state(store, claimed.id), row(store, claimed.id).worker) == (State.RUNNING, first)
 
-    # -- leaving --------------------------------------------------------------------------------
-
     def test_a_worker_that_leaves_hands_its_jobs_back_without_using_an_attempt(self, store: Store) -> None:
         worker, other = join(store), join(store)
         held = [running(store, worker, max_attempts=1) for _ in range(3)]
@@ -105,8 +103,6 @@ class Workers:
         store.leave(new_id(), now=NOW)
         assert (store.workers(), state(store, id)) == ([], State.QUEUED)
 
-    # -- reconciling ----------------------------------------------------------------------------
-
     def test_reconciling_puts_back_what_the_worker_never_heard_of(self, store: Store) -> None:
         worker, other = join(store), join(store)
         kept, unheard, theirs = running(store, worker), running(store, worker, max_attempts=1), running(store, other)
@@ -136,8 +132,6 @@ class Workers:
         running(store, join(store))
         assert store.reconcile(new_id(), [], now=NOW) == 0
 
-    # -- resting --------------------------------------------------------------------------------
-
     def test_a_resting_worker_is_seen_asleep(self, store: Store) -> None:
         worker, other = join(store, now=NOW), join(store, now=NOW + 1)
         store.rest(worker, True)
@@ -156,8 +150,6 @@ class Workers:
         worker = join(store)
         store.rest(worker, True)
         assert [seen.lease_until for seen in store.workers()] == [NOW + LEASE]
-
-    # -- declaring ------------------------------------------------------------------------------
 
     def test_the_last_declaration_of_a_task_counts(self, store: Store) -> None:
         store.declare([TaskRow("a", "one", 1, 5), TaskRow("b", "two", -2, 9)])

@@ -11,9 +11,7 @@
 
 local worker, ids, kinds, needs, sizes, overrides, names, slots, at_once, limit = unpack(input, 2, 11)
 
-local AGAIN = 60000000 -- a room that holds jobs is looked at after so long, whatever else happens
 local KEEP = 3600000000 -- the last start of a rate is remembered for so long beyond its interval, in case the rate becomes slower
-local SPARE = 100 -- so many places of a room, or half of them where that is less, are for jobs that begin at once
 
 if call('HEXISTS', WORKERS, worker) == 0 then return done(pack(nil)) end
 if other_overrides(overrides) then return done(pack(false)) end
@@ -30,7 +28,7 @@ local function room(place)
       local open, most = opens_at(is.size, is, is.running, is.started) == now, is.size[1]
       if most then
         is.left = open and most - is.running or 0
-        is.left_ahead = math.max(math.floor(most / 2), most - SPARE) - is.running
+        is.left_ahead = most_ahead(most) - is.running
       else
         is.left, is.left_ahead = open and 1 or 0, 0
       end
@@ -63,7 +61,7 @@ local candidates = {}
 fetch(ids)
 for number, id in ipairs(ids) do
   local job = load(id)
-  if job and job[STATE] == 'queued' then 
+  if job and job[STATE] == 'queued' then
     candidates[#candidates + 1] = {id = id, job = job, kind = kind(kinds[number]), needs = needs[kinds[number]]}
   end
 end

@@ -14,6 +14,7 @@ if row then
     local id, claim, progress = report[1], report[2], report[3]
     local job = load(id)
     if not (job and job[STATE] == 'running' and job[WORKER] == worker and job[CLAIM] == claim) then
+      if not job then vanish(worker, id) end
       lost[#lost + 1] = id
     else
       if progress then

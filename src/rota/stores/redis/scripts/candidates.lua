@@ -13,7 +13,6 @@
 
 local worker, queues, limit, names, sizes, overrides, openings, slots, wider = unpack(input, 2, 10)
 
-local AGAIN = 60000000 -- a room that holds jobs is looked at after so long, whatever else happens
 local OPENED, FREED, TOGETHER = 100, 200, 1000 -- rooms in an opening, jobs of a room and a queue, jobs in this script
 
 local factors, asked = {}, {}
@@ -35,31 +34,47 @@ local function lines_of(room, tasks)
   return by_queue
 end
 
--- Queue again the first so many jobs in these lines, which are of one queue.
-local function free(room, queue, line_names, many)
+-- Take the first so many jobs off these lines, which are of one queue, and queue them again. Answers how many these were, and how
+-- many ids had no job any more: somebody may delete keys by hand.
+local function free_first(room, queue, line_names, many)
   local ids, taken = first_in_line('held', line_names, many)
   for key, of_it in pairs(taken) do
     call('ZREMRANGEBYRANK', key, 0, of_it - 1)
     count_held(room, queue, lines[key].name:sub(#queue + 2, -#room - 2), -of_it)
   end
+  local gone = 0
   fetch(ids)
   for _, id in ipairs(ids) do
     local job = load(id)
-    if job and job[STATE] == 'held' then -- somebody may delete keys by hand
+    if not job then
+      bury(id)
+      gone = gone + 1
+    elseif job[STATE] == 'held' then
       count(job, -1)
       job[STATE] = 'queued'
       place(id, job)
       save(id, job)
     end
   end
-  freed = freed + #ids
+  return #ids - gone, gone
+end
+
+-- The same up to so many, however many are gone before them. Answers whether there may be more that are gone.
+local function free(room, queue, line_names, many)
+  local looked, let, gone = 0, 0, 0
+  repeat
+    let, gone = free_first(room, queue, line_names, many)
+    freed, looked, many = freed + let, looked + let + gone, many - let
+  until gone == 0 or many == 0 or looked >= TOGETHER
   elsewhere = elsewhere or not asked[queue]
+  return gone > 0 and many > 0
 end
 
 -- Free what a room may have room for, and answer when to look at it again, and when time opens it. One of a limit that this
 -- worker does not know, although it knows the tasks, holds nobody any more.
 local function open(room)
   local is, many, tasks = look_into(room)
+  if is.held == 0 then damaged() end -- one that holds nobody is not looked at
   local size = sizes[is.name]
   local opening, look = opens_at(size, is, is.running, is.started), now + AGAIN
   if not size then
@@ -72,7 +87,9 @@ local function open(room)
     look = math.min(look, opening)
   end
   if many then
-    for queue, line_names in pairs(lines_of(room, tasks)) do free(room, queue, line_names, many) end
+    for queue, line_names in pairs(lines_of(room, tasks)) do
+      if free(room, queue, line_names, many) then look = now end
+    end
   end
   return look, opening
 end
@@ -114,17 +131,30 @@ if (#rooms > 0 and opened < openings) or limit == 0 then
   return done(told(#rooms > 0, {}))
 end
 
-local jobs = {}
-local ids, taken = first_in_line('queued', queues, limit)
-fetch(ids)
-for _, id in ipairs(ids) do
-  local job = load(id)
-  if job then
-    local args = job[ARGS]
-    if args == true then args = call('HGET', texts_key(id), ARGS) end
-    jobs[#jobs + 1] = {id, job[TASK], args}
-  else -- somebody deleted keys by hand
-    for key in pairs(taken) do call('ZREM', key, id) end
+-- The first so many queued jobs, and whether ids had none any more, as somebody deleted keys by hand: those are taken out.
+local function first_queued(many)
+  local jobs, gone = {}, false
+  local ids, taken = first_in_line('queued', queues, many)
+  fetch(ids)
+  for _, id in ipairs(ids) do
+    local job = load(id)
+    if job then
+      local args = job[ARGS]
+      if args == true then args = call('HGET', texts_key(id), ARGS) end
+      jobs[#jobs + 1] = {id, job[TASK], args}
+    else
+      for key in pairs(taken) do call('ZREM', key, id) end
+      bury(id)
+      gone = true
+    end
   end
+  return jobs, gone
+end
+
+local jobs, gone = first_queued(limit)
+for _ = 1, 10 do
+  if not gone then break end
+  first_queued(math.max(limit, 500)) -- others of them are near
+  jobs, gone = first_queued(limit)
 end
 return done(told(false, jobs))

@@ -1,5 +1,6 @@
 -- Jobs with all that belongs to each, in the order of their ids: [now, after, limit, bytes]. Fewer where they have more bytes
--- than that together, but one at least. Answers each with its attempts. It only reads.
+-- than that together, but one at least. Answers the id to go on behind where it met none that is there, and nil else; and the
+-- jobs, each with its attempts. It only reads.
 
 local after, limit, most = input[2], input[3], input[4]
 local told, weight = {}, 0
@@ -14,4 +15,5 @@ for _, id in ipairs(ids) do
     told[#told + 1] = whole
   end
 end
-return done(list(told))
+local none = #told == 0 and #ids == limit -- somebody deleted keys by hand
+return done(array(2) .. pack(none and ids[#ids] or nil) .. list(told))

@@ -14,6 +14,7 @@ for _, id in ipairs(due) do
     promoted = promoted + 1
   else
     remove(SCHEDULED, id)
+    if not job then bury(id) end
   end
 end
 

@@ -14,6 +14,7 @@ for _, id in ipairs(ids) do
     deleted = deleted + 1
   else
     remove(key, id)
+    if not job then bury(id) end
   end
 end
 return done(record(deleted, #ids == limit))

@@ -1,4 +1,5 @@
--- Forget up to so many rooms of limits that nothing holds on to: [now, many]. Answers how many were met.
+-- Forget up to so many rooms of limits that nothing holds on to: [now, many]. Answers how many were met. Rooms that are to be
+-- looked at later than any claim says are looked at now: the clock was set back since.
 
 local LATER = 3600000000 -- one that something holds on to is looked at again after so long
 
@@ -9,5 +10,8 @@ for _, room in ipairs(rooms) do
   else
     forget_room(room)
   end
+end
+for _, name in ipairs(call('SMEMBERS', HOLDING)) do
+  if call('ZCOUNT', looks_key(name), string.format('%.0f', now + 2 * AGAIN), '+inf') > 0 then look_at_limit(name) end
 end
 return done(pack(#rooms))

@@ -81,36 +81,50 @@ local function finish_rest()
     if job and job[STATE] == 'running' and job[WORKER] == worker and job[CLAIM] == claim then
       finish(id, job, unpack(ended, 3, 13))
     else
+      if not job then vanish(worker, id) end
       stale[#stale + 1] = id
     end
   end
 end
 
--- Claim jobs that were taken off their lines, save those that are gone: somebody may delete keys by hand.
-local function claim(ids)
-  local moved, manners, alike = {}, {}, not places and manner(worker)
+-- Claim these jobs up to one of the tasks to keep, and answer how many of them are to leave their lines: those too that are gone,
+-- for somebody may delete keys by hand.
+local function claim(ids, kept)
+  local moved, manners, alike, many = {}, {}, not places and manner(worker), #ids
   fetch(ids)
-  for _, id in ipairs(ids) do
+  for number, id in ipairs(ids) do
     local packed = known[id]
     local head, claims
     if packed then head, claims = heading(packed) end
     if head then
       local how = alike or manners[head]
       if not how then
-        how = manner(worker, places[cmsgpack.unpack(head)])
+        local task = cmsgpack.unpack(head)
+        how = kept[task] and 'kept' or manner(worker, places[task])
         manners[head] = how
+      end
+      if how == 'kept' then
+        many = number - 1
+        break
       end
       claimed[#claimed + 1] = begin_plain(running, id, packed, claims, how)
       moved[head] = (moved[head] or 0) + 1
     elseif packed then
       local job = load(id)
+      if kept[job[TASK]] then
+        many = number - 1
+        break
+      end
       claimed[#claimed + 1] = begin(worker, id, job, alike or manner(worker, places[job[TASK]]))
+    else
+      bury(id)
     end
   end
   count_plain(moved, 'queued', 'running')
   for head, how in pairs(manners) do
     if how.places then take_places(how.places, moved[head]) end
   end
+  return many
 end
 
 -- Let none into a room for so long from now.
@@ -118,26 +132,35 @@ local function close(room, span)
   remember(room, now + span, 'closed', math.max(now + span, look_into(room).closed or 0))
 end
 
--- Whether all rooms are far from full, as sizes are that were set at run time where there are such.
-local function are_ample()
+-- The tasks of which a claim must look at each job, as a room that they need is not far from full, of sizes that were set at run
+-- time where there are such. Answers nil where a room is to be looked at first, which may let in who was held before.
+local function tasks_to_look_at()
   settle_rooms()
-  for _, each in ipairs(rooms) do
+  local names, scarce, found = {}, {}, {}
+  for number, each in ipairs(rooms) do
     local room, most, enough = look_into(room_of(each)), tonumber(call('HGET', LIMITS, each[1])), each[3]
-    if most then enough = math.max(math.floor(most / 2), most - 100) - limit end
-    if room.running > enough or room.held > 0 or (room.closed or 0) > now then return false end
+    if most then enough = most_ahead(most) - limit end
+    names[number] = each[1]
+    scarce[room_of(each)] = room.running > enough or room.held > 0 or (room.closed or 0) > now
   end
-  return true
+  if #due_rooms(names, worker, 1) > 0 then return nil end
+  for task, needed in pairs(places) do
+    for _, place in ipairs(needed) do found[task] = found[task] or scarce[room_of(place)] end
+  end
+  return found
 end
 
 if #succeeded > 0 then finish_plain() end
 if #ends > 0 then finish_rest() end
 for _, each in ipairs(closes or {}) do close(room_of(each), each[3]) end
-if limit > 0 and call('HEXISTS', WORKERS, worker) == 1 and (not rooms or are_ample()) then
+local kept = limit > 0 and call('HEXISTS', WORKERS, worker) == 1 and (not rooms and {} or tasks_to_look_at())
+if kept then
   repeat
     local wanted = limit - #claimed
     local ids, taken = first_in_line('queued', queues, wanted)
-    for key, many in pairs(taken) do call('ZREMRANGEBYRANK', key, 0, many - 1) end
-    claim(ids)
-  until #ids < wanted or #claimed == limit
+    local many = claim(ids, kept)
+    if many < #ids then taken = many > 0 and select(2, first_in_line('queued', queues, many)) or {} end
+    for key, first in pairs(taken) do call('ZREMRANGEBYRANK', key, 0, first - 1) end
+  until many < wanted or #claimed == limit
 end
 return done(array(2) .. pack(stale) .. list(claimed))

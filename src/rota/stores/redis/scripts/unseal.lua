@@ -1,5 +1,5 @@
--- Lift a seal: [now, id]. Answers whether there was one with this id. It works beneath a seal.
+-- Lift a seal: [now, text]. Answers whether it was this very one. It works beneath a seal.
 
-local there = call('HGET', SEAL, 'id') == input[2]
+local there = call('HGET', SEAL, 'text') == input[2]
 if there then call('DEL', SEAL) end
 return done(pack(there))

@@ -7,7 +7,9 @@ local function done(packed)
     for task, states in pairs(tasks) do
       for state, by in pairs(states) do
         local name = queue .. '\0' .. task .. '\0' .. state
-        if by ~= 0 and call('HINCRBY', COUNTS, name, by) <= 0 then call('HDEL', COUNTS, name) end
+        local many = by ~= 0 and call('HINCRBY', COUNTS, name, by)
+        if many and many <= 0 then call('HDEL', COUNTS, name) end
+        if many and many < 0 then damaged() end
       end
     end
   end

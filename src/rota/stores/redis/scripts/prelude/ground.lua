@@ -19,7 +19,7 @@ local SEAL = base .. ':seal'
 
 -- Where the store is sealed nothing changes, save by scripts that say of themselves that they work beneath a seal.
 local sealed = call('HGET', SEAL, 'words')
-if sealed then return redis.error_reply('SEALED ' .. sealed) end
+if sealed then return redis.error_reply(sealed) end
 
 -- Where memory has run out the server lets nothing grow, save for a script that wrote something before: here nothing, first of
 -- all. So workers keep their leases and end what they run, and jobs can be deleted, while those that say that they take memory
@@ -44,8 +44,6 @@ local PLAIN_HEAD = string.char(0x90 + DUE)
 local PLACED = '\211\0\0\0\0\0\0' -- a whole number of 64 bits begins so, which is written with two more bytes
 
 local FINAL = {succeeded = true, failed = true, cancelled = true}
-
--- -- packing ------------------------------------------------------------------------------------
 
 -- The head of an array of so many packed values that follow.
 local function array(many)
@@ -74,8 +72,6 @@ local function in_pieces(command, key, members)
   end
 end
 
--- -- keys ---------------------------------------------------------------------------------------
-
 local function job_key(id) return base .. ':job:' .. id end
 
 local function texts_key(id) return base .. ':texts:' .. id end
@@ -91,11 +87,28 @@ local KEYED = base .. ':keyed'
 
 local function keyed(key, id) return key .. '\0' .. id end
 
-local ALL, KEYS_HELD, COUNTS = base .. ':all', base .. ':keys', base .. ':counts'
-local SCHEDULED, SLEEPERS, RING = base .. ':scheduled', base .. ':sleepers', base .. ':ring'
+local ALL = base .. ':all'
+
+local COUNTS = base .. ':counts'
+
+local KEYS_HELD = base .. ':keys'
+
+-- What is known of keys that were deleted: since when something is not as it was left, who sees to it and was last seen to, when
+-- it began, how far it is and when it came there, and when all was put right and how much of it.
+local DAMAGE = base .. ':damage'
+
+local function damaged() call('HSET', DAMAGE, 'since', now) end
+
+local SCHEDULED = base .. ':scheduled'
+
+local SLEEPERS = base .. ':sleepers'
+
+local RING = base .. ':ring'
+
+local LEASES = base .. ':leases'
 
 -- The strangers are workers that are not known, of whom jobs that run came in from another store.
-local WORKERS, LEASES, STRANGERS = base .. ':workers', base .. ':leases', base .. ':strangers'
+local WORKERS, STRANGERS = base .. ':workers', base .. ':strangers'
 
 -- Workers that sleep and would run the next job that comes in, with the queues that they serve.
 local OFFERS = base .. ':offers'

@@ -120,7 +120,9 @@ end
 
 -- The unfinished job that has the key of this one, if there is one.
 local function holder(job)
-  return job[KEY] and call('HGET', KEYS_HELD, job[TASK] .. '\0' .. job[KEY])
+  local id = job[KEY] and call('HGET', KEYS_HELD, job[TASK] .. '\0' .. job[KEY])
+  if id and not known[id] and call('EXISTS', job_key(id)) == 0 then return nil end -- its key was deleted
+  return id
 end
 
 -- Have a job hold its key from now on.
@@ -148,6 +150,13 @@ local function forget(id, job)
   remove(ALL, id)
   known[id], unsaved[id] = false, nil
   call('DEL', job_key(id), texts_key(id), attempts_key(id))
+end
+
+-- Forget an id whose job is gone, as its key was deleted, and have the rest seen to.
+local function bury(id)
+  remove(ALL, id)
+  call('DEL', texts_key(id), attempts_key(id))
+  damaged()
 end
 
 -- Remember how an attempt ended that did not succeed.

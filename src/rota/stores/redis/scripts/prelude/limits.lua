@@ -1,5 +1,11 @@
 -- What a claim under limits asks of rooms.
 
+-- A room that holds jobs is looked at after so long, whatever else happens.
+local AGAIN = 60000000
+
+-- The last hundred places of a room, or half of them where that is less, are for jobs that begin at once: how many come before.
+local function most_ahead(most) return math.max(math.floor(most / 2), most - 100) end
+
 -- From when a room of a size has room, [most at once] or [nil, spacing of starts]: now where it has some; nil where a running
 -- job must end first. Nobody waits for a clock that was set back.
 local function opens_at(size, room, running, started)

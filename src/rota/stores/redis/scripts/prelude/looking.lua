@@ -31,11 +31,15 @@ local function group_of(packed)
   return task, queue
 end
 
--- Those who may have running jobs.
+-- Those who may have running jobs: who is known, who came in with jobs, and whose row was deleted while the lease stands.
 local function running_workers()
-  local workers = call('HKEYS', WORKERS)
-  for _, stranger in ipairs(call('SMEMBERS', STRANGERS)) do
-    if call('HEXISTS', WORKERS, stranger) == 0 then workers[#workers + 1] = stranger end
+  local workers, among = call('HKEYS', WORKERS), {}
+  for _, worker in ipairs(workers) do among[worker] = true end
+  for _, others in ipairs({call('SMEMBERS', STRANGERS), call('ZRANGE', LEASES, 0, -1)}) do
+    for _, worker in ipairs(others) do
+      if not among[worker] then workers[#workers + 1] = worker end
+      among[worker] = true
+    end
   end
   return workers
 end

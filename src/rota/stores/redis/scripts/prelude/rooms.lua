@@ -68,6 +68,7 @@ local function settle_rooms()
       local many = by ~= 0 and call('HINCRBY', key, field, by)
       if many and many <= 0 then
         call('HDEL', key, field)
+        if many < 0 then damaged() end
         if field == 'held' then let_go(room) end
         fewer = true
       elseif many == by then

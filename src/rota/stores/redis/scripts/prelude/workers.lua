@@ -3,10 +3,26 @@
 -- The fields of its row that scripts know. What it holds is a set, its lease a score, and whether it sleeps another set.
 local NAME, LEASE, STARTED, WORKER_FIELDS = 1, 7, 9, 10
 
+-- Forget a job that this worker runs and whose key was deleted: what it is stands with its worker as well.
+local function vanish(worker, id)
+  known[id] = call('HGET', running_key(worker), id)
+  local job = known[id] and load(id)
+  if job and job[STATE] == 'running' and job[WORKER] == worker then
+    if holder(job) ~= id then -- another has come to hold its key
+      if job[KEY] then remove(KEYED, keyed(job[KEY], id)) end
+      job[KEY] = nil
+    end
+    displace(id, job)
+    forget(id, job)
+  end
+  known[id] = false
+end
+
 -- A job that this worker runs; nil where the set of those is wrong, which is mended.
 local function owned(worker, id)
   local job = load(id)
   if job and job[STATE] == 'running' and job[WORKER] == worker then return job end
+  if not job then vanish(worker, id) end
   stop(running_key(worker), id)
 end
 

@@ -1,0 +1,111 @@
+"""However many threads, coroutines and workers there are in a process, it opens few connections to Redis, and leaves none."""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+
+import pytest
+
+from redis_servers import RedisServer, serving
+from rota import Limit, Rota, State
+from working import eventually, working
+
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
+
+THREADS, COROUTINES, EACH = 50, 200, 10
+MOST = 4
+"""What an app opens at once, unless it is told otherwise."""
+OF_A_WORKER = 5
+"""What an idle worker holds, as the guide has it."""
+IN_ALL = MOST + 3 * OF_A_WORKER
+
+
+@pytest.fixture
+def frail() -> Iterator[RedisServer]:
+    with serving(appendonly="no") as server:
+        yield server
+
+
+@contextmanager
+def watched(server: RedisServer) -> Iterator[list[int]]:
+    """How many clients there were, each time that somebody looked until the end of the block."""
+    seen: list[int] = []
+    over = threading.Event()
+
+    def look() -> None:
+        while not over.wait(0.002):
+            seen.append(len(server.clients()))
+
+    watcher = threading.Thread(target=look)
+    watcher.start()
+    try:
+        yield seen
+    finally:
+        over.set()
+        watcher.join()
+
+
+def test_threads_and_coroutines_share_a_few_connections_beside_those_of_workers(frail: RedisServer) -> None:
+    assert frail.clients() == {}
+    with Rota(frail.url()) as app:
+
+        @app.task
+        def plain(number: int) -> None: ...
+
+        @app.task(concurrency=Limit(3))
+        async def narrow(number: int) -> None: ...
+
+        async def enqueue_and_look() -> list[str]:
+            jobs = await asyncio.gather(*(plain.aenqueue(number) for number in range(COROUTINES)))
+            await asyncio.gather(*(job.arefresh() for job in jobs))
+            return [job.id for job in jobs]
+
+        def enqueue_and_wait(number: int) -> list[str]:
+            jobs = [(plain, narrow)[number % 2].enqueue(each) for each in range(EACH)]
+            return [job.wait(60).id for job in jobs]
+
+        with (
+            watched(frail) as seen,
+            working(app, concurrency=16),
+            working(app),
+            working(app),
+            ThreadPoolExecutor(THREADS) as pool,
+        ):
+            waiting = pool.map(enqueue_and_wait, range(THREADS))
+            ids = asyncio.run(enqueue_and_look())
+            ids += [id for each in waiting for id in each]
+            eventually(lambda: app.stats().states[State.SUCCEEDED] == THREADS * EACH + COROUTINES)
+            eventually(lambda: len(frail.clients()) <= IN_ALL)
+        assert len(set(ids)) == THREADS * EACH + COROUTINES
+        assert 3 * OF_A_WORKER <= max(seen) <= IN_ALL
+        eventually(lambda: len(frail.clients()) <= MOST)
+    eventually(lambda: frail.clients() == {})
+
+
+def test_an_idle_worker_holds_five_and_one_app_that_enqueues_from_one_thread_another(frail: RedisServer) -> None:
+    with Rota(frail.url()) as app:
+
+        @app.task
+        def plain() -> None: ...
+
+        plain.enqueue()
+        assert len(frail.clients()) == 1
+        with working(app, concurrency=100):
+            eventually(lambda: app.stats().states[State.SUCCEEDED] == 1)
+            eventually(lambda: len(frail.clients()) == OF_A_WORKER)
+    eventually(lambda: frail.clients() == {})
+
+
+def test_each_size_that_is_set_holds(frail: RedisServer) -> None:
+    """Also for apps that are opened and closed again and again."""
+    for most in (1, 2, 7):
+        with Rota(frail.url(), max_size=most) as app, watched(frail) as seen, ThreadPoolExecutor(30) as pool:
+            list(pool.map(lambda _, app=app: app.named("plain").enqueue(), range(300)))
+        assert 1 <= max(seen) <= most
+        eventually(lambda: frail.clients() == {})
+    with frail.client() as client:
+        assert client.zcard("{rota}:all") == 900

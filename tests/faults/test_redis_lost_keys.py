@@ -1,0 +1,217 @@
+"""Somebody deletes keys of Redis by hand while workers run and sleep: nothing hangs, and what is left adds up again."""
+
+from __future__ import annotations
+
+import json
+import sys
+from collections import Counter
+from collections.abc import Iterator
+from pathlib import Path
+from types import ModuleType
+
+import pytest
+from click.testing import CliRunner
+from kit import PATIENCE, Fleet, all_final, ended
+from redis import Redis
+
+from accounts import account, starts
+from redis_servers import RedisServer, serving
+from rota import Job, Rota
+from rota.cli.group import rota
+from rota.errors import JobNotFound
+from rota.model import Filter, State
+from working import eventually
+
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
+
+EACH = 100
+"""How many jobs lose their keys in each state."""
+BUSY = 1_500
+
+
+@pytest.fixture
+def frail() -> Iterator[RedisServer]:
+    """A server in which the test may delete what it likes."""
+    with serving(appendonly="no") as server:
+        yield server
+
+
+@pytest.fixture
+def url(frail: RedisServer) -> str:
+    return frail.url()
+
+
+@pytest.fixture
+def keys(frail: RedisServer) -> Iterator[Redis]:
+    with frail.client() as client:
+        yield client
+
+
+def deleted(keys: Redis, ids: list[str]) -> int:
+    """Delete the keys of these jobs, and say how many were there."""
+    return int(keys.delete(*("{rota}:job:" + id.replace("-", "") for id in ids)))
+
+
+def mend(app: Rota) -> None:
+    """What workers do once a minute."""
+    app.store.prune({}, 1)
+
+
+def numbers(app: Rota) -> dict[tuple[str, str, State], int]:
+    """How many jobs there are, as they are counted."""
+    return {(count.queue, count.task, count.state): count.jobs for count in app.stats().counts}
+
+
+def there(app: Rota) -> dict[tuple[str, str, State], int]:
+    """The same of all that are found."""
+    return dict(Counter((row.queue, row.task, row.state) for row in app.store.find(Filter(), 100_000)))
+
+
+def ids_of(jobs: list[Job[object]]) -> list[str]:
+    return [job.id for job in jobs]
+
+
+def test_a_hundred_jobs_of_each_state_whose_keys_are_deleted_under_load_keep_no_other_from_its_end(
+    app: Rota, fleet: Fleet, frail: RedisServer, keys: Redis, tmp_path: Path
+) -> None:
+    """The waiting of those who wait for such a job ends."""
+    go = tmp_path / "go"
+    done = app.named("quick").enqueue_many([()] * 2 * EACH)
+    first = fleet.worker(lease=30, poll=0.5, queues=["default"])
+    eventually(lambda: all_final(app, ids_of(done)), within=PATIENCE)
+    fleet.worker(lease=30, concurrency=2 * EACH, queues=["long"])
+    running = app.named("auntil").using(queue="long").enqueue_many([(str(go),)] * 2 * EACH)
+    scheduled = app.named("quick").using(delay=3.0).enqueue_many([()] * 2 * EACH)
+    aside = app.named("quick").using(queue="aside").enqueue_many([()] * 2 * EACH)
+    eventually(lambda: {job.status for job in app.jobs(task="auntil", limit=1_000)} == {State.RUNNING}, within=PATIENCE)
+    limited = fleet.program("fault_limited", json.dumps({"lease": 30, "poll": 0.5, "queues": ["limited"], "concurrency": 4}))
+    held = app.named("pair").using(queue="limited", max_attempts=50).enqueue_many([()] * 8 * EACH)
+    busy = app.named("nap").enqueue_many([(0.001,)] * BUSY)
+    eventually(lambda: starts(fleet.ledger) > 4 * EACH, within=PATIENCE)
+    eventually(lambda: len(app.store.find(Filter((State.HELD,)), 1_000)) > EACH, within=PATIENCE)
+
+    still_held = [row.id for row in app.store.find(Filter((State.HELD,)), EACH)]
+    still_queued = [row.id for row in app.store.find(Filter((State.QUEUED,), task="nap"), EACH)]
+    victims = [*(each[number].id for each in (done, running, scheduled, aside) for number in range(EACH))]
+    gone = [*victims, *still_held, *still_queued]
+    assert deleted(keys, gone) >= 5 * EACH  # a few may have ended meanwhile, which is as good
+    for id in (victims[0], victims[EACH], victims[2 * EACH], victims[3 * EACH], still_held[0]):
+        with pytest.raises(JobNotFound):
+            app.get(id).wait(PATIENCE)
+    with pytest.raises(JobNotFound):
+        running[0].wait(PATIENCE)
+
+    more = app.named("quick").enqueue_many([()] * 200)
+    go.touch()
+    helper = fleet.worker(lease=30, queues=["aside"])
+    left = [id for job in (*done, *running, *scheduled, *aside, *held, *busy, *more) if (id := job.id) not in set(gone)]
+    eventually(lambda: len(app.store.get(left[:500])) == 500 and all_final(app, left), within=PATIENCE)
+    found = account(app, left, fleet.ledger)
+    assert (found.states, found.repeated) == ({State.SUCCEEDED: len(left)}, {})
+
+    mend(app)
+    assert numbers(app) == there(app)
+    assert {state for _, _, state in numbers(app)} == {State.SUCCEEDED}
+    assert app.limits() == []
+    assert [*keys.scan_iter("{rota}:queued*"), *keys.scan_iter("{rota}:held*")] == []
+    assert ended([first, limited, helper])
+    assert "Traceback" not in fleet.logs()
+
+
+@pytest.mark.parametrize(
+    "name",
+    ["queued:0:default", "queued", "scheduled", "counts", "all", "keys", "workers", "leases", "sleepers", "offers", "running"],
+)
+def test_a_whole_key_that_is_deleted_under_load_costs_no_job(
+    app: Rota, fleet: Fleet, frail: RedisServer, keys: Redis, name: str, tmp_path: Path
+) -> None:
+    go = tmp_path / "go"
+    long = app.named("until").using(max_attempts=9).enqueue(str(go))
+    jobs = app.named("nap").using(max_attempts=9).enqueue_many([(0.002,)] * 1_000)
+    late = app.named("quick").using(delay=2.0, max_attempts=9).enqueue_many([()] * 50)
+    keyed = [app.named("quick").using(key=f"{number}", delay=1.0).enqueue() for number in range(20)]
+    workers = [fleet.worker(lease=1.5, poll=0.5) for _ in range(2)]
+    eventually(lambda: starts(fleet.ledger) > 200, within=PATIENCE)
+    if name == "running":
+        assert sum(keys.delete(f"{{rota}}:running:{worker.id}") for worker in app.workers()) > 0
+    else:
+        keys.delete(f"{{rota}}:{name}")
+    go.touch()
+    ids = ids_of([long, *jobs, *late, *keyed])
+    eventually(lambda: mend(app) or all_final(app, ids), within=PATIENCE)
+    done = account(app, ids, fleet.ledger, server_crashed=True)
+    assert done.states == {State.SUCCEEDED: len(ids)}
+    eventually(lambda: mend(app) or numbers(app) == there(app))
+    assert app.named("quick").enqueue().wait(PATIENCE).status is State.SUCCEEDED
+    eventually(lambda: len(app.workers()) == 2)
+    assert ended(workers)
+    assert app.workers() == []
+    assert "Traceback" not in fleet.logs()
+
+
+@pytest.mark.parametrize("name", ["room:concurrency of pair\0", "rooms", "held", "holding", "looks:concurrency of pair"])
+def test_what_a_limit_goes_by_is_deleted_under_load_and_it_holds_again(
+    app: Rota, fleet: Fleet, frail: RedisServer, keys: Redis, name: str
+) -> None:
+    jobs = app.named("pair").using(max_attempts=50).enqueue_many([()] * 300)
+    options = json.dumps({"lease": 30, "poll": 0.5, "concurrency": 4})
+    workers = [fleet.program("fault_limited", options) for _ in range(2)]
+    eventually(lambda: starts(fleet.ledger) > 20, within=PATIENCE)
+    assert keys.delete(f"{{rota}}:{name}") == 1
+    eventually(lambda: mend(app) or all_final(app, ids_of(jobs)), within=PATIENCE)
+    done = account(app, ids_of(jobs), fleet.ledger)
+    assert (done.states, done.repeated) == ({State.SUCCEEDED: 300}, {})
+    mend(app)
+    assert app.limits() == []
+    assert numbers(app) == there(app)
+    assert ended(workers)
+    assert "Traceback" not in fleet.logs()
+
+
+def test_a_server_that_is_emptied_under_workers_that_run_and_sleep_is_worked_on_from_then(
+    app: Rota, fleet: Fleet, frail: RedisServer, keys: Redis, tmp_path: Path
+) -> None:
+    go = tmp_path / "go"
+    long = app.named("until").enqueue(str(go))
+    busy = fleet.worker(lease=3, concurrency=1)
+    eventually(lambda: starts(fleet.ledger) == 1, within=PATIENCE)
+    asleep = fleet.worker(lease=3, poll=600, queues=["other"])
+    eventually(lambda: keys.exists("{rota}:offers"), within=PATIENCE)
+    waiting = app.named("quick").enqueue_many([()] * 200)
+    keys.flushdb()
+    for job in (long, waiting[0]):
+        with pytest.raises(JobNotFound):
+            job.wait(PATIENCE)
+    eventually(lambda: len(app.workers()) == 2, within=PATIENCE)
+    go.touch()
+    for queue in ("default", "other"):
+        assert app.named("quick").using(queue=queue).enqueue().wait(PATIENCE).status is State.SUCCEEDED
+    mend(app)
+    assert numbers(app) == there(app)
+    assert ended([busy, asleep])
+    assert "Traceback" not in fleet.logs()
+
+
+def test_looks_and_changes_go_on_and_a_check_says_that_keys_were_deleted(
+    app: Rota, keys: Redis, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    module = ModuleType("shop_of_lost_keys")
+    module.app = app  # type: ignore[attr-defined]
+    monkeypatch.setitem(sys.modules, "shop_of_lost_keys", module)
+    jobs = ids_of(app.named("quick").enqueue_many([()] * EACH))
+    assert deleted(keys, jobs[: EACH // 2]) == EACH // 2
+
+    def said(*command: str, status: int = 0) -> str:
+        told = CliRunner().invoke(rota, [*command, "--app", "shop_of_lost_keys:app"], prog_name="rota")
+        assert told.exit_code == status, f"{command}: {told.output}\n{told.exception!r}"
+        return told.output
+
+    assert {each["id"] for each in json.loads(said("jobs", "--json", "--limit", "1000"))["jobs"]} == set(jobs[EACH // 2 :])
+    for command in ("stats", "top --once", "queues", "jobs", "limits"):
+        said(*command.split())
+    said("jobs", "show", jobs[0], status=1)
+    app.purge()
+    assert f"{EACH // 2} jobs are gone" in " ".join(said("check", status=1).split())
+    assert numbers(app) == {("default", "quick", State.QUEUED): EACH // 2}
+    said("jobs", "cancel", "--status", "queued", "--yes")
+    assert numbers(app) == {("default", "quick", State.CANCELLED): EACH // 2}

@@ -1,0 +1,36 @@
+"""Short ways into a store in Postgres, for tests of what is its alone."""
+
+from __future__ import annotations
+
+import psycopg
+
+from rota.clock import SECOND
+from rota.ids import new_id
+from rota.model import NewJob, WorkerRow
+from rota.stores.base import Store
+from rota.stores.postgres import PostgresDatabase
+from rota.stores.postgres_pool import Plans
+from rota.stores.sql import SqlStore
+
+
+def job(**fields: object) -> NewJob:
+    return NewJob(new_id(), "t", "q", "[]", **fields)  # type: ignore[arg-type]
+
+
+def worker(store: Store) -> str:
+    row = WorkerRow(new_id(), "w", "h", 1, None, [], 1, 60 * SECOND, "1")
+    store.join(row)
+    return row.id
+
+
+def database_of(store: Store) -> PostgresDatabase:
+    assert isinstance(store, SqlStore)
+    assert isinstance(store._database, PostgresDatabase)
+    return store._database
+
+
+def connection_of(store: Store, plans: Plans = "kept") -> psycopg.Connection[tuple[object, ...]]:
+    """The connection that the store uses next for what is planned so."""
+    database = database_of(store)
+    with database._pool.session(database._queries, plans) as session:
+        return session.driver()

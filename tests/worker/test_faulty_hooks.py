@@ -1,0 +1,172 @@
+"""Hooks that raise, take long or hang are in nobody's way."""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+import time
+from collections import Counter
+from collections.abc import Iterator
+
+import pytest
+
+from rota import CurrentJob, FailedAttempt, Rota, State
+from rota.clock import SECOND
+from rota.worker import Worker
+from working import eventually, working
+
+PATIENCE = 30.0
+
+
+def test_what_hooks_raise_stops_neither_the_worker_nor_other_hooks(app: Rota, caplog: pytest.LogCaptureFixture) -> None:
+    told: list[str] = []
+
+    @app.on_success
+    def wrong(job: CurrentJob, result: object) -> None:
+        raise SystemExit(3)
+
+    @app.on_success
+    async def awaited(job: CurrentJob, result: object) -> None:
+        raise asyncio.CancelledError
+
+    app.on_success(lambda job, result: told.append(job.id))
+    task = app.task(name="t")(lambda: None)
+    with working(app):
+        jobs = task.enqueue_many([()] * 3)
+        eventually(lambda: len(told) == 3)
+    assert sorted(told) == sorted(job.id for job in jobs)
+    assert caplog.text.count("the on_success hook") == 6
+
+
+@pytest.mark.parametrize("why", ["its time is up", "it is cancelled", "the worker shuts down"])
+def test_a_body_does_not_begin_once_its_attempt_is_over(app: Rota, go: threading.Event, why: str) -> None:
+    """A hook before it took that long."""
+    begun, passed = threading.Event(), threading.Event()
+    bodies: list[str] = []
+
+    @app.around
+    def slow(job: CurrentJob) -> Iterator[None]:
+        begun.set()
+        eventually(lambda: job._run.stop)  # not by `should_stop`, which would notice it for the body
+        go.wait(PATIENCE)
+        try:
+            yield
+        finally:
+            passed.set()
+
+    @app.task(name="t", timeout=0.2 if why == "its time is up" else None, max_attempts=1)
+    def t() -> None:
+        bodies.append("ran")
+
+    expected = {"its time is up": State.FAILED, "it is cancelled": State.CANCELLED, "the worker shuts down": State.QUEUED}
+    with working(app) as worker:
+        job = t.enqueue()
+        assert begun.wait(PATIENCE)
+        if why == "its time is up":
+            job.wait(PATIENCE)
+        elif why == "it is cancelled":
+            job.cancel()
+        else:
+            worker.request_stop(PATIENCE)
+        go.set()
+        assert passed.wait(PATIENCE)
+    assert (job.refresh().status, bodies) == (expected[why], [])
+
+
+def test_a_hook_that_hangs_keeps_neither_jobs_nor_the_lease_nor_the_end_from_coming(
+    app: Rota, go: threading.Event, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+) -> None:
+    monkeypatch.setattr("rota.worker.hooks._FAREWELL", 0.1)
+    hanging = threading.Event()
+    threads: list[threading.Thread] = []
+
+    @app.on_failure
+    def hangs(job: CurrentJob, failure: FailedAttempt) -> None:
+        threads.append(threading.current_thread())
+        hanging.set()
+        go.wait(PATIENCE)
+
+    app.task(name="bad", max_attempts=1)(lambda: 1 / 0)
+    good = app.task(name="good")(lambda: None)
+    with working(app, lease=5.0) as worker:
+        app.send("bad")
+        assert hanging.wait(PATIENCE)
+        [row] = app.workers()
+        assert {job.wait(PATIENCE).status for job in good.enqueue_many([()] * 20)} == {State.SUCCEEDED}
+        eventually(lambda: app.workers()[0].lease_until > row.lease_until + SECOND)
+        assert worker.id == row.id
+        bad = app.send("bad").wait(PATIENCE)
+        stopping = time.monotonic()
+    assert time.monotonic() - stopping < PATIENCE
+    assert bad.status is State.FAILED
+    assert "a hook has not returned; 1 ends after that one are told to no hook" in caplog.text
+    go.set()
+    threads[0].join(PATIENCE)
+    assert len(threads) == 1
+
+
+def test_while_a_hook_hangs_what_is_too_much_is_left_out_and_that_is_told(
+    app: Rota, go: threading.Event, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+) -> None:
+    monkeypatch.setattr("rota.worker.hooks.MOST", 5)
+    told: list[str] = []
+
+    @app.on_success
+    def hangs(job: CurrentJob, result: object) -> None:
+        told.append(job.id)
+        go.wait(PATIENCE)
+
+    task = app.task(name="t")(lambda: None)
+    with working(app):
+        task.enqueue()
+        eventually(lambda: told)
+        for job in task.enqueue_many([()] * 20):
+            job.wait(PATIENCE)
+        eventually(lambda: "from now on they are not told" in caplog.text)
+        go.set()
+        eventually(lambda: "ends were told to none" in caplog.text)
+    assert len(told) == 6
+    assert "hooks return again: 15 ends were told to none" in caplog.text
+
+
+@pytest.mark.parametrize("store_url", ["sqlite", "postgres"], indirect=True)
+def test_a_worker_claims_no_faster_than_its_hooks_keep_up(
+    app: Rota, go: threading.Event, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("rota.worker.hooks.BEHIND", 20)
+    monkeypatch.setattr("rota.worker.hooks.STUCK", PATIENCE)
+    told: Counter[str] = Counter()
+
+    @app.on_success
+    def busy(job: CurrentJob, result: object) -> None:
+        go.wait(PATIENCE)
+        told[job.id] += 1
+
+    task = app.task(name="t")(lambda: None)
+    jobs = task.enqueue_many([()] * 2000)
+    with working(app, poll=600):
+        eventually(lambda: (states := app.stats().states)[State.RUNNING] == 0 and 0 < states[State.QUEUED] < 2000)
+        go.set()
+        eventually(lambda: len(told) == len(jobs))
+    assert told == Counter({job.id: 1 for job in jobs})
+
+
+def test_what_waits_for_hooks_is_told_before_the_worker_ends(app: Rota, go: threading.Event) -> None:
+    told: list[str] = []
+
+    @app.on_success
+    def slow(job: CurrentJob, result: object) -> None:
+        go.wait(PATIENCE)
+        told.append(job.id)
+
+    task = app.task(name="t")(lambda: None)
+    worker = Worker(app)
+    worker.start()
+    jobs = task.enqueue_many([()] * 10)
+    for job in jobs:
+        job.wait(PATIENCE)
+    worker.request_stop(0)
+    eventually(lambda: app.workers() == [])
+    go.set()
+    worker.stop()
+    assert sorted(told) == sorted(job.id for job in jobs)
