@@ -120,8 +120,9 @@ def measure(session: Session, contenders: list[Contender], options: argparse.Nam
         for step in MEASURES:
             if step.name not in options.only:
                 continue
-            for number in range(min(options.rounds, step.rounds or options.rounds)):
-                turns = [c for c in contenders if c.store == store and number < c.rounds and step.who(c)]
+            rounds = min(options.rounds, step.rounds or options.rounds)
+            for number in range(rounds if options.quick or not step.quick else 3 * rounds):
+                turns = [c for c in contenders if c.store == store and (step.quick or number < c.rounds) and step.who(c)]
                 for contender in turns if number % 2 == 0 else reversed(turns):
                     try:
                         step.act(session, contender)

@@ -33,9 +33,6 @@ class Results:
 
     def get(self, store: str, figure: str, contender: str) -> float | None:
         """The median of a figure's samples; some figures are made from others'."""
-        if figure == "floor":
-            floors = [self.get(store, f"floor {batch}", contender) for batch in (100, 500)]
-            return max((floor for floor in floors if floor), default=None)
         if figure == "bulk seconds":
             bulk = self.get(store, "bulk", contender)
             return bulk and BULK / bulk
@@ -45,6 +42,14 @@ class Results:
                 return percentile(values, share) if values else None
         values = self.samples.get((store, figure, contender))
         return statistics.median(values) if values else None
+
+    def ratio(self, store: str, figure: str, contender: str, other_figure: str, other: str) -> float | None:
+        """The median of one figure over another within each round, for the machine may be faster in the next."""
+        each = self.samples.get((store, figure, contender)), self.samples.get((store, other_figure, other))
+        if each[0] and each[1]:
+            return statistics.median(one / two for one, two in zip(*each, strict=False))
+        one, two = self.get(store, figure, contender), self.get(store, other_figure, other)
+        return one / two if one and two else None
 
     def best_peer(self, store: str, figure: str) -> str | None:
         """The peer whose figure is best; Rota is no peer of itself."""

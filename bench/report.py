@@ -39,9 +39,10 @@ LEGEND = (
     "Jobs of an empty body drained a second by one and by two worker processes (5,000 and 20,000 queued beforehand); "
     "jobs enqueued a second one by one, by 32 coroutines at once and in bulk; milliseconds from the call of enqueue to the "
     "body's first line on an idle worker, with the call's own median in brackets; seconds from starting the worker command to "
-    "the first body; seconds that the import adds; an idle worker's share of a core, its memory, and the commands it sends "
-    "to Redis a second; bytes of Redis's memory that a queued job takes. "
-    "Medians over the rounds, in which the contenders took turns. "
+    "the first body; seconds that the import adds; an idle worker's share of a core, its memory in MB of "
+    "10⁶ bytes, and the commands it sends to Redis a second; bytes of Redis's memory that a queued job takes. "
+    "Medians over the rounds, in which the contenders took turns; "
+    "targets are medians of the ratio within a round. "
     "Those that are slow had fewer jobs to do and sat out some rounds: rates are compared, not totals."
 )
 

@@ -25,6 +25,8 @@ class Measure:
     who: Callable[[Contender], bool] = lambda contender: True
     rounds: int | None = None
     """How often at the most, however many rounds are asked for."""
+    quick: bool = False
+    """Whether it is over so soon that no contender sits out, and that it has three times as many rounds."""
 
 
 @dataclass

@@ -54,7 +54,7 @@ FEW, MANY, HEAPS, MANY_BY_TWO = "throughput 5000 x1", "throughput 20000 x1", "th
 POSTGRES = (
     ratio("postgres", "5,000 jobs, one worker: twice pgqueuer", FEW, 2.0, FEW, "pgqueuer"),
     ratio("postgres", "20,000 jobs, one worker: twice pgqueuer", MANY, 2.0, MANY, "pgqueuer"),
-    ratio("postgres", "5,000 jobs: 70 % of the store's floor", FEW, 0.7, "floor"),
+    ratio("postgres", "one worker: 70 % of what claims and finishes alone reach", "beside the floor", 0.7, "floor"),
     ratio("postgres", "two workers more than pgqueuer's two", MANY_BY_TWO, 1.0, MANY_BY_TWO, "pgqueuer"),
     ratio("postgres", "a transaction held open elsewhere: 80 %", "held with", 0.8, "held without"),
     against_best("postgres", "enqueue one by one: no slower than the best peer", "enqueue", 1.0),
@@ -157,12 +157,7 @@ def judge(results: Results) -> list[Verdict]:
 
 
 def _value(target: Target, results: Results) -> float | None:
-    mine = results.get(target.store, target.figure, "rota")
-    if target.against is None or mine is None:
-        return mine
-    if target.of == BEST_PEER:
-        best = results.best_peer(target.store, target.against)
-        other = best and results.get(target.store, target.against, best)
-    else:
-        other = results.get(target.store, target.against, target.of)
-    return mine / other if other else None
+    if target.against is None:
+        return results.get(target.store, target.figure, "rota")
+    of = results.best_peer(target.store, target.against) if target.of == BEST_PEER else target.of
+    return of and results.ratio(target.store, target.figure, "rota", target.against, of)

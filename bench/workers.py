@@ -45,8 +45,6 @@ class Run:
     def python(self) -> str:
         return str(programs(self.contender) / "python")
 
-    # -- the adapter script -------------------------------------------------------------------------
-
     def start(self, command: str, *arguments: int, **environ: str) -> subprocess.Popen[str]:
         """Start a sub-command of the adapter."""
         return subprocess.Popen(
@@ -61,8 +59,6 @@ class Run:
     def answers(self, command: str, *arguments: int, **environ: str) -> list[dict[str, float]]:
         """Run a sub-command to its end and return what it answered. Raises `Broken`."""
         return collect(self.start(command, *arguments, **environ), command)
-
-    # -- workers ------------------------------------------------------------------------------------
 
     @contextmanager
     def workers(self, n: int = 1, gate: bool = False) -> Iterator[list[subprocess.Popen[bytes]]]:

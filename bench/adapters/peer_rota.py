@@ -44,9 +44,6 @@ def setup() -> None:
     app.store.open()
 
 
-# -- jobs come in -----------------------------------------------------------------------------------
-
-
 def enqueue(n: int) -> None:
     script.one_by_one(noop.enqueue, n)
 
@@ -86,9 +83,6 @@ def wake() -> None:
     stamped.enqueue(1)
 
 
-# -- one job of each kind, which the bench multiplies -------------------------------------------------
-
-
 def one_queued() -> None:
     noop.enqueue()
 
@@ -100,9 +94,6 @@ def one_scheduled() -> None:
 def one_finished() -> None:
     nap.enqueue()
     app.drain()
-
-
-# -- the store alone --------------------------------------------------------------------------------
 
 
 def join(store: Store) -> None:

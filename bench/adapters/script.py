@@ -42,9 +42,6 @@ def wait_at_gate() -> None:
     sys.stdin.readline()
 
 
-# -- one by one -------------------------------------------------------------------------------------
-
-
 def one_by_one(send: Callable[[], object], n: int) -> None:
     """Time `n` calls, one after the other."""
     for _ in range(WARM_UP):
@@ -92,9 +89,6 @@ async def aall_at_once(send: Callable[[int], Awaitable[object]], n: int) -> None
     start = time.monotonic_ns()
     await send(n)
     answer(start=start, end=time.monotonic_ns(), jobs=n)
-
-
-# -- latency ----------------------------------------------------------------------------------------
 
 
 def pauses(n: int) -> list[float]:

@@ -10,7 +10,9 @@ CALLERS = 32
 
 def one_by_one(session: Session, contender: Contender) -> None:
     with session.run(contender) as run:
-        session.note(contender, "enqueue", rate(run.answers("enqueue", session.size(2_000, 500))))
+        # Where no disk is waited for, so few would be measured for a fifth of a second.
+        jobs = session.size(2_000, 500) * (5 if contender.store == "redis" else 1)
+        session.note(contender, "enqueue", rate(run.answers("enqueue", jobs)))
 
 
 def many_callers(session: Session, contender: Contender) -> None:
@@ -27,7 +29,7 @@ def bulk(session: Session, contender: Contender) -> None:
 
 
 MEASURES = (
-    Measure("enqueue", one_by_one),
-    Measure("enqueue", many_callers, lambda contender: contender.asynchronous),
+    Measure("enqueue", one_by_one, quick=True),
+    Measure("enqueue", many_callers, lambda contender: contender.asynchronous, quick=True),
     Measure("bulk", bulk, lambda contender: contender.bulk),
 )

@@ -19,4 +19,4 @@ def act(session: Session, contender: Contender) -> None:
         session.note(contender, figure, *(wait[key] / 1e6 for wait in waits))
 
 
-MEASURE = Measure("latency", act)
+MEASURE = Measure("latency", act, quick=True)

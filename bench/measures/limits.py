@@ -20,6 +20,8 @@ RUNNING = {
 }
 RUNNING["postgres"] = RUNNING["sqlite"] = f"select count(*) < {MANY + 10} from rota_history"
 """True while jobs wait or run beside those that stay held; to look for these among the others would take long."""
+SETTLED = {"postgres": ["vacuum (analyze)", "checkpoint"], "sqlite": ["vacuum"], "redis": []}
+"""What a database has done by itself for jobs that have been held for a while."""
 
 
 def under_limits(contender: Contender, app: str) -> Contender:
@@ -41,8 +43,8 @@ def beside_held(session: Session, contender: Contender) -> None:
         session.note(contender, "beside no held jobs", drain(run, MANY))
     with session.run(limited) as run:
         run.answers("held_by_full", session.size(HEAPS_HELD, MANY_HELD))
-        if contender.store != "redis":
-            run.place.run("vacuum")  # they have been held for a while
+        for statement in SETTLED[contender.store]:
+            run.place.run(statement)
         session.note(contender, "beside many held jobs", drain(run, MANY))
 
 
@@ -53,7 +55,7 @@ def out_of_held(session: Session, contender: Contender) -> None:
 
 
 MEASURES = (
-    Measure("limits", far_from_full, is_rota),
-    Measure("limits", beside_held, is_rota, rounds=2),
-    Measure("limits", out_of_held, is_rota, rounds=2),
+    Measure("limits", far_from_full, is_rota, quick=True),
+    Measure("limits", beside_held, is_rota),
+    Measure("limits", out_of_held, is_rota),
 )
