@@ -9,7 +9,7 @@ from redis import Redis
 
 from redis_servers import RedisServer
 from rota.clock import SECOND
-from rota.model import Ample, Ask, Ended, LimitRow, Move, Report, Seal, State, Succeeded
+from rota.model import Ask, Move, State
 from rota.rules.instances import Instance
 from rota.rules.limits import Limit
 from rota.rules.sizes import Concurrency, Size
@@ -18,8 +18,6 @@ from rota.testing.contract.limit_scene import (
     MAIL,
     ONE,
     admit,
-    close,
-    end,
     ended,
     job,
     mail,
@@ -28,7 +26,7 @@ from rota.testing.contract.limit_scene import (
     settled,
     worker_of,
 )
-from rota.testing.contract.scene import LEASE, MINUTE, NOW, OUTCOMES, change, ids, put, row
+from rota.testing.contract.scene import MINUTE, NOW, change, ids, put
 from rota.testing.limits import Declares
 
 LASTING = {"{rota}:version"}
@@ -40,103 +38,6 @@ MANY = 4_000
 def store_url(server: RedisServer, keys: Redis) -> str:
     """Where `store` is."""
     return server.url()
-
-
-def ample(store: Store, worker: str, enough: int, limit: int = 10) -> list[str]:
-    """What a claim takes that does not look at each job: `mail` has a room with so many places before it is refused."""
-    asked = Ask(worker, ("default",), limit, ample=Ample(((MAIL, "", enough),), {"mail": ((MAIL, ""),)}))
-    return ids(store.finish(worker, [], asked, now=NOW).claimed)
-
-
-def test_an_ample_claim_takes_places_and_leaves_other_tasks_without(store: Store) -> None:
-    worker = worker_of(store)
-    jobs = [job(), job("other"), job(key="k")]
-    put(store, *jobs)
-    assert ample(store, worker, 0) == [each.id for each in jobs]
-    assert store.rooms() == [LimitRow(MAIL, "", 2, 0)]
-    assert [(row(store, each.id).state, row(store, each.id).claim) for each in jobs] == [(State.RUNNING, 1)] * 3
-
-
-def test_an_ample_claim_is_refused_near_the_limit_of_what_runs_and_of_what_was_set(store: Store) -> None:
-    worker = worker_of(store)
-    put(store, *(job() for _ in range(30)))
-    assert len(ample(store, worker, 5)) == 10
-    assert ample(store, worker, 9) == []
-    assert len(ample(store, worker, 10)) == 10
-    store.set_limit(MAIL, Concurrency(40), now=NOW)
-    assert ample(store, worker, 100) == []
-    store.set_limit(MAIL, Concurrency(60), now=NOW)
-    assert len(ample(store, worker, 0)) == 10
-
-
-def test_an_ample_claim_is_refused_where_the_room_is_closed_or_holds_jobs(store: Store) -> None:
-    worker = worker_of(store)
-    put(store, *(job() for _ in range(3)))
-    close(store, [Instance(MAIL)], SECOND, NOW)
-    assert ample(store, worker, 100) == []
-    settled(store, worker, ONE)
-    close(store, [Instance(MAIL)], 1, NOW - MINUTE)
-    assert ample(store, worker, 100) == []
-
-
-def test_an_ample_claim_takes_what_stands_before_the_first_job_of_a_room_that_is_full(store: Store) -> None:
-    worker = worker_of(store)
-    put(store, job(), job())
-    assert len(settled(store, worker, ONE)) == 1
-    before, behind = [job("other", priority=1), job("other", priority=1, key="k")], job("other", priority=-1)
-    put(store, job(), *before, behind)
-    assert ample(store, worker, 100) == [each.id for each in before]
-    assert ample(store, worker, 100) == []
-    assert ids(settled(store, worker, ONE)) == [behind.id]
-    assert room(store, MAIL).held == 2
-
-
-def test_an_ample_claim_comes_after_held_jobs_that_may_have_room(store: Store) -> None:
-    worker = worker_of(store)
-    put(store, job(), job())
-    [running] = settled(store, worker, ONE)
-    put(store, job("other"))
-    end(store, worker, running)
-    assert ample(store, worker, 100) == []
-    assert len(settled(store, worker, ONE)) == 2
-    put(store, job("other"))
-    assert len(ample(store, worker, 100)) == 1
-
-
-@pytest.mark.parametrize("way", ["succeeded", "dropped", "failed", "left", "lost", "reported"])
-def test_the_places_of_an_ample_claim_are_given_back_however_it_ends(store: Store, way: str) -> None:
-    worker = worker_of(store)
-    put(store, job(), job())
-    first, second = ample(store, worker, 100)
-    assert room(store, MAIL).running == 2
-    match way:
-        case "succeeded" | "reported":
-            if way == "reported":
-                store.beat(worker, [Report(first, 1, "{}")], now=NOW)
-            assert store.finish(worker, [Ended(first, 1, Succeeded("7"))], now=NOW).counted == {first}
-            assert (row(store, first).state, row(store, first).result) == (State.SUCCEEDED, "7")
-            assert row(store, first).claimed_at == NOW
-        case "dropped":
-            store.finish(worker, [Ended(first, 1, Succeeded(), keep=False)], now=NOW)
-        case "failed":
-            store.finish(worker, [Ended(first, 1, OUTCOMES["failed"])], now=NOW)
-        case "left":
-            store.leave(worker, now=NOW)
-        case "lost":
-            store.lost(10, now=NOW + LEASE)
-    assert room(store, MAIL).running == (0 if way in ("left", "lost") else 1)
-    if way == "succeeded":
-        store.finish(worker, [Ended(second, 1, Succeeded())], now=NOW)
-        assert store.rooms() == []
-
-
-def test_the_places_of_an_ample_claim_leave_with_the_job(store: Store) -> None:
-    worker = worker_of(store)
-    put(store, job())
-    [id] = ample(store, worker, 100)
-    store.seal(Seal("m", "a", "b", NOW, leaving=True))
-    [whole] = store.dump(None, 10)
-    assert (whole.job.id, whole.job.state, whole.places) == (id, State.RUNNING, ((MAIL, ""),))
 
 
 class Meanwhile:

@@ -17,7 +17,7 @@ from rota.rules.instances import Instance
 from rota.rules.sizes import Concurrency, Rate, Size
 from rota.stores.database import Call, Row, Send
 from rota.stores.measuring import AGAIN, Asked, Rooms, lock_rooms
-from rota.stores.rows import as_json, claimed
+from rota.stores.rows import as_json, claimed, occupy_call
 
 _BATCH = 200
 """Candidates that are looked at together once one was held."""
@@ -177,7 +177,7 @@ def _writes(
         for job in claims:
             for room in places.get(job.id, ()):
                 noted.setdefault(room, {})[job.id] = job.claim
-        calls.append(("occupy", {"places": as_json([(*room, len(taken), taken) for room, taken in noted.items()])}))
+        calls.append(occupy_call(noted))
     if held:
         by = as_json({id: (room.limit, room.key) for id, room in held.items()})
         calls.append(("hold", {"ids": list(held), "held": by}))

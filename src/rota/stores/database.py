@@ -46,7 +46,6 @@ class Link(Protocol):
     """What a worker's line needs of a database: see `rota.stores.base.Line`. Owned by one thread."""
 
     ahead: int
-    ample: bool
 
     def send(self, calls: Sequence[Call], durable: bool) -> None:
         """Run these as one transaction; the answers come later, in the order of the transactions."""
@@ -71,6 +70,8 @@ class Database(Protocol):
     """Which queries and migrations are its own: `sqlite` or `postgres`."""
     looks_first: bool
     """Whether a read that finds nothing to do spares the others a lock."""
+    tallies: bool
+    """Whether workers count the places that their ample claims take, and tell of them; else these are noted as all are."""
     wades: bool
     """Whether a claim walks over jobs that are gone, as long as some transaction might still see them."""
 

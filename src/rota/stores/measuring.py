@@ -73,26 +73,27 @@ def lock_rooms(asked: Asked, concerned: Iterable[Instance], many: int, send: Sen
         return {}, Rooms({}, (), 0)
     declared = asked.limits.sizes({})
     wanted = {room: spare_for(many, declared.get(room.limit)) for room in rooms}
-    _, overrides, found = send([("lock_rooms", {"rooms": as_list(rooms)}), ("overrides", {}), _measure(wanted, asked.now)])
+    _, overrides, found = send([("lock_rooms", {"rooms": as_list(rooms)}), ("overrides", {}), measure(wanted, asked.now)])
     sizes = asked.sizes(overrides)
     if any(spare_for(many, sizes.get(room.limit)) < enough for room, enough in wanted.items()):
         wanted = {room: spare_for(many, sizes.get(room.limit)) for room in rooms}
-        [found] = send([_measure(wanted, asked.now)])
-    return sizes, _measured(found)
+        [found] = send([measure(wanted, asked.now)])
+    return sizes, measured(found)
 
 
 def count(rooms: Iterable[Instance], now: Micros | None, send: Send) -> Rooms:
     """What is so of these rooms, which are locked."""
-    [found] = send([_measure(dict.fromkeys(rooms, _NONE), now)])
-    return _measured(found)
+    [found] = send([measure(dict.fromkeys(rooms, _NONE), now)])
+    return measured(found)
 
 
-def _measure(enough: Mapping[Instance, int], now: Micros | None) -> Call:
-    """Rooms, and how many places may be noted in each before they are counted."""
+def measure(enough: Mapping[Instance, int], now: Micros | None) -> Call:
+    """The query that measures rooms, given how many places may be noted in each before they are counted."""
     return "measure", {"rooms": as_json([(room.limit, room.key, many) for room, many in enough.items()]), "now": now}
 
 
-def _measured(rows: Sequence[Row]) -> Rooms:
+def measured(rows: Sequence[Row]) -> Rooms:
+    """What the answer to `measure` says."""
     known = {
         Instance(name, key): Measured(Usage(taken if running is None else running, started_at, closed_until), opens_at, look_at)
         for name, key, started_at, closed_until, opens_at, look_at, taken, running, _, _ in rows

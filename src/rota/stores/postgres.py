@@ -107,6 +107,7 @@ def _schema(name: str) -> str:
 class PostgresDatabase:
     """A `Database` over a pool of connections."""
 
+    tallies = True
     wades = True
     looks_first = False
     kind = "postgres"

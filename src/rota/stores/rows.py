@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import assert_never
 
 import msgspec
@@ -151,6 +151,11 @@ def end_calls(worker: str, ends: Sequence[Ended], now: Micros | None) -> list[Ca
                 assert_never(never)
     written = (("succeed", succeed), ("fail", fail), ("drop", drop), ("put_back", back))
     return [(query, _batch(worker, which, now)) for query, which in written if which]
+
+
+def occupy_call(noted: Mapping[tuple[str, str], Mapping[str, int]]) -> Call:
+    """The query that notes places: by room, the claim by the id of each job that takes one."""
+    return "occupy", {"places": as_json([(*room, len(taken), taken) for room, taken in noted.items()])}
 
 
 def giving_back_calls(ends: Sequence[Ended], now: Micros | None, told: Iterable[tuple[str, str]] = ()) -> list[Call]:

@@ -19,11 +19,12 @@ _NOTHING = Tally({})
 class SqlLine:
     """A `Line` over a database's link."""
 
+    ample = True
+
     def __init__(self, database: Database) -> None:
         self._database = database
         self._link = database.line()
         self.ahead = self._link.ahead
-        self.ample = self._link.ample
         self._name = f"{time.monotonic_ns():020}"  # no moment: of a worker's lines a later one comes later in this order
         self._posted: deque[list[Call]] = deque()
 
@@ -87,7 +88,9 @@ def turn_calls(
     """
     calls = rows.end_calls(worker, ends, now)
     ample = None if ask is None else ask.ample
-    if tally is None and ample is not None:
+    if not database.tallies:
+        tally = None
+    elif tally is None and ample is not None:
         tally = _NOTHING
     if tally is not None:
         calls.insert(0, ("me", {"worker": worker}))
@@ -100,6 +103,8 @@ def turn_calls(
         calls.append(("ring", {}))
     if ask is not None and ample is not None and tally is not None:
         calls.append(rows.claim_amply_call(ask, ample, _NOTHING if tally.whole else tally, line, now))
+    elif ample is not None:
+        calls.append(("claim_amply", {"ask": ask, "now": now}))
     elif ask is not None and ask.limit > 0 and ask.queues:
         sure_of_nothing = not calls and database.looks_first and not database.read("peek", {"queues": list(ask.queues)})
         if not sure_of_nothing:

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
+from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING, TypeVar, cast
 from urllib.parse import unquote, urlsplit
 
 from rota.clock import Micros, machine_now
 from rota.errors import ConfigError, NotSupported
-from rota.model import Inserted, Migration, NewJob, Seal, Vitals
+from rota.model import Ask, Inserted, Migration, NewJob, Seal, Vitals
 from rota.stores import mounts, rows, versions
 from rota.stores.adding import add, chunked, settle
 from rota.stores.database import Call, Link, Params, Row, Run, Send
@@ -60,6 +61,7 @@ def open_memory(url: str = "memory://") -> SqlStore:
 class SqliteDatabase:
     """A `Database` over an engine that twins share: one writer, however many threads, because SQLite has but one."""
 
+    tallies = False
     wades = False
     looks_first = True
     kind = "sqlite"
@@ -216,6 +218,10 @@ _HEAVY = frozenset({"claim", "candidates"})
 
 
 def _answer(cursor: Cursor, query: str, params: Params) -> list[Row]:
+    if query == "claim_amply":
+        from rota.stores.sqlite_ample import claim_amply  # without limits nothing of them is loaded
+
+        return claim_amply(partial(_answer, cursor), cast(Ask, params["ask"]), cast(Micros | None, params["now"]))
     found = cursor.run(query, params)
     if query in _HEAVY and (lacking := [row[0] for row in found if row[3] is None]):
         heavy = {row[0]: row[1] for row in cursor.run("heavy", {"ids": lacking})}

@@ -266,6 +266,7 @@ class Ledger:
         """Write what ended, which gives back the places it took, and claim: after that, or beside it where there are plenty."""
         finishing = bool(handed)
         claiming = self._claiming
+        full = claiming.room() <= 0
         if line.ample and (ask := claiming.ample_ask(worker, finishing, limiting)) is not None:
             self._send(line, worker, handed, ask)
             return
@@ -275,6 +276,8 @@ class Ledger:
         if handed:
             if claiming.restraint.lets_wait(limiting):
                 self._send(line, worker, handed, None)
+                if full:  # what room it has got meanwhile is for the next turn, in which the claim may be ample
+                    return
             elif any(run.tallied for run, _ in handed):
                 self._send(line, worker, handed, None)  # a claim that came before it would find these places taken
                 self._lookout.look = True
