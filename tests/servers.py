@@ -126,6 +126,20 @@ class PostgresServer:
                 process.kill()
         psutil.wait_procs(family, timeout=30)
 
+    @contextmanager
+    def paused(self) -> Iterator[None]:
+        """All its processes stand still, while the system keeps their connections open."""
+        first = psutil.Process(self._pid())
+        first.suspend()
+        processes = [first, *first.children()]
+        try:
+            for process in processes:
+                process.suspend()
+            yield
+        finally:
+            for process in reversed(processes):  # the first one last: it clears away those that have ended
+                process.resume()
+
     def promote(self) -> None:
         """Have a standby take writes."""
         self._run("pg_ctl", "-w", "-D", str(self.data), "promote")

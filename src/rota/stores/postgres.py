@@ -297,8 +297,9 @@ class PostgresDatabase:
         return in_order(jobs, ordered, self._again(lambda session: self._insert_many(session, ordered, now)))
 
     def _insert_many(self, session: Session, jobs: Iterable[NewJob], now: Micros | None) -> list[Inserted]:
+        [[present]] = session.run("clock", {"now": now})  # first, for the driver would wait for a paused server without end
         with session.transaction():
-            [[[present]]] = session.send([bound(durable=True), ("clock", {"now": now})])
+            session.send([bound(durable=True)])
             answers: list[Inserted] = []
             ahead = Ahead(jobs)
             while (head := ahead.head) is not None:

@@ -118,6 +118,10 @@ _OF_CONNECTING = (
         "machine's name server answers",
     ),
     _known(
+        "nor on a new one",
+        "Postgres at {place} stands still ({said}): see whether it is paused or overloaded; what was sent may yet be done",
+    ),
+    _known(
         "timeout expired",
         "nothing answers at {place} ({said}): see that host and port are right, that no firewall is between, and that a pooler "
         "which is between reaches its server",

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from functools import partial
 from typing import Any, Literal, LiteralString
 
 import psycopg
@@ -66,7 +67,9 @@ class Pool:
                 raise
             connection.isolation_level = psycopg.IsolationLevel.READ_COMMITTED
             connection.adapters.register_loader("uuid", TextLoader)
-            return Wire(connection, pooled)
+            # Of several hosts it is this one that counts.
+            there = {"host": connection.info.host, "hostaddr": connection.info.hostaddr, "port": connection.info.port}
+            return Wire(connection, pooled, partial(_stands_still, self._url.conninfo, {**self._settings, **there}))
 
     def _set_up(self, connection: psycopg.Connection[tuple[object, ...]], plans: Plans) -> bool:
         """Set what a session keeps, and say whether there is none to keep it.
@@ -147,6 +150,15 @@ class Loan:
         self._pool.give_back(self._wire, self._lent_in, self._plans)
         if isinstance(error, psycopg.Error):
             raise self._pool.told(error) from error
+
+
+def _stands_still(conninfo: str, settings: Mapping[str, Any]) -> bool:
+    """Whether the server leaves a new connection without any answer; a refusal is one."""
+    try:
+        psycopg.connect(conninfo, **settings).close()
+    except psycopg.Error as error:
+        return isinstance(error, psycopg.errors.ConnectionTimeout)
+    return False
 
 
 _SET_UP: LiteralString = """

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import select
 from collections import deque
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from weakref import WeakSet
 
@@ -38,6 +38,9 @@ _WIRES: WeakSet[Wire] = WeakSet()
 _UNHEARD = ""
 """Stands among the results that are expected for one that nobody asked for."""
 
+_SILENCE = 5
+"""Seconds without a word from the server after which it is looked whether it stands still."""
+
 Made = tuple[str, Query, list[bytes | None]]
 """A query that is ready to be sent: its name, its text, and its parameters."""
 
@@ -56,9 +59,13 @@ class Wire:
     """A connection, used by one thread at a time. Errors are the driver's.
 
     `pooled` says that the server is another at each transaction, and so keeps no statement for the next time.
+    `stands_still` tells a server that is paused from one that works, or waits for a lock.
     """
 
-    def __init__(self, connection: psycopg.Connection[tuple[object, ...]], pooled: bool) -> None:
+    def __init__(
+        self, connection: psycopg.Connection[tuple[object, ...]], pooled: bool, stands_still: Callable[[], bool]
+    ) -> None:
+        self._stands_still = stands_still
         self._connection = connection
         self._libpq = connection.pgconn
         self._reader = Transformer(connection)
@@ -94,7 +101,7 @@ class Wire:
     @property
     def quiet(self) -> bool:
         """Whether the server said nothing that was not read: all that it tells an idle client is that it goes away."""
-        return not (self._poll.poll(0) if self._poll is not None else ready([self.socket], timeout=0)[0])
+        return not self._heard(0)
 
     def close(self) -> None:
         if not self.closed:
@@ -146,10 +153,8 @@ class Wire:
     def answers(self) -> list[list[Row]]:
         """Wait for the rows of each query of the oldest transaction under way. Raises what the server said to any of them."""
         while (found := self.answered()) is None:
-            if self._poll is not None:
-                self._poll.poll()
-            else:
-                ready([self._libpq.socket])
+            while not self._heard(_SILENCE):
+                self._check_server()
             self._take_in()
         return found
 
@@ -205,8 +210,21 @@ class Wire:
         """Send all that is to be sent. A server that answers meanwhile is listened to: it might wait for that."""
         socket = self._libpq.socket
         while self._libpq.flush():
-            if ready([socket], [socket])[0]:
+            readable, writable = ready([socket], [socket], _SILENCE)
+            if readable:
                 self._take_in()
+            elif not writable:
+                self._check_server()
+
+    def _heard(self, seconds: int) -> bool:
+        """Whether there is something to read, or comes within this time."""
+        return bool(self._poll.poll(seconds * 1000) if self._poll is not None else ready([self.socket], timeout=seconds)[0])
+
+    def _check_server(self) -> None:
+        """Give the connection up where its server is paused: that one's system answers keepalives, so none would end it."""
+        if self._stands_still() and self.quiet:
+            self.close()
+            raise psycopg.OperationalError("no answer on this connection, nor on a new one")
 
     def _take_in(self) -> None:
         """Who goes away often says why before, and that is worth more than that it has gone."""
