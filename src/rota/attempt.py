@@ -18,7 +18,7 @@ from rota.codec.wire import weigh
 from rota.context import CurrentJob, enter
 from rota.errors import ConfigError, LeaseLost
 from rota.model import Claimed, Ended, Failed, Failure, Outcome, Places, Succeeded
-from rota.rules.decide import End, Interrupted, Raised, Returned, Stopped, decide
+from rota.rules.decide import End, Interrupted, Raised, Stopped, decide
 from rota.signals import Signal
 from rota.task import Task
 
@@ -136,15 +136,14 @@ class Run:
             raise ConfigError(
                 f"finish_within got a result, and {self.task.name} keeps none: declare it with @app.task(keep_result=True)"
             )
-        kept = Returned() if result is UNSET else _kept(self, result)
+        success = Succeeded() if result is UNSET else _kept(self, result)
         self.finishing = True
         if self.ended is not None:
             raise LeaseLost(
                 f"job {self.job.id} ({self.job.task}) is not this body's any more: its attempt has ended without it, "
                 "so roll back what was done"
             )
-        self.result = kept.result
-        success = Succeeded(kept.result)
+        self.result = success.result
         return Ended(self.job.id, self.job.claim, success, self.took, places=self.places), self.progress
 
 
@@ -160,7 +159,7 @@ def perform(run: Run) -> Outcome:
         _check_awaited(run, value)
     except BaseException as error:  # noqa: BLE001  # SystemExit of a body must not end the worker, and is a failure like others
         return conclude(run, raised(run, error))
-    return conclude(run, returned(run, value))
+    return _succeeded(run, value)
 
 
 async def aperform(run: Run) -> Outcome:
@@ -182,7 +181,7 @@ async def aperform(run: Run) -> Outcome:
         _check_awaited(run, value)
     except BaseException as error:  # noqa: BLE001  # as above; a cancellation arrives here too
         return conclude(run, raised(run, error))
-    return conclude(run, returned(run, value))
+    return _succeeded(run, value)
 
 
 def perform_here(run: Run) -> Outcome:
@@ -219,23 +218,24 @@ def timed_out(run: Run) -> Raised:
     return Raised(error, failure_of(error))
 
 
-def returned(run: Run, value: object) -> Returned:
-    """The end of a body that returned. A result that cannot be stored is told and dropped: the work is done and stays so."""
-    if not run.task.keep_result:
-        return Returned()
-    return _kept(run, value, aloud=not run.finishing)  # else it counts only where that transaction was undone
+def _succeeded(run: Run, value: object) -> Succeeded:
+    """The outcome of a body that returned. A result that cannot be stored is told and dropped: the work stays done."""
+    aloud = not run.finishing  # else it counts only where that transaction was undone
+    success = _kept(run, value, aloud=aloud) if run.task.keep_result else Succeeded()
+    run.stop_clock()
+    return success
 
 
-def _kept(run: Run, value: object, *, aloud: bool = True) -> Returned:
+def _kept(run: Run, value: object, *, aloud: bool = True) -> Succeeded:
     try:
         result = run.task.signature.encode_result(value)
         weigh(result.encode(), run.task.desk.max_payload, f"the result of {run.task.name}")
-        return Returned(result)
+        return Succeeded(result)
     except Exception as error:  # noqa: BLE001  # the value's own code may raise anything
         with suppress(Exception):  # nor must a log that fails: the work is done
             if aloud:
                 log.warning("the result of %s (job %s) is not kept: %s", run.task.name, run.job.id, failure_of(error).message)
-        return Returned()
+        return Succeeded()
 
 
 def failed_to_run(run: Run, error: Exception) -> Outcome:
@@ -316,7 +316,7 @@ def _check_wanted(run: Run) -> None:
 
 def _check_awaited(run: Run, value: object) -> None:
     """Raise `TypeError` where the body returned work that is not done: a coroutine, or from a plain body any awaitable."""
-    if not hasattr(type(value), "__await__"):
+    if value is None or not hasattr(type(value), "__await__"):
         return
     if isinstance(value, Coroutine):
         value.close()  # or Python would warn that it was never awaited

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from rota.model import Again, Cancelled, Claimed, Closing, Failed, Failure, Outcome, Released, Snoozed, Succeeded
-from rota.rules.decide import Interrupted, Raised, Returned, Stopped, decide
+from rota.model import Again, Cancelled, Claimed, Closing, Failed, Failure, Outcome, Released, Snoozed
+from rota.rules.decide import Interrupted, Raised, Stopped, decide
 from rota.rules.limits import Declared, Limit, limits_of
 from rota.rules.retry import Asked, Fixed, Never
 from rota.signals import Abandon, Retry, Snooze
@@ -19,10 +19,6 @@ def job(claim: int = 1, excused: int = 0, max_attempts: int = 3) -> Claimed:
 
 def raised(error: BaseException, claimed: Claimed, policy: object = None) -> Outcome:
     return decide(Raised(error, NO), claimed, policy or Fixed(5), 0.5)  # type: ignore[arg-type]
-
-
-def test_a_body_that_returned_succeeded_on_any_attempt() -> None:
-    assert decide(Returned("7"), job(claim=3), Never(), 0.5) == Succeeded("7")
 
 
 def test_a_body_that_raised_is_tried_again_while_attempts_remain() -> None:

@@ -16,12 +16,6 @@ if TYPE_CHECKING:  # without limits nothing of them is loaded
     from rota.rules.limits import Declared
 
 
-class Returned(Struct, frozen=True):
-    """The body returned; `result` is its value as JSON where it is kept."""
-
-    result: str | None = None
-
-
 class Raised(Struct, frozen=True):
     """The body raised, or its arguments could not be read, or its time was up."""
 
@@ -39,15 +33,16 @@ class Interrupted(Struct, frozen=True):
     reason: str
 
 
-End = Returned | Raised | Stopped | Interrupted
+End = Raised | Stopped | Interrupted
 """How an attempt ended."""
 
 
 def decide(end: End, job: Claimed, policy: RetryPolicy, dice: float, limits: Sequence[Declared] = ()) -> Outcome:
-    """The outcome of an attempt. `dice` is a chance from 0 up to 1, for policies with jitter; `limits` are the task's own."""
+    """The outcome of an attempt whose body did not return.
+
+    `dice` is a chance from 0 up to 1, for policies with jitter; `limits` are the task's own.
+    """
     match end:
-        case Returned(result):
-            return Succeeded(result)
         case Stopped():
             return Cancelled()
         case Interrupted(reason):

@@ -148,9 +148,9 @@ class Crew:
         if os.getpid() != self._pid:
             end_fork(run.job.task, run.job.id, isinstance(outcome, Succeeded))
         with self._lock:
-            kept = self._has_slot(run)
-            self._stuck.discard(run)
-            self._owed.discard(run)
+            if not (kept := self._has_slot(run)):
+                self._stuck.discard(run)
+                self._owed.discard(run)
             if not self._end(run, outcome):
                 kept = run in self._blocked
                 self._blocked.discard(run)

@@ -35,13 +35,17 @@ class Recorder:
         self._app = app
         self._store = store
         self._hooks = hooks
+        self._keeps_successes = keeps(Succeeded(), app.settings.kept)
         self.resent = False
         """Whether an earlier try, whose answer was lost, may have written some of the outcomes that come next."""
 
     def ended(self, run: Run, outcome: Outcome) -> Ended:
         """The record of an attempt, as it crosses to the store."""
-        job, limiting = run.job, self._app.limiting
-        closing = None if limiting is None or isinstance(outcome, Succeeded) else limiting.closes(job, outcome)
+        job = run.job
+        if isinstance(outcome, Succeeded):
+            return Ended(job.id, job.claim, outcome, run.took, self._keeps_successes, run.places)
+        limiting = self._app.limiting
+        closing = None if limiting is None else limiting.closes(job, outcome)
         closes, closes_for = closing or ((), 0)
         return Ended(
             job.id, job.claim, outcome, run.took, keeps(outcome, self._app.settings.kept), run.places, closes, closes_for
