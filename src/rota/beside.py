@@ -42,6 +42,7 @@ class BesideOptions(TypedDict, total=False):
     concurrency: int
     lease: float | timedelta
     poll: float | timedelta
+    poll_minimum: float | timedelta
     shutdown_timeout: float | timedelta
     name: str | None
 
@@ -53,6 +54,7 @@ class Beside:
     - `concurrency`: how many bodies run at once.
     - `lease`: how long its jobs are its own after it was last heard of.
     - `poll`: it looks for work at least so often when nothing wakes it.
+    - `poll_minimum`: tasks with a rate shorten that time to their interval, but not below this.
     - `shutdown_timeout`: how long its end waits for running bodies before they are handed back, which uses no attempt.
     - `name`: what people call it; host and process id by default.
 
@@ -79,6 +81,7 @@ class Beside:
         concurrency: int = 4,
         lease: float | timedelta = 60.0,
         poll: float | timedelta = 1.0,
+        poll_minimum: float | timedelta = 0.05,
         shutdown_timeout: float | timedelta = 5.0,
         name: str | None = None,
     ) -> None:
@@ -90,6 +93,7 @@ class Beside:
             concurrency=concurrency,
             lease=lease,
             poll=poll,
+            poll_minimum=poll_minimum,
             shutdown_timeout=shutdown_timeout,
             name=name,
         )

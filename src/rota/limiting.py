@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from inspect import Signature, signature
 from typing import Any
 
-from rota.clock import SECOND
+from rota.clock import SECOND, Micros
 from rota.errors import NotSupported
 from rota.model import Again, Ample, Claimed, Closing, Failed, Outcome
 from rota.rules.instances import BadKey, Instance, by_name, instances_of
@@ -102,11 +102,11 @@ class Limiting:
 
         return min(most_ahead(limit.size.most) for limit in self._declared.values() if isinstance(limit.size, Concurrency))
 
-    def poll_within(self, seconds: float) -> float:
+    def poll_within(self, seconds: float, least: Micros) -> float:
         """How long a worker may sleep that would look for work each so many seconds: see `rules.admission.poll_within`."""
         from rota.rules.admission import poll_within
 
-        return poll_within(int(seconds * SECOND), [limit.size for limit in self._declared.values()]) / SECOND
+        return poll_within(int(seconds * SECOND), [limit.size for limit in self._declared.values()], least) / SECOND
 
     def check_store(self, store: Store) -> None:
         """Refuse a store that knows no limits. Raises `NotSupported`."""

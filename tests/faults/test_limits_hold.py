@@ -7,7 +7,7 @@ import random
 import time
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack
-from itertools import pairwise
+from itertools import combinations, pairwise
 from pathlib import Path
 from statistics import median
 
@@ -26,6 +26,7 @@ pytestmark = pytest.mark.slow
 STORES = ("sqlite", "postgres", "redis")
 LEASE = 1.5
 WORKERS = 6
+SLOTS = 4
 STRETCH = 60.0
 PER_SECOND = 8
 TENANTS = "abcdefgh"
@@ -80,7 +81,7 @@ class Trial:
         self.app.close()
 
     def start(self) -> Program:
-        worker = self.fleet.program("fault_limited", json.dumps({"lease": LEASE, "poll": 0.5, "concurrency": 4}))
+        worker = self.fleet.program("fault_limited", json.dumps({"lease": LEASE, "poll": 0.5, "concurrency": SLOTS}))
         self.started[worker.pid] = time.monotonic_ns()
         return worker
 
@@ -123,6 +124,10 @@ class Trial:
             assert most_at_once(of, self.killed) == 1, name
         for earlier, later in pairwise(sorted(claim_times([rows[job] for job, task in ids.items() if task == "spaced"]))):
             assert later - earlier >= SECOND // PER_SECOND
+        # The same without the store's word: who began within a stretch was claimed in it, or had a slot at its beginning.
+        began = sorted(line.monotonic / 1e9 for line in told if line.word == "start" and ids[line.job] == "spaced")
+        for (one, since), (other, until) in combinations(enumerate(began), 2):
+            assert other - one <= (until - since) * PER_SECOND + WORKERS * SLOTS
         # What a killed worker held comes back when its lease ends, so no task rests for longer than that and a little: as long
         # as a few workers take from their start to their first job, one after the other.
         first: dict[int, int] = {}

@@ -15,6 +15,7 @@ from rota import Limit, Retry, Rota
 from rota.clock import SECOND
 from rota.ids import new_id
 from rota.model import Ask, State, WorkerRow
+from rota.stores.sql import SqlStore
 from working import eventually, working
 
 PATIENCE = 30.0
@@ -336,3 +337,33 @@ def test_what_a_limit_held_runs_once_no_code_declares_it(app: Rota, store_url: s
     with working(later):
         assert second.wait(PATIENCE).status is State.SUCCEEDED
     assert first.refresh().status is State.RUNNING
+
+
+@pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
+def test_a_fast_rate_makes_an_idle_worker_look_no_more_often_than_its_poll_minimum(
+    app: Rota, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    app.task(name="fast", rate="100/s")(lambda: None)
+    looks: list[float] = []
+    admit = SqlStore.admit
+    monkeypatch.setattr(SqlStore, "admit", lambda *given: looks.append(time.monotonic()) or admit(*given))
+    with working(app, poll=600, poll_minimum=0.3):
+        eventually(lambda: len(looks) >= 12)  # the first ones follow its start
+    assert looks[11] - looks[8] >= 0.6
+
+
+def test_quick_jobs_that_are_claimed_ahead_and_slow_ones_together_keep_to_a_wide_limit(app: Rota) -> None:
+    crowd = Crowd()
+
+    @app.task(concurrency=40)
+    def wide(slow: bool) -> None:
+        with crowd.inside():
+            if slow:
+                eventually(lambda: crowd.most >= 20)
+                time.sleep(0.05)
+
+    jobs = wide.enqueue_many([(600 <= number < 750,) for number in range(1_200)])
+    with working(app, concurrency=4), working(app, concurrency=50):
+        assert {job.wait(PATIENCE).status for job in jobs} == {State.SUCCEEDED}
+    assert 20 <= crowd.most <= 40
+    assert not any(room.running for room in app.store.rooms())

@@ -32,6 +32,13 @@ if TYPE_CHECKING:
 )
 @click.option("--poll", type=duration, default="5s", show_default=True, help="The longest time between looks for work.")
 @click.option(
+    "--poll-minimum",
+    type=duration,
+    default="50ms",
+    show_default=True,
+    help="Tasks with a rate shorten --poll to their interval, but not below this.",
+)
+@click.option(
     "--shutdown-timeout",
     type=duration,
     default="30s",
@@ -82,6 +89,7 @@ def worker(
     concurrency: int,
     lease: float,
     poll: float,
+    poll_minimum: float,
     shutdown_timeout: float,
     name: str | None,
     processes: int | None,
@@ -145,6 +153,7 @@ def worker(
             concurrency=concurrency,
             lease=lease,
             poll=poll,
+            poll_minimum=poll_minimum,
             shutdown_timeout=shutdown_timeout,
             name=name if link is None else link.name,
         )

@@ -4,7 +4,9 @@
         keep_limits(store, examples=200, steps=20)
 
 Each claim must keep every bound, by what the machine itself knows of who runs and when whoever started; and once claims see
-nothing more to look at, nobody may wait whom no limit keeps.
+nothing more to look at, nobody may wait whom no limit keeps. In some sequences claims go on so after each step; in the
+others steps pile up between them.
+It is long because each kind of step is a method of one machine.
 """
 
 from __future__ import annotations
@@ -131,6 +133,8 @@ class LimitsMachine(RuleBasedStateMachine):
         self.store = store
         self.now = LimitsMachine.latest + 86_400 * SECOND  # no start of an earlier sequence counts any more
         self.code = CODES[0]
+        self.prompt = False
+        """Whether all that has room is claimed after each step."""
         self.overrides: dict[str, Size] = {}
         self.workers: list[str] = []
         self.sent: list[NewJob] = []
@@ -149,8 +153,9 @@ class LimitsMachine(RuleBasedStateMachine):
         for name in self.store.overrides():
             self.store.set_limit(name, None, now=self.now)
 
-    @initialize(some=st.lists(jobs, max_size=8))
-    def begin(self, some: list[NewJob]) -> None:
+    @initialize(some=st.lists(jobs, max_size=8), prompt=st.booleans())
+    def begin(self, some: list[NewJob], prompt: bool) -> None:
+        self.prompt = prompt
         self.join()
         self.join()
         if some:
@@ -325,6 +330,11 @@ class LimitsMachine(RuleBasedStateMachine):
         if size is not None:
             self.overrides[name] = size
         assert self.store.overrides() == self.overrides
+
+    @invariant()
+    def nobody_waits_for_nothing(self) -> None:
+        if self.prompt:
+            self.settle(0, QUEUES)
 
     @invariant()
     def places_are_those_of_running_jobs(self) -> None:

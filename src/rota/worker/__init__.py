@@ -2,9 +2,12 @@
 
 - `worker`: starts and stops the rest.
 - `ledger`: the thread that writes outcomes and claims jobs in one round trip.
+- `claiming`: how many jobs it claims and when, and how they begin.
 - `within`: jobs that their bodies finished within transactions of their own.
 - `recorder`: outcomes, as the store is given them and as people are told.
 - `restraint`: how far ahead jobs under limits are claimed.
+- `ahead`: those of them whose room is closed or made smaller before they begin.
+- `strays`: jobs that other code had held in rooms which they no longer need.
 - `tally`: the places of limits that the worker counts itself.
 - `lookout`: when the ledger looks for work, and under which queues.
 - `pulse`: the thread that keeps the lease, reaps and prunes.

@@ -11,7 +11,7 @@ from collections.abc import Callable, Sequence
 from rota.attempt import LOST, Run
 from rota.bell import Bell
 from rota.forks import end_fork
-from rota.model import Outcome, Succeeded
+from rota.model import Again, Failed, Outcome, Released, Succeeded
 
 Start = Callable[[Sequence[Run]], None]
 Owns = Callable[[str], bool]
@@ -92,6 +92,22 @@ class Crew:
             self._waiting = deque(run for run in self._waiting if run.job.queue not in queues)
         return runs
 
+    def waiting_in_places(self) -> set[Run]:
+        """The jobs that wait for a slot and have places of limits."""
+        with self._lock:
+            return {run for run in self._waiting if run.places}
+
+    def turn_away(self, rooms: set[tuple[str, str]]) -> None:
+        """Hand back the jobs that wait for a slot with a place in one of these rooms. Any thread may call this."""
+        if not rooms:
+            return
+        with self._lock:
+            waiting, self._waiting = self._waiting, deque(run for run in self._waiting if rooms.isdisjoint(run.places))
+            for run in waiting:
+                if not rooms.isdisjoint(run.places):
+                    self._end(run, Released("its limit had no room for it any more"))
+        self.bell.ring()
+
     def give_up(self, run: Run, outcome: Outcome) -> bool | None:
         """End a job over its body's head. Answers whether its slot went to another; `None` when the body was quicker.
 
@@ -155,6 +171,8 @@ class Crew:
                 kept = run in self._blocked
                 self._blocked.discard(run)
                 return kept
+        if run.places and isinstance(outcome, (Again, Failed)) and outcome.closing is not None:
+            self.turn_away({room for room in run.places if room[0] in outcome.closing.limits})  # before its slot goes on
         if len(self._outcomes) >= self.ring_at:
             self.bell.ring()
         return kept

@@ -71,6 +71,11 @@ class Ledger:
         self._stopping = Stopping(crew)
         self._posted: deque[Posted] = deque()
         self._claiming = Claiming(app, crew, identity, lookout, self._stopping, self.hooks, self._posted)
+        self._ahead = None
+        if app.limiting is not None:
+            from rota.worker.ahead import Ahead
+
+            self._ahead = Ahead(crew, store, app.limiting, app.now)
         self._doubt = Doubt(app, store)
         self._backoff = Backoff(self._stopping.hurry)
         self._line: Line | None = None
@@ -177,6 +182,8 @@ class Ledger:
         elif self._crew.stalled() > STALE_SECONDS:
             hand_back(self._crew, self._crew.unstarted(), "it waited for a slot too long")
             self._claiming.unlearn()
+        elif self._ahead is not None:
+            self._ahead.look()
         self._doubt.heed()
         if self._doubt.there and not self._posted:  # what a turn under way claims would be taken for lost
             self._reconcile()
@@ -421,6 +428,8 @@ class Ledger:
             until += [run.deadline for run in list(crew.timed) if run.deadline is not None]
         if crew.waiting:
             until.append(now + STALE_SECONDS)
+            if self._ahead is not None and not self._stopping.begun:
+                until.append(self._ahead.next_at)
         until += [at for at in (self._doubt.again_at, self._within.next_at) if at is not None]
         until.append(self._stopping.next_at() if self._stopping.begun else self._lookout.next_at())
         ask = self._ask_when_rung()

@@ -1,7 +1,7 @@
 """The thread that keeps the worker's lease, from a connection of its own: a body that hogs the process does not lose its job.
 
 With each beat it passes progress on and hears which jobs to stop. It also takes back the jobs of workers whose lease ran
-out, and prunes the history.
+out, lets out what limits of other code had held, and prunes the history.
 """
 
 from __future__ import annotations
@@ -72,6 +72,11 @@ class Pulse:
         self._ahead = time.time() - self._beaten_at
         self._reap_at = 0.0
         self._prune_at = time.monotonic() + _PRUNE
+        self._strays = None
+        if app.limiting is not None:
+            from rota.worker.strays import Strays  # without limits nothing of them is loaded
+
+            self._strays = Strays(store, app.limiting, app.tasks, app.now)
 
     def start(self) -> None:
         self._thread.start()
@@ -135,6 +140,8 @@ class Pulse:
         if now >= self._prune_at:
             self._prune(now)
         self._stopping.wait(min(_BUSY, self._interval, max(0.01, self._reap_at - now)))
+        if self._strays is not None and not self._stopping.is_set():
+            self._strays.step()  # after the wait: a worker that starts has more urgent things to do
 
     def _clock_was_set(self) -> bool:
         """Whether the machine slept or its clock was set forward since the last call: then beat soon, and reap later.
@@ -207,6 +214,8 @@ class Pulse:
             self._rung()
         if self._app.limiting is None:
             operate.free_held(self._store, self._identity.id, self._app.now())
+        elif self._strays is not None:
+            self._strays.heed_workers()
         wait = self._interval if reaped.next_in is None else min(reaped.next_in / SECOND, self._interval)
         self._reap_at = now if len(reaped.lost) == _REAP_STEP else now + max(wait, 0.05)
 

@@ -51,6 +51,7 @@ class Worker:
     - `concurrency`: how many bodies run at once, threads, coroutines and processes together.
     - `lease`: how long its jobs are its own after it was last heard of; it is heard of three times in that.
     - `poll`: the longest time between looks for work when nothing wakes it.
+    - `poll_minimum`: tasks with a rate shorten that time to their interval, but not below this, nor below 0.05 seconds.
     - `shutdown_timeout`: how long a stop waits for running bodies before they are handed back.
 
     `run` works in a process of its own; `start` and `stop` are for one beside others.
@@ -66,6 +67,7 @@ class Worker:
         concurrency: int = 8,
         lease: float | timedelta = 60.0,
         poll: float | timedelta = 5.0,
+        poll_minimum: float | timedelta = 0.05,
         shutdown_timeout: float | timedelta = 30.0,
         name: str | None = None,
     ) -> None:
@@ -82,6 +84,7 @@ class Worker:
         poll_seconds = span(poll, "poll") / SECOND
         if poll_seconds < 0.05:
             raise ConfigError(f"poll={poll!r}: looking for work more often than each 0.05 seconds only burdens the store")
+        least_poll = span(poll_minimum, "poll_minimum")
         for task in app.tasks.values():
             task.signature.check()
         self._bell = Bell()
@@ -91,7 +94,7 @@ class Worker:
         if app.limiting is not None:
             with app.holding.at_hand() as store:  # one that is away is not waited for
                 app.limiting.check_store(store)
-            self._poll = app.limiting.poll_within(poll_seconds)
+            self._poll = app.limiting.poll_within(poll_seconds, least_poll)
         self._threads = Threads(self._crew, self._start)
         self._coroutines: Coroutines | None = None  # made at the first coroutine, so that others do not pay for asyncio
         self._making_loop = threading.Lock()

@@ -1,0 +1,131 @@
+"""A limit changes while jobs wait under it: in a worker that claimed them ahead, or held by code that is replaced."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from fresh import ready_url
+from rota import Limit, Retry, Rota
+from rota.model import State
+from rota.rules.pace import Pace
+from rota.worker import ledger
+from working import eventually, working
+
+PATIENCE = 60.0
+HOURLY = Limit("1/h", name="partner")
+
+
+@pytest.fixture(params=["sqlite", "postgres", "redis"])
+def store_url(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[str]:
+    """Of a store that two apps can share."""
+    with ready_url(request.param, request, tmp_path) as url:
+        yield url
+
+
+class Partner:
+    """A task whose bodies wait for a word; the one with the number 0 then reports that it was one too many."""
+
+    def __init__(self, app: Rota) -> None:
+        self.called: list[int] = []
+        self.answers = threading.Event()
+
+        @app.task(name="call", concurrency=Limit(200, name="partner"))
+        def call(number: int) -> None:
+            self.called.append(number)
+            self.answers.wait(PATIENCE)
+            if number == 0:
+                raise Retry(after=600, limit=True)
+
+        self.call = call
+
+
+@pytest.fixture
+def partner(app: Rota, monkeypatch: pytest.MonkeyPatch) -> Partner:
+    """For workers that claim ahead as after many quick jobs, however slow the computer, and keep what waits."""
+    monkeypatch.setattr(Pace, "room", lambda _, in_hand, *__: max(0, 10 - in_hand))
+    monkeypatch.setattr(ledger, "STALE_SECONDS", 10 * PATIENCE)
+    return Partner(app)
+
+
+def count(app: Rota, state: State) -> int:
+    return app.stats().states.get(state, 0)
+
+
+def test_nothing_that_was_claimed_ahead_begins_after_a_job_has_closed_its_room(app: Rota, partner: Partner) -> None:
+    partner.call.enqueue_many([(number,) for number in range(10)])
+    with working(app, concurrency=1):
+        eventually(lambda: count(app, State.RUNNING) == 10)
+        partner.answers.set()
+        eventually(lambda: count(app, State.HELD) + len(partner.called) == 10)
+    assert partner.called == [0]
+
+
+def test_what_was_claimed_ahead_goes_back_when_another_worker_closes_its_room(app: Rota, partner: Partner) -> None:
+    partner.call.enqueue_many([(number,) for number in range(1, 11)])
+    with working(app, concurrency=1, queues=["default"]), Rota(app.url) as other:
+        eventually(lambda: count(app, State.RUNNING) == 10)
+        elsewhere = Partner(other)
+        elsewhere.answers.set()
+        elsewhere.call.using(queue="other").enqueue(0)
+        other.run_one(["other"])
+        eventually(lambda: count(app, State.RUNNING) == 1)
+        partner.answers.set()
+        eventually(lambda: count(app, State.HELD) == 9)
+    assert partner.called == [1]
+
+
+def test_what_was_claimed_ahead_goes_back_unspent_when_its_limit_is_set_smaller(app: Rota, partner: Partner) -> None:
+    jobs = partner.call.enqueue_many([(number,) for number in range(1, 11)])
+    with working(app, concurrency=2):
+        eventually(lambda: count(app, State.RUNNING) == 10)
+        app.set_limit("partner", 1)
+        eventually(lambda: count(app, State.RUNNING) == 2)
+        partner.answers.set()
+        assert {(job.wait(PATIENCE).status, job.attempt) for job in jobs} == {(State.SUCCEEDED, 1)}
+
+
+def nothing(tenant: int) -> None: ...
+
+
+def held_by_old_code(url: str, many: int) -> list[str]:
+    """So many jobs each of `send` and `ask` behind the one start of this hour; the ids of the former."""
+    with Rota(url) as old:
+        send, ask = (old.task(name=name, rate=HOURLY)(nothing) for name in ("send", "ask"))
+        ask.enqueue_many([(0,)] * (many + 1))
+        jobs = send.enqueue_many([(tenant,) for tenant in range(many)])
+        old.drain()
+        assert count(old, State.HELD) == 2 * many
+        return [job.id for job in jobs]
+
+
+def test_jobs_of_a_task_that_has_left_a_shared_limit_are_let_out_and_the_others_stay(app: Rota) -> None:
+    held_by_old_code(app.url, 210)
+    app.task(name="send")(nothing)
+    app.task(name="ask", rate=HOURLY)(nothing)
+    with working(app):
+        eventually(lambda: (count(app, State.SUCCEEDED), count(app, State.HELD)) == (211, 210))
+
+
+def test_jobs_whose_limit_has_got_a_key_do_not_wait_in_the_room_of_all(app: Rota) -> None:
+    ids = held_by_old_code(app.url, 3)
+    app.task(name="send", rate=Limit("1/h", name="partner", key=lambda tenant: tenant))(nothing)
+    with working(app):
+        assert {app.get(id).wait(PATIENCE).status for id in ids} == {State.SUCCEEDED}
+
+
+def test_what_old_code_holds_beside_new_code_is_let_out_when_the_old_has_gone(app: Rota) -> None:
+    app.task(name="send")(nothing)
+    app.task(name="ask", rate=HOURLY)(nothing)
+    with Rota(app.url) as old, working(old, queues=["none"]) as last_of_old:
+        held_by_old_code(app.url, 1)
+        with working(app, lease=3, queues=["default"]):
+            eventually(lambda: count(app, State.SUCCEEDED) == 2)  # it has been through all that was held
+            with Rota(app.url) as older:
+                late = older.task(name="send", queue="late", rate=HOURLY)(nothing).enqueue(0).id
+                older.drain(["late"])
+            last_of_old.stop()
+            eventually(lambda: app.get(late).status is State.QUEUED)
