@@ -1,6 +1,6 @@
 """A limit that is mostly far from full holds over workers that are killed, frozen and cut off at random, and nothing stalls.
 
-Workers count the places themselves then. What is so is judged by what the bodies wrote down.
+On Postgres workers count the places themselves then. What is so is judged by what the bodies wrote down.
 """
 
 from __future__ import annotations
@@ -10,6 +10,7 @@ import random
 import signal
 import time
 from collections.abc import Iterator, Sequence
+from pathlib import Path
 from urllib.parse import unquote
 
 import psycopg
@@ -18,6 +19,7 @@ from kit import Fleet, Program
 from psycopg import sql
 
 from accounts import Line, account, lines
+from fresh import fresh_url
 from rota import Rota
 from rota.model import State
 from servers import PostgresServer
@@ -92,18 +94,7 @@ def test_a_wide_limit_holds_while_workers_are_killed_frozen_and_cut_off(
     eventually(lambda: len(app.store.workers()) == WORKERS)
     end = time.monotonic() + STRETCH
     while (now := time.monotonic()) < end or not tallies.most:
-        waiting = sum(each.jobs for each in app.stats().counts if not each.state.final)
-        if waiting < 1_500:
-            for _ in range(20):
-                ids += [job.id for job in app.named("quick").using(max_attempts=50).enqueue_many([()] * 60)]
-                ids += [job.id for job in app.named("slow").using(max_attempts=50).enqueue_many([()] * 8)]
-            if chance.random() < 0.5:
-                ids += [
-                    job.id
-                    for job in app.named("slow")
-                    .using(queue="slow", max_attempts=50)
-                    .enqueue_many([()] * chance.choice((20, 600)))
-                ]
+        ids += refill(app, chance)
         for worker in [worker for worker, until in frozen.items() if now >= until]:
             del frozen[worker]
             worker.send(signal.SIGCONT)
@@ -124,13 +115,55 @@ def test_a_wide_limit_holds_while_workers_are_killed_frozen_and_cut_off(
                 cut(postgres_server, connections(postgres_server))
     for worker in frozen:
         worker.send(signal.SIGCONT)
-    eventually(lambda: not sum(each.jobs for each in app.stats().counts if not each.state.final), within=60)
+    assert PLACES * 3 // 4 < most_of_all(app, fleet, ids, killed) <= PLACES
 
+
+class TestWhereTheStoreCounts:
+    @pytest.fixture(params=["sqlite", "redis"])
+    def url(self, request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[str]:
+        with fresh_url(request.param, request, tmp_path) as url:
+            yield url
+
+    @pytest.mark.timeout(300)
+    def test_a_wide_limit_holds_while_workers_are_killed(self, url: str, fleet: Fleet) -> None:
+        chance = random.Random(11)
+        ids: list[str] = []
+        killed: dict[int, int] = {}
+        with Rota(url) as app:
+            workers = [start(fleet, number) for number in range(WORKERS)]
+            while len(killed) < WORKERS or not lost(app, ids):
+                victim = len(killed) % WORKERS
+                ids += refill(app, chance)
+                eventually(lambda: app.stats().states.get(State.RUNNING) or not unfinished(app))
+                killed[workers[victim].pid] = time.time_ns() // 1000
+                workers[victim].kill()
+                workers[victim] = start(fleet, victim)
+                eventually(lambda: unfinished(app) < 700, within=60)
+            assert most_of_all(app, fleet, ids, killed) <= PLACES
+
+
+def unfinished(app: Rota) -> int:
+    return sum(each.jobs for each in app.stats().counts if not each.state.final)
+
+
+def refill(app: Rota, chance: random.Random) -> list[str]:
+    """More jobs where few wait: mostly quick ones, and now and then enough slow ones to fill the limit."""
+    if unfinished(app) >= 1_500:
+        return []
+    quick, slow = (app.named(name).using(max_attempts=50) for name in ("quick", "slow"))
+    jobs = [job for _ in range(20) for task, many in ((quick, 60), (slow, 8)) for job in task.enqueue_many([()] * many)]
+    if chance.random() < 0.5:
+        jobs += slow.using(queue="slow").enqueue_many([()] * chance.choice((20, 600)))
+    return [job.id for job in jobs]
+
+
+def most_of_all(app: Rota, fleet: Fleet, ids: Sequence[str], killed: dict[int, int]) -> int:
+    """How many bodies ran at once, after all jobs have succeeded and given their places back."""
+    eventually(lambda: not unfinished(app), within=60)
     done = account(app, ids, fleet.ledger)
     assert set(done.states) == {State.SUCCEEDED}
-    most = most_at_once(lines(fleet.ledger), killed, lost(app, ids))
-    assert PLACES * 3 // 4 < most <= PLACES
     eventually(lambda: all(room.running == 0 for room in app.store.rooms()))
+    return most_at_once(lines(fleet.ledger), killed, lost(app, ids))
 
 
 def connections(server: PostgresServer) -> list[int]:
