@@ -109,8 +109,11 @@ def drain(work: Work) -> list[Event]:
 def _joined(work: Work) -> Iterator[str]:
     """The id of a worker that the store knows until the end of the block."""
     if work.limiting is not None:
+        from rota.adopting import Adopting
+
         work.limiting.check_store(work.store)
-    worker = _worker(work.queues, work.tasks)
+        Adopting(work.store, work.limiting, work.moments.due).begin()
+    worker = _worker(work)
     work.store.join(worker, work.moments.present())
     try:
         if work.limiting is None:
@@ -292,7 +295,7 @@ def _in_loop(run: Run) -> Outcome:
     return outcomes[0]
 
 
-def _worker(queues: Sequence[str] | None, tasks: Tasks) -> WorkerRow:
+def _worker(work: Work) -> WorkerRow:
     from rota import __version__
 
     return WorkerRow(
@@ -300,9 +303,10 @@ def _worker(queues: Sequence[str] | None, tasks: Tasks) -> WorkerRow:
         name="inline",
         host=socket.gethostname(),
         pid=os.getpid(),
-        queues=None if queues is None else list(queues),
-        tasks=sorted(tasks),
+        queues=None if work.queues is None else list(work.queues),
+        tasks=sorted(work.tasks),
         concurrency=1,
         lease=LEASE,
         version=__version__,
+        limits=[] if work.limiting is None else work.limiting.placing,
     )

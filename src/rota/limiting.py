@@ -77,6 +77,12 @@ class Limiting:
             return ()
 
     @property
+    def placing(self) -> list[tuple[str, str]]:
+        """The limits under which jobs take places, each by task and name: `WorkerRow.limits`."""
+        limits = (limit for limited in self._tasks.values() for limit in limited.task.limits)
+        return sorted((limit.task, limit.name) for limit in limits if isinstance(limit.size, Concurrency))
+
+    @property
     def roomy(self) -> bool:
         """Whether each limit leaves places to jobs that are claimed ahead; a rate's are to start as they are claimed."""
         return all(isinstance(limit.size, Concurrency) and limit.size.most >= _ROOMY for limit in self._declared.values())

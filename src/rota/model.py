@@ -127,6 +127,14 @@ class Ample(Struct, frozen=True):
     """The rooms that the jobs of each task need."""
 
 
+class Adopted(Struct, frozen=True):
+    """An attempt whose worker lacks some limits, and the places that it is to have under these."""
+
+    id: str
+    claim: int
+    places: Places
+
+
 class Tally(Struct, frozen=True):
     """How many places a worker has by claims that did not note them one by one (`Ask.ample`)."""
 
@@ -209,6 +217,8 @@ class WorkerRow(Struct, frozen=True):
     asleep: bool = False
     trouble: str | None = None
     """What befell the one that it stands for or takes the place of, where that was no stop."""
+    limits: list[tuple[str, str]] | None = None
+    """The limits under which its claims take places, each by task and name; `None` where it does not say."""
 
     @property
     def fallen(self) -> bool:

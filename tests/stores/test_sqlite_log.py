@@ -14,6 +14,7 @@ from rota import Rota
 from rota.clock import SECOND
 from rota.ids import new_id
 from rota.model import (
+    Adopted,
     Ask,
     Edit,
     Ended,
@@ -57,6 +58,7 @@ LOOKS: dict[str, Callable[[Store, str], object]] = {
     "edit": lambda store, id: store.edit(Edit(priority=1), [id]),
     "admit": lambda store, id: store.admit(Ask("w", ("q",), 1, 1), Declares({"t": {"concurrency": 1}})),
     "finish after": lambda store, id: store.finish_after("w", [Ended(id, 1, Succeeded())]),
+    "adopt": lambda store, id: store.adopt([Adopted(id, 1, (("concurrency of t", ""),))]),
     "set limit": lambda store, id: store.set_limit("concurrency of t", None),
     "overrides": lambda store, id: store.overrides(),
     "rooms": lambda store, id: store.rooms(),

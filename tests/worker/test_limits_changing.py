@@ -1,10 +1,12 @@
-"""A limit changes while jobs wait under it: in a worker that claimed them ahead, or held by code that is replaced."""
+"""A limit changes while jobs wait under it: in a worker that claimed them ahead, or beside code that is replaced."""
 
 from __future__ import annotations
 
 import threading
 from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -129,3 +131,65 @@ def test_what_old_code_holds_beside_new_code_is_let_out_when_the_old_has_gone(ap
                 older.drain(["late"])
             last_of_old.stop()
             eventually(lambda: app.get(late).status is State.QUEUED)
+
+
+@pytest.fixture
+def old(app: Rota) -> Iterator[Rota]:
+    """Another app on the same store."""
+    with Rota(app.url) as old:
+        yield old
+
+
+@contextmanager
+def building(app: Rota, **limits: Any) -> Iterator[threading.Event]:
+    """A worker of the queue `old`, whose jobs of `build` run until the event is set."""
+    done = threading.Event()
+
+    @app.task(name="build", **limits)
+    def build(tenant: int) -> None:
+        done.wait(PATIENCE)
+
+    with working(app, queues=["old"]):
+        try:
+            eventually(app.store.workers)
+            yield done
+        finally:
+            done.set()
+
+
+def places(app: Rota) -> dict[tuple[str, str], int]:
+    return {(room.name, room.key): room.running for room in app.store.rooms() if room.running}
+
+
+@pytest.mark.parametrize("former", [None, Limit(5, name="former")], ids=["added", "renamed"])
+def test_a_new_limit_counts_what_old_workers_still_run(app: Rota, old: Rota, former: Limit[Any] | None) -> None:
+    build = app.task(name="build", concurrency=Limit(1, key=lambda tenant: tenant))(nothing)
+    with building(old, concurrency=former) as done:
+        build.using(queue="old").enqueue(1)
+        eventually(lambda: count(app, State.RUNNING) == 1)
+        same, other = build.enqueue(1), build.enqueue(2)
+        with working(app, queues=["default"]):
+            other.wait(PATIENCE)
+            assert same.refresh().attempt == 0
+            done.set()
+            assert same.wait(PATIENCE / 2).status is State.SUCCEEDED  # after a minute any room is looked at
+
+
+def test_what_an_old_worker_begins_beside_new_ones_takes_one_place_of_each_limit(app: Rota, old: Rota) -> None:
+    kept = Limit(1_000, name="kept")
+    build = app.task(name="build", concurrency=[kept, Limit(1, name="added")])(nothing)
+    with building(old, concurrency=kept) as done, working(app, queues=["default"]), working(app, queues=["default"]):
+        eventually(lambda: len(app.store.workers()) == 3)
+        build.using(queue="old").enqueue_many([(1,), (2,)])
+        eventually(lambda: places(app) == {("added", ""): 2, ("kept", ""): 2})
+        done.set()
+        eventually(lambda: places(app) == {})
+
+
+def test_a_drain_counts_what_old_workers_still_run(app: Rota, old: Rota) -> None:
+    build = app.task(name="build", concurrency=1)(nothing)
+    with building(old):
+        build.using(queue="old").enqueue(1)
+        eventually(lambda: count(app, State.RUNNING) == 1)
+        build.enqueue(2)
+        assert app.drain() == []

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Protocol
 from rota.bell import Bell
 from rota.clock import Micros
 from rota.model import (
+    Adopted,
     Ask,
     AttemptRow,
     Changed,
@@ -267,6 +268,14 @@ class Store(Protocol):
         got. Jobs stay queued that would take more than `ask.slots` places. Looks at a bounded number of jobs, in several steps
         of which each is atomic: after an error some may be claimed, for which there is `reconcile`. A room that holds jobs is
         looked at once a minute at least.
+        """
+        ...
+
+    def adopt(self, jobs: Sequence[Adopted], now: Micros | None = None) -> None:
+        """Have attempts that still run take these places besides those they have, each once, however full the rooms are.
+
+        A place counts until its attempt ends. Its worker does not tell the room of that, so whoever sees that it has ended
+        names it here again: then the next claim lets in what the room holds.
         """
         ...
 

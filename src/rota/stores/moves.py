@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 
 from rota.clock import SECOND, Micros
-from rota.model import FINAL, MOVES, Changed, Edit, Ended, JobRow, Lost, Move, Settled, State
+from rota.model import FINAL, MOVES, Adopted, Changed, Edit, Ended, JobRow, Lost, Move, Settled, State
 from rota.stores import rows
 from rota.stores.database import Params, Row, Run, through
 from rota.stores.finishing import at_sight, moved_on, standing
@@ -133,6 +133,20 @@ def edit(run: Run, wanted: Edit, ids: Sequence[str], now: Micros | None, only: C
         run("ring", {})
         after |= _look(run, waiting)
     return {job: Changed(job, before.get(job), after.get(job)) for job in ids}
+
+
+def adopt(run: Run, jobs: Sequence[Adopted], now: Micros | None) -> None:
+    """Note the places that are not noted yet. The rooms are locked first, for several workers adopt the same jobs."""
+    rooms = sorted({room for job in jobs for room in job.places})
+    run("lock_rooms", {"rooms": as_json(rooms)})
+    taken = {tuple(row) for row in run("dump_places", {"ids": [job.id for job in jobs]})}
+    noted: dict[tuple[str, str], dict[str, int]] = {}
+    for job in sorted(jobs, key=lambda job: job.claim):  # of two attempts of a job only the later may still run
+        for room in job.places:
+            if (job.id, *room) not in taken:
+                noted.setdefault(room, {})[job.id] = job.claim
+    run(*rows.occupy_call(noted))
+    _look_at_rooms(run, rooms, now)
 
 
 def look_at_limit(run: Run, name: str, now: Micros | None) -> None:

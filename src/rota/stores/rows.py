@@ -225,6 +225,7 @@ def worker_params(worker: WorkerRow, now: Micros | None) -> Params:
         "lease": worker.lease,
         "version": worker.version,
         "trouble": None if worker.trouble is None else _storable(worker.trouble),
+        "limits": None if worker.limits is None else as_json(worker.limits),
         "now": now,
     }
 
@@ -234,6 +235,7 @@ def worker(row: Row) -> WorkerRow:
     fields[4] = None if row[4] is None else msgspec.json.decode(row[4])
     fields[5] = msgspec.json.decode(row[5])
     fields[11] = bool(row[11])
+    fields[13] = None if row[13] is None else msgspec.json.decode(row[13], type=list[tuple[str, str]])
     return WorkerRow(*fields)
 
 

@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from rota.clock import Micros
 from rota.errors import StoreError
 from rota.model import (
+    Adopted,
     Ask,
     AttemptRow,
     Changed,
@@ -171,6 +172,9 @@ class SqlStore:
         from rota.stores.limiting import admit_jobs  # without limits nothing of them is loaded
 
         return admit_jobs(self._database, ask, limits, now)
+
+    def adopt(self, jobs: Sequence[Adopted], now: Micros | None = None) -> None:
+        self._database.work(lambda run: moves.adopt(run, jobs, now))
 
     def set_limit(self, name: str, size: Size | None, now: Micros | None = None) -> None:
         change: Call = ("end_override", {"name": name}) if size is None else ("override", {"name": name, "size": f"{size}"})

@@ -22,6 +22,7 @@ class Identity:
         name: str | None,
         queues: Sequence[str] | None,
         tasks: Sequence[str],
+        limits: Sequence[tuple[str, str]],
         concurrency: int,
         lease: Micros,
         version: str,
@@ -37,6 +38,7 @@ class Identity:
             concurrency=concurrency,
             lease=lease,
             version=version,
+            limits=list(limits),
         )
         self.forgotten = False
         """Whether the store said that it does not know this worker: the pulse joins anew."""

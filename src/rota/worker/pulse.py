@@ -1,7 +1,7 @@
 """The thread that keeps the worker's lease, from a connection of its own: a body that hogs the process does not lose its job.
 
 With each beat it passes progress on and hears which jobs to stop. It also takes back the jobs of workers whose lease ran
-out, lets out what limits of other code had held, and prunes the history.
+out, settles what code with other limits holds or runs, and prunes the history.
 """
 
 from __future__ import annotations
@@ -11,6 +11,7 @@ import threading
 import time
 from collections import deque
 from collections.abc import Callable, Sequence
+from typing import TYPE_CHECKING
 
 from rota import events, operate
 from rota.app import Rota
@@ -27,6 +28,10 @@ from rota.worker.hooks import HookThread
 from rota.worker.identity import Identity
 from rota.worker.signs import Signs
 from rota.worker.within import is_finished
+
+if TYPE_CHECKING:
+    from rota.adopting import Adopting
+    from rota.worker.strays import Strays
 
 log = logging.getLogger("rota")
 _BUSY = 1.0
@@ -53,6 +58,7 @@ class Pulse:
         hooks: HookThread,
         rung: Callable[[], None],
         hopeless: Callable[[str], None],
+        settling: Sequence[Adopting | Strays],
     ) -> None:
         self._app = app
         self._store = store
@@ -63,6 +69,7 @@ class Pulse:
         self._hooks = hooks
         self._rung = rung
         self._hopeless = hopeless
+        self._settling = settling
         self._interval = identity.row.lease / SECOND / 3
         self._stopping = threading.Event()
         self._backoff = Backoff(self._stopping, self._interval)  # a store that is back hears a beat before the lease ends
@@ -72,11 +79,6 @@ class Pulse:
         self._ahead = time.time() - self._beaten_at
         self._reap_at = 0.0
         self._prune_at = time.monotonic() + _PRUNE
-        self._strays = None
-        if app.limiting is not None:
-            from rota.worker.strays import Strays  # without limits nothing of them is loaded
-
-            self._strays = Strays(store, app.limiting, app.tasks, app.now)
 
     def start(self) -> None:
         self._thread.start()
@@ -140,8 +142,9 @@ class Pulse:
         if now >= self._prune_at:
             self._prune(now)
         self._stopping.wait(min(_BUSY, self._interval, max(0.01, self._reap_at - now)))
-        if self._strays is not None and not self._stopping.is_set():
-            self._strays.step()  # after the wait: a worker that starts has more urgent things to do
+        if not self._stopping.is_set():
+            for each in self._settling:
+                each.step()  # after the wait: a worker that starts has more urgent things to do
 
     def _clock_was_set(self) -> bool:
         """Whether the machine slept or its clock was set forward since the last call: then beat soon, and reap later.
@@ -214,8 +217,10 @@ class Pulse:
             self._rung()
         if self._app.limiting is None:
             operate.free_held(self._store, self._identity.id, self._app.now())
-        elif self._strays is not None:
-            self._strays.heed_workers()
+        else:
+            workers = self._store.workers()
+            for each in self._settling:
+                each.heed(workers)
         wait = self._interval if reaped.next_in is None else min(reaped.next_in / SECOND, self._interval)
         self._reap_at = now if len(reaped.lost) == _REAP_STEP else now + max(wait, 0.05)
 

@@ -7,11 +7,11 @@ only a look at each job tells.
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Container
+from collections.abc import Callable, Container, Iterable
 
 from rota.clock import Micros
 from rota.limiting import Limiting
-from rota.model import Edit, Filter, JobRow, State
+from rota.model import Edit, Filter, JobRow, State, WorkerRow
 from rota.rules.instances import BadKey
 from rota.stores.base import Store
 
@@ -34,9 +34,9 @@ class Strays:
         self._before: str | None = None
         """The id at which to go on, while it is on its way through them."""
 
-    def heed_workers(self) -> None:
+    def heed(self, workers: Iterable[WorkerRow]) -> None:
         """Notice that workers have gone: up to their end they held jobs by their own code."""
-        former, self._workers = self._workers, {worker.id for worker in self._store.workers()}
+        former, self._workers = self._workers, {worker.id for worker in workers}
         self._wanted |= not former <= self._workers
 
     def step(self) -> None:

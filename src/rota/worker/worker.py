@@ -36,7 +36,9 @@ from rota.worker.threads import Threads
 from rota.worker.thrift import Thrift
 
 if TYPE_CHECKING:
+    from rota.adopting import Adopting
     from rota.worker.coroutines import Coroutines
+    from rota.worker.strays import Strays
 
 log = logging.getLogger("rota")
 
@@ -88,7 +90,8 @@ class Worker:
         for task in app.tasks.values():
             task.signature.check()
         self._bell = Bell()
-        self._identity = Identity(name, self.queues, list(app.tasks), concurrency, check_lease(lease), __version__)
+        limits = [] if app.limiting is None else app.limiting.placing
+        self._identity = Identity(name, self.queues, list(app.tasks), limits, concurrency, check_lease(lease), __version__)
         self._crew = Crew(concurrency, self._bell, self._start, self._identity.owns)
         self._poll = poll_seconds
         if app.limiting is not None:
@@ -105,6 +108,7 @@ class Worker:
         self._ended = threading.Event()
         self._store: Store | None = None
         self._pulse: Pulse | None = None
+        self._settling: Sequence[Adopting | Strays] = ()
         self._error: BaseException | None = None
         self._signals = 0
         self._heeded = 0
@@ -234,7 +238,9 @@ class Worker:
         limits = self.app.limiting is not None
         lookout = Lookout(store, self._identity, self.app.now, self.queues, likely, self._poll, limits)
         ledger = Ledger(self.app, store, self._crew, self._bell, self._identity, lookout, self._poll, self.signs)
-        self._pulse = Pulse(self.app, store, self._crew, self._identity, self.signs, ledger.hooks, ledger.ring, ledger.fail)
+        self._pulse = Pulse(
+            self.app, store, self._crew, self._identity, self.signs, ledger.hooks, ledger.ring, ledger.fail, self._settling
+        )
         if line is not None:
             ledger.begin_on(line)
         self._ledger = ledger
@@ -259,6 +265,7 @@ class Worker:
                 line = _line(store)
                 try:
                     store.declare(declarations(self.app.tasks.values()))
+                    self._meet_other_limits(store)
                     store.join(self._identity.row, self.app.now())
                     self._identity.take_on(self._identity.row)
                 except BaseException:
@@ -279,6 +286,16 @@ class Worker:
             else:
                 return store, line
         return None
+
+    def _meet_other_limits(self, store: Store) -> None:
+        """Have its limits count what runs already. That may take a while, so it is done before there is a lease to keep."""
+        if self.app.limiting is not None:
+            from rota.adopting import Adopting  # without limits nothing of them is loaded
+            from rota.worker.strays import Strays
+
+            adopting = Adopting(store, self.app.limiting, self.app.now)
+            adopting.begin()
+            self._settling = (adopting, Strays(store, self.app.limiting, self.app.tasks, self.app.now))
 
     def _wind_up(self) -> None:
         """End every thread and leave the store, whatever state it is in."""

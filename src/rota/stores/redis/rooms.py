@@ -10,10 +10,10 @@ from msgspec.structs import astuple
 
 from rota.clock import Micros
 from rota.errors import StoreError
-from rota.model import LimitRow, RoomRow
+from rota.model import Adopted, LimitRow, RoomRow
 from rota.stores import sealing
-from rota.stores.redis import moving
-from rota.stores.redis.client import MANY, Client
+from rota.stores.redis import moving, records
+from rota.stores.redis.client import MANY, Client, pieces
 
 if TYPE_CHECKING:
     from rota.rules.sizes import Size
@@ -22,6 +22,12 @@ _Room = tuple[str, int | None, int | None, Micros | None, Micros | None, Micros 
 """[room, running, held, started at, keep until, closed until], a room being its name, NUL and its key"""
 _rooms = msgpack.Decoder(list[_Room]).decode
 _changed = msgpack.Decoder(int | None).decode
+
+
+def adopt(client: Client, jobs: Sequence[Adopted], now: Micros | None) -> None:
+    """`Store.adopt`."""
+    for piece in pieces([(records.bare(job.id), job.claim, job.places) for job in jobs if job.places]):
+        client.run("adopt", piece, now=now)
 
 
 def set_limit(client: Client, name: str, size: Size | None, now: Micros | None) -> None:

@@ -11,6 +11,7 @@ from msgspec.structs import astuple
 from rota.clock import Micros
 from rota.errors import ConfigError, NotSupported, StoreError
 from rota.model import (
+    Adopted,
     Ask,
     AttemptRow,
     Changed,
@@ -201,6 +202,9 @@ class RedisStore:
         client = self._ready()
         self._admitting = self._admitting or Admitting(client)
         return self._admitting.admit(ask, limits, now)
+
+    def adopt(self, jobs: Sequence[Adopted], now: Micros | None = None) -> None:
+        rooms.adopt(self._ready(), jobs, now)
 
     def set_limit(self, name: str, size: Size | None, now: Micros | None = None) -> None:
         rooms.set_limit(self._ready(), name, size, now)

@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 import pytest
 
-from rota.model import Ask, Claimed, Move, State
+from rota.model import Adopted, Ask, Claimed, Move, State
 from rota.rules.limits import Limit
 from rota.stores.base import Store
 from rota.testing.contract.limit_scene import (
@@ -23,7 +23,7 @@ from rota.testing.contract.limit_scene import (
     settled,
     worker_of,
 )
-from rota.testing.contract.scene import LEASE, MINUTE, NOW, OUTCOMES, change, finish, ids, put, state
+from rota.testing.contract.scene import LEASE, MINUTE, NOW, OUTCOMES, change, claim, finish, ids, put, state
 
 
 def _finished(outcome: str) -> Callable[[Store, str, Claimed], None]:
@@ -97,6 +97,41 @@ class LimitPlaces:
         assert ids(settled(store, other, ONE, now=NOW + LEASE)) == [jobs[1].id]
         assert running_and_held(store, MAIL) == (1, 2)
         assert settled(store, other, ONE, now=NOW + LEASE) == []
+
+    @pytest.mark.parametrize("way", WAYS_OUT)
+    def test_an_adopted_job_has_one_place_until_whatever_ends_it(self, store: Store, way: str) -> None:
+        old, new = worker_of(store), worker_of(store, lease=10 * LEASE)
+        put(store, job())
+        [claimed] = claim(store, old)
+        adopted = [Adopted(claimed.id, claimed.claim, ((MAIL, ""),))]
+        store.adopt(adopted, now=NOW)
+        store.adopt(adopted, now=NOW)
+        put(store, first := job(), job())
+        assert settled(store, new, ONE) == []
+        assert running_and_held(store, MAIL) == (1, 2)
+        WAYS_OUT[way](store, old, claimed)
+        store.adopt(adopted, now=NOW)
+        assert ids(settled(store, new, ONE, now=NOW + LEASE if "lost" in way else NOW)) == [first.id]
+        assert running_and_held(store, MAIL) == (1, 1)
+
+    def test_an_adopted_job_keeps_the_places_that_it_had_and_gives_back_all(self, store: Store) -> None:
+        worker = worker_of(store)
+        put(store, job())
+        [claimed] = settled(store, worker, ONE)
+        store.adopt([Adopted(claimed.id, claimed.claim, (("added", "7"),))], now=NOW)
+        assert [(each.name, each.running) for each in store.rooms()] == [("added", 1), (MAIL, 1)]
+        end(store, worker, claimed)
+        assert store.rooms() == []
+
+    def test_of_two_attempts_of_a_job_only_the_one_that_runs_is_adopted(self, store: Store) -> None:
+        worker = worker_of(store)
+        put(store, job())
+        [former] = claim(store, worker)
+        store.reconcile(worker, [], now=NOW)
+        [later] = claim(store, worker)
+        both = [Adopted(later.id, later.claim, ((MAIL, ""),)), Adopted(former.id, former.claim, ((MAIL, ""), ("over", "")))]
+        store.adopt(both, now=NOW)
+        assert [(each.name, each.running) for each in store.rooms()] == [(MAIL, 1)]
 
     def test_a_worker_that_returns_from_the_dead_gives_nothing_back(self, store: Store) -> None:
         first, other = worker_of(store), worker_of(store, lease=10 * LEASE)

@@ -34,6 +34,12 @@ class Workers:
         assert (seen.queues, seen.tasks, seen.concurrency, seen.lease) == (["a", "b"], ["t.one", "t.two"], 3, LEASE)
         assert (seen.started_at, seen.lease_until, seen.asleep) == (NOW, NOW + LEASE, False)
 
+    def test_a_worker_is_seen_with_its_limits(self, store: Store) -> None:
+        said = [None, [], [("mail", "partner"), ("post", "partner")]]
+        for later, limits in enumerate(said):
+            join(store, limits=limits, now=NOW + later)
+        assert [worker.limits for worker in store.workers()] == said
+
     def test_a_worker_is_seen_with_what_befell_the_one_before_it(self, store: Store) -> None:
         join(store, now=NOW)
         join(store, trouble="RuntimeError: it broke\0", concurrency=0, queues=[], now=NOW + 1)

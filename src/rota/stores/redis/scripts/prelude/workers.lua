@@ -1,7 +1,7 @@
 -- A worker, and what it holds.
 
 -- The fields of its row that scripts know. What it holds is a set, its lease a score, and whether it sleeps another set.
-local NAME, LEASE, STARTED, WORKER_FIELDS = 1, 7, 9, 10
+local NAME, LEASE, STARTED, WORKER_FIELDS = 1, 7, 9, 11
 
 -- Forget a job that this worker runs and whose key was deleted: what it is stands with its worker as well.
 local function vanish(worker, id)
