@@ -10,6 +10,7 @@ import inspect
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass
 from inspect import Parameter
+from typing import Literal
 
 from rota.codec.wire import brief
 from rota.errors import ConfigError
@@ -123,7 +124,7 @@ def in_force(limits: Iterable[Declared], overrides: Mapping[str, Size]) -> dict[
     }
 
 
-def reported(said: bool | str, limits: Sequence[Declared]) -> tuple[str, ...]:
+def reported(said: Literal[True] | str, limits: Sequence[Declared]) -> tuple[str, ...]:
     """The names of those limits of a task that its body means with `Retry(limit=…)`; none where it has no such limit.
 
     `True` means all of its rates, since those are what partners set, or else all of its limits.

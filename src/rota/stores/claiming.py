@@ -17,10 +17,9 @@ from rota.rules.instances import Instance
 from rota.rules.sizes import Concurrency, Rate, Size
 from rota.stores.database import Call, Row, Send
 from rota.stores.measuring import AGAIN, Asked, Rooms, lock_rooms
+from rota.stores.rounds import BATCH
 from rota.stores.rows import as_json, claimed, occupy_call
 
-_BATCH = 200
-"""Candidates that are looked at together once one was held."""
 _KEEP: Micros = 3_600 * SECOND
 """The last start of a rate is remembered for so long beyond its interval, in case the rate becomes slower."""
 
@@ -54,7 +53,7 @@ def claim(asked: Asked, placed: int, mixed: bool, may_open: bool, send: Send, la
     ask = asked.ask
     slots, left = max(0, min(ask.slots, ask.limit) - placed), ask.limit - placed
     at_once = slots if ask.at_once is None else max(0, ask.at_once - placed)
-    batch = _BATCH if mixed and slots else slots or left
+    batch = BATCH if mixed and slots else slots or left
     calls: list[Call] = [("me", {"worker": ask.worker}), asked.rooms_due]
     if batch > 0 and ask.queues:
         calls.append(("candidates", {"queues": list(dict.fromkeys(ask.queues)), "limit": batch}))

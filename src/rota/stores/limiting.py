@@ -16,13 +16,7 @@ from rota.stores.claiming import claim, until_room
 from rota.stores.database import Database
 from rota.stores.measuring import Asked
 from rota.stores.opening import open_rooms
-
-_STEPS = 8
-"""Steps in one round, at most, or openings of rooms in their place."""
-_OPENINGS = 3
-"""How many of them may open rooms."""
-_WIDER = 8
-"""So many times more are freed the next time by a room whose freed jobs turned out to wait for others."""
+from rota.stores.rounds import OPENINGS, STEPS, WIDER
 
 
 def admit_jobs(database: Database, ask: Ask, limits: Limits, now: Micros | None) -> Round:
@@ -36,8 +30,8 @@ def admit_jobs(database: Database, ask: Ask, limits: Limits, now: Micros | None)
     places: dict[str, Places] = {}
     held, opened, wider = 0, 0, dict[Instance, int]()
     more, mixed, reserved, elsewhere, next_in = True, False, False, False, None
-    for _ in range(_STEPS):
-        step = database.decide(partial(claim, asked, len(claims), mixed, opened < _OPENINGS))
+    for _ in range(STEPS):
+        step = database.decide(partial(claim, asked, len(claims), mixed, opened < OPENINGS))
         if step.due:
             opened, next_in = opened + 1, 0
             elsewhere |= database.decide(partial(open_rooms, asked, wider))
@@ -49,8 +43,8 @@ def admit_jobs(database: Database, ask: Ask, limits: Limits, now: Micros | None)
         reserved |= step.reserved
         next_in = step.next_in
         for room in step.diverted:
-            wider[room] = wider.get(room, 1) * _WIDER
-        if step.over and not (step.diverted and opened < _OPENINGS):
+            wider[room] = wider.get(room, 1) * WIDER
+        if step.over and not (step.diverted and opened < OPENINGS):
             more = elsewhere
             break
     claims.sort(key=lambda job: (-job.priority, job.due, job.id))  # a room that was opened in between may let greater ones in

@@ -1,5 +1,7 @@
 """Random operations on a store and on the reference, compared after every step.
 
+It is long because Hypothesis wants all operations as rules of one class.
+
 def test_my_store_does_what_the_reference_does(store):
     compare(store, examples=200, steps=12)
 """

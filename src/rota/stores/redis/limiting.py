@@ -24,15 +24,7 @@ from rota.stores.redis import records
 from rota.stores.redis.client import MANY, Client
 from rota.stores.redis.records import Told
 from rota.stores.redis.rooms import by_name
-
-_STEPS = 8
-"""Steps in one round, at most, or openings of rooms in their place."""
-_OPENINGS = 3
-"""How many openings there are in one round, at most."""
-_BATCH = 200
-"""Candidates that are looked at together once one was held."""
-_WIDER = 8
-"""So many times more are freed the next time by a room whose freed jobs turned out to wait for others."""
+from rota.stores.rounds import BATCH, OPENINGS, STEPS, WIDER
 
 
 class Found(Struct, array_like=True, frozen=True):
@@ -102,7 +94,7 @@ class Admitting:
     def admit(self, ask: Ask, limits: Limits, now: Micros | None) -> Round:
         """`Store.admit`. An error may come after a script that claimed: the worker gets to `reconcile` then, as after any."""
         claims = _Claims()
-        for _ in range(_STEPS):
+        for _ in range(STEPS):
             overrides = self._overrides
             sizes = limits.sizes({name: read_size(text) for name, text in overrides.items()})
             seen = Seen(overrides, sizes, {name: _shown(size) for name, size in sizes.items()})
@@ -150,7 +142,7 @@ class Admitting:
         queues = list(dict.fromkeys(ask.queues))
         wider = [(room.limit, room.key, factor) for room, factor in claims.wider.items()]
         known = (list(seen.sizes), seen.shown, seen.overrides)
-        asked = (ask.worker, queues, batch, *known, _OPENINGS - claims.opened, min(ask.slots, ask.limit), wider)
+        asked = (ask.worker, queues, batch, *known, OPENINGS - claims.opened, min(ask.slots, ask.limit), wider)
         return _candidates(self._client.run("candidates", *asked, now=now))
 
     def _decide(
@@ -188,7 +180,7 @@ class _Claims:
 
     @property
     def may_open(self) -> bool:
-        return self.opened < _OPENINGS
+        return self.opened < OPENINGS
 
     def bounds(self, ask: Ask) -> Bounds:
         so_far = len(self.jobs)
@@ -198,7 +190,7 @@ class _Claims:
     def batch(self, bounds: Bounds) -> int:
         """How many candidates to look at: as many as there are slots; more where one was held, or where none has limits and
         they may wait in the worker."""
-        return min(_BATCH if self.mixed and bounds.slots else bounds.slots or bounds.left, MANY)
+        return min(BATCH if self.mixed and bounds.slots else bounds.slots or bounds.left, MANY)
 
     def add(
         self, decided: Decided, needs: Mapping[str, tuple[Instance, ...]], sizes: Mapping[str, Size], bounds: Bounds
@@ -216,7 +208,7 @@ class _Claims:
         self.next_in = decided.next_in
         for name, key in decided.diverted:
             room = Instance(name, key)
-            self.wider[room] = self.wider.get(room, 1) * _WIDER
+            self.wider[room] = self.wider.get(room, 1) * WIDER
 
     def over(self, next_in: Micros | None) -> bool:
         """There is nothing more to claim."""
