@@ -235,6 +235,28 @@ class TaskRow(Struct, frozen=True):
     max_attempts: int
 
 
+class ScheduleRow(Struct, frozen=True):
+    """How far a schedule is. It is known by its task and its name; what its jobs are is in the code of those who fire it."""
+
+    task: str
+    name: str
+    cron: str
+    """The expression that is in force."""
+    zone: str
+    worker: str
+    """Who put this expression and zone in force."""
+    settled_at: Micros
+    """Every firing up to this moment was made or missed."""
+    next_at: Micros
+    """The first firing after that."""
+    keep_until: Micros
+    """When it is forgotten, unless somebody has moved it on by then."""
+    last_at: Micros | None = None
+    """The last firing that was made."""
+    missed: int = 0
+    """How many firings were not made, for want of a worker."""
+
+
 class Ask(Struct, frozen=True):
     """What a worker wants of a claim: at most `limit` due jobs of these queues."""
 

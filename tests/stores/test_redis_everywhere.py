@@ -18,6 +18,7 @@ from rota.ids import new_id
 from rota.model import Ask, Move, NewJob, State, WorkerRow
 from rota.stores import open_store
 from rota.stores.base import Store
+from rota.testing.contract.schedules import DUE, FIRED
 from working import eventually, working
 
 pytestmark = pytest.mark.timeout(FETCHING)
@@ -94,6 +95,7 @@ def test_a_url_that_says_valkey_leads_to_the_same_store(listen: Listen) -> None:
 def do_all_of_it(url: str, server: RedisServer) -> None:
     """Enqueue, run, retry, hold, pause, edit, cancel, look, explain and purge; nothing is left over in the end."""
     with Rota(url) as app:
+        fire_and_forget(app)
         done = Bodies(app)
         app.pause("quiet")
         with working(app, concurrency=8):
@@ -105,6 +107,15 @@ def do_all_of_it(url: str, server: RedisServer) -> None:
         assert app.stats().counts == []
         app.store.prune({}, 1_000, now_of(app) + DAY)  # when no rate remembers any start
     assert keys(server) <= LASTING
+
+
+def fire_and_forget(app: Rota) -> None:
+    """A schedule is put, fired, read and pruned."""
+    app.store.put_schedules([(None, DUE)])
+    app.store.fire(DUE, FIRED, job := new())
+    assert app.store.schedules()[1] == [FIRED]
+    app.delete(job.id)
+    app.store.prune({}, 1, FIRED.keep_until + 1)
 
 
 class Bodies:

@@ -1,4 +1,4 @@
-"""Every key of a store in Redis has an owner: a job, a worker, a limit or an operator. With its owner it goes."""
+"""Every key of a store in Redis has an owner: a job, a worker, a limit, a schedule or an operator. With its owner it goes."""
 
 from __future__ import annotations
 
@@ -20,6 +20,7 @@ from rota.model import Ask, Ended, Filter, Move, NewJob, Succeeded, WorkerRow
 from rota.stores import open_store
 from rota.stores.base import Store
 from rota.testing.contract.scene import claim, join, put
+from rota.testing.contract.schedules import DUE
 from working import eventually, working
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
@@ -60,7 +61,10 @@ def check_owners(keys: Redis, store: Store) -> None:
     assert {name.partition(":")[2] for name in names(keys, "running:.*")} <= workers
     assert {name.partition(":")[2] for name in names(keys, "room:.*")} == rooms
     assert {name.partition(":")[2] for name in names(keys, "(looks|opens):.*")} <= limits
-    assert names(keys) - of_jobs == names(keys, f"{OF_STATES}|{OF_LINES}|{OF_LIMITS}|{OF_WORKERS}|{OF_OPERATORS}")
+    of_schedules = {"schedules"} if store.schedules()[1] else set()
+    assert names(keys) - of_jobs - of_schedules == names(
+        keys, f"{OF_STATES}|{OF_LINES}|{OF_LIMITS}|{OF_WORKERS}|{OF_OPERATORS}"
+    )
 
 
 class Bodies:
@@ -157,6 +161,13 @@ def a_busy_day(app: Rota, store: Store, keys: Redis, go: threading.Event) -> Non
 
 def unfinished(app: Rota) -> set[tuple[str, str]]:
     return {(count.queue, count.state.value) for count in app.stats().counts if not count.state.final}
+
+
+def test_the_key_of_schedules_goes_with_the_last_of_them(keys: Redis, store: Store) -> None:
+    store.put_schedules([(None, DUE)])
+    check_owners(keys, store)
+    store.prune({}, 1, DUE.keep_until + 1)
+    assert names(keys) == {"version"}
 
 
 def test_after_a_busy_day_and_its_purge_nothing_is_left_of_jobs_workers_and_limits(

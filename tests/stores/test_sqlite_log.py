@@ -31,6 +31,7 @@ from rota.model import (
 )
 from rota.stores import open_store
 from rota.stores.base import Store
+from rota.testing.contract.schedules import DUE, FIRED
 from rota.testing.limits import Declares
 from working import eventually, working
 
@@ -66,6 +67,10 @@ LOOKS: dict[str, Callable[[Store, str], object]] = {
     "resume": lambda store, id: store.resume("other"),
     "paused": lambda store, id: store.paused(),
     "pauses": lambda store, id: store.pauses(),
+    "put schedules": lambda store, id: store.put_schedules([(None, DUE)]),
+    "schedules": lambda store, id: store.schedules(),
+    "fire": lambda store, id: store.fire(DUE, FIRED, NewJob(new_id(), "t", "q", "{}")),
+    "load schedules": lambda store, id: _sealed(store, lambda: store.load_schedules("s", [DUE])),
     "unfinished": lambda store, id: store.unfinished(),
     "flow": lambda store, id: store.flow(SECOND),
     "latest": lambda store, id: store.latest(State.FAILED, 1),

@@ -41,6 +41,7 @@ from rota.model import (
     Report,
     RoomRow,
     Round,
+    ScheduleRow,
     Seal,
     Settled,
     State,
@@ -323,6 +324,25 @@ class Store(Protocol):
         """
         ...
 
+    def schedules(self, now: Micros | None = None) -> tuple[Micros, list[ScheduleRow]]:
+        """The moment, and every schedule by task and name, in one read."""
+        ...
+
+    def put_schedules(self, changes: Sequence[tuple[ScheduleRow | None, ScheduleRow]]) -> list[bool]:
+        """Of each pair put the second in place of the first, and answer of each whether that was done; durable on return.
+
+        It is done where the schedule still has the expression, zone and next firing of the first, or, for `None`, is not there.
+        """
+        ...
+
+    def fire(self, before: ScheduleRow, after: ScheduleRow, job: NewJob, now: Micros | None = None) -> Inserted | None:
+        """Move a schedule on as `put_schedules` does and add a job as `insert` does: both or neither.
+
+        Answers `None` where the schedule is not as it was `before`: so of all who try one adds its job, and a firing whose
+        reply was lost may be sent again. Where the job's key is held, the schedule is moved on all the same.
+        """
+        ...
+
     def queues(self) -> list[str]:
         """The names of the queues that have queued jobs, found without reading every job."""
         ...
@@ -394,7 +414,7 @@ class Store(Protocol):
     def prune(self, ages: Mapping[State, Micros], limit: int, now: Micros | None = None) -> dict[State, int]:
         """Delete up to `limit` finished jobs that ended longer ago than their state's age; states without an age stay.
 
-        So go rooms of limits that nothing holds on to.
+        So go rooms of limits that nothing holds on to, and schedules whose `keep_until` is past.
         """
         ...
 
@@ -409,9 +429,9 @@ class Store(Protocol):
     def seal(self, seal: Seal) -> None:
         """Let nothing be changed from now on: until `unseal`, whoever tries is told `seal.words` in a `StoreSealed`.
 
-        Jobs, workers, tasks, limits and queues stay as they are, for older processes and connections of a caller's own as
-        well; looking goes on. What was under way has ended when this returns, or `StoreUnavailable` says what has not. Beneath
-        a seal that says `done` the error is `for_good`, by which a worker knows that it has nothing to wait for.
+        Jobs, workers, tasks, limits, queues and schedules stay as they are, for older processes and connections of a caller's
+        own too; looking goes on. What was under way has ended when this returns, or `StoreUnavailable` says what has not.
+        Beneath a seal that says `done` the error is `for_good`, by which a worker knows that it has nothing to wait for.
 
         Another seal with the same id takes the place of the first if it is of the same run or a later one, until one says
         `done`, which only the run that came last may. Where there is no seal, one that says `done` or takes over comes too
@@ -451,6 +471,13 @@ class Store(Protocol):
 
     def load_rooms(self, seal: str, rooms: Sequence[RoomRow]) -> int:
         """Have these rooms remember what they did in another store, and answer how many did not yet; of two moments the later.
+
+        Beneath the seal with this id, as `load`. Durable on return.
+        """
+        ...
+
+    def load_schedules(self, seal: str, schedules: Sequence[ScheduleRow]) -> None:
+        """Take in schedules of another store as they are, in place of those with the same task and name.
 
         Beneath the seal with this id, as `load`. Durable on return.
         """

@@ -94,8 +94,8 @@ class Sealing:
         self._lock("access exclusive")
         if sealed(self._session.run, self._queries.schema) != seal:
             return False
-        for table in TABLES:
-            self._execute(f"drop trigger rota_sealed on {self._queries.table(table)}")
+        for table in TABLES:  # one that was made after the seal has no trigger
+            self._execute(f"drop trigger if exists rota_sealed on {self._queries.table(table)}")
         self._execute(f"drop function {self._function}()")
         return True
 

@@ -331,9 +331,11 @@ delete from rota_limits where name = :name
 -- The rooms of a limit.
 select name, key from rota_rooms where name = :name
 
--- name: astray_rooms
--- A room that is to be looked at later than any claim says, which is a minute ahead: the clock was set back since.
-select 1 from rota_rooms where look_at > :now + 120000000 limit 1
+-- name: neglected
+-- Whether a room is to be looked at later than any claim says, which is a minute ahead: the clock was set back since. And
+-- whether a schedule is to be forgotten.
+select exists (select 1 from rota_rooms where look_at > :now + 120000000),
+       exists (select 1 from rota_schedules where keep_until < :now)
 
 -- name: holding_rooms
 -- The rooms that hold jobs and are not to be looked at yet.
@@ -376,6 +378,35 @@ select name, paused_at, paused_until, paused_by from rota_queues order by name
 -- name: paused
 -- The queues that are paused now, and until when.
 select name, paused_until, :now from rota_queues where paused_until is null or paused_until > :now
+
+-- name: schedules
+-- The moment with every schedule, or with nulls where there is none.
+select :now, task, name, cron, zone, worker, settled_at, next_at, keep_until, last_at, missed
+from (select 1) as once
+left join rota_schedules on true
+
+-- name: add_schedule
+-- Add a schedule, unless it is there.
+insert into rota_schedules (task, name, cron, zone, worker, settled_at, next_at, keep_until, last_at, missed)
+values (:task, :name, :cron, :zone, :worker, :settled_at, :next_at, :keep_until, :last_at, :missed)
+on conflict do nothing
+returning 1
+
+-- name: swap_schedule
+-- Change a schedule that is as it was read.
+update rota_schedules
+set cron = :cron, zone = :zone, worker = :worker, settled_at = :settled_at, next_at = :next_at, keep_until = :keep_until,
+    last_at = :last_at, missed = :missed
+where task = :task and name = :name and cron = :read_cron and zone = :read_zone and next_at = :read_next_at
+returning 1
+
+-- name: delete_schedule
+-- Forget a schedule.
+delete from rota_schedules where task = :task and name = :name
+
+-- name: prune_schedules
+-- Forget the schedules that nobody has moved on in time.
+delete from rota_schedules where keep_until < :now
 
 -- name: edit
 -- Change these waiting jobs. What a limit held is queued, for it to be looked at by what it is now. A job that goes back to

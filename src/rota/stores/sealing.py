@@ -18,6 +18,7 @@ TABLES = (
     "rota_places",
     "rota_limits",
     "rota_queues",
+    "rota_schedules",
 )
 """The tables beneath a seal: all but that of migrations, and what workers count, which nobody tells without claiming."""
 _SEALED, _FOR_GOOD = "SEALED: ", "SEALED FOR GOOD: "

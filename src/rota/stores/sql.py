@@ -36,6 +36,7 @@ from rota.model import (
     Report,
     RoomRow,
     Round,
+    ScheduleRow,
     Seal,
     Settled,
     State,
@@ -216,6 +217,21 @@ class SqlStore:
             due, present = self._database.read("next_due", {"now": now})[0]
         return Promoted(count, None if due is None else max(0, due - present))
 
+    def schedules(self, now: Micros | None = None) -> tuple[Micros, list[ScheduleRow]]:
+        from rota.stores import firing  # without schedules nothing of them is loaded
+
+        return firing.schedules(self._database, now)
+
+    def put_schedules(self, changes: Sequence[tuple[ScheduleRow | None, ScheduleRow]]) -> list[bool]:
+        from rota.stores import firing
+
+        return firing.put(self._database, changes)
+
+    def fire(self, before: ScheduleRow, after: ScheduleRow, job: NewJob, now: Micros | None = None) -> Inserted | None:
+        from rota.stores import firing
+
+        return firing.fire(self._database, before, after, job, now)
+
     def queues(self) -> list[str]:
         return [name for (name,) in self._database.read("queues", {})]
 
@@ -278,7 +294,10 @@ class SqlStore:
             if not self._database.read("idle_rooms", {"limit": 1, "now": now}):
                 break
             self._database.send([("prune_rooms", {"limit": _ROOMS * limit, "now": now})], durable=False)
-        if self._database.read("astray_rooms", {"now": now}):
+        [(rooms_astray, schedules_over)] = self._database.read("neglected", {"now": now})
+        if schedules_over:
+            self._database.send([("prune_schedules", {"now": now})], durable=False)
+        if rooms_astray:
             self._database.send([("look_again", {"now": now})], durable=False)
         return deleted
 
@@ -320,6 +339,11 @@ class SqlStore:
         from rota.stores import dumping
 
         return self._database.beneath(seal, lambda run: dumping.load_rooms(run, rooms))
+
+    def load_schedules(self, seal: str, schedules: Sequence[ScheduleRow]) -> None:
+        from rota.stores import firing
+
+        firing.load(self._database, seal, schedules)
 
     def declarations(self) -> list[TaskRow]:
         return [TaskRow(*row) for row in self._database.read("declarations", {})]

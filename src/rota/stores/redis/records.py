@@ -151,7 +151,7 @@ def new(jobs: Sequence[NewJob]) -> tuple[bytes, list[tuple[object, ...]], list[t
     """Jobs as `insert.lua` takes them: each on its own, or plain ones together where they have much in common."""
     ids = {job.id for job in jobs}
     if len(ids) < len(jobs) or not all(map(plain, jobs)):
-        return b"", [_new(job) for job in jobs], []
+        return b"", [single(job) for job in jobs], []
     alike: dict[tuple[object, ...], tuple[list[str], list[int], list[bytes]]] = {}
     for job in jobs:
         common = (job.task, job.queue, job.priority, job.run_at, job.delay)
@@ -166,7 +166,8 @@ def new(jobs: Sequence[NewJob]) -> tuple[bytes, list[tuple[object, ...]], list[t
     return heads, [], [(*common, ids, lengths) for common, (ids, lengths, _) in alike.items()]
 
 
-def _new(job: NewJob) -> tuple[object, ...]:
+def single(job: NewJob) -> tuple[object, ...]:
+    """A new job on its own, as scripts take it."""
     head = (bare(job.id), job.task, job.queue, job.args, job.priority, job.run_at, job.delay, job.max_attempts)
     return (*head, job.key, job.key_waiting, job.context, exact(job.run_at))
 

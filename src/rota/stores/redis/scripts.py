@@ -13,7 +13,7 @@ _FOLDER = Path(__file__).with_name("scripts")
 
 _PRELUDE = (
     *("ground", "together", "lines", "counting", "rooms", "ending", "jobs"),
-    *("claiming", "workers", "limits", "looking", "mending"),
+    *("claiming", "workers", "limits", "looking", "mending", "schedules"),
 )
 """The files of the prelude, in the order in which one needs those before it."""
 

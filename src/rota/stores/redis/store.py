@@ -36,6 +36,7 @@ from rota.model import (
     Report,
     RoomRow,
     Round,
+    ScheduleRow,
     Seal,
     Settled,
     State,
@@ -235,6 +236,21 @@ class RedisStore:
     def promote(self, limit: int, now: Micros | None = None) -> Promoted:
         return records.promoted(self._ready().run("promote", min(limit, MANY), now=now))
 
+    def schedules(self, now: Micros | None = None) -> tuple[Micros, list[ScheduleRow]]:
+        from rota.stores.redis import firing  # without schedules nothing of them is loaded
+
+        return firing.schedules(self._ready(), now)
+
+    def put_schedules(self, changes: Sequence[tuple[ScheduleRow | None, ScheduleRow]]) -> list[bool]:
+        from rota.stores.redis import firing
+
+        return firing.put(self._ready(), changes)
+
+    def fire(self, before: ScheduleRow, after: ScheduleRow, job: NewJob, now: Micros | None = None) -> Inserted | None:
+        from rota.stores.redis import firing
+
+        return firing.fire(self._ready(), before, after, job, now)
+
     def queues(self) -> list[str]:
         client = self._ready()
         found = client.send(b"SMEMBERS", client.key("queued"))
@@ -317,6 +333,11 @@ class RedisStore:
 
     def load_rooms(self, seal: str, rooms: Sequence[RoomRow]) -> int:
         return load_rooms(self._ready(), seal, rooms)
+
+    def load_schedules(self, seal: str, schedules: Sequence[ScheduleRow]) -> None:
+        from rota.stores.redis import firing
+
+        firing.load(self._ready(), seal, schedules)
 
     def declarations(self) -> list[TaskRow]:
         return moving.declarations(self._ready())

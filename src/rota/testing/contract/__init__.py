@@ -43,6 +43,7 @@ from rota.testing.contract.overview import Overview
 from rota.testing.contract.pausing import Pausing
 from rota.testing.contract.pruning import Pruning
 from rota.testing.contract.races import Races
+from rota.testing.contract.schedules import Schedules
 from rota.testing.contract.sealing import Sealing
 from rota.testing.contract.sleeping import Sleeping
 from rota.testing.contract.turns import Turns
@@ -67,6 +68,7 @@ class StoreContract(
     Editing,
     EditingHeld,
     Pausing,
+    Schedules,
     Pruning,
     Extremes,
     LimitTable,

@@ -30,24 +30,6 @@ local function add_plain(task, queue, priority, run_at, delay, ids, lengths)
   if added > 0 then ring() end
 end
 
-local function add_one(new)
-  local id, task, queue, args, priority, run_at, delay, most, key, fleeting, context, exact = unpack(new, 1, 12)
-  if load(id) then return nil end
-  local job = {}
-  job[TASK], job[QUEUE], job[CLAIM], job[EXCUSED], job[PRIORITY], job[MOST] = task, queue, 0, 0, priority, most
-  job[CREATED], job[DUE], job[EXACT], job[KEY], job[FLEETING] = now, run_at or now + delay, exact, key, fleeting or nil
-  local taken = holder(job)
-  if taken then return taken end
-  put(id, job, ARGS, args)
-  put(id, job, CONTEXT, context)
-  job[STATE] = job[DUE] > now and 'scheduled' or 'queued'
-  hold_key(id, job)
-  if key then add(KEYED, 0, keyed(key, id)) end
-  add(ALL, 0, id)
-  place(id, job)
-  save(id, job)
-end
-
 for _, each in ipairs(alike) do add_plain(unpack(each, 1, 7)) end
 local holders = {}
 for number, new in ipairs(jobs) do

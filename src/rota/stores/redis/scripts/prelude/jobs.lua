@@ -130,6 +130,25 @@ local function hold_key(id, job)
   if job[KEY] then call('HSET', KEYS_HELD, job[TASK] .. '\0' .. job[KEY], id) end
 end
 
+-- Add a job that is as `NewJob` has its fields, with EXACT, unless its id is known or its key held: then answer the holder.
+local function add_one(new)
+  local id, task, queue, args, priority, run_at, delay, most, key, fleeting, context, exact = unpack(new, 1, 12)
+  if load(id) then return nil end
+  local job = {}
+  job[TASK], job[QUEUE], job[CLAIM], job[EXCUSED], job[PRIORITY], job[MOST] = task, queue, 0, 0, priority, most
+  job[CREATED], job[DUE], job[EXACT], job[KEY], job[FLEETING] = now, run_at or now + delay, exact, key, fleeting or nil
+  local taken = holder(job)
+  if taken then return taken end
+  put(id, job, ARGS, args)
+  put(id, job, CONTEXT, context)
+  job[STATE] = job[DUE] > now and 'scheduled' or 'queued'
+  hold_key(id, job)
+  if key then add(KEYED, 0, keyed(key, id)) end
+  add(ALL, 0, id)
+  place(id, job)
+  save(id, job)
+end
+
 -- Let go of its key, which the job keeps for those who look for it.
 local function free_key(job)
   if job[KEY] then call('HDEL', KEYS_HELD, job[TASK] .. '\0' .. job[KEY]) end

@@ -1,0 +1,22 @@
+-- One hash has all schedules by task and name, each a map in MessagePack with the fields of `ScheduleRow`.
+local SCHEDULES = base .. ':schedules'
+
+local function schedule_field(schedule) return schedule.task .. '\0' .. schedule.name end
+
+-- Put a schedule in place of what it was read as, nil for nothing, and answer whether it was that still.
+local function swap_schedule(was, wanted)
+  local found = call('HGET', SCHEDULES, schedule_field(wanted))
+  local is = found and cmsgpack.unpack(found) or {}
+  was = was or {}
+  if is.cron ~= was.cron or is.zone ~= was.zone or is.next_at ~= was.next_at then return false end
+  call('HSET', SCHEDULES, schedule_field(wanted), pack(wanted))
+  return true
+end
+
+-- Forget the schedules that nobody has moved on in time.
+local function prune_schedules()
+  for _, packed in ipairs(call('HVALS', SCHEDULES)) do
+    local schedule = cmsgpack.unpack(packed)
+    if schedule.keep_until < now then call('HDEL', SCHEDULES, schedule_field(schedule)) end
+  end
+end
