@@ -35,7 +35,7 @@ It is written by `docs/build_reference.py`: change the docstrings, not this page
 
 CONTENTS: dict[str, tuple[str, list[str]]] = {
     "The app": ("rota", ["Rota"]),
-    "Tasks": ("rota", ["Task", "BoundTask", "NamedTask", "Limit"]),
+    "Tasks": ("rota", ["Task", "BoundTask", "NamedTask", "Limit", "Cron"]),
     "Jobs": ("rota", ["Job", "State", "Move"]),
     "Inside a task": ("rota", ["current_job", "CurrentJob", "Retry", "Abandon", "Snooze"]),
     "Hooks": ("rota", ["FailedAttempt"]),
@@ -67,6 +67,7 @@ CONTENTS: dict[str, tuple[str, list[str]]] = {
     "Problems": ("rota.rules.health", ["Problem"]),
     "Explanations": ("rota.rules.explain", ["Explanation"]),
     "Queues": ("rota.queues", ["Queue"]),
+    "Schedules": ("rota.schedules", ["Schedule"]),
     "Rooms of limits": ("rota.rules.rooms", ["Room"]),
     "Kinds of problem": ("rota.rules.health", ["Trouble"]),
     "Records": (
@@ -77,6 +78,7 @@ CONTENTS: dict[str, tuple[str, list[str]]] = {
             "Failure",
             "WorkerRow",
             "PauseRow",
+            "ScheduleRow",
             "Count",
             "Filter",
             "Changed",

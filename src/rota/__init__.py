@@ -44,6 +44,7 @@ from rota.signals import Abandon, Retry, Snooze
 from rota.task import BoundTask, NamedTask, Task
 
 if TYPE_CHECKING:
+    from rota.rules.cron import Cron
     from rota.rules.limits import Limit
 
 __version__ = "0.1.0"
@@ -53,6 +54,7 @@ __all__ = [
     "ArgumentsError",
     "BoundTask",
     "ConfigError",
+    "Cron",
     "CurrentJob",
     "DriverMissing",
     "Event",
@@ -87,7 +89,11 @@ __all__ = [
 
 
 def __getattr__(name: str) -> object:
-    """`Limit`, loaded by those who name it: a process without limits has nothing of them in its memory."""
+    """`Cron` and `Limit`, loaded by those who name them: a process without schedules or limits has nothing of them."""
+    if name == "Cron":
+        from rota.rules.cron import Cron
+
+        return Cron
     if name == "Limit":
         from rota.rules.limits import Limit
 

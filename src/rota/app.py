@@ -43,6 +43,8 @@ if TYPE_CHECKING:  # loaded where they are used: a worker is to stay small
     from rota.rules.health import Problem
     from rota.rules.limits import ConcurrencyOption, Declared, RateOption
     from rota.rules.rooms import Room
+    from rota.schedules import Schedule
+    from rota.timetable import Timetable
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -104,6 +106,8 @@ class Rota:
         self.hooks = Hooks()
         self.limiting: Limiting | None = None
         """The limits of the tasks, for claims; `None` while no task has any."""
+        self.timetable: Timetable | None = None
+        """The schedules of the tasks, for those who fire them; `None` while no task has any."""
         self.holding = Holding(url, store_options)
         """Its store, which is opened when it is first needed."""
         self._desk = StoreDesk(self)
@@ -349,7 +353,7 @@ class Rota:
         `now` is the moment by which jobs are due, and at which they are said to run. Whether a worker is alive it does not say:
         leases, the claim's included, go by the app's `clock` or the store's, and jobs are taken back only from workers that
         are lost by that. What is due by `now` is queued, so with a later moment live workers may take it early.
-        A job that a limit of its task holds is not due.
+        A job that a limit of its task holds is not due. Schedules are fired first, by the clock that leases go by.
         """
         from rota import inline
 
@@ -376,8 +380,9 @@ class Rota:
 
         moments = inline.Moments(self.now, _chosen(now))
         restore = None if self.carried is None else self.carried.unpack
+        served = check_queues(queues)
         return inline.Work(
-            self.store, self.tasks, check_queues(queues), self.settings.kept, moments, self.hooks, self.limiting, restore
+            self.store, self.tasks, served, self.settings.kept, moments, self.hooks, self.limiting, restore, self.timetable
         )
 
     def beside(self, **options: Unpack[BesideOptions]) -> Beside:
@@ -492,6 +497,17 @@ class Rota:
         return rooms(self.store, self.limiting, self.now())
 
     alimits = twin(limits)
+
+    def schedules(self) -> list[Schedule]:
+        """Each schedule by task and name: when it fires next, when it did last, and how many firings it missed.
+
+        Those of other apps on the same store are among them, and so are those of this one that no worker has seen yet.
+        """
+        from rota.schedules import schedules
+
+        return schedules(self.store, self.timetable, self.now())
+
+    aschedules = twin(schedules)
 
     def cancel(self, id: str) -> State:
         """Cancel one job and answer where that left it; see `Job.cancel`."""

@@ -27,7 +27,9 @@ from rota.task import Task
 if TYPE_CHECKING:  # loaded by those who ask for it
     from rota.carrying import Carried
     from rota.limiting import Limiting
+    from rota.rules.cron import Cron
     from rota.rules.explain import Explanation
+    from rota.timetable import Timetable
 
 T = TypeVar("T")
 _DEFAULTS_AGE = 60.0
@@ -36,6 +38,8 @@ _DEFAULTS_AGE = 60.0
 
 class Owner(Protocol):
     """What the desk asks of its app."""
+
+    timetable: Timetable | None
 
     @property
     def store(self) -> Store: ...
@@ -107,6 +111,13 @@ class StoreDesk:
         if connection is not None:
             return await self._atake_within(jobs, connection)
         return await self.in_thread(lambda: self.take(jobs))
+
+    def schedule(self, when: str | Cron, job: NewJob) -> None:
+        from rota.timetable import Timetable
+
+        timetable = self._app.timetable or Timetable()
+        timetable.add(when, job)
+        self._app.timetable = timetable
 
     def defaults(self, name: str, connection: object = None) -> Options:
         """What jobs of a task start with: as declared here, else as a worker told the store, else Rota's defaults."""

@@ -43,8 +43,9 @@ from rota.stores.base import Store
 from rota.stores.finishing import settle
 from rota.task import Task
 
-if TYPE_CHECKING:  # without limits nothing of them is loaded
+if TYPE_CHECKING:  # without limits or schedules nothing of them is loaded
     from rota.limiting import Limiting
+    from rota.timetable import Timetable
 
 Tasks = Mapping[str, Task[..., Any, Any]]
 LEASE: Micros = 300 * SECOND
@@ -83,6 +84,7 @@ class Work:
     hooks: Hooks
     limiting: Limiting | None = None
     restore: Restore = None
+    timetable: Timetable | None = None
 
 
 def run_one(work: Work) -> Event | None:
@@ -118,6 +120,9 @@ def _joined(work: Work) -> Iterator[str]:
     try:
         if work.limiting is None:
             free_held(work.store, worker.id, work.moments.due())
+        # Only here: firings that came faster than their jobs end would keep a drain going for ever.
+        while work.timetable is not None and work.timetable.step(work.store, worker.id, work.moments.present()) == 0:
+            pass
         yield worker.id
     finally:
         work.store.leave(worker.id, work.moments.due())

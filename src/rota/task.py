@@ -20,7 +20,8 @@ from rota.model import Ended, NewJob, TaskRow
 from rota.options import Options, OwnConnection, changed, check_name, given_after
 from rota.rules.retry import RetryPolicy
 
-if TYPE_CHECKING:  # without limits nothing of them is loaded
+if TYPE_CHECKING:  # without limits or schedules nothing of them is loaded
+    from rota.rules.cron import Cron
     from rota.rules.limits import Declared
 
 P = ParamSpec("P")
@@ -39,6 +40,7 @@ class Desk(Protocol):
     def take(self, jobs: Iterable[NewJob], connection: object = None) -> list[Job[Any]]: ...
     async def atake(self, jobs: list[NewJob], connection: object = None) -> list[Job[Any]]: ...
     async def atake_many(self, jobs: Iterable[NewJob], connection: object = None) -> list[Job[Any]]: ...
+    def schedule(self, when: str | Cron, job: NewJob) -> None: ...
     def defaults(self, name: str, connection: object = None) -> Options: ...
     async def in_thread(self, call: Callable[[], R]) -> R: ...
     def carry(self, args: str) -> str | None: ...
@@ -122,6 +124,29 @@ class BoundTask(Generic[P, R]):
     async def aenqueue_many(self, calls: Iterable[Sequence[Any]]) -> list[Job[R]]:
         """`enqueue_many` for coroutines; `calls` is read in another thread, in a copy of this context."""
         return await self._task.desk.atake_many(self._each(calls), self._connection)
+
+    def schedule(self, when: str | Cron, /, *args: P.args, **kwargs: P.kwargs) -> None:
+        """Declare that a job with these arguments is enqueued at each firing of a cron expression, in UTC, or of a `Cron`.
+
+        To be called where the task is declared: the workers that load this code fire it, one job a firing among all of them.
+        The store is not touched. What `using` set holds for each job; with a `key`, a firing adds none while the last is
+        unfinished. Raises `ArgumentsError` as `enqueue` does, and `ConfigError` for an expression that cannot be right and for
+        a second schedule of this task with the same name.
+
+        >>> from rota import Cron, Rota
+        >>> app = Rota("memory://")
+        >>> @app.task
+        ... def report(region: str) -> None: ...
+        >>> report.schedule("0 3 * * *", "world")
+        >>> report.using(priority=5).schedule(Cron("0 9 * * mon", zone="Asia/Tokyo", name="japan"), "Japan")
+        """
+        task, o = self._task, self._options
+        if self._connection is not None or self._given & {"delay", "run_at"}:
+            raise ConfigError(f"workers enqueue {task.name} when its schedule fires: leave out delay, run_at and connection")
+        text = task.signature.encode(args, kwargs, task.desk.max_payload)
+        task.desk.schedule(
+            when, NewJob("", task.name, o.queue, text, o.priority, None, 0, o.max_attempts, o.key, o.key_waiting)
+        )
 
     def _each(self, calls: Iterable[Sequence[Any]]) -> Iterator[NewJob]:
         return each_call(calls, lambda args: self._new(args, {}))

@@ -11,6 +11,7 @@ HEAVY = {
     "asyncio",
     "click",
     "concurrent.futures",
+    "cronsim",
     "importlib.metadata",
     "importlib.resources",
     "multiprocessing",
@@ -23,6 +24,7 @@ HEAVY = {
     "unicodedata",
     "unittest",
     "uuid_utils",
+    "zoneinfo",
 }
 
 LIMITS = {"rota.limiting", "rota.rules.admission", "rota.rules.instances", "rota.rules.limits", "rota.rules.sizes"}
@@ -108,6 +110,7 @@ app.close()
     there = loaded(code)
     assert there & (HEAVY - {"sqlite3"}) == loaded("") & HEAVY
     assert there & LIMITS == set()
+    assert [name for name in there if name.endswith((".cron", ".firing", ".schedules", ".timetable"))] == []
 
 
 def test_importing_takes_little_time() -> None:

@@ -14,8 +14,8 @@ HOOKS = {"around", "on_failure", "on_start", "on_success"}
 TOUCHES_NOTHING = {
     Rota: {"task", "named", "now", "schema", "within", "beside", "lifespan", *HOOKS},
     Job: set(),
-    Task: {"using", *HOOKS},
-    BoundTask: {"using"},
+    Task: {"using", "schedule", *HOOKS},
+    BoundTask: {"using", "schedule"},
     NamedTask: {"using"},
 }
 """Public methods that ask nothing of the store, or serve both kinds of callers themselves."""

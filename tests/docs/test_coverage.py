@@ -11,7 +11,7 @@ from pathlib import Path
 import click
 import pytest
 
-from rota import BoundTask, Kind, Move, Rota, State
+from rota import BoundTask, Cron, Kind, Move, Rota, State
 from rota.beside import Beside
 from rota.cli.group import rota as command_line
 from rota.mail import Mailer, compose
@@ -45,6 +45,7 @@ def options(*functions: Callable[..., object]) -> list[str]:
         Rota.jobs,
         Rota.edit,
         BoundTask.using,
+        Cron,
         Worker,
         Beside,
         Rota.lifespan,

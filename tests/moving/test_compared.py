@@ -13,6 +13,7 @@ import pytest
 from fresh import fresh_url
 from moves import contents, digest, fill, opened, shop, some
 from rota.moving import Moved, Stage, move, reopen
+from rota.testing.contract.schedules import DUE
 
 
 def test_a_digest_is_the_same_there_and_back(request: pytest.FixtureRequest, tmp_path: Path, files: tuple[str, str]) -> None:
@@ -80,6 +81,7 @@ values ('ffffffff-0000-7000-8000-000000000000', 't', 'q', '{}', 0, 0, 'queued', 
             r"the target has a job ffffffff-\S+ too many$",
         ),
         ("delete from rota_queues", "the target lacks the pause of slow"),
+        ("update rota_schedules set next_at = 0", "the target lacks the schedule default of tests.task"),
         ("delete from rota_limits", "the target lacks the size of partners"),
         ("delete from rota_tasks", "the target lacks the task shop.call"),
     ],
@@ -90,6 +92,7 @@ def test_a_difference_is_told_and_both_stay_sealed(statement: str, words: str, f
     with shop(source) as app:
         app.declare()
         app.pause("slow")
+        app.store.put_schedules([(None, DUE)])
         app.set_limit("partners", 3)
     moved: Moved = move(source, target, _meddling(target, statement))
     assert [each for each in moved.differences if re.search(words, each)], moved.differences

@@ -10,7 +10,7 @@ from typing import Any, assert_type
 
 import aiosqlite
 
-from rota import CurrentJob, Event, FailedAttempt, Job, Limit, Retry, Rota, State, Task, current_job
+from rota import Cron, CurrentJob, Event, FailedAttempt, Job, Limit, Retry, Rota, State, Task, current_job
 from rota.beside import Beside
 from rota.testing import Clock, assert_enqueued, assert_not_enqueued, drain_through, enqueued, fresh_store
 
@@ -150,3 +150,8 @@ def asserting() -> None:
 
 def is_task(task: Task[[int], None, None]) -> None:
     task.enqueue(1)
+
+
+def scheduling() -> None:
+    plain.schedule("@daily", 42, note="nightly")
+    build.using(priority=1).schedule(Cron("0 3 * * *", zone="Europe/Berlin", catch_up=timedelta(days=1)), 7)

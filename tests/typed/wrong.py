@@ -82,3 +82,8 @@ async def async_use() -> None:
     await build.using(priority=1).aenqueue(tenant=7)  # wrong
     text: str = await (await build.aenqueue(7)).aresult()  # wrong
     print(text)
+
+
+def scheduling() -> None:
+    plain.schedule("@daily", "42")  # wrong
+    plain.schedule("@daily", 42, zone="Europe/Berlin")  # wrong

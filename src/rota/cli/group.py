@@ -24,6 +24,7 @@ _MODULES = {
     "queues": "rota.cli.queues:queues",
     "workers": "rota.cli.workers:workers",
     "limits": "rota.cli.limits:limits",
+    "schedules": "rota.cli.schedules:schedules",
     "top": "rota.cli.top:top",
     "stats": "rota.cli.stats:stats",
     "check": "rota.cli.check:check",

@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from rota.rules.explain import Explanation
     from rota.rules.health import Problem
     from rota.rules.rooms import Room
+    from rota.schedules import Schedule
 
 Record = dict[str, Any]
 
@@ -64,6 +65,20 @@ def attempt_record(row: AttemptRow) -> Record:
         "took": span(row.took),
         "worker": row.worker,
         "error": None if failure is None else {"type": failure.type, "message": failure.message, "trace": failure.trace},
+    }
+
+
+def schedule_record(schedule: Schedule) -> Record:
+    return {
+        "task": schedule.task,
+        "name": schedule.name,
+        "cron": schedule.cron,
+        "zone": schedule.zone,
+        "status": schedule.status,
+        "next_at": moment(schedule.next_at),
+        "upcoming": [moment(each) for each in schedule.upcoming],
+        "last_at": moment(schedule.last_at),
+        "missed": schedule.missed,
     }
 
 

@@ -10,7 +10,7 @@ from itertools import chain, zip_longest
 import msgspec
 
 from rota.errors import StoreError
-from rota.model import Seal, State, Whole
+from rota.model import ScheduleRow, Seal, State, Whole
 from rota.moving.sides import Side
 
 _NAMED = 10
@@ -22,26 +22,34 @@ _encode = msgspec.msgpack.Encoder().encode
 
 
 class Sum:
-    """What jobs are, as numbers that do not depend on their order."""
+    """What jobs and schedules are, as numbers that do not depend on their order."""
 
     def __init__(self) -> None:
         self.states = dict.fromkeys(State, 0)
         self.jobs = 0
         self.attempts = 0
+        self.schedules: list[ScheduleRow] = []
         self._digest = 0
 
     def add(self, whole: Whole) -> None:
         """Raises `StoreError` for a job whose text is damaged."""
-        digest = blake2b(_encoded(whole), digest_size=_BYTES).digest()
-        self._digest = (self._digest + int.from_bytes(digest, "big")) % 2 ** (8 * _BYTES)
+        self._take_in(_encoded(whole))
         self.states[whole.job.state] += 1
         self.jobs += 1
         self.attempts += len(whole.attempts)
+
+    def add_schedule(self, row: ScheduleRow) -> None:
+        self._take_in(_encode(row))
+        self.schedules.append(row)
 
     @property
     def digest(self) -> str:
         """The digests of all, added up."""
         return f"{self._digest:0{2 * _BYTES}x}"
+
+    def _take_in(self, content: bytes) -> None:
+        digest = blake2b(content, digest_size=_BYTES).digest()
+        self._digest = (self._digest + int.from_bytes(digest, "big")) % 2 ** (8 * _BYTES)
 
 
 def differences(ours: Side, theirs: Side, seal: Seal, sent: Sum, tell: Callable[[int], object]) -> list[str]:
@@ -51,13 +59,18 @@ def differences(ours: Side, theirs: Side, seal: Seal, sent: Sum, tell: Callable[
         for whole in page:
             arrived.add(whole)
         tell(arrived.jobs)
+    there = set(theirs.store.schedules()[1])  # it may have more
+    for row in there.intersection(sent.schedules):
+        arrived.add_schedule(row)
     told = [
         f"the source has {sent.states[state]} jobs that are {state}, and the target {arrived.states[state]}"
         for state in State
         if sent.states[state] != arrived.states[state]
     ]
     if (sent.digest, sent.attempts) != (arrived.digest, arrived.attempts):
-        told += _jobs(ours, theirs)
+        named = _jobs(ours, theirs)
+        named += [f"the target lacks the schedule {row.name} of {row.task}" for row in sent.schedules if row not in there]
+        told += named or ["the digests differ, and the jobs do not: something changed while they were read"]
     elif (mine := _counted(ours)) != _counted(theirs):
         told.append(_miscounted(mine, sent))
     return told + _rest(ours, theirs, seal)
@@ -100,7 +113,7 @@ def _jobs(ours: Side, theirs: Side) -> list[str]:
         if len(told) == _NAMED:
             return [*told, "and more"]
         told.append(_difference(one, other))
-    return told or ["the digests differ, and the jobs do not: something changed while they were read"]
+    return told
 
 
 def _side_by_side(ours: Side, theirs: Side) -> Iterator[tuple[Whole | None, Whole | None]]:

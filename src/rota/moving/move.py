@@ -41,7 +41,7 @@ class Moved(Struct, frozen=True):
     loaded: int
     """How many jobs were written this time; the others were there from before an interruption."""
     digest: str
-    """Of every job's whole content and its attempts, in whatever order; empty where the move had been done before."""
+    """Of every job's whole content, its attempts and every schedule, in any order; empty where the move was done before."""
     differences: list[str]
     """What is otherwise in the target; both stores stay sealed then."""
 
@@ -61,9 +61,9 @@ def untold(stage: Stage) -> None:
 def move(source: str, target: str, tell: Tell = untold) -> Moved:
     """Move all jobs of the store with one URL to the store with another, with all that belongs to them; say what was found.
 
-    Also pauses, sizes that were set for limits, what limits remember, and the declared defaults of tasks. Goes on where a move
-    between the two was interrupted, and ends with the same content. Both stores are compared at the end: where they differ,
-    `differences` says how. Memory is bounded, whatever there is to move. `tell` hears of each page.
+    Also schedules, pauses, sizes that were set for limits, what limits remember, and the declared defaults of tasks. Goes on
+    where a move between the two was interrupted, and ends with the same content. Both stores are compared at the end: where
+    they differ, `differences` says how. Memory is bounded, whatever there is to move. `tell` hears of each page.
 
     Raises `StoreError` while workers run on either store, where the target has other jobs, and where either is part of another
     move, `ConfigError` where both are the same store, and `SchemaMismatch` where its tables are too new.
@@ -208,14 +208,19 @@ def _check_begun(ours: Side, theirs: Side, seal: Seal) -> None:
 
 
 def _copied(ours: Side, theirs: Side, seal: Seal, tell: Tell) -> tuple[Sum, int]:
-    """Bring all jobs, save those that are there; answer what all are, and how many were brought.
+    """Bring the schedules, and all jobs save those that are there; answer what all are, and how many jobs were brought.
 
-    They go in the order of their ids, each page in one transaction, so what is missing is what comes after the last.
+    Jobs go in the order of their ids, each page in one transaction, so what is missing is what comes after the last.
     """
     newest = theirs.store.find(Filter(), 1)
     there = newest[0].id if newest else ""
     total = sum(ours.states().values())
     sent, loaded = Sum(), 0
+    for row in ours.store.schedules()[1]:
+        sent.add_schedule(row)
+    if sent.schedules:
+        check_under_way(ours, seal)
+        theirs.store.load_schedules(seal.id, sent.schedules)
     for page in ours.pages():
         for whole in page:
             sent.add(whole)

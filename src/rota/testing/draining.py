@@ -1,4 +1,4 @@
-"""Working through a stretch of time in a test: retries and delays, limits and pauses."""
+"""Working through a stretch of time in a test: retries and delays, limits, pauses and schedules."""
 
 from __future__ import annotations
 
@@ -23,7 +23,8 @@ def drain_through(
 
     The span is seconds, a `timedelta`, or what that takes, such as `days=1`. Retries of what fails are among what runs, and so
     are jobs that a rate held, or a partner's limit, at the moment when it has room, those of paused queues when the pause ends,
-    and those of workers that are gone when their lease runs out. Raises `ConfigError` where the app goes by another clock.
+    those of workers that are gone when their lease runs out, and one for each firing of a schedule.
+    Raises `ConfigError` where the app goes by another clock.
 
     >>> clock = Clock()
     >>> app = Rota("memory://", clock=clock)
@@ -80,4 +81,7 @@ def _next(app: Rota) -> Micros | None:
     moments += [worker.lease_until for worker in app.store.workers()]
     if app.limiting is not None:
         moments += [room.opens_at for room in app.limits() if room.held]
+    if app.timetable is not None:
+        _, rows = app.store.schedules(now)
+        moments += [row.next_at for row in rows if (row.task, row.name) in app.timetable.entries]
     return min((each for each in moments if each is not None and each > now), default=None)

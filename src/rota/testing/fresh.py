@@ -77,7 +77,7 @@ def fresh_store(app: Rota, url: str = "memory://", *, clock: Clock | None = None
 
 
 def emptied(url: str, **options: Any) -> str:
-    """Delete all jobs of a store, running ones too, with its workers, pauses, sizes of limits and what these let through.
+    """Delete all jobs of a store, running ones too, with its workers, pauses, schedules, and all that limits remember.
 
     For tests whose store has to be in one database with their own tables, and so is not a new one each time. Answers the URL,
     for `fresh_store`. Nothing asks back: never name a store that is not a test's own.
@@ -111,6 +111,8 @@ def _empty(store: Store) -> None:
         store.resume(pause.queue)
     for name in store.overrides():
         store.set_limit(name, None)
+    if schedules := store.schedules()[1]:
+        store.prune({}, _STEP, max(row.keep_until for row in schedules) + 1)
     before: list[LimitRow] = []
     while (rooms := store.rooms()) and rooms != before:
         before = rooms

@@ -38,6 +38,7 @@ from rota.worker.thrift import Thrift
 if TYPE_CHECKING:
     from rota.adopting import Adopting
     from rota.worker.coroutines import Coroutines
+    from rota.worker.firing import Firing
     from rota.worker.strays import Strays
 
 log = logging.getLogger("rota")
@@ -109,6 +110,7 @@ class Worker:
         self._store: Store | None = None
         self._pulse: Pulse | None = None
         self._settling: Sequence[Adopting | Strays] = ()
+        self._firing: Firing | None = None
         self._error: BaseException | None = None
         self._signals = 0
         self._heeded = 0
@@ -249,6 +251,11 @@ class Worker:
         self.signs.joined(self._identity.id)
         self._pulse.start()
         self._say_hello(store)
+        if self.app.timetable is not None:
+            from rota.worker.firing import Firing  # without schedules nothing of them is loaded
+
+            self._firing = Firing(self.app.timetable, store, self._identity, self.app.now, self._poll, ledger.fail)
+            self._firing.start()
         return ledger
 
     def _connected(self) -> tuple[Store, Line | None] | None:
@@ -299,6 +306,8 @@ class Worker:
 
     def _wind_up(self) -> None:
         """End every thread and leave the store, whatever state it is in."""
+        if self._firing is not None:
+            self._firing.stop()
         if self._pulse is not None:
             self._pulse.stop()
         self._threads.close()
@@ -360,6 +369,8 @@ class Worker:
     def _nothing_on(self, store: Store) -> list[str]:
         """What is odd about the queues that it was told to serve: a name that is misspelt is served in silence for ever."""
         declared = {task.options.queue for task in self.app.tasks.values()}
+        if self.app.timetable is not None:
+            declared |= {entry.job.queue for entry in self.app.timetable.entries.values()}
         if not (odd := set(self.queues or ()) - declared):
             return []
         known = declared.union(store.queues())

@@ -1,0 +1,98 @@
+"""Cron expressions in a time zone, and the moments that they name."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from datetime import UTC, datetime, timedelta, tzinfo
+from itertools import islice
+
+from cronsim import CronSim, CronSimError
+
+from rota.clock import Micros, at, moment, span
+from rota.codec.wire import brief
+from rota.errors import ConfigError
+from rota.options import check_name
+
+_SHORT = {
+    "@hourly": "0 * * * *",
+    "@daily": "0 0 * * *",
+    "@midnight": "0 0 * * *",
+    "@weekly": "0 0 * * 0",
+    "@monthly": "0 0 1 * *",
+    "@yearly": "0 0 1 1 *",
+    "@annually": "0 0 1 1 *",
+}
+_HOW = "write minute, hour, day of the month, month and day of the week, such as '30 3 * * mon-fri'"
+
+
+class Cron:
+    """When a schedule fires, for `task.schedule`.
+
+    - `expression`: the five fields of cron, six with seconds in front, or a word such as `@daily`.
+    - `zone`: the time zone in which it is read, such as `"Europe/Berlin"`.
+    - `name`: tells the schedules of one task apart.
+    - `catch_up`: after a time without workers, how late the last firing is still made (seconds or `timedelta`).
+
+    Raises `ConfigError` for an expression that cannot be read or never fires, and for a zone that is not known.
+
+    >>> nightly = Cron("30 2 * * *", zone="Europe/Berlin")
+    >>> for firing in nightly.upcoming(datetime(2030, 3, 30, tzinfo=UTC), 3):
+    ...     print(firing)
+    2030-03-30 02:30:00+01:00
+    2030-03-31 03:00:00+02:00
+    2030-04-01 02:30:00+02:00
+    """
+
+    def __init__(
+        self, expression: str, *, zone: str = "UTC", name: str = "default", catch_up: float | timedelta = 3600.0
+    ) -> None:
+        self.expression = _checked(expression)
+        self.zone = check_name("zone", zone)
+        self.name = check_name("name", name)
+        self.catch_up = span(catch_up, "catch_up")
+        _zone(self.zone)
+
+    def upcoming(self, after: datetime, count: int = 5) -> list[datetime]:
+        """The next firings after an aware `datetime`, in the schedule's zone."""
+        moments = firings(self.expression, self.zone, moment(after, "after"))
+        return [at(each).astimezone(_zone(self.zone)) for each in islice(moments, count)]
+
+    def __repr__(self) -> str:
+        return f"<Cron {self.name}: {self.expression} in {self.zone}>"
+
+
+def firings(expression: str, zone: str, after: Micros) -> Iterator[Micros]:
+    """The firings after a moment, each later than the one before. Raises `ConfigError` for a zone that is not known."""
+    for local in CronSim(expression, at(after).astimezone(_zone(zone))):
+        # Asked within the second run of an hour that is repeated, cronsim names a time of the first.
+        if (firing := moment(local, "firing")) > after:
+            yield (after := firing)
+
+
+def _checked(expression: str) -> str:
+    if not isinstance(expression, str):
+        raise ConfigError(f"{brief(expression)} is no cron expression: {_HOW}")
+    plain = " ".join(expression.lower().split())
+    plain = _SHORT.get(plain, plain)
+    try:
+        first = next(firings(plain, "UTC", 0), None)  # it looks 50 years ahead, and calendars come again within 28
+    except (CronSimError, ValueError) as error:
+        raise ConfigError(f"{brief(expression)} is no cron expression ({str(error).lower()}): {_HOW}") from None
+    if first is None:
+        raise ConfigError(f"{brief(expression)} never fires: no date has this day, month and day of the week")
+    return plain
+
+
+def _zone(name: str) -> tzinfo:
+    if name == "UTC":  # which needs no database of zones
+        return UTC
+    if name == "localtime":
+        raise ConfigError("zone='localtime' may be another for each worker: name one such as 'Europe/Berlin'")
+    from zoneinfo import ZoneInfo
+
+    try:
+        return ZoneInfo(name)
+    except (KeyError, ValueError, OSError):
+        raise ConfigError(
+            f"zone={brief(name)} is not known: name one such as 'Europe/Berlin'; where the system has none, install tzdata"
+        ) from None
