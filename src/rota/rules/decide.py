@@ -98,7 +98,7 @@ def keeps(outcome: Outcome, kept: frozenset[State]) -> bool:
 def _reported(retry: Retry, failure: Failure, job: Claimed, limits: Sequence[Declared]) -> Outcome:
     """Another attempt, or the last one's failure, with a word for all jobs under that limit. A missing limit is told."""
     names: tuple[str, ...] = ()
-    if limits:
+    if limits and retry.limit is not False:
         from rota.rules.limits import reported
 
         names = reported(retry.limit, limits)
