@@ -43,6 +43,14 @@ _servers: list[PostgresServer | RedisServer] = []
 """The servers of this process, once a test has asked for them."""
 
 
+def pytest_configure() -> None:
+    """Have the files of tests where their servers are, if programs may run from there: each commit to a SQLite file syncs."""
+    from servers import quick_folder
+
+    if (folder := quick_folder()) is not None and not os.statvfs(folder).f_flag & os.ST_NOEXEC:
+        os.environ.setdefault("PYTEST_DEBUG_TEMPROOT", folder)
+
+
 @pytest.hookimpl(wrapper=True)
 def pytest_collection() -> Iterator[None]:
     """Find the tests without looking for garbage, and do not look through them for it later.
