@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from rota.ids import new_id
+from rota.model import NewJob
+from rota.stores.rows import insert_call
 
 IDS = [new_id() for _ in range(100)]
 
@@ -40,6 +42,7 @@ UNDER_LIMITS: Mapping[str, Mapping[str, object]] = {
 HOT: Mapping[str, Mapping[str, object]] = {
     **UNDER_LIMITS,
     "insert": {"jobs": f'[["{IDS[0]}","t","q","[]",0,null,0,5,"k",false]]', "now": None},
+    "insert_alike": insert_call([NewJob(id, "t", "q", "[]") for id in IDS], None)[1],
     "claim": {"worker": "w", "queues": ["q1", "q2", "q3"], "limit": 100, "durable": True, "now": None},
     "succeed": BATCH,
     "fail": BATCH,

@@ -47,6 +47,16 @@ def test_a_claim_takes_each_queue_in_the_order_of_its_index(database: sqlite3.Co
         assert "TEMP B-TREE" not in steps[at - 1]
 
 
+@pytest.mark.parametrize("query", ["claim_of_one", "candidates_of_one"])
+def test_the_first_jobs_of_one_queue_are_read_off_its_index(database: sqlite3.Connection, query: str) -> None:
+    for statement in forms()[query]:
+        found = database.execute(f"explain query plan {statement}", {"queue": "q1", "worker": "w", "limit": 100, "now": 0})
+        plan = "\n".join(row[3] for row in found)
+        assert "rota_jobs_ready (queue=?)" in plan
+        assert "TEMP B-TREE" not in plan
+        assert "SCAN" not in plan
+
+
 def test_failed_jobs_are_found_newest_first_along_their_own_index(database: sqlite3.Connection) -> None:
     bound = dict.fromkeys(("before", "queue", "task", "key", "worker")) | {"limit": 50}
     [statement] = forms()["find_failed"]

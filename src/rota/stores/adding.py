@@ -84,7 +84,7 @@ def _inserting_chunk(jobs: Sequence[NewJob], now: Micros | None) -> Steps[list[I
 
 def adding(jobs: Sequence[NewJob], now: Micros | None) -> Steps[list[Inserted]]:
     """The steps of `add`, for whoever holds the connection."""
-    [[added, *_]] = yield "insert", {"jobs": rows.jobs_json(jobs), "now": now}
+    [[added, *_]] = yield rows.insert_call(jobs, now)
     return (yield from settling(jobs, added, now))
 
 
@@ -109,7 +109,7 @@ def settling(jobs: Sequence[NewJob], added: int, now: Micros | None) -> Steps[li
                     free.append(job)
             open_ = free
             if open_:
-                yield "insert", {"jobs": rows.jobs_json(open_), "now": now}
+                yield rows.insert_call(open_, now)
     return [answers[job.id] for job in jobs]
 
 

@@ -20,6 +20,21 @@ with added as (
 select (select count(*) from added),
        (select pg_notify(:channel, '') where exists (select 1 from rota_workers where asleep))
 
+-- name: insert_alike
+-- The same of jobs that have no key and differ in nothing but their arguments, which come by id.
+with added as (
+    insert into rota_jobs (id, task, queue, args, priority, due, state, max_attempts, key_waiting, created_at, context)
+    select job.key::uuid, :task, :queue, job.value, :priority, (select coalesce(:run_at, :now + :delay)),
+           (select case when coalesce(:run_at - :now, :delay) > 0 then 'scheduled' else 'queued' end),
+           :max_attempts, :key_waiting, (select :now), :context
+    from jsonb_each_text(:jobs) as job
+    where (select true from rota_history where id = job.key::uuid) is null
+    on conflict do nothing
+    returning 1
+)
+select (select count(*) from added),
+       (select pg_notify(:channel, '') where exists (select 1 from rota_workers where asleep))
+
 -- name: insert_one
 -- Add a job, save where its id or key is taken, and ring sleepers. It costs half of what a batch of one does.
 insert into rota_jobs (id, task, queue, args, priority, due, state, max_attempts, key, key_waiting, created_at, context)

@@ -30,7 +30,7 @@ def copy(session: Session, jobs: Ahead, now: Micros) -> list[NewJob]:
             _stream(session, jobs, taken, now)
     except errors.UniqueViolation:  # COPY cannot skip what is there already
         for chunk in chunked(taken):
-            session.run("insert", {"jobs": rows.jobs_json(chunk), "now": now})
+            session.run(*rows.insert_call(chunk, now))
         return taken
     # Looked up after the COPY, which waits for a transaction that is finishing one of these jobs. Ids sort by their time, so
     # jobs that are newer than all that ever finished are not among those.

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from operator import attrgetter
 from typing import assert_never
 
 import msgspec
@@ -34,6 +35,7 @@ from rota.model import (
 from rota.stores.database import Call, Params, Row
 
 _encode = msgspec.json.Encoder().encode
+_options = attrgetter(*(name for name in NewJob.__struct_fields__ if name not in {"id", "args"}))
 ENDS = frozenset({"succeed", "fail", "drop", "put_back"})
 """The queries that write outcomes."""
 _ABOVE_ALL = 2**32
@@ -41,9 +43,13 @@ _ABOVE_ALL = 2**32
 _NO_ID = "00000000-0000-0000-0000-000000000000"
 
 
-def jobs_json(jobs: Iterable[NewJob]) -> str:
-    """Jobs as the one parameter of an insert: the fields of `NewJob` in their order."""
-    return as_json([msgspec.structs.astuple(job) for job in jobs])
+def insert_call(jobs: Sequence[NewJob], now: Micros | None) -> Call:
+    """The query that adds jobs, each as the fields of `NewJob` in their order; what all have in common is said once."""
+    if len(set(map(_options, jobs))) == 1 and jobs[0].key is None:
+        args = {job.id: job.args for job in jobs}
+        if len(args) == len(jobs):  # of two with one id the first counts
+            return "insert_alike", {**job_params(jobs[0], now), "jobs": as_json(args)}
+    return "insert", {"jobs": as_json([msgspec.structs.astuple(job) for job in jobs]), "now": now}
 
 
 def job_params(job: NewJob, now: Micros | None) -> Params:

@@ -16,6 +16,16 @@ where not exists (select 1 from rota_history where id = json_extract(value, '$[0
 on conflict do nothing;
 select changes()
 
+-- name: insert_alike
+-- The same of jobs that have no key and differ in nothing but their arguments, which come by id.
+insert into rota_jobs (id, task, queue, args, priority, due, state, max_attempts, key_waiting, created_at, context)
+select job.key, :task, :queue, job.value, :priority, coalesce(:run_at, :now + :delay),
+       case when coalesce(:run_at - :now, :delay) > 0 then 'scheduled' else 'queued' end, :max_attempts, :key_waiting, :now, :context
+from json_each(:jobs) as job
+where not exists (select 1 from rota_history where id = job.key)
+on conflict do nothing;
+select changes()
+
 -- name: insert_one
 -- Add a job, save where its id or key is taken.
 insert into rota_jobs (id, task, queue, args, priority, due, state, max_attempts, key, key_waiting, created_at, context)
@@ -69,15 +79,37 @@ where rowid in (
 )
 and exists (select 1 from rota_workers where id = :worker)
 
+-- name: claim_of_one
+-- The same of one queue, whose index has the order already.
+select json_group_array(json_array(
+           id, task, queue, case when length(args) < 65536 then args end, claim + 1, excused, max_attempts, priority, due,
+           case when key_waiting then null else key end, looks, context
+       )) as packed
+from rota_jobs
+where rowid in (
+    select rowid from rota_jobs
+    where queue = :queue and state = 'queued' and worker is null
+    order by priority desc, due, id
+    limit :limit
+)
+and exists (select 1 from rota_workers where id = :worker);
+update rota_jobs
+set worker = :worker, claim = claim + 1, claimed_at = :now, key = case when key_waiting then null else key end
+where rowid in (
+    select rowid from rota_jobs
+    where queue = :queue and state = 'queued' and worker is null
+    order by priority desc, due, id
+    limit :limit
+)
+and exists (select 1 from rota_workers where id = :worker)
+
 -- name: heavy
 -- Arguments that are quicker to read as they are than packed into JSON.
 select id, args from rota_jobs where id in :ids
 
 -- name: succeed
 -- Move jobs that succeeded to the history, where the attempt still counts: [claim, took, result] by id.
-select json_group_array(json_array(j.id)) as packed
-from json_each(:ends) as e cross join rota_jobs as j
-where j.id = e.key and j.worker = :worker and j.claim = json_extract(e.value, '$[0]');
+-- Those that counted are then among its last rows, and the only jobs that are in both tables.
 insert into rota_history (id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, args, key,
                           key_waiting, worker, claimed_at, finished_at, took, result, reason, progress, context)
 select j.id, j.task, j.queue, 'succeeded', j.priority, j.due, j.created_at, j.claim, j.excused,
@@ -85,12 +117,11 @@ select j.id, j.task, j.queue, 'succeeded', j.priority, j.due, j.created_at, j.cl
        json_extract(e.value, '$[2]'), null, j.progress, j.context
 from json_each(:ends) as e cross join rota_jobs as j
 where j.id = e.key and j.worker = :worker and j.claim = json_extract(e.value, '$[0]');
+select json_group_array(json_array(id)) as packed
+from rota_history as h
+where rowid > (select max(rowid) from rota_history) - json_array_length(:ids) and exists (select 1 from rota_jobs where id = h.id);
 delete from rota_jobs
-where rowid in (
-    select j.rowid
-    from json_each(:ends) as e cross join rota_jobs as j
-    where j.id = e.key and j.worker = :worker and j.claim = json_extract(e.value, '$[0]')
-)
+where id in (select id from rota_history where rowid > (select max(rowid) from rota_history) - json_array_length(:ids))
 
 -- name: drop
 -- Delete finished jobs that nobody wants to keep, where the attempt still counts: [claim] by id.
@@ -317,6 +348,20 @@ where rowid in (
     limit :limit
 )
 
+-- name: candidates_of_one
+-- The same of one queue, whose index has the order already.
+select json_group_array(json_array(
+           id, task, queue, case when length(args) < 65536 then args end, claim + 1, excused, max_attempts, priority, due,
+           case when key_waiting then null else key end, looks, context, held_limit, held_key
+       )) as packed
+from rota_jobs
+where rowid in (
+    select rowid from rota_jobs
+    where queue = :queue and state = 'queued' and worker is null
+    order by priority desc, due, id
+    limit :limit
+)
+
 -- name: lock_rooms
 -- Make sure of these rooms: [name, key, …]. Nobody else writes meanwhile.
 insert into rota_rooms (name, key)
@@ -328,29 +373,22 @@ on conflict do nothing
 -- name: measure
 -- What is known of these rooms: [name, key, enough]. Where more places than enough are noted, those that count are counted, and
 -- notes are named of which none does.
-select name, key, started_at, closed_until, opens_at, look_at, taken,
-       case when taken > enough then (
-           select count((select 1 from rota_jobs where id = place.key and claim = place.value and worker is not null))
-           from rota_places as p cross join json_each(p.jobs) as place
-           where p.name = room.name and p.key = room.key
-       ) end,
-       case when taken > enough then (
-           select json_group_array(p.id)
-           from rota_places as p
-           where p.name = room.name and p.key = room.key
-             and not exists (
-                 select 1
-                 from json_each(p.jobs) as place
-                 where exists (select 1 from rota_jobs where id = place.key and claim = place.value and worker is not null)
-             )
-       ) end,
-       :now
-from (
+with room as materialized (
     select r.name, r.key, r.started_at, r.closed_until, r.opens_at, r.look_at, json_extract(o.value, '$[2]') as enough,
            (select coalesce(sum(taken), 0) from rota_places where name = r.name and key = r.key) as taken
     from json_each(:rooms) as o
     cross join rota_rooms as r on r.name = json_extract(o.value, '$[0]') and r.key = json_extract(o.value, '$[1]')
-) as room
+), noted as materialized (
+    select room.*, p.id as note,
+           (select count((select 1 from rota_jobs where id = place.key and claim = place.value and worker is not null))
+            from json_each(p.jobs) as place) as running
+    from room
+    left join rota_places as p on p.name = room.name and p.key = room.key and room.taken > room.enough
+)
+select name, key, started_at, closed_until, opens_at, look_at, taken, sum(running) filter (where taken > enough),
+       json_group_array(note) filter (where note is not null and running = 0), :now
+from noted
+group by name, key
 
 -- name: drop_places
 -- Delete notes of places of which none counts.
