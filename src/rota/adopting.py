@@ -30,7 +30,7 @@ class Adopting:
         self._now = now
         self._lacking: dict[str, set[tuple[str, str]]] = {}
         """By the id of a worker, the limits that it lacks of tasks that it knows: task and name."""
-        self._adopted: dict[tuple[str, int], Adopted] = {}
+        self._adopted: set[tuple[str, int]] = set()
         """What ran at the last look, by id and claim."""
         self._next_at = 0.0
 
@@ -50,22 +50,23 @@ class Adopting:
         }
 
     def step(self) -> None:
-        """Adopt what they began since, and tell the rooms of what they ended, which these workers know nothing of."""
+        """Adopt what they began since."""
         if (began := time.monotonic()) >= self._next_at:
             self._follow(_LONGEST)
             self._next_at = began + _REST * (time.monotonic() - began)
 
     def _follow(self, seconds: float) -> None:
         running = {(job.id, job.claim): job for job in self._running()}
-        adopted = {attempt: job for attempt, job in self._adopted.items() if attempt in running}
+        self._adopted &= running.keys()
         until = time.monotonic() + seconds
-        for attempt in running.keys() - adopted.keys():
-            adopted[attempt] = self._with_places(running[attempt])
+        new = []
+        for attempt in running.keys() - self._adopted:
+            new.append(self._with_places(running[attempt]))
             if time.monotonic() > until:
                 break
-        if changed := [job for job in {*adopted.values()} ^ {*self._adopted.values()} if job.places]:
-            self._store.adopt(changed, self._now())
-        self._adopted = adopted
+        if placed := [job for job in new if job.places]:
+            self._store.adopt(placed, self._now())
+        self._adopted.update((job.id, job.claim) for job in new)
 
     def _running(self) -> Iterator[JobRow]:
         for task in {task for lacks in self._lacking.values() for task, _ in lacks}:

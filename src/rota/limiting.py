@@ -116,7 +116,7 @@ class Limiting:
 
     def check_store(self, store: Store) -> None:
         """Refuse a store that knows no limits. Raises `NotSupported`."""
-        if not callable(getattr(store, "admit", None)):
+        if not all(callable(getattr(store, needed, None)) for needed in ("admit", "adopt")):
             raise NotSupported(
                 f"the store {store.url} cannot hold jobs back, and tasks have limits ({', '.join(self._tasks)}): "
                 "use SQLite, Postgres, Valkey or Redis, or take concurrency= and rate= off these tasks"

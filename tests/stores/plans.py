@@ -25,7 +25,7 @@ UNDER_LIMITS: Mapping[str, Mapping[str, object]] = {
     "measure": {"rooms": '[["mail","",-1],["post","7",5]]', "now": None},
     "drop_places": {"over": "[1,2]"},
     "take": {"ids": IDS, "worker": "w", "now": None},
-    "occupy": {"places": f'[["mail","",1,{{"{IDS[0]}":1}}]]'},
+    "occupy": {"places": f'[["mail","",1,{{"{IDS[0]}":1}}]]', "adopted": False},
     "hold": {"ids": IDS[:1], "held": f'{{"{IDS[0]}":["mail",""]}}'},
     "note_rooms": {"rooms": '[["mail","",1,2,3,4],["post","7",null,null,null,null]]'},
     "free": {"rooms": ROOMS, "many": 2},

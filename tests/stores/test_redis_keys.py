@@ -33,7 +33,7 @@ HEAVY = 100_000
 OF_STATES = r"all|keyed|keys|counts|scheduled|finished:(succeeded|failed|cancelled)"
 OF_LINES = r"(queued|held)(:priorities:.*|:-?\d+:.*)?"
 OF_LIMITS = r"rooms|holding|remembered|(room|looks|opens):.*"
-OF_WORKERS = r"workers|leases|sleepers|offers|strangers|running:.*"
+OF_WORKERS = r"workers|worker_limits|leases|sleepers|offers|strangers|running:.*"
 OF_OPERATORS = r"version|tasks|limits|pauses"
 
 

@@ -193,3 +193,17 @@ def test_a_drain_counts_what_old_workers_still_run(app: Rota, old: Rota) -> None
         eventually(lambda: count(app, State.RUNNING) == 1)
         build.enqueue(2)
         assert app.drain() == []
+
+
+def test_a_place_is_free_at_the_end_of_its_job_although_who_adopted_it_has_gone(app: Rota, old: Rota) -> None:
+    shared = Limit(1, name="shared")
+    build = app.task(name="build", queue="old", concurrency=shared)(nothing)
+    other = old.task(name="other", queue="old", concurrency=shared)(nothing)
+    with building(old) as done:
+        build.enqueue(1)
+        eventually(lambda: count(app, State.RUNNING) == 1)
+        app.drain()
+        job = other.enqueue(1)
+        eventually(lambda: job.refresh().status is State.HELD)
+        done.set()
+        assert job.wait(PATIENCE / 2).status is State.SUCCEEDED

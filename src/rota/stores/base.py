@@ -275,8 +275,8 @@ class Store(Protocol):
     def adopt(self, jobs: Sequence[Adopted], now: Micros | None = None) -> None:
         """Have attempts that still run take these places besides those they have, each once, however full the rooms are.
 
-        A place counts until its attempt ends. Its worker does not tell the room of that, so whoever sees that it has ended
-        names it here again: then the next claim lets in what the room holds.
+        A place counts until its attempt ends. Its worker does not name it in `Ended.places`, and yet what the room holds is
+        let in by a claim a twentieth of a second later at the most, which `Round.next_in` or a ring asks for.
         """
         ...
 

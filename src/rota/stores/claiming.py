@@ -12,7 +12,7 @@ from msgspec import Struct
 
 from rota.clock import SECOND, Micros
 from rota.model import Claimed, Places
-from rota.rules.admission import Candidate, Usage, admit, opens_at
+from rota.rules.admission import Candidate, Usage, admit
 from rota.rules.instances import Instance
 from rota.rules.sizes import Concurrency, Rate, Size
 from rota.stores.database import Call, Row, Send
@@ -195,7 +195,7 @@ def _notes(
     notes = []
     for room, was in rooms.known.items():
         size = sizes.get(room.limit)
-        opening = now if size is None else opens_at(size, after.get(room, was.usage), now)
+        opening = was.opening(size, after.get(room, was.usage), now)
         opens = was.opens_at
         if room in holding or room in after:
             opens = opening if opening != now else None

@@ -8,6 +8,7 @@ from msgspec import Struct
 
 from rota.clock import SECOND, Micros
 from rota.model import Ask
+from rota.rules import admission
 from rota.rules.admission import Usage, spare_for
 from rota.rules.instances import Instance
 from rota.rules.sizes import Size, read_size
@@ -17,6 +18,9 @@ from rota.stores.rows import as_json
 
 AGAIN: Micros = 60 * SECOND
 """A room that holds jobs is looked at after so long, whatever else happens."""
+
+_SOON: Micros = SECOND // 20
+"""The same where an adopted job is among those that fill it: nobody tells of its end."""
 
 _NONE = -1
 """However few places are noted, they are counted."""
@@ -49,6 +53,13 @@ class Measured(Struct, frozen=True):
     usage: Usage
     opens_at: Micros | None
     look_at: Micros | None
+    adopted: bool
+    """Whether an adopted job is among those that were counted."""
+
+    def opening(self, size: Size | None, usage: Usage, now: Micros) -> Micros | None:
+        """From when it may have room, used so much; `None` where a job must end first, whose worker will say so."""
+        at = now if size is None else admission.opens_at(size, usage, now)
+        return now + _SOON if at is None and self.adopted else at
 
 
 class Rooms(Struct, frozen=True):
@@ -95,8 +106,10 @@ def measure(enough: Mapping[Instance, int], now: Micros | None) -> Call:
 def measured(rows: Sequence[Row]) -> Rooms:
     """What the answer to `measure` says."""
     known = {
-        Instance(name, key): Measured(Usage(taken if running is None else running, started_at, closed_until), opens_at, look_at)
-        for name, key, started_at, closed_until, opens_at, look_at, taken, running, _, _ in rows
+        Instance(name, key): Measured(
+            Usage(taken if running is None else running, started_at, closed_until), opens_at, look_at, bool(adopted)
+        )
+        for name, key, started_at, closed_until, opens_at, look_at, taken, running, _, _, adopted in rows
     }
     over = [row[8] for row in rows if row[8] is not None and row[8] != "[]"]
     return Rooms(known, over, max((row[9] for row in rows), default=0))

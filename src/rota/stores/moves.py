@@ -145,7 +145,7 @@ def adopt(run: Run, jobs: Sequence[Adopted], now: Micros | None) -> None:
         for room in job.places:
             if (job.id, *room) not in taken:
                 noted.setdefault(room, {})[job.id] = job.claim
-    run(*rows.occupy_call(noted))
+    run(*rows.occupy_call(noted, adopted=True))
     _look_at_rooms(run, rooms, now)
 
 

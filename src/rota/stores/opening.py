@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from rota.rules.admission import opens_at
 from rota.rules.instances import Instance
 from rota.rules.sizes import Concurrency
 from rota.stores.database import Call, Send
@@ -37,7 +36,7 @@ def open_rooms(asked: Asked, wider: Mapping[Instance, int], send: Send, last: Se
     notes = []
     for room, known in rooms.known.items():
         size = sizes.get(room.limit)
-        opening = rooms.now if size is None else opens_at(size, known.usage, rooms.now)
+        opening = known.opening(size, known.usage, rooms.now)
         look = rooms.now + AGAIN
         if size is None:
             gone.append(room)

@@ -659,7 +659,7 @@ on conflict (name, key) do update set name = excluded.name where false
 -- What is known of these rooms: [name, key, enough]. Where more places than enough are noted, those that count are counted, and
 -- notes are named of which none does.
 select o.room ->> 0, o.room ->> 1, r.started_at, r.closed_until, r.opens_at, r.look_at, p.taken + t.taken, c.running + t.taken,
-       c.over, :now
+       c.over, :now, c.adopted
 from jsonb_array_elements(:rooms) as o (room)
 cross join lateral (
     select started_at, closed_until, opens_at, look_at from rota_rooms where name = o.room ->> 0 and key = o.room ->> 1 offset 0
@@ -671,9 +671,10 @@ cross join lateral (
     select coalesce(sum(taken), 0) as taken from rota_tallies where name = o.room ->> 0 and key = o.room ->> 1
 ) as t
 cross join lateral (
-    select sum(noted.running)::bigint as running, json_agg(noted.id) filter (where noted.running = 0)::text as over
+    select sum(noted.running)::bigint as running, json_agg(noted.id) filter (where noted.running = 0)::text as over,
+           bool_or(noted.adopted and noted.running > 0) as adopted
     from (
-        select id,
+        select id, adopted,
                (select count((select 1 from rota_jobs where id = place.job::uuid and claim = place.claim::integer and worker is not null))
                 from jsonb_each_text(jobs) as place (job, claim)) as running
         from rota_places
@@ -699,8 +700,8 @@ where taken > 0
 
 -- name: occupy
 -- Note the places that jobs take: [name, key, how many, claim by id].
-insert into rota_places (name, key, taken, jobs)
-select place ->> 0, place ->> 1, (place ->> 2)::integer, place -> 3
+insert into rota_places (name, key, taken, jobs, adopted)
+select place ->> 0, place ->> 1, (place ->> 2)::integer, place -> 3, :adopted
 from jsonb_array_elements(:places) as place
 
 -- name: hold

@@ -18,7 +18,7 @@ _UUID = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12
 
 _TYPES = {
     **dict.fromkeys(("behind", "closes", "ends", "held", "jobs", "over", "places", "reports", "rooms", "tally"), "jsonb"),
-    **dict.fromkeys(("asleep", "durable", "whole", "among_live", "among_finished", "key_waiting"), "boolean"),
+    **dict.fromkeys(("adopted", "asleep", "durable", "whole", "among_live", "among_finished", "key_waiting"), "boolean"),
     **dict.fromkeys(("age", "delay", "lease", "limit", "many", "pid", "run_at", "span", "until", "now", "wait"), "bigint"),
     **dict.fromkeys(("settled_at", "next_at", "read_next_at", "keep_until", "last_at", "missed"), "bigint"),
     **dict.fromkeys(("priority", "max_attempts", "concurrency", "excuse", "needs", "number"), "integer"),

@@ -159,9 +159,9 @@ def end_calls(worker: str, ends: Sequence[Ended], now: Micros | None) -> list[Ca
     return [(query, _batch(worker, which, now)) for query, which in written if which]
 
 
-def occupy_call(noted: Mapping[tuple[str, str], Mapping[str, int]]) -> Call:
+def occupy_call(noted: Mapping[tuple[str, str], Mapping[str, int]], *, adopted: bool = False) -> Call:
     """The query that notes places: by room, the claim by the id of each job that takes one."""
-    return "occupy", {"places": as_json([(*room, len(taken), taken) for room, taken in noted.items()])}
+    return "occupy", {"places": as_json([(*room, len(taken), taken) for room, taken in noted.items()]), "adopted": adopted}
 
 
 def giving_back_calls(ends: Sequence[Ended], now: Micros | None, told: Iterable[tuple[str, str]] = ()) -> list[Call]:

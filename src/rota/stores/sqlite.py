@@ -213,19 +213,23 @@ class SqliteDatabase:
         return Vitals(now=machine_now(), warnings=self._warnings + warnings, facts=facts | {"tables": tables})
 
 
+_OF_ONE = {"claim": "claim_of_one", "candidates": "candidates_of_one"}
+"""The queries for the first jobs of some queues, and their forms for a single one."""
+
+
 def _answer(cursor: Cursor, query: str, params: Params) -> list[Row]:
     if query == "claim_amply":
         from rota.stores.sqlite_ample import claim_amply  # without limits nothing of them is loaded
 
         return claim_amply(partial(_answer, cursor), cast(Ask, params["ask"]), cast(Micros | None, params["now"]))
-    return _first_queued(cursor, query, params) if query in {"claim", "candidates"} else cursor.run(query, params)
+    return _first_queued(cursor, query, params) if query in _OF_ONE else cursor.run(query, params)
 
 
 def _first_queued(cursor: Cursor, query: str, params: Params) -> list[Row]:
     """Run a query for the first jobs of some queues, and fetch the heavy arguments that it leaves out."""
     match params["queues"]:
         case [queue]:
-            found = cursor.run(f"{query}_of_one", {**params, "queue": queue})
+            found = cursor.run(_OF_ONE[query], {**params, "queue": queue})
         case _:
             found = cursor.run(query, params)
     if lacking := [row[0] for row in found if row[3] is None]:

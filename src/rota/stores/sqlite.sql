@@ -119,9 +119,11 @@ from json_each(:ends) as e cross join rota_jobs as j
 where j.id = e.key and j.worker = :worker and j.claim = json_extract(e.value, '$[0]');
 select json_group_array(json_array(id)) as packed
 from rota_history as h
-where rowid > (select max(rowid) from rota_history) - json_array_length(:ids) and exists (select 1 from rota_jobs where id = h.id);
+where rowid > (select max(rowid) from rota_history) - json_array_length(:ids)
+  and exists (select 1 from rota_jobs where id = h.id and worker = :worker);
 delete from rota_jobs
 where id in (select id from rota_history where rowid > (select max(rowid) from rota_history) - json_array_length(:ids))
+  and worker = :worker
 
 -- name: drop
 -- Delete finished jobs that nobody wants to keep, where the attempt still counts: [claim] by id.
@@ -379,14 +381,14 @@ with room as materialized (
     from json_each(:rooms) as o
     cross join rota_rooms as r on r.name = json_extract(o.value, '$[0]') and r.key = json_extract(o.value, '$[1]')
 ), noted as materialized (
-    select room.*, p.id as note,
+    select room.*, p.id as note, p.adopted,
            (select count((select 1 from rota_jobs where id = place.key and claim = place.value and worker is not null))
             from json_each(p.jobs) as place) as running
     from room
     left join rota_places as p on p.name = room.name and p.key = room.key and room.taken > room.enough
 )
 select name, key, started_at, closed_until, opens_at, look_at, taken, sum(running) filter (where taken > enough),
-       json_group_array(note) filter (where note is not null and running = 0), :now
+       json_group_array(note) filter (where note is not null and running = 0), :now, max(adopted and running > 0)
 from noted
 group by name, key
 
@@ -402,8 +404,8 @@ where exists (select 1 from json_each(jobs) as place where place.key in :ids)
 
 -- name: occupy
 -- Note the places that jobs take: [name, key, how many, claim by id].
-insert into rota_places (name, key, taken, jobs)
-select json_extract(value, '$[0]'), json_extract(value, '$[1]'), json_extract(value, '$[2]'), json_extract(value, '$[3]')
+insert into rota_places (name, key, taken, jobs, adopted)
+select json_extract(value, '$[0]'), json_extract(value, '$[1]'), json_extract(value, '$[2]'), json_extract(value, '$[3]'), :adopted
 from json_each(:places)
 
 -- name: hold

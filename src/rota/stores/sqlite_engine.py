@@ -248,8 +248,8 @@ class FileEngine:
         ran: list[str] = []
         if not _fits(writer):
             ran = self._transaction(writer, _migrate)
-        # For `check (state in …)` SQLite builds a table anew at each row, a quarter of an insert. It guards against others'
-        # hands; Rota's own queries are held to it in memory, where it stays on.
+        # For `check (state in …)` SQLite builds a table anew at each row, a quarter of an insert. The checks still hold for
+        # all other connections, and for `memory://`, which runs the same queries.
         writer.execute("pragma ignore_check_constraints = on")
         if self._journal == "wal":
             # Waiting to begin is done here, more fairly than by SQLite, and nothing else waits in this mode.

@@ -58,7 +58,7 @@ class Pulse:
         hooks: HookThread,
         rung: Callable[[], None],
         hopeless: Callable[[str], None],
-        settling: Sequence[Adopting | Strays],
+        changeover: Sequence[Adopting | Strays],
     ) -> None:
         self._app = app
         self._store = store
@@ -69,7 +69,7 @@ class Pulse:
         self._hooks = hooks
         self._rung = rung
         self._hopeless = hopeless
-        self._settling = settling
+        self._changeover = changeover
         self._interval = identity.row.lease / SECOND / 3
         self._stopping = threading.Event()
         self._backoff = Backoff(self._stopping, self._interval)  # a store that is back hears a beat before the lease ends
@@ -143,7 +143,7 @@ class Pulse:
             self._prune(now)
         self._stopping.wait(min(_BUSY, self._interval, max(0.01, self._reap_at - now)))
         if not self._stopping.is_set():
-            for each in self._settling:
+            for each in self._changeover:
                 each.step()  # after the wait: a worker that starts has more urgent things to do
 
     def _clock_was_set(self) -> bool:
@@ -219,7 +219,7 @@ class Pulse:
             operate.free_held(self._store, self._identity.id, self._app.now())
         else:
             workers = self._store.workers()
-            for each in self._settling:
+            for each in self._changeover:
                 each.heed(workers)
         wait = self._interval if reaped.next_in is None else min(reaped.next_in / SECOND, self._interval)
         self._reap_at = now if len(reaped.lost) == _REAP_STEP else now + max(wait, 0.05)

@@ -109,7 +109,7 @@ class Worker:
         self._ended = threading.Event()
         self._store: Store | None = None
         self._pulse: Pulse | None = None
-        self._settling: Sequence[Adopting | Strays] = ()
+        self._changeover: Sequence[Adopting | Strays] = ()
         self._firing: Firing | None = None
         self._error: BaseException | None = None
         self._signals = 0
@@ -241,7 +241,7 @@ class Worker:
         lookout = Lookout(store, self._identity, self.app.now, self.queues, likely, self._poll, limits)
         ledger = Ledger(self.app, store, self._crew, self._bell, self._identity, lookout, self._poll, self.signs)
         self._pulse = Pulse(
-            self.app, store, self._crew, self._identity, self.signs, ledger.hooks, ledger.ring, ledger.fail, self._settling
+            self.app, store, self._crew, self._identity, self.signs, ledger.hooks, ledger.ring, ledger.fail, self._changeover
         )
         if line is not None:
             ledger.begin_on(line)
@@ -302,7 +302,7 @@ class Worker:
 
             adopting = Adopting(store, self.app.limiting, self.app.now)
             adopting.begin()
-            self._settling = (adopting, Strays(store, self.app.limiting, self.app.tasks, self.app.now))
+            self._changeover = (adopting, Strays(store, self.app.limiting, self.app.tasks, self.app.now))
 
     def _wind_up(self) -> None:
         """End every thread and leave the store, whatever state it is in."""

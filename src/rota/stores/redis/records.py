@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 from typing import assert_never
 
 from msgspec import Struct, msgpack
-from msgspec.structs import asdict, replace
+from msgspec.structs import replace
 
 from rota.clock import Micros
 from rota.model import (
@@ -85,29 +85,14 @@ class Told(Struct, array_like=True, frozen=True, gc=False):
 Attempt = tuple[int, int, str | None, Micros, str, Micros, str | None, str | None, str | None]
 """[claim, attempt, worker, ended at, outcome, took, type, message, trace]"""
 
-
-class _Worker(Struct, array_like=True, frozen=True):
-    """A worker as it joined. One of another version of Rota may have fewer fields or more."""
-
-    name: str
-    host: str
-    pid: int
-    queues: list[str] | None
-    tasks: list[str]
-    concurrency: int
-    lease: Micros
-    version: str
-    started_at: Micros
-    trouble: str | None
-    limits: list[tuple[str, str]] | None = None
-
-
 _ARGS, _CONTEXT, _RESULT, _REASON, _PROGRESS = "6", "19", "20", "21", "22"
 """The numbers of fields whose texts may be kept aside."""
 _turn = msgpack.Decoder(tuple[list[str], list[Told]]).decode
 _told = msgpack.Decoder(Told).decode
 _jobs = msgpack.Decoder(list[Told]).decode
-_workers = msgpack.Decoder(list[tuple[str, _Worker, Micros, bool]]).decode
+_Worker = tuple[str, str, int, list[str] | None, list[str], int, Micros, str, Micros, str | None]
+"""[name, host, pid, queues, tasks, concurrency, lease, version, started at, trouble]"""
+_workers = msgpack.Decoder(list[tuple[str, _Worker, Micros, bool, list[tuple[str, str]] | None]]).decode
 _beat = msgpack.Decoder(tuple[bool, list[str], list[str], int | None]).decode
 _Loss = tuple[str, str, str, int, str, State, str]
 """[id, task, queue, attempt, worker, state, worker's name]"""
@@ -211,10 +196,10 @@ def _end(end: Ended) -> tuple[object, ...]:
 
 
 def worker_row(worker: WorkerRow) -> tuple[object, ...]:
-    """The fields of `_Worker`; the script sets when it started."""
+    """[name, host, pid, queues, tasks, concurrency, lease, version, started at, trouble]; the script sets when it started."""
     trouble = None if worker.trouble is None else storable(worker.trouble)
     said = (worker.name, worker.host, worker.pid, worker.queues, worker.tasks, worker.concurrency, worker.lease, worker.version)
-    return (*said, 0, trouble, worker.limits)
+    return (*said, 0, trouble)
 
 
 def exact(moment: Micros | None) -> str | None:
@@ -341,8 +326,8 @@ def attempt_row(said: Attempt) -> AttemptRow:
 def workers(answer: bytes) -> list[WorkerRow]:
     """Oldest first."""
     rows = [
-        WorkerRow(id, **asdict(said), lease_until=lease_until, asleep=asleep)
-        for id, said, lease_until, asleep in _workers(answer)
+        WorkerRow(id, *said[:9], lease_until=lease_until, asleep=asleep, trouble=said[9], limits=limits)
+        for id, said, lease_until, asleep, limits in _workers(answer)
     ]
     return sorted(rows, key=lambda worker: (worker.started_at, worker.id))
 

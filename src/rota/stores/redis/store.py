@@ -147,7 +147,7 @@ class RedisStore:
         return records.task(name, found) if isinstance(found, bytes) else None
 
     def join(self, worker: WorkerRow, now: Micros | None = None) -> None:
-        added = self._ready().run("join", worker.id, worker.lease, records.worker_row(worker), now=now)
+        added = self._ready().run("join", worker.id, worker.lease, records.worker_row(worker), worker.limits, now=now)
         if not msgpack.decode(added, type=bool):
             raise StoreError(
                 f"a worker with the id {worker.id!r} is known already: each start of a worker needs an id of its own"

@@ -6,6 +6,7 @@ from collections.abc import Callable
 
 import pytest
 
+from rota.clock import SECOND
 from rota.model import Adopted, Ask, Claimed, Move, State
 from rota.rules.limits import Limit
 from rota.stores.base import Store
@@ -110,8 +111,7 @@ class LimitPlaces:
         assert settled(store, new, ONE) == []
         assert running_and_held(store, MAIL) == (1, 2)
         WAYS_OUT[way](store, old, claimed)
-        store.adopt(adopted, now=NOW)
-        assert ids(settled(store, new, ONE, now=NOW + LEASE if "lost" in way else NOW)) == [first.id]
+        assert ids(settled(store, new, ONE, now=NOW + (LEASE if "lost" in way else SECOND // 20))) == [first.id]
         assert running_and_held(store, MAIL) == (1, 1)
 
     def test_an_adopted_job_keeps_the_places_that_it_had_and_gives_back_all(self, store: Store) -> None:

@@ -1,7 +1,10 @@
 -- A worker, and what it holds.
 
 -- The fields of its row that scripts know. What it holds is a set, its lease a score, and whether it sleeps another set.
-local NAME, LEASE, STARTED, WORKER_FIELDS = 1, 7, 9, 11
+local NAME, LEASE, STARTED, WORKER_FIELDS = 1, 7, 9, 10
+
+-- The limits of each worker that says them. They stand beside its row, which older processes read whole.
+local WORKER_LIMITS = base .. ':worker_limits'
 
 -- Forget a job that this worker runs and whose key was deleted: what it is stands with its worker as well.
 local function vanish(worker, id)
@@ -46,6 +49,7 @@ end
 -- Forget a worker that holds no job any more.
 local function forget_worker(worker)
   call('HDEL', WORKERS, worker)
+  call('HDEL', WORKER_LIMITS, worker)
   call('ZREM', LEASES, worker)
   call('SREM', SLEEPERS, worker)
   call('HDEL', OFFERS, worker)
