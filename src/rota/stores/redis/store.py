@@ -50,7 +50,7 @@ from rota.model import (
 from rota.stores.finishing import has_succeeded
 from rota.stores.given import flag, number, text, whole
 from rota.stores.once import Once
-from rota.stores.redis import changing, checks, counting, flowing, looking, moving, records, rooms, schema
+from rota.stores.redis import changing, checks, counting, flowing, looking, moving, records, rights, rooms, schema
 from rota.stores.redis.adding import insert
 from rota.stores.redis.client import MANY, Client, pieces
 from rota.stores.redis.connections import Connections, Waits
@@ -107,6 +107,7 @@ class RedisStore:
         self._mending = Mending(client)
         self._migrates = migrates
         self._opened = Once()
+        self._allowed = Once()
 
     def open(self) -> None:
         self._opened.do(self._look)
@@ -147,6 +148,7 @@ class RedisStore:
         return records.task(name, found) if isinstance(found, bytes) else None
 
     def join(self, worker: WorkerRow, now: Micros | None = None) -> None:
+        self._allowed.do(lambda: rights.check(self._ready()))
         added = self._ready().run("join", worker.id, worker.lease, records.worker_row(worker), worker.limits, now=now)
         if not msgpack.decode(added, type=bool):
             raise StoreError(

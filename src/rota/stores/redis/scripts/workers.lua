@@ -4,7 +4,7 @@ local told = {}
 local rows = call('HGETALL', WORKERS)
 for at = 1, #rows, 2 do
   local worker = rows[at]
-  local lease_until = tonumber(call('ZSCORE', LEASES, worker))
+  local lease_until = tonumber(call('ZSCORE', LEASES, worker)) or 0
   told[#told + 1] = array(5) .. pack(worker) .. rows[at + 1] .. pack(lease_until, call('SISMEMBER', SLEEPERS, worker) == 1)
     .. (call('HGET', WORKER_LIMITS, worker) or pack(nil))
 end
