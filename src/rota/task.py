@@ -145,7 +145,8 @@ class BoundTask(Generic[P, R]):
             raise ConfigError(f"workers enqueue {task.name} when its schedule fires: leave out delay, run_at and connection")
         text = task.signature.encode(args, kwargs, task.desk.max_payload)
         task.desk.schedule(
-            when, NewJob("", task.name, o.queue, text, o.priority, None, 0, o.max_attempts, o.key, o.key_waiting)
+            when,
+            NewJob("", task.name, o.queue, text, o.priority, max_attempts=o.max_attempts, key=o.key, key_waiting=o.key_waiting),
         )
 
     def _each(self, calls: Iterable[Sequence[Any]]) -> Iterator[NewJob]:

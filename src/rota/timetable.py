@@ -55,15 +55,19 @@ class Timetable:
         waits, changes = [], []
         for entry, row in ours:
             try:
-                step = advance(entry.job.task, entry.cron, row, worker, alive, present)
+                ahead = advance(entry.job.task, entry.cron, row, worker, alive, present)
             except ConfigError as error:  # another worker put a zone in force that this one does not know
                 log.warning("schedule %s of %s is left to other workers: %s", entry.cron.name, entry.job.task, error)
                 continue
-            waits.append(row.next_at - present if row is not None and step is None else 0)
-            if row is not None and step is not None and step.firing is not None:
-                _fire(store, entry.job, row, step, now)
-            elif step is not None:
-                changes.append((row, step.row))
+            if ahead is None:
+                assert row is not None
+                waits.append(row.next_at - present)
+                continue
+            waits.append(0)
+            if row is None or ahead.firing is None:
+                changes.append((row, ahead.row))
+            else:
+                _fire(store, entry.job, row, ahead, now)
         for (before, after), done in zip(changes, store.put_schedules(changes) if changes else [], strict=True):
             if done:
                 _tell(before, after)

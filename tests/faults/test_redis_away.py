@@ -3,12 +3,14 @@ nothing that the server was to keep."""
 
 from __future__ import annotations
 
+import gc
 import signal
 import threading
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
+from itertools import pairwise
 from pathlib import Path
 
 import pytest
@@ -22,7 +24,7 @@ from rota.errors import StoreUnavailable
 from rota.model import Ask, State
 from rota.stores import open_store
 from rota.testing.contract.scene import join
-from working import eventually
+from working import eventually, grown, working
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
@@ -251,3 +253,24 @@ def test_a_turn_that_is_never_answered_is_given_up_like_any_other_call(frail_red
 
             eventually(given_up, within=PATIENCE)
             frail_redis.resume()
+
+
+def test_nothing_piles_up_while_the_server_is_away_and_each_firing_is_one_job(app: Rota, frail_redis: RedisServer) -> None:
+    def objects_after_failures() -> int:
+        for _ in range(500):
+            with pytest.raises(StoreUnavailable):
+                task.enqueue()
+        gc.collect()
+        return len(gc.get_objects())
+
+    task = app.task(name="tick")(lambda: None)
+    task.schedule("* * * * * *")
+    with working(app):
+        eventually(app.jobs)
+        frail_redis.kill()
+        counts = [objects_after_failures() for _ in range(4)]
+        assert min(later - earlier for earlier, later in pairwise(counts)) < 250  # the worker's log is kept meanwhile
+        frail_redis.start()
+        grown(lambda: len(app.jobs(limit=1_000)), len(app.jobs(limit=1_000)) + 2)
+    moments = sorted(job.row.due for job in app.jobs(limit=1_000))
+    assert moments == list(range(moments[0], app.schedules()[0].next_at, SECOND))

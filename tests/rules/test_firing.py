@@ -72,6 +72,12 @@ def test_another_expression_owes_nothing_from_before() -> None:
     assert (made, row.missed, row.next_at, row.worker) == ([], 0, DAY + 2 * HOUR, "new")
 
 
+@pytest.mark.parametrize(("back", "made", "missed"), [(3 * HOUR + MINUTE, [3 * HOUR], 0), (5 * HOUR, [], 1)])
+def test_what_the_former_expression_owes_is_made_or_counted_first(back: Micros, made: list[Micros], missed: int) -> None:
+    firings, row = worked(Cron("0 2 * * *"), ROW, back)
+    assert (firings, row.missed, row.next_at) == (made, missed, DAY + 2 * HOUR)
+
+
 def test_another_zone_is_a_change() -> None:
     assert worked(Cron("0 3 * * *", zone="Asia/Tokyo"), ROW, 1)[1].next_at == 18 * HOUR
 

@@ -34,12 +34,12 @@ def advance(task: str, cron: Cron, row: ScheduleRow | None, worker: str, alive: 
     """The next step of a worker that declares this schedule and finds this row; `None` where nothing is to be done yet.
 
     An expression stays in force, for all, while the worker that put it is among the `alive`: so old and new code do not take
-    turns. Another counts from now, or from the first firing that the former one still owes.
+    turns. Another counts from now, once the former owes nothing any more.
     """
     if row is None or row.settled_at > now + _CORRECTION:
         return Advance(begun(task, cron, worker, now))
-    if differs(cron, row) and row.worker not in alive:
-        since = max(row.settled_at, min(now, row.next_at - 1))
+    if row.next_at > now and differs(cron, row) and row.worker not in alive:
+        since = max(row.settled_at, now)
         return Advance(replace(begun(task, cron, worker, since), last_at=row.last_at, missed=row.missed))
     if row.next_at > now:
         return None
@@ -52,7 +52,8 @@ def advance(task: str, cron: Cron, row: ScheduleRow | None, worker: str, alive: 
 
 def begun(task: str, cron: Cron, worker: str, now: Micros) -> ScheduleRow:
     """A schedule that owes nothing from before this moment."""
-    return _settled(ScheduleRow(task, cron.name, cron.expression, cron.zone, worker, now, now, now), cron, now)
+    row = ScheduleRow(task, cron.name, cron.expression, cron.zone, worker, settled_at=now, next_at=now, keep_until=now)
+    return _settled(row, cron, now)
 
 
 def differs(cron: Cron, row: ScheduleRow) -> bool:

@@ -21,7 +21,7 @@ _PATIENCE = 5.0
 """Seconds that a stop waits for a firing that is under way."""
 
 
-class Firing:
+class FiringThread:
     """Sleeps for as long as the store says that it is until the next firing, so the time of day here counts for nothing."""
 
     def __init__(

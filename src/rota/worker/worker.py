@@ -38,7 +38,7 @@ from rota.worker.thrift import Thrift
 if TYPE_CHECKING:
     from rota.adopting import Adopting
     from rota.worker.coroutines import Coroutines
-    from rota.worker.firing import Firing
+    from rota.worker.firing import FiringThread
     from rota.worker.strays import Strays
 
 log = logging.getLogger("rota")
@@ -110,7 +110,7 @@ class Worker:
         self._store: Store | None = None
         self._pulse: Pulse | None = None
         self._changeover: Sequence[Adopting | Strays] = ()
-        self._firing: Firing | None = None
+        self._firing: FiringThread | None = None
         self._error: BaseException | None = None
         self._signals = 0
         self._heeded = 0
@@ -252,9 +252,9 @@ class Worker:
         self._pulse.start()
         self._say_hello(store)
         if self.app.timetable is not None:
-            from rota.worker.firing import Firing  # without schedules nothing of them is loaded
+            from rota.worker.firing import FiringThread  # without schedules nothing of them is loaded
 
-            self._firing = Firing(self.app.timetable, store, self._identity, self.app.now, self._poll, ledger.fail)
+            self._firing = FiringThread(self.app.timetable, store, self._identity, self.app.now, self._poll, ledger.fail)
             self._firing.start()
         return ledger
 
