@@ -10,7 +10,7 @@ from rota.clock import Micros
 from rota.model import FINAL, AttemptRow, Failure, Places, RoomRow, State, Whole
 from rota.stores import rows
 from rota.stores.database import Params, Row, Run
-from rota.stores.rows import as_json
+from rota.stores.rows import as_json, occupy_call
 
 Read = Callable[[str, Params], list[Row]]
 
@@ -106,6 +106,6 @@ def _fill_rooms(run: Run, live: Iterable[Whole], now: Micros | None) -> None:
             holding.add(whole.job.held_by)
     if taken:
         run("lock_rooms", {"rooms": as_json(sorted(taken))})
-        run("occupy", {"places": as_json([(name, key, len(jobs), jobs) for (name, key), jobs in sorted(taken.items())])})
+        run(*occupy_call(taken))
     if holding:
         run("look_soon", {"rooms": as_json(sorted(holding)), "now": now})
