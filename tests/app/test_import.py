@@ -6,6 +6,7 @@ import json
 import subprocess
 import sys
 from pathlib import Path
+from statistics import median
 
 HEAVY = {
     "asyncio",
@@ -39,7 +40,7 @@ print(json.dumps(sorted(sys.modules)))
 TIMED = """
 import sys, time
 begun = time.process_time()
-import rota
+import {module}
 print(time.process_time() - begun)
 """
 
@@ -113,6 +114,9 @@ app.close()
     assert [name for name in there if name.endswith((".cron", ".firing", ".schedules", ".timetable"))] == []
 
 
-def test_importing_takes_little_time() -> None:
-    # Measured at 0.07 s; the best of a few, since a busy machine makes any one of them long.
-    assert min(float(python(TIMED)) for _ in range(5)) < 0.15
+def test_importing_takes_less_than_twice_what_asyncio_does() -> None:
+    # They take about the same. Seconds depend on the computer, and are for the bench to judge.
+    def took(module: str) -> float:
+        return float(python(TIMED.format(module=module)))
+
+    assert median(took("rota") / took("asyncio") for _ in range(5)) < 2
