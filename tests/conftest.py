@@ -30,6 +30,9 @@ sys.dont_write_bytecode = False
 # A shell has what it starts in the background ignore Ctrl+C, and so would every process that a test starts.
 if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
     signal.signal(signal.SIGINT, signal.default_int_handler)
+# So it is with a hang-up under nohup. Unlike the ignoring, a handler is not inherited by other programs.
+if signal.getsignal(signal.SIGHUP) is signal.SIG_IGN:
+    signal.signal(signal.SIGHUP, lambda *_: None)
 
 pytest_plugins = ["browsing.fixtures"]
 
