@@ -53,7 +53,8 @@ def test_a_process_that_has_grown_too_large_is_replaced_and_the_others_are_not(y
     before = yard.working(processes)
     assert app.named("leak").enqueue(300).wait(60).status is State.SUCCEEDED
     [grown] = {line.pid for line in lines(yard.ledger)}
-    parent.said(rf"\(pid {grown}\): another process takes its place: it has [23]\d\d MB in memory")
+    [seen] = parent.said(rf"\(pid {grown}\): another process takes its place: it has (\d+) MB in memory")
+    assert 180 <= int(seen) < 400  # it may be seen while it grows, and its own limit is nine tenths of the given one or more
     eventually(lambda: grown not in [row.pid for row in app.workers()] and len(app.workers()) == processes, within=PATIENCE)
     assert len({*before} & {row.pid for row in app.workers()}) == processes - 1
     assert parent.stopped() == 0
