@@ -129,6 +129,8 @@ def test_a_plan_tells_what_others_are_kept_from(postgres_server: PostgresServer)
 
         create index rota_jobs_colour on rota_jobs (colour);
 
+        alter table rota_jobs set (fillfactor = 30);
+
         update rota_history set reason = null;
         """
     with postgres_server.schema() as url, Rota(url) as app:
@@ -142,6 +144,7 @@ def test_a_plan_tells_what_others_are_kept_from(postgres_server: PostgresServer)
         assert planned.locks == [
             "rota_jobs: nobody else for a moment, once nobody uses it",
             "rota_jobs: no writes while its rows (about 300) are read",
+            "rota_jobs: no vacuum for a moment; reads and writes go on",
             "rota_history: nobody else while its rows (about 0) are changed",
         ]
         assert app.pending() == []
@@ -160,7 +163,7 @@ def test_each_migration_says_whether_older_processes_may_go_on(kind: str) -> Non
 def test_a_migration_that_lets_older_processes_go_on_asks_nothing_of_what_they_write(kind: str) -> None:
     """They write rows without the columns that they do not know, when they start as well as later."""
     harmless = re.compile(
-        r"create table (?!.*\breferences\b)|create index "
+        r"create table (?!.*\breferences\b)|create index |alter table \w+ set \(fillfactor = \d+\)$"
         r"|alter table \w+\s+add column \w+ \w+( not null default \S+| default \S+)?$",
         re.DOTALL,
     )

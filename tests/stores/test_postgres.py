@@ -53,6 +53,15 @@ def test_a_claim_and_a_small_batch_are_one_round_trip(store: Store) -> None:
     assert round_trips(store, lambda: store.claim(Ask(me, ("q",), 10))) == 1
 
 
+def test_even_the_smallest_jobs_are_claimed_within_their_pages(store: Store) -> None:
+    """A row that goes to another page needs new entries in the indexes."""
+    pages = f"select id, (ctid::text::point)[0] from {database_of(store)._queries.table('rota_jobs')} order by id".encode()
+    store.insert([job() for _ in range(1_000)])
+    before = connection_of(store).execute(pages).fetchall()
+    assert len(store.claim(Ask(worker(store), ("q",), 1_000))) == 1_000
+    assert connection_of(store).execute(pages).fetchall() == before
+
+
 def test_finishing_and_claiming_is_one_round_trip(store: Store) -> None:
     me = worker(store)
     store.insert([job() for _ in range(20)])

@@ -10,6 +10,7 @@ from rota.stores import queries
 _MADE = re.compile(r"create table (\w+)")
 _INDEXED = re.compile(r"create (?:unique )?index \w+\s+on (\w+)")
 _WIDENED = re.compile(r"alter table (\w+)\s+add column (?!.*\bcheck\b)")
+_TUNED = re.compile(r"alter table (\w+) set \(")
 _CHANGED = re.compile(r"(?:alter table|drop table|update|delete from|insert into) (\w+)")
 
 
@@ -24,6 +25,8 @@ def locks(text: str, sizes: Mapping[str, int]) -> list[str]:
             told += _of(found[1], new, sizes, "no writes while its rows (about {rows}) are read")
         elif found := _WIDENED.match(statement):
             told += _of(found[1], new, sizes, "nobody else for a moment, once nobody uses it")
+        elif found := _TUNED.match(statement):
+            told += _of(found[1], new, sizes, "no vacuum for a moment; reads and writes go on")
         elif found := _CHANGED.match(statement):
             told += _of(found[1], new, sizes, "nobody else while its rows (about {rows}) are changed")
         else:

@@ -3,6 +3,7 @@
 -- Rows are found by `id = any(array)`, which stays an index scan; joins against a batch flip to reading the whole table. What
 -- belongs to a row of a batch is looked up in one jsonb parameter by the row's id. What runs often keeps its plan, along
 -- indexes alone (see `Plans` in postgres_pool.py); searches, counts and pruning are planned at each run.
+-- The clock is read in a subquery where many rows get it, which is then done once and not for each.
 
 -- name: insert
 -- Add jobs, save those whose id or key is taken, ring sleepers, and answer how many were added.
@@ -88,7 +89,7 @@ update rota_workers set asleep = :asleep where id = :worker and asleep <> :aslee
 -- crash undoes is made again.
 with me as (select id from rota_workers where id = :worker for key share)
 update rota_jobs
-set worker = :worker, claim = claim + 1, claimed_at = :now, key = case when key_waiting then null else key end
+set worker = :worker, claim = claim + 1, claimed_at = (select :now), key = case when key_waiting then null else key end
 where id = any(array(
     select first.id
     from me
@@ -113,7 +114,7 @@ returning id, task, queue, args, claim, excused, max_attempts, priority, due, ke
 -- first here too; what came in since and is due before the last claimed is met by the next claim from the front.
 with me as (select id from rota_workers where id = :worker for key share)
 update rota_jobs
-set worker = :worker, claim = claim + 1, claimed_at = :now, key = case when key_waiting then null else key end
+set worker = :worker, claim = claim + 1, claimed_at = (select :now), key = case when key_waiting then null else key end
 where id = any(array(
     select first.id
     from me
@@ -198,7 +199,7 @@ kept_out as materialized (
 ),
 taken as (
     update rota_jobs
-    set worker = :worker, claim = claim + 1, claimed_at = :now, key = case when key_waiting then null else key end
+    set worker = :worker, claim = claim + 1, claimed_at = (select :now), key = case when key_waiting then null else key end
     where id = any(array(
         select found.id
         from (
@@ -308,7 +309,7 @@ with done as (
 insert into rota_history (id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, args, key,
                           key_waiting, worker, claimed_at, finished_at, took, result, progress, context)
 select id, task, queue, 'succeeded', priority, due, created_at, claim, excused, max_attempts, args, key,
-       key_waiting, worker, claimed_at, :now, (said ->> 1)::bigint, said ->> 2, progress, context
+       key_waiting, worker, claimed_at, (select :now), (said ->> 1)::bigint, said ->> 2, progress, context
 from done
 returning id
 
@@ -338,7 +339,7 @@ with done as (
 insert into rota_history (id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, args, key,
                           key_waiting, worker, claimed_at, finished_at, took, reason, progress, context)
 select id, task, queue, said ->> 2, priority, due, created_at, claim, excused, max_attempts, args, key,
-       key_waiting, worker, claimed_at, :now, (said ->> 1)::bigint, said ->> 3, progress, context
+       key_waiting, worker, claimed_at, (select :now), (said ->> 1)::bigint, said ->> 3, progress, context
 from done
 returning id
 
