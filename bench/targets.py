@@ -49,7 +49,7 @@ def bounded(store: str, says: str, figure: str, at_most: float) -> Target:
     return Target(store, says, figure, None, at_most)
 
 
-FEW, MANY, HEAPS, MANY_BY_TWO = "throughput 5000 x1", "throughput 20000 x1", "throughput 200000 x1", "throughput 20000 x2"
+FEW, MANY, MANY_BY_TWO = "throughput 5000 x1", "throughput 20000 x1", "throughput 20000 x2"
 
 POSTGRES = (
     ratio("postgres", "5,000 jobs, one worker: twice pgqueuer", FEW, 2.0, FEW, "pgqueuer"),
@@ -114,9 +114,9 @@ def on_both_databases(store: str) -> Target:
 def on_all(store: str) -> tuple[Target, ...]:
     """What is asked of each store."""
     return (
-        ratio(store, "20,000 queued: 95 % of the rate at 5,000", MANY, 0.95, FEW),
-        ratio(store, "200,000 queued: 95 % of the rate at 5,000", HEAPS, 0.95, FEW),
-        ratio(store, "two workers more than one (20,000)", MANY_BY_TWO, 1.0, MANY),
+        ratio(store, "20,000 queued: 95 % of the rate at 5,000", "many queued", 0.95, "few queued"),
+        ratio(store, "200,000 queued: 95 % of the rate at 5,000", "heaps queued", 0.95, "few queued, around the heaps"),
+        ratio(store, "two workers more than one (20,000)", "many queued, two workers", 1.0, "many queued"),
         ratio(
             store, "a limit that is never full: 70 % of the rate without", "under a limit never full", 0.7, "without a limit"
         ),

@@ -2,11 +2,26 @@
 
 from __future__ import annotations
 
-from bench.measures import claims, clients, cold, enqueue, floor, footprint, held, idle, imports, latency, limits, throughput
+from bench.measures import (
+    claims,
+    clients,
+    cold,
+    enqueue,
+    floor,
+    footprint,
+    held,
+    idle,
+    imports,
+    latency,
+    limits,
+    scaling,
+    throughput,
+)
 from bench.session import Measure
 
 MEASURES: tuple[Measure, ...] = (
     *throughput.MEASURES,
+    *scaling.MEASURES,
     floor.MEASURE,
     held.MEASURE,
     *limits.MEASURES,

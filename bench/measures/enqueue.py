@@ -8,6 +8,13 @@ from bench.session import Measure, Session, is_rota, rate
 CALLERS = 32
 
 
+def singly(session: Session, contender: Contender) -> None:
+    """Both ways back to back, since one is held against the other."""
+    one_by_one(session, contender)
+    if contender.asynchronous:
+        many_callers(session, contender)
+
+
 def one_by_one(session: Session, contender: Contender) -> None:
     with session.run(contender) as run:
         # Where no disk is waited for, so few would be measured for a fifth of a second.
@@ -29,7 +36,6 @@ def bulk(session: Session, contender: Contender) -> None:
 
 
 MEASURES = (
-    Measure("enqueue", one_by_one, quick=True),
-    Measure("enqueue", many_callers, lambda contender: contender.asynchronous, quick=True),
+    Measure("enqueue", singly, quick=True),
     Measure("bulk", bulk, lambda contender: contender.bulk),
 )

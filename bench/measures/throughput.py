@@ -43,12 +43,6 @@ def _measure(jobs: int, workers: int, only_fast: bool = False) -> Measure:
     return Measure("throughput", act, lambda contender: not (only_fast and contender.slow))
 
 
-def _heaps(session: Session, contender: Contender) -> None:
-    if not session.quick:
-        with session.run(contender) as run:
-            session.note(contender, figure(HEAPS, 1), drain(run, HEAPS))
-
-
 def _coroutines(session: Session, contender: Contender) -> None:
     with session.run(contender) as run:
         session.note(contender, "throughput 20000 x1 async", drain(run, MANY, fill="bulk_coroutines"))
@@ -60,6 +54,4 @@ MEASURES = (
     _measure(MANY, 1, only_fast=True),
     _measure(MANY, 2, only_fast=True),
     Measure("throughput", _coroutines, is_rota),
-    Measure("throughput", _heaps, lambda contender: is_rota(contender) and contender.store != "redis", rounds=2),
-    Measure("throughput", _heaps, lambda contender: is_rota(contender) and contender.store == "redis", rounds=1),
 )
