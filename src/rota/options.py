@@ -19,7 +19,7 @@ NAME_LIMIT = 200
 LARGEST = 2_147_483_647
 """The largest priority and number of attempts: what every store can hold."""
 
-_UNFIT = re.compile("[\0-\x1f\x7f-\x9f\ud800-\udfff]")
+_UNFIT = "[\0-\x1f\x7f-\x9f\ud800-\udfff]"
 """Control characters and lone surrogates: Unicode's categories Cc and Cs, which never change."""
 
 
@@ -113,7 +113,7 @@ def check_name(kind: str, name: str) -> str:
     """
     if not isinstance(name, str) or not 0 < len(name) <= NAME_LIMIT:
         raise ConfigError(f"{kind}={brief(name)}: a {kind} is text of 1 to {NAME_LIMIT} characters")
-    if _UNFIT.search(name):
+    if not name.isprintable() and re.search(_UNFIT, name):
         raise ConfigError(f"{kind}={brief(name)}: a {kind} has no control characters and no lone surrogates")
     return str.__str__(name)
 

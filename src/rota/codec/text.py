@@ -6,11 +6,9 @@ import re
 
 import msgspec
 
-_UNSAFE = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f\ud800-\udfff]|\r(?!\n)")
-_UNSEEN = re.compile(
-    _UNSAFE.pattern
-    + r"|[\u00ad\u061c\u180e\u200b\u200e\u200f\u2028-\u202e\u2060-\u206f\ufeff\ufff9-\ufffb\U000e0000-\U000e007f]"
-)
+_UNSAFE = r"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f\ud800-\udfff]|\r(?!\n)"
+"""Compiled when first needed: such wide ranges take milliseconds, and most processes only ever see printable text."""
+_UNSEEN = _UNSAFE + r"|[\u00ad\u061c\u180e\u200b\u200e\u200f\u2028-\u202e\u2060-\u206f\ufeff\ufff9-\ufffb\U000e0000-\U000e007f]"
 """Besides, what turns a line's direction, ends it, or is not seen at all; not the joiners that scripts and emoji need."""
 
 
@@ -44,7 +42,7 @@ def _mark(cut: int) -> str:
 
 def escape(text: str) -> str:
     """The text with control characters (save line ends and tabs) and lone surrogates written as escapes."""
-    return _UNSAFE.sub(_escaped, text)
+    return text if text.isprintable() else re.sub(_UNSAFE, _escaped, text)
 
 
 def visible(text: str) -> str:
@@ -53,7 +51,7 @@ def visible(text: str) -> str:
     >>> print(visible("mail\u202e\x1b[2J"))
     mail\u202e\x1b[2J
     """
-    return _UNSEEN.sub(_escaped, text)
+    return text if text.isprintable() else re.sub(_UNSEEN, _escaped, text)
 
 
 def one_line(text: str) -> str:
@@ -67,7 +65,7 @@ def json_visible(text: str) -> str:
     >>> print(json_visible('{"name":"mail\u202e"}'))
     {"name":"mail\u202e"}
     """
-    return text if text.isascii() else _UNSEEN.sub(_json_escaped, text)
+    return text if text.isascii() else re.sub(_UNSEEN, _json_escaped, text)
 
 
 def show(text: str, width: int = 60) -> str:

@@ -12,6 +12,8 @@ from dataclasses import KW_ONLY, dataclass
 from inspect import Parameter
 from typing import Literal
 
+from msgspec import Struct
+
 from rota.codec.wire import brief
 from rota.errors import ConfigError
 from rota.options import check_name
@@ -59,8 +61,7 @@ RateOption = str | Limit | Sequence[str | Limit]
 """What may be given as `rate=`; several are a list or a tuple."""
 
 
-@dataclass(frozen=True, slots=True)
-class Declared:
+class Declared(Struct, frozen=True):
     """A limit of one task as its code declares it."""
 
     task: str

@@ -8,9 +8,11 @@ from __future__ import annotations
 
 import inspect
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import KW_ONLY, dataclass, field
 from datetime import timedelta
 from typing import Protocol
+
+from msgspec import Struct, field
+from msgspec.structs import force_setattr
 
 from rota.clock import LONGEST, SECOND, Micros, span
 from rota.codec import clean, failure_of
@@ -38,8 +40,21 @@ class BadWait(RotaError):
         self.fallback = fallback
 
 
-@dataclass(frozen=True)
-class Polynomial:
+class _Jittered(Struct, frozen=True, kw_only=True):
+    """What `Fixed` and `Waits` take by name only; a Struct has such fields beside others from a base."""
+
+    jitter: float = 0.0
+
+
+class _Growing(Struct, frozen=True, kw_only=True):
+    """The same for `Exponential`."""
+
+    factor: float = 2.0
+    cap: float = 3600.0
+    jitter: float = 0.0
+
+
+class Polynomial(Struct, frozen=True, kw_only=True):
     """`attempt ** power + plus` seconds: by default 3, 18, 83, 258.
 
     The guide's wait, which is that of Rails' `polynomially_longer` without its jitter. `jitter=0.2` spreads by 20 % either way.
@@ -48,7 +63,6 @@ class Polynomial:
     [3, 18, 83, 258]
     """
 
-    _: KW_ONLY
     power: float = 4
     plus: float = 2
     jitter: float = 0.0
@@ -66,8 +80,7 @@ class Polynomial:
         return _spread(seconds, self.jitter, dice, self.cap)
 
 
-@dataclass(frozen=True)
-class Exponential:
+class Exponential(_Growing, frozen=True):
     """`base * factor ** (attempt - 1)` seconds, at most `cap`: by default 1, 2, 4, 8, … up to an hour.
 
     >>> [Exponential(factor=10).wait(attempt, ValueError(), 0.5) // 1_000_000 for attempt in (1, 2, 3, 4, 5)]
@@ -75,10 +88,6 @@ class Exponential:
     """
 
     base: float = 1.0
-    _: KW_ONLY
-    factor: float = 2.0
-    cap: float = 3600.0
-    jitter: float = 0.0
 
     def __post_init__(self) -> None:
         _check("Exponential", base=self.base, cap=self.cap)
@@ -94,8 +103,7 @@ class Exponential:
         return _spread(seconds, self.jitter, dice, self.cap)
 
 
-@dataclass(frozen=True)
-class Fixed:
+class Fixed(_Jittered, frozen=True):
     """The same wait every time, in seconds or as a `timedelta`.
 
     >>> Fixed(5).wait(1, ValueError(), 0.5)
@@ -103,8 +111,6 @@ class Fixed:
     """
 
     seconds: Span
-    _: KW_ONLY
-    jitter: float = 0.0
 
     def __post_init__(self) -> None:
         span(self.seconds, "Fixed: seconds")
@@ -114,8 +120,7 @@ class Fixed:
         return _spread(_seconds(self.seconds), self.jitter, dice)
 
 
-@dataclass(frozen=True)
-class Waits:
+class Waits(_Jittered, frozen=True):
     """These waits one after the other; the last repeats.
 
     >>> [Waits((1, 5, 30)).wait(attempt, ValueError(), 0.5) // 1_000_000 for attempt in (1, 2, 3, 4)]
@@ -123,13 +128,11 @@ class Waits:
     """
 
     seconds: Sequence[Span]
-    _: KW_ONLY
-    jitter: float = 0.0
 
     def __post_init__(self) -> None:
         if isinstance(self.seconds, str) or not isinstance(self.seconds, Sequence) or not self.seconds:
             raise ConfigError(f"Waits({self.seconds!r}): pass one wait or more, for example Waits((1, 5, 30))")
-        object.__setattr__(self, "seconds", tuple(self.seconds))
+        force_setattr(self, "seconds", tuple(self.seconds))
         for index, seconds in enumerate(self.seconds):
             span(seconds, f"Waits: seconds[{index}]")
         _check_jitter("Waits", self.jitter)
@@ -138,8 +141,7 @@ class Waits:
         return _spread(_seconds(self.seconds[min(max(1, attempt), len(self.seconds)) - 1]), self.jitter, dice)
 
 
-@dataclass(frozen=True)
-class Never:
+class Never(Struct, frozen=True):
     """No further attempt."""
 
     def wait(self, attempt: int, error: BaseException, dice: float) -> None:
@@ -149,8 +151,7 @@ class Never:
 never = Never()
 
 
-@dataclass(frozen=True)
-class ByError:
+class ByError(Struct, frozen=True):
     """A policy by the class of the error: the nearest among the error's own classes decides.
 
     >>> policy = ByError({OSError: Fixed(60), TimeoutError: Fixed(5), ValueError: never})
@@ -167,16 +168,15 @@ class ByError:
             if not (isinstance(kind, type) and issubclass(kind, BaseException)):
                 raise ConfigError(f"retry: {kind!r} is no exception class: a dict's keys name the errors, {{TimeoutError: 5}}")
             policies[kind] = policy_of(given)
-        object.__setattr__(self, "cases", policies)
-        object.__setattr__(self, "otherwise", policy_of(self.otherwise))
+        force_setattr(self, "cases", policies)
+        force_setattr(self, "otherwise", policy_of(self.otherwise))
 
     def wait(self, attempt: int, error: BaseException, dice: float) -> Micros | None:
         policy = next((self.cases[kind] for kind in type(error).__mro__ if kind in self.cases), self.otherwise)
         return policy.wait(attempt, error, dice)  # type: ignore[attr-defined, no-any-return]
 
 
-@dataclass(frozen=True)
-class Asked:
+class Asked(Struct, frozen=True):
     """A function of the user's decides. What it answers is not trusted: see `BadWait`.
 
     >>> Asked(lambda attempt, error: 10 * attempt).wait(3, ValueError(), 0.5)

@@ -17,29 +17,26 @@ READ_ONLY = "25006"
 class Known(Struct, frozen=True):
     """An error that is known by the words of the server, the pooler or the client library."""
 
-    words: re.Pattern[str]
+    words: str
+    """A regular expression, in either case."""
     told: str
     """With `{place}` and `{said}`."""
     away: bool = True
     """Whether it may be over in a while, as of a store that is away."""
 
 
-def _known(words: str, told: str, away: bool = True) -> Known:
-    return Known(re.compile(words, re.IGNORECASE), told, away)
-
-
 _FROM_POOLERS = (
-    _known(
+    Known(
         "statement pooling mode",
         "the pooler at {place} lends connections for a statement ({said}), and Rota's transactions have several: set its "
         "pool_mode to transaction or session, for this database at least",
         away=False,
     ),
-    _known(
+    Known(
         "query_wait_timeout|no more connections allowed",
         "the pooler at {place} has no connection left ({said}): raise its pool_size or max_client_conn, or run fewer processes",
     ),
-    _known(
+    Known(
         "(idle|query|transaction).*timeout",
         "the pooler at {place} ended a connection by a time-out of its own ({said}): raise that, so that it is longer than "
         "anything Rota waits for",
@@ -48,80 +45,80 @@ _FROM_POOLERS = (
 """What a pooler refuses has the code of a violated protocol, whatever it is."""
 
 _OF_CONNECTING = (
-    _known(
+    Known(
         "unsupported startup parameter",
         "the pooler at {place} refuses a parameter of the connection ({said}): leave it out of the URL, or name it in the "
         "pooler's ignore_startup_parameters",
         away=False,
     ),
-    _known(
+    Known(
         "too many clients|max clients|connection slots are reserved|no more connections allowed",
         "Postgres at {place} has no room for another connection ({said}): raise max_connections, run fewer processes, or "
         "put a pooler in front",
     ),
-    _known(
+    Known(
         "too many connections for",
         "Postgres at {place} has no room for another connection of this user or to this database ({said}): raise its "
         "connection limit, or run fewer processes",
     ),
-    _known(
+    Known(
         "not in hot standby mode|session is not read-only",
         "target_session_attrs asks for a standby, which takes no writes, and no server of {place} is one ({said}): leave it "
         "out of the URL, or say read-write",
         away=False,
     ),
-    _known(
+    Known(
         "session is read-only|server is in hot standby mode",
         "no server of {place} takes writes now ({said}): wait until one is promoted, or correct the hosts in the URL",
     ),
-    _known(
+    Known(
         "definition of service|service file|"
         "(invalid|unrecognized|unknown|bad value) .*(parameter|option|value|connect_timeout|[a-z]+mode)",
         "a parameter of the connection to Postgres at {place} cannot be right ({said}): correct it in the URL, or in the "
         "service file or the environment where it comes from there",
         away=False,
     ),
-    _known(
+    Known(
         "invalid response|unexpected message",
         "what answers at {place} does not speak Postgres's protocol ({said}): correct host and port in the URL",
     ),
-    _known(
+    Known(
         "permission denied for database",
         "this user may not connect to the database of Postgres at {place} ({said}): have connect on it granted",
     ),
-    _known(
+    Known(
         "authentication|no password supplied|not permitted to log in|role .* does not exist|no such user",
         "Postgres at {place} refuses this user ({said}): check user and password in the URL",
     ),
-    _known(
+    Known(
         "database .* does not exist|no such database",
         "Postgres at {place} has no such database ({said}): create it, or correct the URL",
     ),
-    _known(
+    Known(
         "no pg_hba.conf entry|rejects connection",
         "Postgres at {place} does not let this user in from here ({said}): add a line to its pg_hba.conf, or sslmode=require "
         "to the URL where it is only that there was no encryption",
     ),
-    _known(
+    Known(
         "certificate|(SSL|TLS|encryption)( connection)?( is| was)? required|not support SSL|SSL error: (?!unexpected eof)|"
         "no encryption|channel binding",
         "the connection to Postgres at {place} cannot be made as secure as it must be ({said}): see to sslmode and sslrootcert "
         "in the URL, and to the certificate of the server",
     ),
-    _known(
+    Known(
         "starting up|shutting down|recovery mode|not yet accepting connections|cannot connect to server",
         "Postgres at {place} cannot serve now ({said}): wait, or look at its log",
     ),
-    _known(
+    Known(
         "failed to resolve host|could not translate host name",
         "the host of Postgres at {place} is not known here ({said}): correct its name in the URL, or see whether this "
         "machine's name server answers",
     ),
-    _known(
+    Known(
         "nor on a new one",
         "Postgres at {place} stands still ({said}): see whether it is paused or overloaded; what was sent may yet be done",
     ),
-    _known(
+    Known(
         "timeout expired",
         "nothing answers at {place} ({said}): see that host and port are right, that no firewall is between, and that a pooler "
         "which is between reaches its server",
@@ -212,6 +209,6 @@ def meaning(error: psycopg.Error, place: str) -> StoreError:
 
 def _by_words(said: str, place: str, known: tuple[Known, ...]) -> StoreError | None:
     for each in known:
-        if each.words.search(said):
+        if re.search(each.words, said, re.IGNORECASE):
             return (StoreUnavailable if each.away else StoreError)(each.told.format(place=place, said=said))
     return None
