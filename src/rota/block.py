@@ -43,7 +43,7 @@ class Block:
     @staticmethod
     def of(owner: object) -> Block | None:
         """The innermost block of this owner that is open here."""
-        for block in reversed(_blocks.get()):  # asked at each enqueue, mostly where there is none
+        for block in _blocks.get()[::-1]:  # asked at each enqueue, mostly where there is none
             if block.owner is owner and block._open:
                 return block
         return None

@@ -5,6 +5,7 @@ from __future__ import annotations
 import threading
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from functools import partial
 from typing import TYPE_CHECKING, Any, Protocol, TypeVar
 
 import msgspec
@@ -85,24 +86,25 @@ class StoreDesk:
             return self._take_eagerly(jobs)
         self._refuse_inside_of_insert()
         if isinstance(jobs, list):  # else it is a generator of the caller's
-            return [Job(self, put.id, existed=put.existed) for put in self._insert(jobs, connection)]
+            return self._seen(self._insert(jobs, connection))
         self._inserting.here = True
         try:
-            return [Job(self, put.id, existed=put.existed) for put in self._insert(_read(jobs), connection)]
+            return self._seen(self._insert(_read(jobs), connection))
         except _Raised as raised:
             error = raised.error
         finally:
             self._inserting.here = False
         raise error
 
-    async def atake(self, jobs: list[NewJob], connection: object = None) -> list[Job[Any]]:
+    async def atake(self, job: NewJob, connection: object = None) -> Job[Any]:
         if connection is None and (block := Block.of(self)) is not None:
             connection = block.connection
         if connection is not None:
-            return await self._atake_within(jobs, connection)
+            return (await self._atake_within([job], connection))[0]
         if self._app.eager:
-            return await in_pool(lambda: self._take_eagerly(jobs))
-        return [Job(self, put.id, existed=put.existed) for put in await self.door.insert(jobs)]
+            return (await in_pool(partial(self._take_eagerly, [job])))[0]
+        put = await self.door.insert(job)
+        return Job(self, put.id, None, put.existed)
 
     async def atake_many(self, jobs: Iterable[NewJob], connection: object = None) -> list[Job[Any]]:
         """As `atake`, for however many: they are made in another thread, or here on a connection that is awaited."""
@@ -200,6 +202,9 @@ class StoreDesk:
             raise not_found(id)
         return explanation(self._app.store, self._app.limiting, rows[0], self._app.now())
 
+    def _seen(self, inserted: list[Inserted]) -> list[Job[Any]]:
+        return [Job(self, put.id, None, put.existed) for put in inserted]
+
     def _insert(self, jobs: Iterable[NewJob], connection: object) -> list[Inserted]:
         if connection is None:
             return self._app.store.insert(jobs, self._app.now())
@@ -216,7 +221,7 @@ class StoreDesk:
             return await in_pool(lambda: self._take_eagerly(jobs))
         try:
             inserted = await ainsert(connection, _read(jobs), self._astore_beside, self._app.now)
-            return [Job(self, put.id, existed=put.existed) for put in inserted]
+            return self._seen(inserted)
         except _Raised as raised:
             error = raised.error
         raise error

@@ -8,8 +8,9 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from contextvars import copy_context
-from functools import partial
+from functools import cache, partial
 from queue import SimpleQueue
 from typing import TYPE_CHECKING, TypeVar
 
@@ -21,6 +22,8 @@ if TYPE_CHECKING:
     from asyncio import AbstractEventLoop, Future
     from concurrent.futures import ThreadPoolExecutor
 
+    _Waiter = tuple[NewJob, Future[Inserted]]
+
 T = TypeVar("T")
 _LARGEST = 1_000
 _THREADS = 4
@@ -29,25 +32,27 @@ _THREADS = 4
 class Door:
     """Lets coroutines use blocking operations. Its threads start when first needed and end with `close`."""
 
+    _thread: threading.Thread | None
+
     def __init__(self, insert: Callable[[Sequence[NewJob]], list[Inserted]]) -> None:
         self._insert = insert
         self._begin()
         in_child(self._begin)
 
-    async def insert(self, jobs: Sequence[NewJob]) -> list[Inserted]:
-        """Insert these jobs, perhaps in one transaction with those of other callers; an error of theirs is not yours."""
-        import asyncio
-
-        loop = asyncio.get_running_loop()
-        waiter = _Waiter(jobs, loop, loop.create_future())
-        self._submit(waiter)
-        return await waiter.future
+    def insert(self, job: NewJob) -> Future[Inserted]:
+        """Insert this job, perhaps in one transaction with those of other callers; an error of theirs is not yours."""
+        future: Future[Inserted] = _loop_finder()().create_future()
+        with self._lock:  # until it is put: a `close` in between would end the thread that is to serve it
+            if self._thread is None:
+                thread = threading.Thread(target=self._serve, args=(self._waiting,), name="rota-door", daemon=True)
+                thread.start()
+                self._thread = thread  # only now: where the system gave none, the next caller tries again
+            self._waiting.put((job, future))
+        return future
 
     async def run(self, call: Callable[[], T]) -> T:
         """Run a blocking call in one of a few threads, in a copy of the caller's context. It must not wait for another."""
-        import asyncio
-
-        loop = asyncio.get_running_loop()
+        loop = _loop_finder()()
         in_context = partial(copy_context().run, call)
         with self._lock:
             waiting = loop.run_in_executor(self._threads(), in_context)
@@ -71,15 +76,8 @@ class Door:
 
     def _forget_threads(self) -> None:
         self._waiting: SimpleQueue[_Waiter | None] = SimpleQueue()
-        self._thread: threading.Thread | None = None
+        self._thread = None
         self._pool: ThreadPoolExecutor | None = None
-
-    def _submit(self, waiter: _Waiter) -> None:
-        with self._lock:  # until it is put: a `close` in between would end the thread that is to serve it
-            if self._thread is None:
-                self._thread = threading.Thread(target=self._serve, args=(self._waiting,), name="rota-door", daemon=True)
-                self._thread.start()
-            self._waiting.put(waiter)
 
     def _threads(self) -> ThreadPoolExecutor:
         from concurrent.futures import ThreadPoolExecutor
@@ -90,59 +88,40 @@ class Door:
 
     def _serve(self, waiting: SimpleQueue[_Waiter | None]) -> None:
         while (first := waiting.get()) is not None:
-            together = [first]
-            size = len(first.jobs)
-            closing = False
-            while size < _LARGEST and not waiting.empty():
-                waiter = waiting.get()
-                if waiter is None:
-                    closing = True
-                    break
-                together.append(waiter)
-                size += len(waiter.jobs)
-            self._answer(together)
-            if closing:
+            together = [first, *(waiting.get() for _ in range(min(waiting.qsize(), _LARGEST - 1)))]
+            self._answer(list(filter(None, together)))
+            if together[-1] is None:  # nothing is put behind the end
                 return
 
     def _answer(self, together: list[_Waiter]) -> None:
         """Insert for all of them at once; where that fails for another reason than the store's absence, one by one."""
+        answers: Sequence[Inserted | BaseException]
         try:
-            inserted = iter(self._insert([job for waiter in together for job in waiter.jobs]))
-            for waiter in together:
-                waiter.answer = [next(inserted) for _ in waiter.jobs]
+            answers = self._insert([job for job, _ in together])
         except BaseException as error:  # noqa: BLE001  # it is handed to whoever waits, and the thread serves on
-            if len(together) == 1 or isinstance(error, StoreUnavailable):
-                for waiter in together:
-                    waiter.answer = error
-            else:
+            if len(together) > 1 and not isinstance(error, StoreUnavailable):
                 for waiter in together:
                     self._answer([waiter])
                 return
-        by_loop: dict[AbstractEventLoop, list[_Waiter]] = {}
-        for waiter in together:
-            by_loop.setdefault(waiter.loop, []).append(waiter)
-        for loop, waiters in by_loop.items():
-            try:
-                loop.call_soon_threadsafe(_settle, waiters)
-            except RuntimeError:  # the loop was closed: nobody is left to hear the answer
-                continue
+            answers = [error] * len(together)
+        for loop in {future.get_loop() for _, future in together}:
+            with suppress(RuntimeError):  # the loop was closed: nobody is left to hear the answer
+                loop.call_soon_threadsafe(_settle, loop, together, answers)
 
 
-class _Waiter:
-    __slots__ = ("answer", "future", "jobs", "loop")
-
-    def __init__(self, jobs: Sequence[NewJob], loop: AbstractEventLoop, future: Future[list[Inserted]]) -> None:
-        self.jobs = jobs
-        self.loop = loop
-        self.future = future
-        self.answer: list[Inserted] | BaseException = []
-
-
-def _settle(waiters: list[_Waiter]) -> None:
-    for waiter in waiters:
-        if waiter.future.done():  # its caller was cancelled meanwhile
+def _settle(loop: AbstractEventLoop, together: list[_Waiter], answers: Sequence[Inserted | BaseException]) -> None:
+    """Answer those who wait on this loop and were not cancelled meanwhile."""
+    for (_, future), answer in zip(together, answers, strict=True):
+        if future.get_loop() is not loop or future.done():
             continue
-        if isinstance(waiter.answer, BaseException):
-            waiter.future.set_exception(waiter.answer)
+        if isinstance(answer, Inserted):
+            future.set_result(answer)
         else:
-            waiter.future.set_result(waiter.answer)
+            future.set_exception(answer)
+
+
+@cache
+def _loop_finder() -> Callable[[], AbstractEventLoop]:
+    from asyncio import get_running_loop  # a program without coroutines does without it
+
+    return get_running_loop

@@ -38,7 +38,7 @@ class Desk(Protocol):
     hooks: Hooks
 
     def take(self, jobs: Iterable[NewJob], connection: object = None) -> list[Job[Any]]: ...
-    async def atake(self, jobs: list[NewJob], connection: object = None) -> list[Job[Any]]: ...
+    async def atake(self, job: NewJob, connection: object = None) -> Job[Any]: ...
     async def atake_many(self, jobs: Iterable[NewJob], connection: object = None) -> list[Job[Any]]: ...
     def schedule(self, when: str | Cron, job: NewJob) -> None: ...
     def defaults(self, name: str, connection: object = None) -> Options: ...
@@ -111,7 +111,7 @@ class BoundTask(Generic[P, R]):
 
     async def aenqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> Job[R]:
         """`enqueue` for coroutines: those that wait at the same time share one transaction."""
-        return (await self._task.desk.atake([self._new(args, kwargs)], self._connection))[0]
+        return await self._task.desk.atake(self._new(args, kwargs), self._connection)
 
     def enqueue_many(self, calls: Iterable[Sequence[Any]]) -> list[Job[R]]:
         """Store one job for each tuple of arguments, all or none, in as few round trips as the store allows.
@@ -280,7 +280,7 @@ class NamedTask:
 
     async def aenqueue(self, /, *args: Any, **kwargs: Any) -> Job[Any]:
         new = await self._desk.in_thread(lambda: self._new(args, kwargs, self._options()))
-        return (await self._desk.atake([new], self._connection))[0]
+        return await self._desk.atake(new, self._connection)
 
     def enqueue_many(self, calls: Iterable[Sequence[Any]]) -> list[Job[Any]]:
         """Store one job for each tuple of arguments, all or none, as `BoundTask.enqueue_many`."""

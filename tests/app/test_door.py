@@ -47,8 +47,8 @@ def door(counter: Counter) -> Iterator[Door]:
     door.close()
 
 
-def jobs(number: int = 1, task: str = "t") -> list[NewJob]:
-    return [NewJob(new_id(), task, "default", "{}") for _ in range(number)]
+def a_job(task: str = "t") -> NewJob:
+    return NewJob(new_id(), task, "default", "{}")
 
 
 async def until_reached(counter: Counter) -> None:
@@ -59,52 +59,52 @@ async def until_reached(counter: Counter) -> None:
 def test_those_that_wait_together_share_a_transaction_and_each_gets_its_own(door: Door, counter: Counter) -> None:
     async def main() -> None:
         counter.free.clear()
-        first = asyncio.create_task(door.insert(jobs()))
+        first = door.insert(a_job())
         await until_reached(counter)
-        given = [jobs(1 + number % 3) for number in range(32)]
-        others = [asyncio.create_task(door.insert(each)) for each in given]
+        given = [a_job() for _ in range(32)]
+        others = [door.insert(each) for each in given]
         await asyncio.sleep(0)
         counter.free.set()
         await first
         for each, answer in zip(given, await asyncio.gather(*others), strict=True):
-            assert [job.id for job in each] == [put.id for put in answer]
+            assert each.id == answer.id
 
     asyncio.run(main())
-    assert counter.groups == [1, sum(1 + number % 3 for number in range(32))]
+    assert counter.groups == [1, 32]
 
 
 def test_a_large_group_goes_in_several_transactions(door: Door, counter: Counter) -> None:
     async def main() -> None:
         counter.free.clear()
-        waiting = [asyncio.create_task(door.insert(jobs(400))) for _ in range(8)]
+        waiting = [door.insert(a_job()) for _ in range(3_200)]
         await until_reached(counter)
         counter.free.set()
         await asyncio.gather(*waiting)
 
     asyncio.run(main())
     assert sum(counter.groups) == 3_200
-    assert max(counter.groups) <= 1_400
+    assert max(counter.groups) <= 1_000
 
 
 @pytest.mark.parametrize("error", [ValueError("bad"), SystemExit(1)], ids=repr)
 def test_a_job_that_is_refused_does_not_fail_its_neighbours(door: Door, counter: Counter, error: BaseException) -> None:
     async def main() -> list[object]:
         counter.free.clear()
-        first = asyncio.create_task(door.insert(jobs()))
+        first = door.insert(a_job())
         await until_reached(counter)
         counter.refuses = lambda group: error if any(job.task == "bad" for job in group) else None
-        waiting = [asyncio.create_task(_caught(door, jobs(task=task))) for task in ("good", "bad", "good")]
+        waiting = [asyncio.create_task(_caught(door, a_job(task=task))) for task in ("good", "bad", "good")]
         await asyncio.sleep(0)
         counter.free.set()
         await first
         return await asyncio.gather(*waiting)
 
     good, bad, also_good = asyncio.run(main())
-    assert (type(good), bad, type(also_good)) == (list, error, list)
+    assert (type(good), bad, type(also_good)) == (Inserted, error, Inserted)
     assert counter.groups == [1, 3, 1, 1, 1]
 
 
-async def _caught(door: Door, given: list[NewJob]) -> object:
+async def _caught(door: Door, given: NewJob) -> object:
     """What became of it, with an error as a value: one that ends a program would end the loop."""
     try:
         return await door.insert(given)
@@ -116,7 +116,7 @@ def test_an_absent_store_is_told_to_all_at_once(door: Door, counter: Counter) ->
     counter.refuses = lambda group: StoreUnavailable("away")
 
     async def main() -> None:
-        for answer in await asyncio.gather(*(door.insert(jobs()) for _ in range(10)), return_exceptions=True):
+        for answer in await asyncio.gather(*(door.insert(a_job()) for _ in range(10)), return_exceptions=True):
             assert isinstance(answer, StoreUnavailable)
 
     asyncio.run(main())
@@ -126,11 +126,11 @@ def test_an_absent_store_is_told_to_all_at_once(door: Door, counter: Counter) ->
 def test_a_caller_that_is_cancelled_leaves_the_others_alone(door: Door, counter: Counter) -> None:
     async def main() -> None:
         counter.free.clear()
-        cancelled, stays = (asyncio.create_task(door.insert(jobs())) for _ in range(2))
+        cancelled, stays = (door.insert(a_job()) for _ in range(2))
         await until_reached(counter)
         cancelled.cancel()
         counter.free.set()
-        assert len(await stays) == 1
+        assert isinstance(await stays, Inserted)
         with pytest.raises(asyncio.CancelledError):
             await cancelled
 
@@ -140,24 +140,25 @@ def test_a_caller_that_is_cancelled_leaves_the_others_alone(door: Door, counter:
 def test_a_loop_that_was_closed_meanwhile_harms_nobody(door: Door, counter: Counter) -> None:
     async def abandon() -> None:
         counter.free.clear()
-        task = asyncio.create_task(door.insert(jobs()))
+        task = door.insert(a_job())
         await until_reached(counter)
         task.cancel()
 
     asyncio.run(abandon())
     counter.free.set()
-    assert len(asyncio.run(door.insert(jobs()))) == 1
+    assert isinstance(asyncio.run(_caught(door, a_job())), Inserted)
 
 
 def test_several_loops_use_it_at_once(door: Door, counter: Counter) -> None:
     together = threading.Barrier(4)
-    answers: list[int] = []
+    answers: list[bool] = []
 
     def run() -> None:
         async def main() -> None:
             together.wait()
-            for put in await asyncio.gather(*(door.insert(jobs()) for _ in range(50))):
-                answers.append(len(put))  # noqa: PERF401
+            given = [a_job() for _ in range(50)]
+            inserted = await asyncio.gather(*map(door.insert, given))
+            answers.append([put.id for put in inserted] == [job.id for job in given])
 
         asyncio.run(main())
 
@@ -166,20 +167,20 @@ def test_several_loops_use_it_at_once(door: Door, counter: Counter) -> None:
         thread.start()
     for thread in threads:
         thread.join()
-    assert answers == [1] * 200
+    assert answers == [True] * 4
     assert sum(counter.groups) == 200
 
 
 def test_what_waits_is_inserted_before_it_closes_and_it_opens_again(door: Door, counter: Counter) -> None:
     async def main() -> None:
         counter.free.clear()
-        waiting = [asyncio.create_task(door.insert(jobs())) for _ in range(5)]
+        waiting = [door.insert(a_job()) for _ in range(5)]
         await until_reached(counter)
         closing = asyncio.create_task(asyncio.to_thread(door.close))
         counter.free.set()
         assert len(await asyncio.gather(*waiting)) == 5
         await closing
-        assert len(await door.insert(jobs())) == 1
+        assert isinstance(await door.insert(a_job()), Inserted)
         assert await door.run(lambda: 7) == 7
 
     asyncio.run(main())
@@ -195,7 +196,7 @@ def test_nobody_is_left_waiting_by_a_close(door: Door) -> None:
 
         closing = asyncio.create_task(keep_closing())
         for _ in range(100):
-            both = asyncio.gather(door.insert(jobs()), door.run(lambda: 7))
+            both = asyncio.gather(door.insert(a_job()), door.run(lambda: 7))
             await asyncio.wait_for(both, 30)
         ended.set()
         await closing
@@ -249,5 +250,18 @@ def test_callers_with_one_key_at_the_same_moment_make_one_job(app: Rota) -> None
         jobs = await asyncio.gather(*(task.aenqueue() for _ in range(32)))
         assert len({job.id for job in jobs}) == 1
         assert sum(not job.existed for job in jobs) == 1
+
+    asyncio.run(main())
+
+
+def test_a_thread_that_could_not_be_started_is_tried_again(door: Door) -> None:
+    async def main() -> None:
+        before = threading.stack_size(2**60)  # more than any system gives
+        try:
+            with pytest.raises(RuntimeError, match="can't start new thread"):
+                await door.insert(a_job())
+        finally:
+            threading.stack_size(before)
+        assert isinstance(await asyncio.wait_for(door.insert(a_job()), 30), Inserted)
 
     asyncio.run(main())

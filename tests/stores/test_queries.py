@@ -13,7 +13,7 @@ from rota.stores import queries
 
 FOLDER = Path(str(files(rota.stores)))
 
-ONLY_SQLITE = {"candidates_of_one", "claim_of_one", "files", "heavy", "note_seal", "peek", "sealing"}
+ONLY_SQLITE = {"candidates_of_one", "claim_of_one", "files", "heavy", "insert_one_silently", "note_seal", "peek", "sealing"}
 ONLY_POSTGRES = {
     "begin",
     "bound",

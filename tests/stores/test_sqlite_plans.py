@@ -47,6 +47,10 @@ def test_a_claim_takes_each_queue_in_the_order_of_its_index(database: sqlite3.Co
         assert "TEMP B-TREE" not in steps[at - 1]
 
 
+def test_the_silent_insert_is_the_other_without_its_answer() -> None:
+    assert [f"{statement}\nreturning 1" for statement in forms()["insert_one_silently"]] == forms()["insert_one"]
+
+
 @pytest.mark.parametrize("query", ["claim_of_one", "candidates_of_one"])
 def test_the_first_jobs_of_one_queue_are_read_off_its_index(database: sqlite3.Connection, query: str) -> None:
     for statement in forms()[query]:

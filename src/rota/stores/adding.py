@@ -45,6 +45,17 @@ def chunked(jobs: Iterable[NewJob], most: int = MOST) -> Iterator[list[NewJob]]:
         yield ahead.chunk(most)
 
 
+def at_one_go(jobs: Sequence[NewJob], most: int = MOST) -> bool:
+    """Whether one statement adds these jobs and leaves nothing to look up: they are few and light, and have no keys."""
+    weights = [len(job.args) for job in jobs[:most] if job.key is None]
+    return 0 < len(weights) == len(jobs) and sum(weights) <= HEAVIEST
+
+
+def as_added(jobs: Iterable[NewJob]) -> list[Inserted]:
+    """The answers for jobs none of which found its key held."""
+    return [Inserted(job.id) for job in jobs]
+
+
 def add(run: Run, jobs: Sequence[NewJob], now: Micros | None) -> list[Inserted]:
     """Insert jobs in one statement; only when some were not added is it looked up why."""
     return through(run, adding(jobs, now))
@@ -94,22 +105,23 @@ def settling(jobs: Sequence[NewJob], added: int, now: Micros | None) -> Steps[li
     One that was not added has an id that is known, or a key that is held. A holder may finish while it is looked for; its
     key is free then, and the job is added after all.
     """
+    if added == len(jobs):
+        return as_added(jobs)
     answers = {job.id: Inserted(job.id) for job in jobs}
-    if added < len(jobs):
-        open_ = [job for job in jobs if job.key is not None]
-        while open_:
-            known = yield "known", {"ids": [job.id for job in open_]}
-            settled = {row[0] for row in known}
-            open_ = [job for job in open_ if job.id not in settled]
-            free = []
-            for job in open_:
-                if found := (yield "holder", {"task": job.task, "key": job.key}):
-                    answers[job.id] = Inserted(found[0][0], existed=True)
-                else:
-                    free.append(job)
-            open_ = free
-            if open_:
-                yield rows.insert_call(open_, now)
+    open_ = [job for job in jobs if job.key is not None]
+    while open_:
+        known = yield "known", {"ids": [job.id for job in open_]}
+        settled = {row[0] for row in known}
+        open_ = [job for job in open_ if job.id not in settled]
+        free = []
+        for job in open_:
+            if found := (yield "holder", {"task": job.task, "key": job.key}):
+                answers[job.id] = Inserted(found[0][0], existed=True)
+            else:
+                free.append(job)
+        open_ = free
+        if open_:
+            yield rows.insert_call(open_, now)
     return [answers[job.id] for job in jobs]
 
 

@@ -12,7 +12,7 @@ from rota.clock import Micros
 from rota.errors import ConfigError, SchemaMismatch, StoreError, StoreUnavailable
 from rota.model import Inserted, Migration, NewJob, Seal, Vitals
 from rota.stores import rows, versions
-from rota.stores.adding import Ahead, add, in_order, key_order, settle
+from rota.stores.adding import Ahead, add, as_added, at_one_go, in_order, key_order, settle
 from rota.stores.database import Call, Link, Params, Row, Run, Send
 from rota.stores.given import flag, text, whole
 from rota.stores.once import Once
@@ -203,6 +203,8 @@ class PostgresDatabase:
     def insert(self, jobs: Iterable[NewJob], now: Micros | None) -> list[Inserted]:
         if isinstance(jobs, list) and len(jobs) == 1:
             return self._insert_one(jobs[0], now)
+        if isinstance(jobs, list) and at_one_go(jobs, _MANY - 1):
+            return self._insert_at_one_go(jobs, now)
         ahead = Ahead(jobs)
         first = ahead.chunk(_FIRST)
         if (following := ahead.head) is not None:
@@ -281,13 +283,15 @@ class PostgresDatabase:
         [added] = self.send([("insert_one", rows.job_params(job, now))])
         return [Inserted(job.id)] if added else self.work(lambda run: settle(run, [job], 0, now))
 
+    def _insert_at_one_go(self, jobs: list[NewJob], now: Micros | None) -> list[Inserted]:
+        self.send([rows.insert_call(jobs, now)])
+        return as_added(jobs)
+
     def _insert_few(self, jobs: list[NewJob], now: Micros | None) -> list[Inserted]:
+        if at_one_go(jobs):
+            return self._insert_at_one_go(jobs, now)
         ordered = sorted(jobs, key=key_order)
-        if any(job.key is not None for job in jobs):
-            answers = self.work(lambda run: add(run, ordered, now))
-        else:
-            answers = add(lambda query, params: self.send([(query, params)])[0], ordered, now)
-        return in_order(jobs, ordered, answers)
+        return in_order(jobs, ordered, self.work(lambda run: add(run, ordered, now)))
 
     def _insert_sequence(self, jobs: Sequence[NewJob], now: Micros | None) -> list[Inserted]:
         """Where there are keys, in their order over all chunks; what is read from an iterator has it within each."""
@@ -304,7 +308,7 @@ class PostgresDatabase:
             ahead = Ahead(jobs)
             while (head := ahead.head) is not None:
                 if head.key is None:
-                    answers += [Inserted(job.id) for job in copy(session, ahead, present)]
+                    answers += as_added(copy(session, ahead, present))
                 else:
                     chunk = ahead.chunk()
                     ordered = sorted(chunk, key=key_order)

@@ -12,7 +12,7 @@ from rota.clock import Micros, machine_now
 from rota.errors import ConfigError, NotSupported
 from rota.model import Ask, Inserted, Migration, NewJob, Seal, Vitals
 from rota.stores import mounts, rows, versions
-from rota.stores.adding import add, chunked, settle
+from rota.stores.adding import add, as_added, at_one_go, chunked, settle
 from rota.stores.database import Call, Link, Params, Row, Run, Send
 from rota.stores.given import flag, number
 from rota.stores.sql import SqlStore
@@ -154,6 +154,10 @@ class SqliteDatabase:
         present = machine_now() if now is None else now
         if isinstance(jobs, list) and len(jobs) == 1:
             return self._insert_one(jobs[0], present)
+        if isinstance(jobs, list) and at_one_go(jobs):
+            self.open()
+            self._engine.write_one(*rows.insert_call(jobs, present))
+            return as_added(jobs)
         chunks = chunked(jobs)
         first = next(chunks, None)
         if first is None:
@@ -176,7 +180,7 @@ class SqliteDatabase:
     def _insert_one(self, job: NewJob, present: Micros) -> list[Inserted]:
         """A lone job, without the way through JSON; only when it was not added is it looked up why."""
         self.open()
-        added = self._engine.write_one("insert_one", rows.job_params(job, present))
+        added = self._engine.write_one("insert_one_silently", rows.job_params(job, present))
         return [Inserted(job.id)] if added else self.work(lambda run: settle(run, [job], 0, present))
 
     def rest(self, worker: str, asleep: bool) -> None:

@@ -36,6 +36,15 @@ where not exists (select 1 from rota_history where id = :job_id)
 on conflict do nothing
 returning 1
 
+-- name: insert_one_silently
+-- The same for whoever can ask the driver whether it did: for `returning` SQLite makes a table, a tenth of a durable insert's time.
+insert into rota_jobs (id, task, queue, args, priority, due, state, max_attempts, key, key_waiting, created_at, context)
+select :job_id, :task, :queue, :args, :priority, coalesce(:run_at, :now + :delay),
+       case when coalesce(:run_at - :now, :delay) > 0 then 'scheduled' else 'queued' end, :max_attempts, :key, :key_waiting, :now,
+       :context
+where not exists (select 1 from rota_history where id = :job_id)
+on conflict do nothing
+
 -- name: peek
 -- Whether a claim on these queues would find anything.
 select 1

@@ -63,8 +63,8 @@ class Engine(Protocol):
 
     def write(self, do: Callable[[Cursor], T], durable: bool) -> T: ...
 
-    def write_one(self, query: str, params: Params) -> list[Row]:
-        """Run a query of one statement, durably: it is a transaction by itself."""
+    def write_one(self, query: str, params: Params) -> int:
+        """`Cursor.change`, durably: one statement is a transaction by itself."""
         ...
 
     def vitals(self) -> tuple[list[str], dict[str, str | int | float]]: ...
@@ -154,8 +154,8 @@ class FileEngine:
     def write(self, do: Callable[[Cursor], T], durable: bool) -> T:
         return self._written(lambda writer: self._transaction(writer, do), durable)
 
-    def write_one(self, query: str, params: Params) -> list[Row]:
-        return self._written(lambda writer: self._until_free(lambda: Cursor(writer).run(query, params)), durable=True)
+    def write_one(self, query: str, params: Params) -> int:
+        return self._written(lambda writer: self._until_free(lambda: Cursor(writer).change(query, params)), durable=True)
 
     def _written(self, write: Callable[[sqlite3.Connection], T], durable: bool) -> T:
         if self._written_by == threading.get_ident():  # it would wait for itself, and all other processes for it
@@ -343,8 +343,8 @@ class MemoryEngine:
             self.commits.add()
         return answer
 
-    def write_one(self, query: str, params: Params) -> list[Row]:
-        return self.write(lambda cursor: cursor.run(query, params), durable=True)
+    def write_one(self, query: str, params: Params) -> int:
+        return self.write(lambda cursor: cursor.change(query, params), durable=True)
 
     def close(self) -> None:
         with self._lock:

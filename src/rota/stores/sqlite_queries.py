@@ -24,9 +24,7 @@ class Cursor:
         self._connection = connection
 
     def run(self, query: str, params: Params) -> list[Row]:
-        # Most are as the driver takes them, and a lone insert is spared the copy.
-        if list in map(type, params.values()) or params.get("now", 0) is None:
-            params = {name: bind(name, value) for name, value in params.items()}
+        params = {name: bind(name, value) for name, value in params.items()}
         answer: list[Row] | None = None
         for statement in forms()[query]:
             cursor = self._connection.execute(statement, params)
@@ -35,6 +33,10 @@ class Cursor:
                 if cursor.description[0][0] == "packed":
                     answer = _unpacked(answer[0][0])
         return answer or []
+
+    def change(self, query: str, params: Params) -> int:
+        """Run a query's first statement, with parameters as the driver takes them, and answer how many rows it changed."""
+        return self._connection.execute(forms()[query][0], params).rowcount
 
     def script(self, text: str) -> None:
         for statement in queries.statements(text):
