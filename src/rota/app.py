@@ -457,9 +457,12 @@ class Rota:
         """What is wrong: leases that ran out, jobs that no live worker knows or serves, and due jobs that wait too long.
 
         That jobs of a paused queue wait is no problem; that it has been paused for longer than `max_pause` is one.
+        A schedule that nobody fires is one where this app declares it, or where no worker is alive.
         """
         longest = None if max_wait is None else span(max_wait, "max_wait")
-        return operate.check(self.store, longest, self.now(), None if max_pause is None else span(max_pause, "max_pause"))
+        longest_pause = None if max_pause is None else span(max_pause, "max_pause")
+        declared = () if self.timetable is None else self.timetable.entries
+        return operate.check(self.store, longest, self.now(), longest_pause, declared)
 
     acheck = twin(check)
 

@@ -99,7 +99,13 @@ def stats(store: Store, now: Micros | None) -> Stats:
     return Stats(states, counts, oldest, store.workers(), vitals.facts)
 
 
-def check(store: Store, max_wait: Micros | None, now: Micros | None, max_pause: Micros | None = None) -> list[Problem]:
+def check(
+    store: Store,
+    max_wait: Micros | None,
+    now: Micros | None,
+    max_pause: Micros | None = None,
+    declared: Container[tuple[str, str]] = (),
+) -> list[Problem]:
     """What is wrong, by `rota.rules.health`; nothing waits or is paused for too long where there is no `max_…`."""
     from rota.rules.health import late, problems
 
@@ -108,7 +114,8 @@ def check(store: Store, max_wait: Micros | None, now: Micros | None, max_pause: 
     workers = store.workers()
     running = {worker.id: len(store.find(Filter((State.RUNNING,), worker=worker.id), STEP)) for worker in late(workers, moment)}
     counts, pauses, seal = store.counts(), store.pauses(), seal_of(store)
-    return problems(counts, workers, running, vitals.warnings, max_wait, moment, pauses, max_pause, seal)
+    _, schedules = store.schedules(now)
+    return problems(counts, workers, running, vitals.warnings, max_wait, moment, pauses, max_pause, seal, schedules, declared)
 
 
 def seal_of(store: Store) -> Seal | None:

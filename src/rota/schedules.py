@@ -12,7 +12,7 @@ from rota.clock import Micros
 from rota.errors import ConfigError
 from rota.model import ScheduleRow
 from rota.rules.cron import Cron, firings
-from rota.rules.firing import GRACE, begun, differs
+from rota.rules.firing import begun, differs, overdue
 from rota.stores.base import Store
 from rota.timetable import Timetable
 
@@ -64,7 +64,7 @@ def schedules(store: Store, timetable: Timetable | None, now: Micros | None) -> 
 
 
 def _status(row: ScheduleRow, declared: Cron | None, now: Micros) -> Status:
-    if now - row.next_at >= GRACE:
+    if overdue(row, now):
         return "overdue"
     return "changed" if declared is not None and differs(declared, row) else "active"
 

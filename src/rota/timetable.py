@@ -56,7 +56,7 @@ class Timetable:
         for entry, row in ours:
             try:
                 ahead = advance(entry.job.task, entry.cron, row, worker, alive, present)
-            except ConfigError as error:  # another worker put a zone in force that this one does not know
+            except ConfigError as error:  # another worker put a zone or an expression in force that this one does not know
                 log.warning("schedule %s of %s is left to other workers: %s", entry.cron.name, entry.job.task, error)
                 continue
             if ahead is None:

@@ -148,3 +148,40 @@ def test_an_emptied_store_has_no_schedules(url: str, clock: Clock) -> None:
         app.drain()
         emptied(url)
         assert [each.status for each in app.schedules()] == ["new"]
+
+
+def test_check_names_a_schedule_for_as_long_as_nobody_fires_it(clocked: Rota, clock: Clock) -> None:
+    def told() -> list[str]:
+        return [problem.text for problem in clocked.check() if problem.trouble == "schedule"]
+
+    clocked.task(name="report")(report).schedule("@hourly")
+    clocked.drain()
+    clock.move(hours=1, seconds=59)
+    assert told() == []
+    clock.move(seconds=1)
+    [text] = told()
+    assert "default of report (60 s ago)" in text
+    clocked.drain()
+    assert told() == []
+
+
+def test_a_schedule_that_may_have_been_removed_is_a_problem_only_without_workers(url: str, clock: Clock) -> None:
+    with scheduled(url, clock, "@hourly") as old, Rota(url, clock=clock) as new:
+        old.drain()
+        clock.move(hours=2)
+        assert [problem.trouble for problem in new.check()] == ["schedule"]
+        join(new.store, now=new.now())
+        assert new.check() == []
+        assert [problem.trouble for problem in old.check()] == ["schedule"]
+
+
+def test_an_expression_in_force_that_cannot_be_read_here_keeps_no_other_from_firing(url: str, clock: Clock) -> None:
+    with scheduled(url, clock, "@hourly") as app:
+        app.task(name="tidy")(report).schedule("@hourly")
+        app.drain()
+        _, [row, _] = app.store.schedules()
+        app.store.put_schedules([(row, replace(row, cron="at full moon"))])
+        clock.move(hours=1, minutes=1)
+        app.drain()
+        assert [job.task for job in app.jobs()] == ["tidy"]
+        assert [each.status for each in app.schedules()] == ["overdue", "active"]

@@ -62,8 +62,16 @@ class Cron:
 
 
 def firings(expression: str, zone: str, after: Micros) -> Iterator[Micros]:
-    """The firings after a moment, each later than the one before. Raises `ConfigError` for a zone that is not known."""
-    for local in CronSim(expression, at(after).astimezone(_zone(zone))):
+    """The firings after a moment, each later than the one before.
+
+    Raises `ConfigError` for an expression that cannot be read and for a zone that is not known.
+    """
+    start = at(after).astimezone(_zone(zone))
+    try:
+        moments = CronSim(expression, start)
+    except (CronSimError, ValueError) as error:
+        raise ConfigError(f"{brief(expression)} is no cron expression ({str(error).lower()}): {_HOW}") from None
+    for local in moments:
         # Asked within the second run of an hour that is repeated, cronsim names a time of the first.
         if (firing := moment(local, "firing")) > after:
             yield (after := firing)
@@ -74,11 +82,7 @@ def _checked(expression: str) -> str:
         raise ConfigError(f"{brief(expression)} is no cron expression: {_HOW}")
     plain = " ".join(expression.lower().split())
     plain = _SHORT.get(plain, plain)
-    try:
-        first = next(firings(plain, "UTC", 0), None)  # it looks 50 years ahead, and calendars come again within 28
-    except (CronSimError, ValueError) as error:
-        raise ConfigError(f"{brief(expression)} is no cron expression ({str(error).lower()}): {_HOW}") from None
-    if first is None:
+    if next(firings(plain, "UTC", 0), None) is None:  # it looks 50 years ahead, and calendars come again within 28
         raise ConfigError(f"{brief(expression)} never fires: no date has this day, month and day of the week")
     return plain
 

@@ -43,7 +43,7 @@ def advance(task: str, cron: Cron, row: ScheduleRow | None, worker: str, alive: 
         return Advance(replace(begun(task, cron, worker, since), last_at=row.last_at, missed=row.missed))
     if row.next_at > now:
         return None
-    firing = row.next_at if now - row.next_at < GRACE else _latest(row, now)
+    firing = _latest(row, now) if overdue(row, now) else row.next_at
     moved, missed = _settled(row, cron, firing), row.missed + _between(row, firing)
     if now - firing > max(cron.catch_up, GRACE):
         return Advance(replace(moved, missed=missed + 1))
@@ -59,6 +59,11 @@ def begun(task: str, cron: Cron, worker: str, now: Micros) -> ScheduleRow:
 def differs(cron: Cron, row: ScheduleRow) -> bool:
     """Whether another expression or zone is in force than was declared."""
     return (cron.expression, cron.zone) != (row.cron, row.zone)
+
+
+def overdue(row: ScheduleRow, now: Micros) -> bool:
+    """Whether a firing has been due for so long that no worker sees to it."""
+    return now - row.next_at >= GRACE
 
 
 def _settled(row: ScheduleRow, cron: Cron, until: Micros) -> ScheduleRow:

@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Container, Iterable, Mapping, Sequence
 from enum import StrEnum
 from shlex import quote
 
 from msgspec import Struct
 
 from rota.clock import SECOND, Micros
-from rota.model import FINAL, Count, PauseRow, Seal, State, WorkerRow
+from rota.model import FINAL, Count, PauseRow, ScheduleRow, Seal, State, WorkerRow
+from rota.rules.firing import overdue
 
 _DUE = frozenset({State.QUEUED, State.HELD})
 _NAMED = 10
@@ -35,6 +36,8 @@ class Trouble(StrEnum):
     """Jobs wait under a queue that no live worker serves."""
     FALLEN = "fallen"
     """A worker beside a program fell: it is down until the next try, or was started again a short while ago."""
+    SCHEDULE = "schedule"
+    """Nobody made a firing that was due a minute ago."""
     WAITING = "waiting"
     """A due job has waited for longer than allowed."""
     PAUSED = "paused"
@@ -64,11 +67,13 @@ def problems(
     pauses: Sequence[PauseRow] = (),
     max_pause: Micros | None = None,
     seal: Seal | None = None,
+    schedules: Sequence[ScheduleRow] = (),
+    declared: Container[tuple[str, str]] = (),
 ) -> list[Problem]:
     """Every problem there is, the gravest kind first. `running` says how many jobs a worker whose lease ran out still has.
 
     That jobs of a paused queue wait is no problem. Beneath a seal nobody can run any, so of what follows from that no word is
-    said.
+    said. `declared` are the schedules that the code has, by task and name.
     """
     if seal is not None:
         return [_sealed(seal, counts), *(Problem(Trouble.STORE, warning) for warning in warnings if warning != seal.words)]
@@ -83,6 +88,8 @@ def problems(
     found += _unserved(waiting, live)
     # A job of an unknown task is handed back again and again, so between looks it is scheduled.
     found += _unknown([count for count in counts if count.state in _DUE or count.state is State.SCHEDULED], live)
+    # One that live workers leave alone may have been removed, which only the code can tell.
+    found += _unfired([row for row in schedules if not live or (row.task, row.name) in declared], now)
     if max_wait is not None:
         found += _overdue(waiting, max_wait, now)
     if max_pause is not None:
@@ -170,6 +177,12 @@ def _unknown(unfinished: Sequence[Count], live: Sequence[WorkerRow]) -> list[Pro
         )
         for task, number in sorted(jobs.items())
     ]
+
+
+def _unfired(schedules: Sequence[ScheduleRow], now: Micros) -> list[Problem]:
+    names = [f"{row.name} of {row.task} ({(now - row.next_at) / SECOND:.0f} s ago)" for row in schedules if overdue(row, now)]
+    text = f"schedules were due and nobody fired them: {_several(names)}; start a worker that declares them, or see its log"
+    return [Problem(Trouble.SCHEDULE, text)] if names else []
 
 
 def _side_by_side(live: Sequence[WorkerRow], now: Micros) -> list[Problem]:
