@@ -246,7 +246,7 @@ def _class(kind: type) -> Iterator[str]:
     assert isinstance(node, ast.ClassDef)
     functions = {item.name: item for item in node.body if isinstance(item, Def) and not _is_aside(item)}
     yield f"### `{name}`\n"
-    bases = [base.__name__ for base in kind.__bases__ if base.__module__.startswith("rota") and base.__name__[0] != "_"]
+    bases = [base.__name__ for base in kind.__bases__ if base.__module__.startswith("rota")]
     if "__init__" in functions and name not in ("Job", "CurrentJob", "Task", "BoundTask", "NamedTask"):
         yield _code(f"{name}{_call(functions['__init__'], method=True)}")
     yield _prose(node, name)
@@ -256,11 +256,6 @@ def _class(kind: type) -> Iterator[str]:
         yield dedent(inspect.getdoc(sys.modules[kind.__module__]) or "") + "\n"
         return
     yield from _fields(node, kind)
-    for base in kind.__bases__:
-        if base.__name__.startswith("_"):  # it has no entry of its own
-            inherited = _find(sys.modules[base.__module__], base.__name__)
-            assert isinstance(inherited, ast.ClassDef)
-            yield from _fields(inherited, base)
     twins = {twin for called, function in functions.items() if (twin := _twin_of(called, node, functions))}
     for called, function in functions.items():
         if called.startswith("_") or called in twins or called in INTERNAL.get(name, ()):

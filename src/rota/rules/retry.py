@@ -8,11 +8,9 @@ from __future__ import annotations
 
 import inspect
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import KW_ONLY, dataclass, field
 from datetime import timedelta
 from typing import Protocol
-
-from msgspec import Struct, field
-from msgspec.structs import force_setattr
 
 from rota.clock import LONGEST, SECOND, Micros, span
 from rota.codec import clean, failure_of
@@ -40,21 +38,8 @@ class BadWait(RotaError):
         self.fallback = fallback
 
 
-class _Jittered(Struct, frozen=True, kw_only=True):
-    """What `Fixed` and `Waits` take by name only; a Struct has such fields beside others from a base."""
-
-    jitter: float = 0.0
-
-
-class _Growing(Struct, frozen=True, kw_only=True):
-    """The same for `Exponential`."""
-
-    factor: float = 2.0
-    cap: float = 3600.0
-    jitter: float = 0.0
-
-
-class Polynomial(Struct, frozen=True, kw_only=True):
+@dataclass(frozen=True)
+class Polynomial:
     """`attempt ** power + plus` seconds: by default 3, 18, 83, 258.
 
     The guide's wait, which is that of Rails' `polynomially_longer` without its jitter. `jitter=0.2` spreads by 20 % either way.
@@ -63,6 +48,7 @@ class Polynomial(Struct, frozen=True, kw_only=True):
     [3, 18, 83, 258]
     """
 
+    _: KW_ONLY
     power: float = 4
     plus: float = 2
     jitter: float = 0.0
@@ -80,7 +66,8 @@ class Polynomial(Struct, frozen=True, kw_only=True):
         return _spread(seconds, self.jitter, dice, self.cap)
 
 
-class Exponential(_Growing, frozen=True):
+@dataclass(frozen=True)
+class Exponential:
     """`base * factor ** (attempt - 1)` seconds, at most `cap`: by default 1, 2, 4, 8, … up to an hour.
 
     >>> [Exponential(factor=10).wait(attempt, ValueError(), 0.5) // 1_000_000 for attempt in (1, 2, 3, 4, 5)]
@@ -88,6 +75,10 @@ class Exponential(_Growing, frozen=True):
     """
 
     base: float = 1.0
+    _: KW_ONLY
+    factor: float = 2.0
+    cap: float = 3600.0
+    jitter: float = 0.0
 
     def __post_init__(self) -> None:
         _check("Exponential", base=self.base, cap=self.cap)
@@ -103,7 +94,8 @@ class Exponential(_Growing, frozen=True):
         return _spread(seconds, self.jitter, dice, self.cap)
 
 
-class Fixed(_Jittered, frozen=True):
+@dataclass(frozen=True)
+class Fixed:
     """The same wait every time, in seconds or as a `timedelta`.
 
     >>> Fixed(5).wait(1, ValueError(), 0.5)
@@ -111,6 +103,8 @@ class Fixed(_Jittered, frozen=True):
     """
 
     seconds: Span
+    _: KW_ONLY
+    jitter: float = 0.0
 
     def __post_init__(self) -> None:
         span(self.seconds, "Fixed: seconds")
@@ -120,7 +114,8 @@ class Fixed(_Jittered, frozen=True):
         return _spread(_seconds(self.seconds), self.jitter, dice)
 
 
-class Waits(_Jittered, frozen=True):
+@dataclass(frozen=True)
+class Waits:
     """These waits one after the other; the last repeats.
 
     >>> [Waits((1, 5, 30)).wait(attempt, ValueError(), 0.5) // 1_000_000 for attempt in (1, 2, 3, 4)]
@@ -128,11 +123,13 @@ class Waits(_Jittered, frozen=True):
     """
 
     seconds: Sequence[Span]
+    _: KW_ONLY
+    jitter: float = 0.0
 
     def __post_init__(self) -> None:
         if isinstance(self.seconds, str) or not isinstance(self.seconds, Sequence) or not self.seconds:
             raise ConfigError(f"Waits({self.seconds!r}): pass one wait or more, for example Waits((1, 5, 30))")
-        force_setattr(self, "seconds", tuple(self.seconds))
+        object.__setattr__(self, "seconds", tuple(self.seconds))
         for index, seconds in enumerate(self.seconds):
             span(seconds, f"Waits: seconds[{index}]")
         _check_jitter("Waits", self.jitter)
@@ -141,7 +138,8 @@ class Waits(_Jittered, frozen=True):
         return _spread(_seconds(self.seconds[min(max(1, attempt), len(self.seconds)) - 1]), self.jitter, dice)
 
 
-class Never(Struct, frozen=True):
+@dataclass(frozen=True)
+class Never:
     """No further attempt."""
 
     def wait(self, attempt: int, error: BaseException, dice: float) -> None:
@@ -151,7 +149,8 @@ class Never(Struct, frozen=True):
 never = Never()
 
 
-class ByError(Struct, frozen=True):
+@dataclass(frozen=True)
+class ByError:
     """A policy by the class of the error: the nearest among the error's own classes decides.
 
     >>> policy = ByError({OSError: Fixed(60), TimeoutError: Fixed(5), ValueError: never})
@@ -168,15 +167,16 @@ class ByError(Struct, frozen=True):
             if not (isinstance(kind, type) and issubclass(kind, BaseException)):
                 raise ConfigError(f"retry: {kind!r} is no exception class: a dict's keys name the errors, {{TimeoutError: 5}}")
             policies[kind] = policy_of(given)
-        force_setattr(self, "cases", policies)
-        force_setattr(self, "otherwise", policy_of(self.otherwise))
+        object.__setattr__(self, "cases", policies)
+        object.__setattr__(self, "otherwise", policy_of(self.otherwise))
 
     def wait(self, attempt: int, error: BaseException, dice: float) -> Micros | None:
         policy = next((self.cases[kind] for kind in type(error).__mro__ if kind in self.cases), self.otherwise)
         return policy.wait(attempt, error, dice)  # type: ignore[attr-defined, no-any-return]
 
 
-class Asked(Struct, frozen=True):
+@dataclass(frozen=True)
+class Asked:
     """A function of the user's decides. What it answers is not trusted: see `BadWait`.
 
     >>> Asked(lambda attempt, error: 10 * attempt).wait(3, ValueError(), 0.5)
