@@ -8,6 +8,7 @@ import signal
 import subprocess
 import sys
 from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
 
 import psutil
@@ -98,8 +99,12 @@ class Supervised:
 
     def processes(self) -> list[psutil.Process]:
         """Those under it that have not ended."""
-        children = psutil.Process(self.pid).children(recursive=True)
-        return [child for child in children if child.is_running() and child.status() != psutil.STATUS_ZOMBIE]
+        found = []
+        for child in psutil.Process(self.pid).children(recursive=True):
+            with suppress(psutil.NoSuchProcess):
+                if child.status() != psutil.STATUS_ZOMBIE:
+                    found.append(child)
+        return found
 
     def said(self, pattern: str, times: int = 1) -> list[str]:
         """Wait until it has said this so often, and answer what was found."""
@@ -147,7 +152,8 @@ class Yard:
         for each in self._started:
             left = [psutil.Process(each.pid), *each.processes()] if each.alive else []
             for process in left:
-                process.kill()
+                with suppress(psutil.NoSuchProcess):
+                    process.kill()
             if each.alive:
                 each.wait()
             print(each.log)  # shown where a test fails

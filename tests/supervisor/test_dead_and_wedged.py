@@ -224,14 +224,9 @@ def test_a_database_that_is_away_or_stands_still_ends_nobody(frail: tuple[Postgr
     parent.said("the store is away", times=4)
     server.start()
     parent.said("the store is back", times=2)
-    frozen = psutil.Process(int((server.data / "postmaster.pid").read_text().split()[0]))
-    processes = [frozen, *frozen.children(recursive=True)]
-    for process in processes:
-        process.suspend()
-    until = time.monotonic() + 8
-    eventually(lambda: time.monotonic() > until)
-    for process in processes:
-        process.resume()
+    with server.paused():
+        until = time.monotonic() + 8
+        eventually(lambda: time.monotonic() > until)
     assert yard.app.named("quick").enqueue().wait(PATIENCE).status is State.SUCCEEDED
     assert sorted(process.pid for process in parent.processes()) == sorted(pids)
     assert "killed" not in parent.log

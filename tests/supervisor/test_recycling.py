@@ -30,6 +30,7 @@ def leak(megabytes: int) -> None:
 def test_a_process_is_replaced_after_so_many_jobs(yard: Yard, app: Rota) -> None:
     parent = yard.start("--max-jobs", "40", "--name", "only")
     [first] = yard.working(1)
+    parent.said("serves all queues")  # or that would be taken for the greeting of its successor
     ids: list[str] = []
     for _ in range(2):
         before = len(parent.log)

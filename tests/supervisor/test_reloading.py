@@ -42,7 +42,8 @@ def test_only_a_real_change_of_code_is_one(parent: Supervised, yard: Yard, packa
     (package / "words.py").touch()
     (package / "words.py").chmod(0o600)
     os.utime(package / "tasks.py", (1, 1))
-    (package / "words.py").write_text((package / "words.py").read_text())  # as it was
+    with (package / "words.py").open("r+") as file:  # as it was, and never empty meanwhile
+        file.write((package / "words.py").read_text())
     (package / "notes.txt").write_text("no code")
     (package / "shop.log").write_text("a line")
     (package / "data.db").write_text("rows")
@@ -50,7 +51,8 @@ def test_only_a_real_change_of_code_is_one(parent: Supervised, yard: Yard, packa
     (package / "__pycache__" / "words.cpython-311.pyc").write_bytes(b"\0")
     (package / "__pycache__" / "words.py").write_text("x = 1")
     assert app.named("quick").enqueue().wait(60).status is State.SUCCEEDED
-    (package / "late.py").write_text("LATE = True\n")
+    (package / "late.txt").write_text("LATE = True\n")
+    (package / "late.txt").rename(package / "late.py")  # whole at once, or it might be seen to change twice
     assert parent.said(CHANGED) == ["late.py"]
     eventually(lambda: [row.pid for row in app.workers()] not in ([], [before]), within=PATIENCE)
     assert parent.log.count("changed: ") == 1

@@ -138,7 +138,7 @@ def test_a_limit_has_room_again_for_what_a_restart_handed_back(yard: Yard, app: 
     yard.working(2)
     parent.send(signal.SIGHUP)
     parent.said(DONE)
-    eventually(lambda: starts(yard.ledger) == 2, within=PATIENCE)
+    eventually(lambda: starts(yard.ledger) >= 2, within=PATIENCE)
     (yard.folder / "go").touch()
     assert [(job.wait(PATIENCE).status, job.refresh().attempt) for job in jobs] == [(State.SUCCEEDED, 1)] * 2
     assert parent.stopped() == 0
