@@ -42,7 +42,7 @@ LEGEND = (
     "the first body; seconds that the import adds; an idle worker's share of a core, its memory in MB of "
     "10⁶ bytes, and the commands it sends to Redis a second; bytes of Redis's memory that a queued job takes. "
     "Medians over the rounds, in which the contenders took turns; "
-    "targets are medians of the ratio within a round. "
+    "targets are medians of the ratio within a round; those of more jobs and of a second worker have runs of their own. "
     "Those that are slow had fewer jobs to do and sat out some rounds: rates are compared, not totals."
 )
 

@@ -56,6 +56,6 @@ def out_of_held(session: Session, contender: Contender) -> None:
 
 MEASURES = (
     Measure("limits", far_from_full, is_rota, quick=True),
-    Measure("limits", beside_held, is_rota),
+    Measure("limits", beside_held, is_rota, quick=True),
     Measure("limits", out_of_held, is_rota),
 )

@@ -6,13 +6,20 @@ What is compared is measured back to back: within minutes a shared machine chang
 from __future__ import annotations
 
 from bench.contenders import Contender
-from bench.measures.throughput import FEW, HEAPS, MANY, drain
+from bench.measures.throughput import FEW, MANY, drain
 from bench.session import Measure, Session, is_rota
+
+HEAPS = 200_000
+DRAINS = {"few queued": (FEW, 1), "many queued": (MANY, 1), "many queued, two workers": (MANY, 2)}
+"""Jobs and workers, by figure."""
 
 
 def many(session: Session, contender: Contender) -> None:
-    for figure, jobs, workers in (("few queued", FEW, 1), ("many queued", MANY, 1), ("many queued, two workers", MANY, 2)):
-        session.note(contender, figure, _drained(session, contender, jobs, workers))
+    """In opposite order every other round; all are noted or none, so that the samples stay pairs."""
+    rounds = len(session.samples.get((contender.store, "few queued", contender.name), ()))
+    rates = {figure: _drained(session, contender, *DRAINS[figure]) for figure in (reversed(DRAINS) if rounds % 2 else DRAINS)}
+    for figure, rate in rates.items():
+        session.note(contender, figure, rate)
 
 
 def heaps(session: Session, contender: Contender) -> None:

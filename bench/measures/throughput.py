@@ -6,7 +6,7 @@ from bench.contenders import Contender
 from bench.session import Measure, Session, is_rota
 from bench.workers import Run
 
-FEW, MANY, HEAPS = 5_000, 20_000, 200_000
+FEW, MANY = 5_000, 20_000
 FEWER = 3_000
 """What slow peers on Redis get instead of a few: to add jobs takes them about as long as to run them."""
 
