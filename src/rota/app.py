@@ -457,7 +457,7 @@ class Rota:
         """What is wrong: leases that ran out, jobs that no live worker knows or serves, and due jobs that wait too long.
 
         That jobs of a paused queue wait is no problem; that it has been paused for longer than `max_pause` is one.
-        A schedule that nobody fires is one where this app declares it, or where no worker is alive.
+        So is an overdue schedule that this app declares, and, while no worker is alive, any that is overdue or new.
         """
         longest = None if max_wait is None else span(max_wait, "max_wait")
         longest_pause = None if max_pause is None else span(max_pause, "max_pause")

@@ -104,7 +104,7 @@ def check(
     max_wait: Micros | None,
     now: Micros | None,
     max_pause: Micros | None = None,
-    declared: Container[tuple[str, str]] = (),
+    declared: Collection[tuple[str, str]] = (),
 ) -> list[Problem]:
     """What is wrong, by `rota.rules.health`; nothing waits or is paused for too long where there is no `max_…`."""
     from rota.rules.health import late, problems

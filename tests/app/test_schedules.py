@@ -160,9 +160,17 @@ def test_check_names_a_schedule_for_as_long_as_nobody_fires_it(clocked: Rota, cl
     assert told() == []
     clock.move(seconds=1)
     [text] = told()
-    assert "default of report (60 s ago)" in text
+    assert "default of report (due 60 s ago)" in text
     clocked.drain()
     assert told() == []
+
+
+def test_a_new_schedule_is_a_problem_only_without_workers(url: str, clock: Clock) -> None:
+    with scheduled(url, clock, "@hourly") as app:
+        [problem] = app.check()
+        assert "default of report (new)" in problem.text
+        join(app.store, now=app.now())
+        assert app.check() == []
 
 
 def test_a_schedule_that_may_have_been_removed_is_a_problem_only_without_workers(url: str, clock: Clock) -> None:

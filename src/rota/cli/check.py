@@ -25,6 +25,8 @@ from rota.queues import Queue
 def check(ctx: click.Context, max_wait: float | None, max_pause: float | None, as_json: bool) -> None:
     """Look for what is wrong: leases that ran out, jobs that no worker serves or knows, jobs that wait for too long.
 
+    Schedules that nobody fires are named too.
+
     Exit status 0 when all is well, 1 when there is a problem. That a queue is paused is told, and is no problem before
     --max-pause; nor is it one that its jobs wait.
 

@@ -80,11 +80,11 @@ def firings(expression: str, zone: str, after: Micros) -> Iterator[Micros]:
 def _checked(expression: str) -> str:
     if not isinstance(expression, str):
         raise ConfigError(f"{brief(expression)} is no cron expression: {_HOW}")
-    plain = " ".join(expression.lower().split())
-    plain = _SHORT.get(plain, plain)
+    plain = " ".join(expression.split())
+    plain = _SHORT.get(plain.lower(), plain)
     if next(firings(plain, "UTC", 0), None) is None:  # it looks 50 years ahead, and calendars come again within 28
         raise ConfigError(f"{brief(expression)} never fires: no date has this day, month and day of the week")
-    return plain
+    return plain.lower()
 
 
 def _zone(name: str) -> tzinfo:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from enum import StrEnum
 from shlex import quote
 
@@ -37,7 +37,7 @@ class Trouble(StrEnum):
     FALLEN = "fallen"
     """A worker beside a program fell: it is down until the next try, or was started again a short while ago."""
     SCHEDULE = "schedule"
-    """Nobody made a firing that was due a minute ago."""
+    """Nobody made a firing that was due a minute ago, or no worker is alive to begin a new schedule."""
     WAITING = "waiting"
     """A due job has waited for longer than allowed."""
     PAUSED = "paused"
@@ -68,7 +68,7 @@ def problems(
     max_pause: Micros | None = None,
     seal: Seal | None = None,
     schedules: Sequence[ScheduleRow] = (),
-    declared: Container[tuple[str, str]] = (),
+    declared: Collection[tuple[str, str]] = (),
 ) -> list[Problem]:
     """Every problem there is, the gravest kind first. `running` says how many jobs a worker whose lease ran out still has.
 
@@ -88,8 +88,7 @@ def problems(
     found += _unserved(waiting, live)
     # A job of an unknown task is handed back again and again, so between looks it is scheduled.
     found += _unknown([count for count in counts if count.state in _DUE or count.state is State.SCHEDULED], live)
-    # One that live workers leave alone may have been removed, which only the code can tell.
-    found += _unfired([row for row in schedules if not live or (row.task, row.name) in declared], now)
+    found += _unfired(schedules, declared, live, now)
     if max_wait is not None:
         found += _overdue(waiting, max_wait, now)
     if max_pause is not None:
@@ -179,9 +178,19 @@ def _unknown(unfinished: Sequence[Count], live: Sequence[WorkerRow]) -> list[Pro
     ]
 
 
-def _unfired(schedules: Sequence[ScheduleRow], now: Micros) -> list[Problem]:
-    names = [f"{row.name} of {row.task} ({(now - row.next_at) / SECOND:.0f} s ago)" for row in schedules if overdue(row, now)]
-    text = f"schedules were due and nobody fired them: {_several(names)}; start a worker that declares them, or see its log"
+def _unfired(
+    schedules: Sequence[ScheduleRow], declared: Collection[tuple[str, str]], live: Sequence[WorkerRow], now: Micros
+) -> list[Problem]:
+    """Where workers are alive, one that is not declared may have been removed, and one that is new may be on its way."""
+    rows = {(row.task, row.name): row for row in schedules}
+    names = [
+        f"{row.name} of {row.task} (due {(now - row.next_at) / SECOND:.0f} s ago)"
+        for key, row in rows.items()
+        if overdue(row, now) and (not live or key in declared)
+    ]
+    if not live:
+        names += [f"{name} of {task} (new)" for task, name in sorted(declared) if (task, name) not in rows]
+    text = f"nobody fires these schedules: {_several(names)}; start a worker that declares them, or see its log"
     return [Problem(Trouble.SCHEDULE, text)] if names else []
 
 

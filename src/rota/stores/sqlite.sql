@@ -6,6 +6,7 @@
 
 -- name: insert
 -- Add jobs, save those whose id or key is taken, and answer how many were added.
+-- Of this and the next, `Cursor.change` runs the first statement alone: no other may write.
 insert into rota_jobs (id, task, queue, args, priority, due, state, max_attempts, key, key_waiting, created_at, context)
 select json_extract(value, '$[0]'), json_extract(value, '$[1]'), json_extract(value, '$[2]'), json_extract(value, '$[3]'),
        json_extract(value, '$[4]'), coalesce(json_extract(value, '$[5]'), :now + json_extract(value, '$[6]')),
