@@ -114,7 +114,10 @@ class Run:
             if started != before:
                 before, since = started, time.monotonic()
             elif time.monotonic() - since > PATIENCE / 3:
-                raise Broken(f"{self.contender.name} stopped at {started} of {jobs} bodies{self.last_words()}")
+                left = "some" if self.place.ask(self.contender.unfinished) else "none"
+                raise Broken(
+                    f"{self.contender.name} stopped at {started} of {jobs} bodies, {left} unfinished{self.last_words()}"
+                )
         for _ in self._patiently(processes, pause=0.002):
             asked = time.monotonic_ns()
             unfinished = self.place.ask(self.contender.unfinished)

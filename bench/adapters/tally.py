@@ -9,7 +9,6 @@ import mmap
 import os
 import threading
 import time
-from itertools import count
 from pathlib import Path
 
 STARTED, FIRST, SENT, SEEN, ARRIVED = range(5)
@@ -28,14 +27,13 @@ def open_slots(path: Path) -> memoryview:
 
 
 _slots: memoryview | None = None
-_next = count(1).__next__
 _lock = threading.Lock()
 
 
 def body() -> None:
     """The body of the jobs that throughput is measured with: as near to nothing as can still be counted."""
     slots = _slots or _begin()
-    slots[STARTED] = _next()
+    slots[STARTED] += 1  # without a call, after which another thread might run on and this one write an old number
 
 
 def stamped(sent: int) -> None:
