@@ -321,6 +321,10 @@ class Succeeded(Struct, frozen=True):
     """The task's return value as JSON, where its task keeps results."""
 
 
+SUCCEEDED = Succeeded()
+"""The success that leaves no result."""
+
+
 class Closing(Struct, frozen=True):
     """What a body reported that met the limit of somebody else: the rooms that its job is in let none in for `wait`."""
 

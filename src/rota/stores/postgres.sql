@@ -313,6 +313,20 @@ select id, task, queue, 'succeeded', priority, due, created_at, claim, excused, 
 from done
 returning id
 
+-- name: succeed_first
+-- The same of jobs that were claimed once and leave no result: how long each took, by id.
+with done as (
+    delete from rota_jobs
+    where id in :ids and worker = :worker and claim = 1
+    returning *
+)
+insert into rota_history (id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, args, key,
+                          key_waiting, worker, claimed_at, finished_at, took, progress, context)
+select id, task, queue, 'succeeded', priority, due, created_at, claim, excused, max_attempts, args, key,
+       key_waiting, worker, claimed_at, (select :now), (:ends -> (id::text))::bigint, progress, context
+from done
+returning id
+
 -- name: drop
 -- Delete finished jobs that nobody wants to keep, where the attempt still counts: [claim] by id.
 with done as (

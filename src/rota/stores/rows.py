@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from itertools import starmap
 from operator import attrgetter
 from typing import assert_never
 
@@ -11,6 +12,7 @@ import msgspec
 from rota.clock import Micros
 from rota.model import (
     FINAL,
+    SUCCEEDED,
     Again,
     Ample,
     Ask,
@@ -36,7 +38,7 @@ from rota.stores.database import Call, Params, Row
 
 _encode = msgspec.json.Encoder().encode
 _options = attrgetter(*(name for name in NewJob.__struct_fields__ if name not in {"id", "args"}))
-ENDS = frozenset({"succeed", "fail", "drop", "put_back"})
+ENDS = frozenset({"succeed_first", "succeed", "fail", "drop", "put_back"})
 """The queries that write outcomes."""
 _ABOVE_ALL = 2**32
 """Greater than any priority: what is behind it is all of a queue."""
@@ -123,8 +125,8 @@ def _position(queue: str, last: Claimed | None) -> tuple[str, int, Micros, str]:
 
 def claimed(rows: Iterable[Row]) -> list[Claimed]:
     """The claimed jobs in the order in which they are to start."""
-    jobs = [Claimed(*row) for row in rows]
-    jobs.sort(key=lambda job: (-job.priority, job.due, job.id))
+    jobs = sorted(starmap(Claimed, rows), key=attrgetter("due", "id"))
+    jobs.sort(key=attrgetter("priority"), reverse=True)  # which keeps the order of equals
     return jobs
 
 
@@ -135,7 +137,7 @@ def end_calls(worker: str, ends: Sequence[Ended], now: Micros | None) -> list[Ca
     drop: dict[str, object] = {}
     back: dict[str, object] = {}
     for end in ends:
-        if end.outcome.__class__ is Succeeded and end.keep:  # what most are, and a match costs more than all the rest
+        if end.outcome.__class__ is Succeeded and end.keep:  # what many are, and a match costs more than all the rest
             succeed[end.id] = (end.claim, end.took, end.outcome.result)
             continue
         match end.outcome:
@@ -159,6 +161,19 @@ def end_calls(worker: str, ends: Sequence[Ended], now: Micros | None) -> list[Ca
     return [(query, _batch(worker, which, now)) for query, which in written if which]
 
 
+def own_end_calls(worker: str, ends: Sequence[Ended], now: Micros | None) -> list[Call]:
+    """`end_calls` for a connection of the store's own, with a cheaper query for the way in which most jobs end."""
+    first: dict[str, object] = {}
+    others: list[Ended] = []
+    for end in ends:
+        if end.claim == 1 and end.keep and end.outcome == SUCCEEDED:
+            first[end.id] = end.took
+        else:
+            others.append(end)
+    calls = end_calls(worker, others, now) if others else []
+    return [("succeed_first", _batch(worker, first, now)), *calls] if first else calls
+
+
 def occupy_call(noted: Mapping[tuple[str, str], Mapping[str, int]], *, adopted: bool = False) -> Call:
     """The query that notes places: by room, the claim by the id of each job that takes one."""
     return "occupy", {"places": as_json([(*room, len(taken), taken) for room, taken in noted.items()]), "adopted": adopted}
@@ -170,8 +185,9 @@ def giving_back_calls(ends: Sequence[Ended], now: Micros | None, told: Iterable[
     So it is told of the rooms for which a worker `told` all that it has. Each locks the rooms that it writes; where some are
     closed as well, all are locked first, in one order.
     """
-    freed = {*told, *(room for end in ends for room in end.places)}
-    closes = [(*room, end.closes_for) for end in ends for room in end.closes]
+    limited = [end for end in ends if end.places or end.closes]
+    freed = {*told, *(room for end in limited for room in end.places)}
+    closes = [(*room, end.closes_for) for end in limited for room in end.closes]
     calls: list[Call] = []
     if closes:
         rooms = freed.union((name, key) for name, key, _ in closes)

@@ -86,7 +86,7 @@ def turn_calls(
 
     Of a worker and rooms everybody locks the worker first, and then all rooms in one order.
     """
-    calls = rows.end_calls(worker, ends, now)
+    calls = rows.own_end_calls(worker, ends, now)
     ample = None if ask is None else ask.ample
     if not database.tallies:
         tally = None

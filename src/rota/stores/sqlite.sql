@@ -19,11 +19,12 @@ select changes()
 
 -- name: insert_alike
 -- The same of jobs that have no key and differ in nothing but their arguments, which come by id.
+-- Ids sort by their time, so most need not be looked for in the history.
 insert into rota_jobs (id, task, queue, args, priority, due, state, max_attempts, key_waiting, created_at, context)
 select job.key, :task, :queue, job.value, :priority, coalesce(:run_at, :now + :delay),
        case when coalesce(:run_at - :now, :delay) > 0 then 'scheduled' else 'queued' end, :max_attempts, :key_waiting, :now, :context
 from json_each(:jobs) as job
-where not exists (select 1 from rota_history where id = job.key)
+where job.key > coalesce((select max(id) from rota_history), '') or not exists (select 1 from rota_history where id = job.key)
 on conflict do nothing;
 select changes()
 
@@ -134,6 +135,26 @@ where rowid > (select max(rowid) from rota_history) - json_array_length(:ids)
 delete from rota_jobs
 where id in (select id from rota_history where rowid > (select max(rowid) from rota_history) - json_array_length(:ids))
   and worker = :worker
+
+-- name: succeed_first
+-- The same of jobs that were claimed once and leave no result: how long each took, by id.
+-- `changes()` is that of the insert throughout, for nothing else runs on the connection between these statements.
+-- With `or rollback` SQLite keeps no copies of pages by which to undo this statement alone.
+insert or rollback into rota_history (id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, args,
+                                      key, key_waiting, worker, claimed_at, finished_at, took, progress, context)
+select j.id, j.task, j.queue, 'succeeded', j.priority, j.due, j.created_at, j.claim, j.excused, j.max_attempts, j.args,
+       j.key, j.key_waiting, j.worker, j.claimed_at, :now, e.value, j.progress, j.context
+from json_each(:ends) as e cross join rota_jobs as j
+where j.id = e.key and j.worker = :worker and j.claim = 1;
+select json_group_array(json_array(id)) as packed
+from rota_history
+where rowid > (select max(rowid) from rota_history) - changes();
+delete from rota_jobs
+where rowid in (
+    select j.rowid
+    from rota_history as h cross join rota_jobs as j
+    where h.rowid > (select max(rowid) from rota_history) - changes() and j.id = h.id
+)
 
 -- name: drop
 -- Delete finished jobs that nobody wants to keep, where the attempt still counts: [claim] by id.

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import pytest
+from msgspec.structs import replace
 
 from rota.clock import SECOND
 from rota.model import (
@@ -14,6 +15,7 @@ from rota.model import (
     Move,
     Outcome,
     Released,
+    Report,
     Snoozed,
     State,
     Succeeded,
@@ -213,6 +215,31 @@ class Outcomes:
         ]
         assert store.finish(worker, ends, now=NOW).counted == {good.id}
         assert (row(store, stale.id).result, state(store, good.id), state(store, unknown.id)) == ("1", "succeeded", None)
+
+    @pytest.mark.parametrize("result", [None, "7"])
+    def test_each_success_of_a_batch_is_fenced_and_has_its_own_time(self, store: Store, result: str | None) -> None:
+        worker = join(store)
+        done, again, foreign = running(store, worker), running(store, worker), running(store, join(store))
+        finish(store, worker, done, Succeeded(), took=9)
+        finish(store, worker, again, OUTCOMES["released"])
+        assert ids(claim(store, worker)) == [again.id]
+        one, other = running(store, worker), running(store, worker)
+        jobs = (done, one, again, foreign, other)
+        ends = [Ended(job.id, job.claim, Succeeded(result), took) for took, job in enumerate(jobs)]
+        assert store.finish(worker, ends, now=NOW).counted == {one.id, other.id}
+        assert [state(store, job.id) for job in jobs] == ["succeeded", "succeeded", "running", "running", "succeeded"]
+        assert [row(store, job.id).took for job in (done, one, other)] == [9, 1, 4]
+        assert store.finish(worker, ends, now=NOW).counted == set()
+
+    def test_a_success_without_a_result_keeps_all_else_that_one_with_a_result_keeps(self, store: Store) -> None:
+        worker = join(store)
+        kept = []
+        for result in (None, "7"):
+            job = running(store, worker, queue="mail", priority=3, max_attempts=9, key="k", context='{"tenant":1}')
+            store.beat(worker, [Report(job.id, job.claim, '{"done":1}')], now=NOW)
+            finish(store, worker, job, Succeeded(result), now=LATER, took=5)
+            kept.append(replace(row(store, job.id), id="", result=None))
+        assert kept[0] == kept[1]
 
     def test_an_outcome_that_comes_late_counts_while_nobody_took_the_job(self, store: Store) -> None:
         worker = join(store)
