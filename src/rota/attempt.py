@@ -17,7 +17,7 @@ from rota.codec import failure_of
 from rota.codec.wire import weigh
 from rota.context import CurrentJob, enter
 from rota.errors import ConfigError, LeaseLost
-from rota.model import Claimed, Ended, Failed, Failure, Outcome, Places, Succeeded
+from rota.model import SUCCEEDED, Claimed, Ended, Failed, Failure, Outcome, Places, Succeeded
 from rota.rules.decide import End, Interrupted, Raised, Stopped, decide
 from rota.signals import Signal
 from rota.task import Task
@@ -80,11 +80,6 @@ class Run:
         """How long the body has run, by now or until it ended."""
         return 0 if self.started is None else ((self.ended or time.monotonic_ns()) - self.started) // 1000
 
-    @property
-    def on_loop(self) -> bool:
-        """Whether the body runs on the worker's event loop."""
-        return self.task.on_loop
-
     def error_behind(self, failure: Failure) -> BaseException | None:
         """The exception of which this failure tells, where it was raised here and is kept."""
         return self.raised.error if self.raised is not None and self.raised.failure.type == failure.type else None
@@ -136,7 +131,7 @@ class Run:
             raise ConfigError(
                 f"finish_within got a result, and {self.task.name} keeps none: declare it with @app.task(keep_result=True)"
             )
-        success = Succeeded() if result is UNSET else _kept(self, result)
+        success = SUCCEEDED if result is UNSET else _kept(self, result)
         self.finishing = True
         if self.ended is not None:
             raise LeaseLost(
@@ -221,7 +216,7 @@ def timed_out(run: Run) -> Raised:
 def _succeeded(run: Run, value: object) -> Succeeded:
     """The outcome of a body that returned. A result that cannot be stored is told and dropped: the work stays done."""
     aloud = not run.finishing  # else it counts only where that transaction was undone
-    success = _kept(run, value, aloud=aloud) if run.task.keep_result else Succeeded()
+    success = _kept(run, value, aloud=aloud) if run.task.keep_result else SUCCEEDED
     run.stop_clock()
     return success
 
@@ -235,7 +230,7 @@ def _kept(run: Run, value: object, *, aloud: bool = True) -> Succeeded:
         with suppress(Exception):  # nor must a log that fails: the work is done
             if aloud:
                 log.warning("the result of %s (job %s) is not kept: %s", run.task.name, run.job.id, failure_of(error).message)
-        return Succeeded()
+        return SUCCEEDED
 
 
 def failed_to_run(run: Run, error: Exception) -> Outcome:

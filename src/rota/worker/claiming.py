@@ -154,7 +154,7 @@ class Claiming:
 
         A worker of one slot runs all its bodies in the same thread, which some libraries need.
         """
-        lone = len(ready) == 1 and not (ready[0].on_loop or self._posted or self._crew.waiting)
+        lone = len(ready) == 1 and not (ready[0].task.on_loop or self._posted or self._crew.waiting)
         if lone and self.own is None and self._crew.slots > 1:
             self.own = ready[0]
         elif ready:

@@ -102,7 +102,7 @@ class Coroutines:
             if self._crew.end(left.pop(), Released("there was no event loop for it", SECOND)):
                 following = self._crew.next()
                 if following is not None:
-                    (left if following.on_loop else plain).append(following)
+                    (left if following.task.on_loop else plain).append(following)
         if plain:
             self._hand_over(plain)
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import threading
 import time
 from collections import deque
@@ -10,7 +9,7 @@ from collections.abc import Callable, Sequence
 
 from rota.attempt import LOST, Run
 from rota.bell import Bell
-from rota.forks import end_fork
+from rota.forks import end_fork, in_child
 from rota.model import Again, Failed, Outcome, Released, Succeeded
 
 Start = Callable[[Sequence[Run]], None]
@@ -38,13 +37,14 @@ class Crew:
         self.timed: set[Run] = set()
         """Those that have a deadline; the ledger watches it."""
         self._owns = owns
-        self._pid = os.getpid()
+        self._forked = False
+        in_child(self._note_fork)  # to ask the system at the end of each body is a fifth of running an empty one
         self._lock = threading.Lock()
         self._waiting: deque[Run] = deque()
         self._free = slots
         self.moved_at = 0.0
         """When a job last came or got a slot, by `time.monotonic`."""
-        self._outcomes: deque[tuple[Run, Outcome]] = deque()
+        self._outcomes: list[tuple[Run, Outcome]] = []
         self._stuck: set[Run] = set()
         """Bodies whose slot went to another, while they do not end or cannot go on."""
         self._blocked: set[Run] = set()
@@ -71,9 +71,8 @@ class Crew:
 
     def outcomes(self) -> list[tuple[Run, Outcome]]:
         """What ended since the last call."""
-        taken = []
-        while self._outcomes:
-            taken.append(self._outcomes.popleft())
+        with self._lock:
+            taken, self._outcomes = self._outcomes, []
         return taken
 
     def unstarted(self) -> list[Run]:
@@ -161,7 +160,7 @@ class Crew:
         A false answer means that its slot was given away: the job was ended over the body's head, or the body set aside.
         In a process that the body forked this does not return.
         """
-        if os.getpid() != self._pid:
+        if self._forked:
             end_fork(run.job.task, run.job.id, isinstance(outcome, Succeeded))
         with self._lock:
             if not (kept := self._has_slot(run)):
@@ -219,6 +218,9 @@ class Crew:
         if run.deadline is not None:
             self.timed.add(run)
             self.bell.ring()
+
+    def _note_fork(self) -> None:
+        self._forked = True
 
     def _has_slot(self, run: Run) -> bool:
         return run not in self._stuck and run not in self._owed

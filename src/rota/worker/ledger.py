@@ -248,12 +248,13 @@ class Ledger:
 
     def _post(self, line: Line) -> None:
         """Send what ended and ask for more, if there is cause."""
-        for run, outcome in self._crew.outcomes():
+        for ended in self._crew.outcomes():
+            run, outcome = ended
             if run.finishing:
                 self._within.add(run, outcome)
-                self._gave_back_beside([(run, outcome)])
+                self._gave_back_beside([ended])
             else:
-                self._pending.setdefault(run.worker, []).append((run, outcome))
+                self._pending.setdefault(run.worker, []).append(ended)
         worker = self._identity.id
         for former in [id for id in self._pending if id != worker]:  # claimed under a lease that was lost since
             self._record_singly(former, self._pending[former])

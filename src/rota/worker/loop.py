@@ -126,7 +126,7 @@ class Loop:
         if following is None:
             return
         # The first loop keeps its slot's jobs; another sends them round, so that work comes back to the first.
-        if following.on_loop and self._is_first and self._take([following]):
+        if following.task.on_loop and self._is_first and self._take([following]):
             self._loop.call_soon(self._launch, [following])
         else:
             self._hand_over([following])

@@ -110,7 +110,7 @@ class Threads:
             if not crew.end(run, self._outcome(run, process)):
                 return False
             run = crew.next()
-            if run is not None and run.on_loop:
+            if run is not None and run.task.on_loop:
                 self._hand_over([run])
                 return True
         return True

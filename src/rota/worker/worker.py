@@ -331,11 +331,11 @@ class Worker:
 
     def _start(self, runs: Sequence[Run]) -> None:
         """Give each body to those who can run it."""
-        plain = [run for run in runs if not run.on_loop]
+        plain = [run for run in runs if not run.task.on_loop]
         if plain:
             self._threads.start(plain)
         if len(plain) < len(runs):
-            self._loop().start([run for run in runs if run.on_loop])
+            self._loop().start([run for run in runs if run.task.on_loop])
 
     def _loop(self) -> Coroutines:
         with self._making_loop:  # the ledger and any runner may come to the first coroutine at once
