@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import signal
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 import psutil
@@ -123,15 +125,16 @@ def test_a_job_due_in_an_hour_does_not_keep_a_worker(app: Rota, fleet: Fleet) ->
 def test_a_signal_while_the_commit_of_a_claim_is_on_its_way_loses_nothing(
     postgres_server: PostgresServer, tmp_path: Path, ledger: Path
 ) -> None:
-    """The commits of claims take a second here, by a trigger that is deferred to them."""
+    """The commits of claims wait for this test, by a trigger that is deferred to them."""
     with postgres_server.schema() as url, Rota(url) as app:
         fleet = Fleet(tmp_path, url, ledger)
         try:
             job = app.named("quick").enqueue()
-            slow_down_claims(url, app)
-            worker = fleet.worker()
-            eventually(lambda: sleeping_in_commit(url))
-            worker.send(signal.SIGTERM)
+            with claims_held_up(url, app) as admin:
+                worker = fleet.worker()
+                eventually(lambda: admin.execute("select 1 from pg_locks where objid = 7 and not granted").fetchall())
+                worker.send(signal.SIGTERM)
+                eventually(lambda: "stopping" in worker.log)
             assert worker.wait() == 0, worker.log
             assert "Traceback" not in worker.log
             finish(app, fleet, [job.id])
@@ -141,20 +144,18 @@ def test_a_signal_while_the_commit_of_a_claim_is_on_its_way_loses_nothing(
             fleet.close()
 
 
-def slow_down_claims(url: str, app: Rota) -> None:
+@contextmanager
+def claims_held_up(url: str, app: Rota) -> Iterator[psycopg.Connection]:
     schema = app.store.vitals().facts["schema"]
     with psycopg.connect(url.replace("schema=", "application_name="), autocommit=True) as admin:
         admin.execute(f"""set search_path to "{str(schema).replace('"', '""')}" """)
         admin.execute(
-            "create function slow_down() returns trigger language plpgsql as $$ begin perform pg_sleep(1); return null; end $$"
+            "create function slow_down() returns trigger language plpgsql"
+            " as $$ begin perform pg_advisory_xact_lock(7); return null; end $$"
         )
         admin.execute(
             "create constraint trigger slow after update of worker on rota_jobs deferrable initially deferred"
             " for each row when (new.worker is not null) execute function slow_down()"
         )
-
-
-def sleeping_in_commit(url: str) -> bool:
-    with psycopg.connect(url.replace("schema=", "application_name="), autocommit=True) as admin:
-        found = admin.execute("select 1 from pg_stat_activity where wait_event = 'PgSleep'").fetchall()
-    return bool(found)
+        admin.execute("select pg_advisory_lock(7)")
+        yield admin
