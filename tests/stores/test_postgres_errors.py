@@ -128,6 +128,14 @@ def test_that_a_user_may_only_read_is_told_apart_from_a_standby(url: str) -> Non
         store.rest("nobody", asleep=True)
 
 
+def test_a_user_who_may_only_read_is_told_that_the_tables_need_a_migration(postgres_server: PostgresServer) -> None:
+    with postgres_server.database() as url:
+        with psycopg.connect(url, autocommit=True) as admin:
+            admin.execute(f'alter database "{admin.info.dbname}" set default_transaction_read_only = on')
+        with closing(open_store(url)) as store, pytest.raises(StoreUnavailable, match=r"run `rota migrate` .*takes no writes"):
+            store.open()
+
+
 def test_a_server_that_takes_no_writes_is_told_by_a_check(postgres_server: PostgresServer) -> None:
     with postgres_server.database() as url:
         with Rota(url) as app:

@@ -349,6 +349,8 @@ class PostgresDatabase:
         except StoreError as error:
             if isinstance(error.__cause__, psycopg.errors.InsufficientPrivilege):
                 raise self._refusal() from error
+            if isinstance(error.__cause__, psycopg.errors.ReadOnlySqlTransaction):  # which may pass, as in a failover
+                raise StoreUnavailable(f"{self._refusal()}; this process cannot, for {error}") from error
             raise
 
     def _refusal(self) -> SchemaMismatch:
