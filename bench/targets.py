@@ -106,9 +106,12 @@ REDIS = (
 )
 
 
-def on_both_databases(store: str) -> Target:
+def on_both_databases(store: str) -> tuple[Target, ...]:
     """What sharing commits brings; Redis has none to share."""
-    return ratio(store, "32 async callers: eight times one by one", "enqueue async", 8.0, "enqueue")
+    return (
+        ratio(store, "32 async callers: eight times the best peer's one by one", "enqueue async", 8.0, "enqueue", BEST_PEER),
+        ratio(store, "32 async callers: eight times Rota's own one by one", "enqueue async", 8.0, "enqueue"),
+    )
 
 
 def on_all(store: str) -> tuple[Target, ...]:
@@ -144,9 +147,9 @@ def on_all(store: str) -> tuple[Target, ...]:
 
 
 TARGETS = (
-    *(*POSTGRES, on_both_databases("postgres"), *on_all("postgres")),
+    *(*POSTGRES, *on_both_databases("postgres"), *on_all("postgres")),
     *(*REDIS, *on_all("redis")),
-    *(*SQLITE, on_both_databases("sqlite"), *on_all("sqlite")),
+    *(*SQLITE, *on_both_databases("sqlite"), *on_all("sqlite")),
 )
 
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from bench.contenders import Contender
 from bench.session import Measure, Session, is_rota
 from bench.workers import Run
@@ -49,7 +51,8 @@ def _coroutines(session: Session, contender: Contender) -> None:
 
 
 MEASURES = (
-    _measure(FEW, 1),
+    replace(_measure(FEW, 1), who=lambda contender: contender.store != "sqlite"),
+    replace(_measure(FEW, 1), who=lambda contender: contender.store == "sqlite", quick=True),  # where no peer takes long
     _measure(FEW, 2),
     _measure(MANY, 1, only_fast=True),
     _measure(MANY, 2, only_fast=True),
