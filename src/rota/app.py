@@ -23,7 +23,7 @@ from rota.hooks import AroundHook, FailureHook, Hooks, StartHook, SuccessHook, W
 from rota.model import Changed, Migration, Move, State, WorkerRow
 from rota.operate import Stats, Tell, Where
 from rota.options import Options, OwnConnection, check_attempts, check_flag, check_name, check_priority, check_queues, edit_of
-from rota.rules.retry import DEFAULT, policy_of
+from rota.rules.retry import DEFAULT, RetryPolicy
 from rota.settings import DAY, MAX_PAYLOAD, ages, settings
 from rota.stores.base import Store
 from rota.task import NamedTask, Task, TaskDecorator, check_function, declarations, name_of
@@ -165,7 +165,7 @@ class Rota:
         options = Options(
             queue=check_name("queue", queue), priority=check_priority(priority), max_attempts=check_attempts(max_attempts)
         )
-        policy = policy_of(retry)
+        policy = DEFAULT if retry is DEFAULT else _policy(retry)
         limit = None if timeout is None else span(timeout, "timeout")
         if limit == 0:
             raise ConfigError(f"timeout={timeout!r}: no body could run; leave the timeout out for no limit")
@@ -717,6 +717,12 @@ def _limits(
     from rota.limiting import declared_limits
 
     return declared_limits(task, function, concurrency, rate)
+
+
+def _policy(given: object) -> RetryPolicy:
+    from rota.rules.policies import policy_of  # to make their classes is a twentieth of importing Rota
+
+    return policy_of(given)
 
 
 def _carried(variables: Sequence[ContextVar[Any]]) -> Carried:

@@ -19,6 +19,7 @@ HEAVY = {
     "psycopg",
     "psycopg_pool",
     "rich",
+    "socket",
     "sqlite3",
     "ssl",
     "subprocess",
@@ -55,6 +56,12 @@ def loaded(code: str) -> set[str]:
 
 def test_importing_loads_nothing_heavy() -> None:
     assert loaded("import rota") & HEAVY == loaded("") & HEAVY
+
+
+def test_other_retry_policies_than_the_default_are_loaded_once_a_task_has_one() -> None:
+    code = "from rota import Rota; Rota('memory://').task(name='t'{})(lambda: None)"
+    assert "rota.rules.policies" not in loaded(code.format(""))
+    assert "rota.rules.policies" in loaded(code.format(", retry=5"))
 
 
 def test_what_limits_need_is_loaded_once_a_task_has_one() -> None:
@@ -109,7 +116,7 @@ worker.stop()
 app.close()
 """
     there = loaded(code)
-    assert there & (HEAVY - {"sqlite3"}) == loaded("") & HEAVY
+    assert there & (HEAVY - {"socket", "sqlite3"}) == loaded("") & HEAVY
     assert there & LIMITS == set()
     assert [name for name in there if name.endswith((".cron", ".firing", ".schedules", ".timetable"))] == []
 

@@ -7,7 +7,7 @@ import pytest
 from rota.model import Again, Cancelled, Claimed, Closing, Failed, Failure, Outcome, Released, Snoozed
 from rota.rules.decide import Interrupted, Raised, Stopped, decide
 from rota.rules.limits import Declared, Limit, limits_of
-from rota.rules.retry import Asked, Fixed, Never
+from rota.rules.policies import Asked, Fixed, Never
 from rota.signals import Abandon, Retry, Snooze
 
 NO = Failure("ValueError", "no")

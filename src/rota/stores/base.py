@@ -14,7 +14,6 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Protocol
 
-from rota.bell import Bell
 from rota.clock import Micros
 from rota.model import (
     Adopted,
@@ -55,6 +54,7 @@ from rota.model import (
 )
 
 if TYPE_CHECKING:  # without limits nothing of them is loaded
+    from rota.bell import Bell
     from rota.rules.instances import Instance
     from rota.rules.sizes import Size
     from rota.stores.foreign import Dialect

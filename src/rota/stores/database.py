@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable, Generator, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Protocol, TypeVar
 
-from rota.bell import Bell
 from rota.clock import Micros
 from rota.model import Inserted, Migration, NewJob, Seal, Vitals
 
 if TYPE_CHECKING:
+    from rota.bell import Bell
     from rota.stores.foreign import Dialect
 
 T = TypeVar("T")

@@ -5,12 +5,15 @@ from __future__ import annotations
 import time
 from collections import deque
 from collections.abc import Sequence
+from typing import TYPE_CHECKING
 
-from rota.bell import Bell
 from rota.clock import Micros
 from rota.model import Ask, Claimed, Ended, Tally, Turn
 from rota.stores import rows
 from rota.stores.database import Call, Database, Row
+
+if TYPE_CHECKING:  # who only enqueues does without sockets
+    from rota.bell import Bell
 
 _CLAIMS = frozenset({"claim", "claim_behind", "claim_amply"})
 _NOTHING = Tally({})

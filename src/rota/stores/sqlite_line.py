@@ -9,11 +9,13 @@ import time
 from collections import deque
 from collections.abc import Callable, Sequence
 from pathlib import Path
-from typing import Protocol
+from typing import TYPE_CHECKING, Protocol
 
-from rota.bell import Bell
 from rota.stores.database import Call, Row
 from rota.stores.sqlite_touch import touches
+
+if TYPE_CHECKING:  # who only enqueues does without sockets
+    from rota.bell import Bell
 
 _GLANCE = 0.008
 """Seconds between two looks where the system does not tell of writes. A look takes 7 microseconds and takes no lock."""
