@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import threading
 import time
 from collections import deque
@@ -9,7 +10,7 @@ from collections.abc import Callable, Sequence
 
 from rota.attempt import LOST, Run
 from rota.bell import Bell
-from rota.forks import end_fork, in_child
+from rota.forks import end_fork
 from rota.model import Again, Failed, Outcome, Released, Succeeded
 
 Start = Callable[[Sequence[Run]], None]
@@ -37,8 +38,7 @@ class Crew:
         self.timed: set[Run] = set()
         """Those that have a deadline; the ledger watches it."""
         self._owns = owns
-        self._forked = False
-        in_child(self._note_fork)  # to ask the system at the end of each body is a fifth of running an empty one
+        self._pid = os.getpid()
         self._lock = threading.Lock()
         self._waiting: deque[Run] = deque()
         self._free = slots
@@ -160,7 +160,7 @@ class Crew:
         A false answer means that its slot was given away: the job was ended over the body's head, or the body set aside.
         In a process that the body forked this does not return.
         """
-        if self._forked:
+        if os.getpid() != self._pid:  # asked each time: Python's own hooks do not hear of a fork made in C
             end_fork(run.job.task, run.job.id, isinstance(outcome, Succeeded))
         with self._lock:
             if not (kept := self._has_slot(run)):
@@ -218,9 +218,6 @@ class Crew:
         if run.deadline is not None:
             self.timed.add(run)
             self.bell.ring()
-
-    def _note_fork(self) -> None:
-        self._forked = True
 
     def _has_slot(self, run: Run) -> bool:
         return run not in self._stuck and run not in self._owed
