@@ -720,7 +720,7 @@ def _limits(
 
 
 def _policy(given: object) -> RetryPolicy:
-    from rota.rules.policies import policy_of  # to make their classes is a twentieth of importing Rota
+    from rota.rules.policies import policy_of  # late: it would add a twentieth to the import of Rota
 
     return policy_of(given)
 

@@ -53,7 +53,7 @@ from rota.model import (
     WorkerRow,
 )
 
-if TYPE_CHECKING:  # without limits nothing of them is loaded
+if TYPE_CHECKING:  # a plain enqueue needs none of these
     from rota.bell import Bell
     from rota.rules.instances import Instance
     from rota.rules.sizes import Size

@@ -350,7 +350,7 @@ class PostgresDatabase:
             if isinstance(error.__cause__, psycopg.errors.InsufficientPrivilege):
                 raise self._refusal() from error
             if isinstance(error.__cause__, psycopg.errors.ReadOnlySqlTransaction):  # which may pass, as in a failover
-                raise StoreUnavailable(f"{self._refusal()}; this process cannot, for {error}") from error
+                raise StoreUnavailable(f"{self._refusal()}, on the primary: this connection takes no writes") from error
             raise
 
     def _refusal(self) -> SchemaMismatch:

@@ -12,7 +12,7 @@ from rota.model import Ask, Claimed, Ended, Tally, Turn
 from rota.stores import rows
 from rota.stores.database import Call, Database, Row
 
-if TYPE_CHECKING:  # who only enqueues does without sockets
+if TYPE_CHECKING:  # it imports sockets, which an enqueue does not need
     from rota.bell import Bell
 
 _CLAIMS = frozenset({"claim", "claim_behind", "claim_amply"})

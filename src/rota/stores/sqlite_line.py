@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Protocol
 from rota.stores.database import Call, Row
 from rota.stores.sqlite_touch import touches
 
-if TYPE_CHECKING:  # who only enqueues does without sockets
+if TYPE_CHECKING:  # it imports sockets, which an enqueue does not need
     from rota.bell import Bell
 
 _GLANCE = 0.008
