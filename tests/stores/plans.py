@@ -46,6 +46,7 @@ HOT: Mapping[str, Mapping[str, object]] = {
     "claim": {"worker": "w", "queues": ["q1", "q2", "q3"], "limit": 100, "durable": True, "now": None},
     "succeed": BATCH,
     "succeed_first": own_end_calls("w", [Ended(id, 1, Succeeded()) for id in IDS], None)[0][1],
+    "lock_ends": {**BATCH, "ends": f'{{"{IDS[0]}":1}}'},
     "fail": BATCH,
     "drop": BATCH,
     "put_back": BATCH,

@@ -299,6 +299,17 @@ select name, key, :line, many from told
 on conflict (name, key, worker) do update
 set taken = greatest(0, case when :whole then excluded.taken else rota_tallies.taken + excluded.taken end)
 
+-- name: lock_ends
+-- Lock the jobs of attempts that still count, in the order of all who lock several: the claim by id.
+select count(*)
+from (
+    select 1
+    from rota_jobs
+    where id in :ids and worker = :worker and claim = (:ends -> (id::text))::integer
+    order by id
+    for update
+) as locked
+
 -- name: succeed
 -- Move jobs that succeeded to the history, where the attempt still counts: [claim, took, result] by id.
 with done as (

@@ -130,6 +130,21 @@ def claimed(rows: Iterable[Row]) -> list[Claimed]:
     return jobs
 
 
+def own_end_calls(worker: str, ends: Sequence[Ended], now: Micros | None) -> list[Call]:
+    """`end_calls` for a connection of the store's own, on which nobody else runs a statement in between.
+
+    There is a cheaper query for the way in which most jobs end. Where several queries are needed, all jobs are locked first:
+    locked query by query, they would deadlock with a change of many jobs.
+    """
+    first = {end.id: end.took for end in ends if end.claim == 1 and end.keep and end.outcome == SUCCEEDED}
+    if first and len(first) == len(ends):
+        return [("succeed_first", _batch(worker, first, now))]
+    calls = end_calls(worker, ends, now)
+    if len(calls) > 1:
+        calls.insert(0, ("lock_ends", _batch(worker, {end.id: end.claim for end in ends}, now)))
+    return calls
+
+
 def end_calls(worker: str, ends: Sequence[Ended], now: Micros | None) -> list[Call]:
     """The queries that write these outcomes; each answers the ids of the attempts that still counted."""
     succeed: dict[str, object] = {}
@@ -137,7 +152,7 @@ def end_calls(worker: str, ends: Sequence[Ended], now: Micros | None) -> list[Ca
     drop: dict[str, object] = {}
     back: dict[str, object] = {}
     for end in ends:
-        if end.outcome.__class__ is Succeeded and end.keep:  # what many are, and a match costs more than all the rest
+        if end.outcome.__class__ is Succeeded and end.keep:  # what most are, and a match costs more than all the rest
             succeed[end.id] = (end.claim, end.took, end.outcome.result)
             continue
         match end.outcome:
@@ -159,19 +174,6 @@ def end_calls(worker: str, ends: Sequence[Ended], now: Micros | None) -> list[Ca
                 assert_never(never)
     written = (("succeed", succeed), ("fail", fail), ("drop", drop), ("put_back", back))
     return [(query, _batch(worker, which, now)) for query, which in written if which]
-
-
-def own_end_calls(worker: str, ends: Sequence[Ended], now: Micros | None) -> list[Call]:
-    """`end_calls` for a connection of the store's own, with a cheaper query for the way in which most jobs end."""
-    first: dict[str, object] = {}
-    others: list[Ended] = []
-    for end in ends:
-        if end.claim == 1 and end.keep and end.outcome == SUCCEEDED:
-            first[end.id] = end.took
-        else:
-            others.append(end)
-    calls = end_calls(worker, others, now) if others else []
-    return [("succeed_first", _batch(worker, first, now)), *calls] if first else calls
 
 
 def occupy_call(noted: Mapping[tuple[str, str], Mapping[str, int]], *, adopted: bool = False) -> Call:
@@ -270,7 +272,7 @@ def as_json(value: object) -> str:
     return _encode(value).decode()
 
 
-def _batch(worker: str, ends: dict[str, object], now: Micros | None) -> Params:
+def _batch(worker: str, ends: Mapping[str, object], now: Micros | None) -> Params:
     return {"worker": worker, "ids": list(ends), "ends": as_json(ends), "now": now}
 
 

@@ -118,6 +118,10 @@ and exists (select 1 from rota_workers where id = :worker)
 -- Arguments that are quicker to read as they are than packed into JSON.
 select id, args from rota_jobs where id in :ids
 
+-- name: lock_ends
+-- Nothing: who writes has the whole file.
+select 1
+
 -- name: succeed
 -- Move jobs that succeeded to the history, where the attempt still counts: [claim, took, result] by id.
 -- Those that counted are then among its last rows, and the only jobs that are in both tables.
@@ -139,9 +143,8 @@ where id in (select id from rota_history where rowid > (select max(rowid) from r
 -- name: succeed_first
 -- The same of jobs that were claimed once and leave no result: how long each took, by id.
 -- `changes()` is that of the insert throughout, for nothing else runs on the connection between these statements.
--- With `or rollback` SQLite keeps no copies of pages by which to undo this statement alone.
-insert or rollback into rota_history (id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, args,
-                                      key, key_waiting, worker, claimed_at, finished_at, took, progress, context)
+insert into rota_history (id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, args,
+                          key, key_waiting, worker, claimed_at, finished_at, took, progress, context)
 select j.id, j.task, j.queue, 'succeeded', j.priority, j.due, j.created_at, j.claim, j.excused, j.max_attempts, j.args,
        j.key, j.key_waiting, j.worker, j.claimed_at, :now, e.value, j.progress, j.context
 from json_each(:ends) as e cross join rota_jobs as j

@@ -119,6 +119,15 @@ class Inserting:
         assert len(everything(store)) == 2
         assert len(claim(store, worker)) == 1
 
+    def test_a_batch_of_like_jobs_sent_again_brings_back_none_that_finished(self, store: Store) -> None:
+        worker = join(store)
+        jobs = [new() for _ in range(3)]
+        put(store, *jobs)
+        for claimed in claim(store, worker):
+            finish(store, worker, claimed, OUTCOMES["succeeded"])
+        assert put(store, *jobs) == [Inserted(job.id) for job in jobs]
+        assert claim(store, worker) == []
+
     def test_an_insert_sent_again_does_not_touch_the_job_that_holds_the_key_by_now(self, store: Store) -> None:
         job = new(key="k")
         put(store, job)
