@@ -5,7 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from pathlib import Path
 
-ADAPTERS = Path(__file__).parent / "adapters"
+ROOT = Path(__file__).resolve().parents[1]
+ADAPTERS = ROOT / "bench" / "adapters"
 
 
 @dataclass(frozen=True)
@@ -22,8 +23,8 @@ class Contender:
     settings: str
     package: str
     """What is imported, and whose version is printed."""
-    needs: tuple[str, ...] = ()
-    """What its environment is made of; nothing for Rota, which runs in the environment of the bench."""
+    needs: tuple[str, ...]
+    """What its environment is made of, as pip is told it."""
     once_queued: tuple[str, ...] = ()
     """Statements that help it along, run between queueing the jobs and starting the workers."""
     asynchronous: bool = True
@@ -58,6 +59,7 @@ def rota(store: str) -> Contender:
         unfinished=ROTA_UNFINISHED[store],
         settings="8 slots, plain functions as bodies, --log-level warning: no line for each success",
         package="rota",
+        needs=("--editable", f"{ROOT}[postgres,redis]"),
         rounds=2 if store == "redis" else 99,
     )
 

@@ -1,4 +1,4 @@
-"""An interpreter for each contender: peers get virtual environments of their own, made on first use."""
+"""An interpreter for each contender: a virtual environment of its own, made on first use and when Rota's needs change."""
 
 from __future__ import annotations
 
@@ -8,10 +8,9 @@ from compileall import compile_dir
 from functools import cache
 from pathlib import Path
 
-import rota
-from bench.contenders import ADAPTERS, Contender
+from bench.contenders import ADAPTERS, ROOT, Contender
 
-WORK = Path(__file__).resolve().parents[1] / ".bench"
+WORK = ROOT / ".bench"
 """Everything a run leaves behind but its results: environments, the server, databases, raw figures."""
 
 
@@ -22,8 +21,6 @@ class Unavailable(Exception):
 def programs(contender: Contender) -> Path:
     """The folder of the contender's programs, its `python` among them. Made if missing. Raises `Unavailable`."""
     _compile()
-    if not contender.needs:
-        return Path(sys.executable).parent
     return _make(contender.environment, contender.needs)
 
 
@@ -32,7 +29,7 @@ def _make(name: str, needs: tuple[str, ...]) -> Path:
     folder = WORK / name
     made = folder / "needs.txt"
     wanted = "\n".join(needs)
-    if not made.exists() or made.read_text() != wanted:
+    if not made.exists() or made.read_text() != wanted or made.stat().st_mtime < (ROOT / "pyproject.toml").stat().st_mtime:
         subprocess.run([sys.executable, "-m", "venv", "--clear", str(folder)], check=True)
         pip = subprocess.run([str(folder / "bin" / "pip"), "install", "--quiet", *needs], capture_output=True, text=True)
         if pip.returncode:
@@ -44,7 +41,7 @@ def _make(name: str, needs: tuple[str, ...]) -> Path:
 @cache
 def _compile() -> None:
     """Compile what runs from its source. For the peers pip has done so, and Python may be told to keep no bytecode."""
-    for folder in (Path(rota.__file__).parent, ADAPTERS):
+    for folder in (ROOT / "src", ADAPTERS):
         compile_dir(folder, quiet=1)
 
 

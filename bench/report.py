@@ -7,12 +7,11 @@ import os
 import platform
 import re
 from datetime import UTC, datetime
-from pathlib import Path
 
+from bench.contenders import ROOT
 from bench.figures import Results
 from bench.targets import Verdict, judge
 
-ROOT = Path(__file__).resolve().parents[1]
 START, END = "<!-- bench:start -->", "<!-- bench:end -->"
 TITLES = {"postgres": "Postgres", "sqlite": "SQLite", "redis": "Redis"}
 
