@@ -1,4 +1,4 @@
-"""An interpreter for each contender: a virtual environment of its own, made on first use and when Rota's needs change."""
+"""An interpreter for each contender: a virtual environment of its own, made on first use and when pyproject.toml changes."""
 
 from __future__ import annotations
 
