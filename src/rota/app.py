@@ -431,7 +431,7 @@ class Rota:
     def jobs(
         self,
         *,
-        status: str | Sequence[str] = (),
+        status: str | Sequence[str] | None = None,
         queue: str | None = None,
         task: str | None = None,
         key: str | None = None,

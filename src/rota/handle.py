@@ -288,6 +288,8 @@ class Job(Generic[R_co]):
 
 def not_found(id: object) -> JobNotFound:
     """What to raise where a store has no job with this id."""
+    if isinstance(id, Job):
+        return JobNotFound(f"job {id.id} was passed where an id belongs: pass job.id")
     if not is_id(id) and is_id(text := str(id).lower()):
         return JobNotFound(f"{brief(id)} is not how a job's id is written: pass it as text, in small letters: {text!r}")
     name = id if is_id(id) else brief(id)

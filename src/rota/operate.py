@@ -59,7 +59,9 @@ class Stats(Struct, frozen=True):
     """What the store says of itself."""
 
 
-def where(status: str | Sequence[str] = (), queue: str | None = None, task: str | None = None, key: str | None = None) -> Where:
+def where(
+    status: str | Sequence[str] | None = None, queue: str | None = None, task: str | None = None, key: str | None = None
+) -> Where:
     """A filter from what users say. Raises `ConfigError` for a status that does not exist and for what can be no name.
 
     >>> where("failed", queue="mail").states
@@ -68,7 +70,7 @@ def where(status: str | Sequence[str] = (), queue: str | None = None, task: str 
     for kind, name in (("queue", queue), ("task", task), ("key", key)):
         if name is not None:
             check_name(kind, name)
-    names = (status,) if isinstance(status, str) else tuple(status)
+    names = (status,) if isinstance(status, str) else tuple(status or ())
     return Filter(tuple(_state(name) for name in names), queue, task, key)
 
 

@@ -40,6 +40,14 @@ def test_an_id_that_is_written_otherwise_is_told_as_it_should_be(app: Rota) -> N
             app.get(id)  # type: ignore[arg-type]
 
 
+def test_a_job_in_place_of_its_id_is_told_as_such(app: Rota) -> None:
+    job = app.send("t")
+    for call in (app.get, app.cancel, app.retry, app.delete):
+        with pytest.raises(JobNotFound, match=r"where an id belongs: pass job\.id"):
+            call(job)  # type: ignore[arg-type]
+    assert job.refresh().status is State.QUEUED
+
+
 def test_the_cancel_of_a_running_job_asks_its_worker(app: Rota) -> None:
     job = app.send("t")
     claimed(app)

@@ -127,6 +127,11 @@ def test_jobs_are_found_in_each_state(app: Rota, state: State) -> None:
     assert app.jobs(status=[other for other in State if other is not state]) == []
 
 
+def test_a_filter_of_none_leaves_nothing_out(app: Rota) -> None:
+    job = app.send("t")
+    assert [each.id for each in app.jobs(status=None, queue=None, task=None, key=None)] == [job.id]
+
+
 def test_an_unknown_status_names_those_that_exist(app: Rota) -> None:
     for status in ("done", ["queued", "done"]):
         with pytest.raises(ConfigError, match=r"^no status is named 'done': the statuses are scheduled, queued, held, "):
