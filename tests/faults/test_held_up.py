@@ -89,10 +89,11 @@ def test_a_body_that_lets_no_other_thread_run_may_lose_its_lease_and_then_does_n
     app: Rota, fleet: Fleet, ledger: Path, fifo: Path
 ) -> None:
     job = app.named("hog").enqueue(str(fifo))
-    first = fleet.worker(lease=1.0)
+    first = fleet.worker(lease=LEASE / 3)
     eventually(lambda: starts(ledger) == 1)
     second = fleet.worker()
     eventually(lambda: starts(ledger) == 2)
+    live_on(app, leases=1)  # three of the first worker's
     fifo.open("w").close()
     assert job.wait(PATIENCE).status is State.SUCCEEDED
     eventually(lambda: ends(ledger) == starts(ledger) == 2)
@@ -112,7 +113,7 @@ def test_an_isolated_body_that_lets_no_other_thread_run_keeps_its_lease(
     for _ in range(2):
         fleet.worker(lease=LEASE)
     eventually(lambda: starts(ledger) == 1 and len(app.workers()) == 2)
-    live_on(app, leases=2)
+    live_on(app, leases=3)
     fifo.open("w").close()
     assert job.wait(PATIENCE).status is State.SUCCEEDED
     assert account(app, [job.id], ledger).starts == 1
