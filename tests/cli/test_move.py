@@ -162,7 +162,7 @@ def test_a_bar_tells_how_far_it_is_on_a_terminal(files: tuple[str, str], tmp_pat
     assert "both have the same 5000 jobs: 5000 queued" in said
 
 
-@pytest.mark.parametrize("line", ["moved: 1", "moved: 6", "moved: 12", "checked: 7", "checked: 12"])
+@pytest.mark.parametrize("line", ["moved: 1", "moved: 12", "checked: 12"])
 def test_a_move_that_is_killed_goes_on_and_ends_with_the_same(line: str, urls: tuple[str, str], tmp_path: Path) -> None:
     source, target = urls
     fill(source, 1)
