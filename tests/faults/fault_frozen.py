@@ -10,11 +10,11 @@ from collections.abc import Sequence
 
 import fault_limited
 
-from rota.stores import postgres_driver
+from rota.stores import postgres_silence
 from rota.stores.database import Call, Row
 from rota.stores.postgres_driver import Exchange
 
-postgres_driver._SILENCE = "1s"
+postgres_silence._SILENCE = "1s"
 send = Exchange.send
 
 

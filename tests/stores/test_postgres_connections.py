@@ -12,7 +12,7 @@ import pytest
 from in_postgres import connection_of, database_of, job, worker
 
 from rota.errors import StoreUnavailable
-from rota.stores import open_store, postgres_driver
+from rota.stores import open_store, postgres_silence
 from rota.stores.base import Store
 from rota.stores.database import Call, Send
 from rota.testing.contract.lines import rung
@@ -96,7 +96,7 @@ def test_who_is_frozen_within_a_claim_keeps_the_others_waiting_for_a_while_only(
     store_url: str, store: Store, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """A process that is stopped, or whose machine is gone, says nothing more while it holds a room's lock."""
-    monkeypatch.setattr(postgres_driver, "_SILENCE", "300ms")
+    monkeypatch.setattr(postgres_silence, "_SILENCE", "300ms")
     room: list[Call] = [("lock_rooms", {"ids": [], "rooms": '[["partner",""]]'})]
     locked, woken = threading.Event(), threading.Event()
     answers: list[str] = []

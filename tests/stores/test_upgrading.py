@@ -49,7 +49,7 @@ def test_postgres_ends_a_migration_whose_process_stands_still(
             eventually(lambda: not other.execute(STANDING).fetchall())
         return ["0001_tables"]
 
-    monkeypatch.setattr("rota.stores.postgres_driver._SILENCE", "200ms")
+    monkeypatch.setattr("rota.stores.postgres_silence._SILENCE", "200ms")
     monkeypatch.setattr("rota.stores.postgres.versions.migrate", stand_still)
     with postgres_server.schema() as url:
         store = open_store(url)

@@ -17,11 +17,12 @@ from rota.stores.database import Call, Link, Params, Row, Run, Send
 from rota.stores.given import flag, text, whole
 from rota.stores.once import Once
 from rota.stores.postgres_copy import copy
-from rota.stores.postgres_driver import Exchange, Session, bound
+from rota.stores.postgres_driver import Exchange, Session
 from rota.stores.postgres_line import PostgresLine
 from rota.stores.postgres_migrating import Migrating, names
 from rota.stores.postgres_pool import Plans, Pool
 from rota.stores.postgres_queries import Queries
+from rota.stores.postgres_silence import bound, cut_off_silent
 from rota.stores.postgres_url import read_url
 from rota.stores.sql import SqlStore
 
@@ -223,6 +224,9 @@ class PostgresDatabase:
 
     def sleepers(self) -> frozenset[str]:
         return frozenset()
+
+    def cut_off_silent(self) -> None:
+        self._again(lambda session: cut_off_silent(session.driver()), plans="kept")
 
     def line(self) -> Link:
         self.open()

@@ -9,10 +9,8 @@ import psycopg
 
 from rota.stores.database import Call, Params, Row
 from rota.stores.postgres_queries import Queries
+from rota.stores.postgres_silence import bound
 from rota.stores.postgres_wire import Wire
-
-_SILENCE = "15s"
-"""How long a transaction may hear nothing of its client between two of its queries."""
 
 
 class Session:
@@ -74,8 +72,3 @@ class Exchange:
         """Commit, where that was not done."""
         if self._open:
             self.last([])
-
-
-def bound(durable: bool) -> Call:
-    """What has Postgres end the present transaction if its client falls silent: others may wait for what it locked."""
-    return ("bound" if durable else "hurry_bound"), {"silence": _SILENCE}

@@ -11,8 +11,9 @@ from rota.errors import StoreError, StoreUnavailable
 from rota.stores import queries, versions
 from rota.stores.database import Params, Row
 from rota.stores.locks import table_of
-from rota.stores.postgres_driver import Session, bound
+from rota.stores.postgres_driver import Session
 from rota.stores.postgres_queries import Queries
+from rota.stores.postgres_silence import bound
 
 log = logging.getLogger("rota")
 

@@ -30,6 +30,9 @@ _TYPES = {
 
 _TEXT, _BINARY = 0, 1
 
+MARK = "/* rota */ "
+"""What the queries on Rota's own connections begin with, by which others know these in `pg_stat_activity`."""
+
 
 class Query:
     """A query whose parameters have numbers: `$1` is the first of `names`."""
@@ -41,6 +44,7 @@ class Query:
         self.unqualified = _PARAMETER.sub(self._numbered, text)
         # Tables are qualified last: a schema's name may hold what looks like a parameter.
         self.text = qualify(self.unqualified).encode()
+        self.marked = MARK.encode() + self.text
         # In the text form a text would end at its first null character; the server refuses one in the binary form.
         self.formats = [_BINARY if _type(name) == "text" else _TEXT for name in self.names]
         self._writers = [(name, _WRITERS.get(_type(name))) for name in self.names]

@@ -14,8 +14,9 @@ from rota.errors import StoreError, StoreUnavailable
 from rota.model import Seal
 from rota.stores import sealing
 from rota.stores.database import Run
-from rota.stores.postgres_driver import Session, bound
+from rota.stores.postgres_driver import Session
 from rota.stores.postgres_migrating import ended, named
+from rota.stores.postgres_silence import bound
 from rota.stores.sealing import TABLES, check_before, check_there, literal, refusal, written
 
 T = TypeVar("T")

@@ -138,10 +138,10 @@ class Wire:
         expected: deque[str | None] = deque()
         for name, query, values in made:
             if self.pooled:
-                libpq.send_query_params(query.text, values, param_formats=query.formats)
+                libpq.send_query_params(query.marked, values, param_formats=query.formats)
             else:
                 if name not in self._prepared:
-                    libpq.send_prepare(query.name, query.text)
+                    libpq.send_prepare(query.name, query.marked)
                     self._prepared.add(name)
                     expected.append(name)
                 libpq.send_query_prepared(query.name, values, param_formats=query.formats)

@@ -195,6 +195,9 @@ class SqliteDatabase:
     def sleepers(self) -> frozenset[str]:
         return frozenset(self._asleep)
 
+    def cut_off_silent(self) -> None:
+        """It cannot: the lock of a file stays with its process."""
+
     def line(self) -> Link:
         self.open()
         if isinstance(self._engine, FileEngine):

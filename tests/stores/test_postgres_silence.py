@@ -1,0 +1,135 @@
+"""A process that stands still while Postgres answers it keeps nobody waiting for long; nobody else is cut off for that."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import closing
+from urllib.parse import urlsplit
+
+import psycopg
+import pytest
+from in_postgres import connection_of, worker
+
+from bouncer import bouncing
+from rota.bell import Bell
+from rota.errors import StoreUnavailable
+from rota.ids import new_id
+from rota.model import Ask, Move, NewJob, State, Turn
+from rota.stores import open_store, postgres_silence, postgres_wire
+from rota.stores.base import Line, Store
+from rota.stores.postgres_queries import MARK
+from servers import PostgresServer
+from working import eventually
+
+HEAVY = f'["{"x" * 2_000_000}"]'
+"""More than the buffer of a socket takes."""
+
+
+@pytest.fixture
+def url(postgres_server: PostgresServer, request: pytest.FixtureRequest) -> Iterator[str]:
+    with postgres_server.database() as url:
+        if getattr(request, "param", "direct") == "direct":
+            yield url
+        else:
+            with bouncing(postgres_server.directory, default_pool_size=2) as bouncer:
+                yield bouncer.url(urlsplit(url).path[1:], pooler="true")
+
+
+@pytest.fixture
+def store(url: str) -> Iterator[Store]:
+    with closing(open_store(url)) as store:
+        yield store
+
+
+@pytest.fixture
+def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(postgres_silence, "_SILENCE", "2s")
+    monkeypatch.setattr(postgres_wire, "_SILENCE", 1)
+
+
+class Frozen:
+    """A worker that runs one job, has asked for a heavy one, and does not read the answer."""
+
+    def __init__(self, store: Store, line: Line, url: str) -> None:
+        self.id, self.line = worker(store), line
+        self.running, self.heavy = new_id(), new_id()
+        store.insert([NewJob(self.running, "t", "q", "[]"), NewJob(self.heavy, "t", "q", HEAVY)])
+        store.claim(Ask(self.id, ("q",), 1))
+        line.post(self.id, [], Ask(self.id, ("q",), 1))
+        with psycopg.connect(url.partition("&pooler")[0], autocommit=True) as admin:
+            eventually(lambda: admin.execute("select 1 from pg_stat_activity where wait_event = 'ClientWrite'").fetchall())
+
+    def go_on(self) -> Turn:
+        with closing(Bell()) as bell:
+            while (turn := self.line.answered()) is None:
+                self.line.wait(1.0, bell)
+        return turn
+
+
+@pytest.fixture
+def frozen(store: Store, url: str) -> Iterator[Frozen]:
+    with closing(store.line()) as line:
+        yield Frozen(store, line, url)
+
+
+@pytest.mark.timeout(600)  # PgBouncer may have to be fetched
+@pytest.mark.usefixtures("impatient")
+@pytest.mark.parametrize("url", ["direct", "pooled"], indirect=True)
+def test_its_jobs_go_to_others_when_its_lease_has_run_out(
+    store: Store, frozen: Frozen, caplog: pytest.LogCaptureFixture
+) -> None:
+    store.expire(frozen.id)
+    assert [job.id for job in eventually(lambda: store.lost(10).lost)] == [frozen.running]
+    assert {job.id for job in store.claim(Ask(worker(store), ("q",), 10))} == {frozen.running, frozen.heavy}
+    assert "its client stood still" in caplog.text
+    with pytest.raises(StoreUnavailable):
+        frozen.go_on()
+
+
+@pytest.mark.usefixtures("impatient")
+def test_a_change_that_waits_for_its_locks_goes_on(store: Store, frozen: Frozen) -> None:
+    [changed] = store.change(Move.CANCEL, [frozen.heavy])
+    assert (changed.before, changed.after) == (State.QUEUED, State.CANCELLED)
+
+
+@pytest.mark.usefixtures("impatient")
+def test_one_that_stands_still_while_it_sends_is_cut_off_as_well(store: Store, url: str) -> None:
+    store.expire(worker(store))
+    with closing(open_store(url)) as its:
+        libpq = connection_of(its).pgconn
+        libpq.enter_pipeline_mode()
+        libpq.send_query_params(f"{MARK}select from rota_workers for key share".encode(), [])
+        libpq.send_flush_request()
+        libpq.flush()
+        assert libpq.get_result() is not None
+        assert store.lost(10).next_in == 0
+        eventually(lambda: store.lost(10).next_in is None)
+
+
+def test_it_is_not_cut_off_before_its_time(store: Store, frozen: Frozen, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(postgres_silence, "_SILENCE", "1h")
+    store.expire(worker(store))
+    store.lost(10)
+    assert [job.id for job in frozen.go_on().claimed] == [frozen.heavy]
+
+
+def test_a_transaction_of_somebody_elses_is_not_cut_off(store: Store, url: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(postgres_silence, "_SILENCE", "0s")
+    store.expire(worker(store))
+    with psycopg.connect(url) as other:
+        other.execute("select from rota_workers for update")
+        store.lost(10)
+        assert other.execute("select 1").fetchall() == [(1,)]
+
+
+def test_a_user_who_may_end_no_connection_reaps_all_the_same(store: Store, url: str) -> None:
+    store.expire(worker(store))
+    with psycopg.connect(url, autocommit=True) as admin:
+        admin.execute("revoke execute on function pg_terminate_backend from public")
+        admin.execute("create role modest login in role pg_read_all_data, pg_write_all_data")
+        try:
+            with closing(open_store(url.replace("postgres@", "modest@"))) as modest:
+                modest.lost(10)
+        finally:
+            admin.execute("drop role modest")
+    assert store.workers() == []
