@@ -294,31 +294,3 @@ def test_a_seal_that_goes_while_it_is_looked_at_is_seen_or_not(
         monkeypatch.setattr(sqlite_sealing, "sealed", meanwhile)
         assert store.sealed() in (seal, None)
         assert store.sealed() is None
-
-
-DRAIN = """
-import sys
-from rota.model import SUCCEEDED, Ask, Ended, WorkerRow
-from rota.stores import open_store
-
-store = open_store(sys.argv[1])
-store.join(WorkerRow("w", "w", "h", 1, None, [], 1, 60_000_000, "1"))
-line, ends = store.line(), []
-while True:
-    line.post("w", ends, Ask("w", ("q",), 1_000))
-    if not (ends := [Ended(job.id, job.claim, SUCCEEDED) for job in line.answered().claimed]):
-        break
-line.close()
-store.close()
-"""
-
-
-def test_a_workers_turns_make_no_temporary_file(url: str, store: Store, tmp_path: Path) -> None:
-    """SQLite looks once where such files belong, so it is another process that drains."""
-    store.insert(job() for _ in range(3_000))
-    temporary = tmp_path / "temporary"
-    temporary.mkdir()
-    os.utime(temporary, (0, 0))
-    subprocess.run([sys.executable, "-c", DRAIN, url], env=os.environ | {"SQLITE_TMPDIR": str(temporary)}, check=True)
-    assert [(count.state, count.jobs) for count in store.counts()] == [(State.SUCCEEDED, 3_000)]
-    assert temporary.stat().st_mtime == 0

@@ -109,7 +109,7 @@ class SqliteDatabase:
 
     def send(self, calls: Sequence[Call], durable: bool = True) -> list[list[Row]]:
         self.open()
-        return self._engine.write(partial(_answers, calls), durable)
+        return self._engine.write(lambda cursor: [_answer(cursor, query, params) for query, params in calls], durable)
 
     def work(self, do: Callable[[Run], T]) -> T:
         self.open()
@@ -117,7 +117,9 @@ class SqliteDatabase:
 
     def decide(self, do: Callable[[Send, Send], T]) -> T:
         def transaction(cursor: Cursor) -> T:
-            send = partial(_answers, cursor=cursor)
+            def send(calls: Sequence[Call]) -> list[list[Row]]:
+                return [_answer(cursor, query, params) for query, params in calls]
+
             return do(send, send)
 
         self.open()
@@ -175,10 +177,6 @@ class SqliteDatabase:
             self._engine.users += 1
         return self._engine.ready(migrates)
 
-    def _turn(self, engine: FileEngine, calls: Sequence[Call], durable: bool) -> list[list[Row]]:
-        self.open()
-        return engine.write_light(partial(_answers, calls), durable)
-
     def _insert_one(self, job: NewJob, present: Micros) -> list[Inserted]:
         """A lone job, without the way through JSON; only when it was not added is it looked up why."""
         self.open()
@@ -201,7 +199,7 @@ class SqliteDatabase:
     def line(self) -> Link:
         self.open()
         if isinstance(self._engine, FileEngine):
-            return DirectLine(partial(self._turn, self._engine), CommitWatch(self._engine.connect, self._engine.path))
+            return DirectLine(self.send, CommitWatch(self._engine.connect, self._engine.path))
         assert isinstance(self._engine, MemoryEngine)
         return DirectLine(self.send, MemoryWatch(self._engine.commits))
 
@@ -224,10 +222,6 @@ class SqliteDatabase:
 
 _OF_ONE = {"claim": "claim_of_one", "candidates": "candidates_of_one"}
 """The queries for the first jobs of some queues, and their forms for a single one."""
-
-
-def _answers(calls: Sequence[Call], cursor: Cursor) -> list[list[Row]]:
-    return [_answer(cursor, query, params) for query, params in calls]
 
 
 def _answer(cursor: Cursor, query: str, params: Params) -> list[Row]:

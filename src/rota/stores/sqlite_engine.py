@@ -154,22 +154,6 @@ class FileEngine:
     def write(self, do: Callable[[Cursor], T], durable: bool) -> T:
         return self._written(lambda writer: self._transaction(writer, do), durable)
 
-    def write_light(self, do: Callable[[Cursor], T], durable: bool) -> T:
-        """`write`, of jobs that this process has in memory anyway.
-
-        To be able to undo a statement alone SQLite copies each page that it changes, beyond 64 KB into a temporary file. Here
-        the copies stay in memory, which for a change of any jobs at all might be gigabytes.
-        """
-
-        def write(writer: sqlite3.Connection) -> T:
-            writer.execute("pragma temp_store = memory")
-            try:
-                return self._transaction(writer, do)
-            finally:
-                writer.execute("pragma temp_store = default")
-
-        return self._written(write, durable)
-
     def write_one(self, query: str, params: Params) -> int:
         return self._written(lambda writer: self._until_free(lambda: Cursor(writer).change(query, params)), durable=True)
 
