@@ -16,8 +16,9 @@ from rota.stores.adding import add, as_added, at_one_go, chunked, settle
 from rota.stores.database import Call, Link, Params, Row, Run, Send
 from rota.stores.given import flag, number
 from rota.stores.sql import SqlStore
-from rota.stores.sqlite_engine import Engine, FileEngine, MemoryEngine
+from rota.stores.sqlite_engine import Engine, FileEngine
 from rota.stores.sqlite_line import CommitWatch, DirectLine, MemoryWatch
+from rota.stores.sqlite_memory import MemoryEngine
 from rota.stores.sqlite_queries import Cursor
 
 if TYPE_CHECKING:
@@ -199,7 +200,7 @@ class SqliteDatabase:
     def line(self) -> Link:
         self.open()
         if isinstance(self._engine, FileEngine):
-            return DirectLine(self.send, CommitWatch(self._engine.connect, self._engine.path))
+            return DirectLine(self.send, CommitWatch(self._engine.version, self._engine.path))
         assert isinstance(self._engine, MemoryEngine)
         return DirectLine(self.send, MemoryWatch(self._engine.commits))
 

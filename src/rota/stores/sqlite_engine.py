@@ -8,19 +8,20 @@ import sqlite3
 import threading
 import time
 from collections.abc import Callable
-from contextlib import closing
+from contextlib import closing, suppress
 from operator import methodcaller
 from pathlib import Path
 from typing import Protocol, TypeVar
 
 from rota import forks
-from rota.errors import ConfigError, SchemaMismatch, StoreError, StoreUnavailable
+from rota.errors import ConfigError, RotaError, SchemaMismatch, StoreError, StoreUnavailable
 from rota.model import Migration
 from rota.stores import versions
 from rota.stores.database import Params, Row
 from rota.stores.exits import at_exit
 from rota.stores.sqlite_errors import meaning
-from rota.stores.sqlite_line import Commits
+from rota.stores.sqlite_inherited import close_inherited, keep_inherited
+from rota.stores.sqlite_line import Version
 from rota.stores.sqlite_queries import Cursor
 from rota.stores.telling import Telling
 
@@ -30,7 +31,7 @@ _OLDEST = (3, 35, 0)
 _LOG_LIMIT = 64 * 1024 * 1024
 _FORK_PATIENCE = 5.0
 """Seconds that a fork waits for a transaction of another thread."""
-_TEXT = methodcaller("decode", "utf-8", "surrogateescape")
+TEXT = methodcaller("decode", "utf-8", "surrogateescape")
 """Reads any bytes: where one job's arguments are damaged, it is they that are refused, and no look at others fails."""
 
 
@@ -75,28 +76,45 @@ class Engine(Protocol):
 class FileEngine:
     """Connections to a file. A thread that wants to write waits for the process's other threads, then for other processes."""
 
+    _pid: int
+
     def __init__(self, path: Path, journal: str, patience: float) -> None:
-        _check_version()
+        check_version()
         self.users = 0
-        self.path = path
+        self.path = path.absolute()  # it is opened again after a fork, perhaps from another directory
         self._journal = journal
         self._patience = patience
         self._errors: Telling[sqlite3.Error] = Telling(sqlite3.Error, lambda error: meaning(error, self.path, self._patience))
-        self._inherited: list[sqlite3.Connection | None] = []
-        self._holds: list[threading.Lock] = []
+        self._migrates = False
+        self._openings = 0
+        self._holds: dict[int, list[threading.Lock]] = {}
+        """The locks that each thread has taken for its fork."""
+        self._noticing: dict[int, threading.Lock] = {}
+        """A lock for each process that is forked from this one, which none before it can have taken."""
         self._start()
         at_exit(self)
         forks.between(self._pause, self._go_on)
 
     def _pause(self) -> None:
-        """Before a fork: of a transaction under way the child would inherit SQLite's locks, which nobody could free there."""
-        if self._pid == os.getpid() and self._written_by != threading.get_ident():
-            self._holds = [lock for lock in (self._writing, self._reading) if lock.acquire(timeout=_FORK_PATIENCE)]
+        """Before a fork: wait for other threads and close the file, of whose locks a child would inherit SQLite's note."""
+        if self._pid != os.getpid() or self._written_by == threading.get_ident():
+            return
+        taken = [lock for lock in (self._writing, self._reading) if lock.acquire(timeout=_FORK_PATIENCE)]
+        self._holds[threading.get_ident()] = taken
+        if len(taken) == 2 and self._writer is not None and self._journal == "wal":  # without a log, idle ones have no lock
+            self._close()
+            self._paused = True
 
     def _go_on(self) -> None:
-        for lock in self._holds:
-            lock.release()
-        self._holds = []
+        taken = self._holds.pop(threading.get_ident(), [])
+        try:
+            if len(taken) == 2 and self._paused and self._pid == os.getpid():
+                self._paused = False
+                with suppress(RotaError), self._errors:  # whoever needs the file next tries again, and is told
+                    self._open()
+        finally:
+            for lock in taken:
+                lock.release()
 
     def _start(self) -> None:
         self._writing = threading.Lock()
@@ -104,18 +122,31 @@ class FileEngine:
         self._reading = threading.Lock()
         self._writer: sqlite3.Connection | None = None
         self._reader: sqlite3.Connection | None = None
+        self._paused = False
         self._full_sync = True
         self._pid = os.getpid()  # last: it tells other threads that all is ready
 
-    def ready(self, migrates: bool) -> list[str]:
-        if self._pid != os.getpid():
-            # A forked child must neither use nor close what it inherited: SQLite's locks belong to the parent.
-            self._inherited += [self._writer, self._reader]
+    def _notice_fork(self) -> None:
+        """Begin anew in a child. Python's hooks do not hear of a fork made in C, so connections may have come along."""
+        if self._pid == os.getpid():
+            return
+        with self._noticing.setdefault(os.getpid(), threading.Lock()):
+            if self._pid == os.getpid():
+                return
+            inherited = [connection for connection in (self._writer, self._reader) if connection is not None]
+            if self._writing.locked() or self._reading.locked():
+                keep_inherited(inherited)
+            elif inherited:
+                close_inherited(self.path, inherited)
             self._start()
+
+    def ready(self, migrates: bool) -> list[str]:
+        self._notice_fork()
         if self._writer is None:
             with self._writing, self._errors:
                 if self._writer is None:
-                    return self._open(migrates)
+                    self._migrates = migrates
+                    return self._open()
         return []
 
     def there(self) -> bool:
@@ -138,7 +169,7 @@ class FileEngine:
         """What is seen in the file as it is, `None` where there is none: nothing is made or set."""
         if not self.path.exists():
             return None
-        with self._errors, closing(self.connect()) as reader:
+        with self._errors, closing(self._connect()) as reader:
             return look(reader)
 
     def read(self, query: str, params: Params) -> list[Row]:
@@ -149,7 +180,7 @@ class FileEngine:
         with self._reading, self._errors:
             reader = self._open_still(self._reader)
             reader.execute("begin")
-            return _commit(reader, do)
+            return commit(reader, do)
 
     def write(self, do: Callable[[Cursor], T], durable: bool) -> T:
         return self._written(lambda writer: self._transaction(writer, do), durable)
@@ -159,7 +190,7 @@ class FileEngine:
 
     def _written(self, write: Callable[[sqlite3.Connection], T], durable: bool) -> T:
         if self._written_by == threading.get_ident():  # it would wait for itself, and all other processes for it
-            raise _nested(self.path)
+            raise nested(self.path)
         with self._writing, self._errors:
             writer = self._open_still(self._writer)
             self._written_by = threading.get_ident()
@@ -171,19 +202,21 @@ class FileEngine:
             finally:
                 self._written_by = None
 
-    def connect(self) -> sqlite3.Connection:
+    def _connect(self) -> sqlite3.Connection:
         with self._errors:
             connection = sqlite3.connect(self.path, isolation_level=None, check_same_thread=False, cached_statements=256)
-            connection.text_factory = _TEXT
+            connection.text_factory = TEXT
             connection.execute(f"pragma busy_timeout = {int(self._patience * 1000)}")
             return connection
 
     def close(self) -> None:
+        self._notice_fork()
         with self._writing, self._reading:
             self._close()
 
     def close_idle(self) -> None:
         """Close them where nobody uses them now: whoever is the last to close a file takes in its log."""
+        self._notice_fork()
         free = [lock for lock in (self._writing, self._reading) if lock.acquire(blocking=False)]
         if len(free) == 2:
             self._close()
@@ -192,9 +225,7 @@ class FileEngine:
 
     def _close(self) -> None:
         for connection in (self._writer, self._reader):
-            if self._pid != os.getpid():
-                self._inherited.append(connection)  # to forget it would be to close it
-            elif connection is not None:
+            if connection is not None:
                 connection.close()
         self._writer = self._reader = None
 
@@ -202,6 +233,12 @@ class FileEngine:
         if connection is None:
             raise StoreUnavailable(f"the SQLite file {self.path} was closed by another thread just now")
         return connection
+
+    def version(self) -> Version:
+        """What is another after each commit, of any process. To ask takes no lock of the file's."""
+        with self._reading, self._errors:
+            [commits] = self._open_still(self._reader).execute("pragma data_version").fetchone()
+            return self._openings, commits
 
     def vitals(self) -> tuple[list[str], dict[str, str | int | float]]:
         wal = Path(f"{self.path}-wal")
@@ -216,25 +253,26 @@ class FileEngine:
             warnings.append(f"the SQLite file {self.path} cannot keep a write-ahead log here and is slower without it")
         return warnings, {
             "store": "sqlite",
-            "path": str(self.path.absolute()),
+            "path": str(self.path),
             "version": sqlite3.sqlite_version,
             "journal": journal,
             "bytes": self.path.stat().st_size,
             "wal_bytes": wal_bytes,
         }
 
-    def _open(self, migrates: bool) -> list[str]:
-        if not migrates and (refusal := self._refusal()) is not None:
+    def _open(self) -> list[str]:
+        if not self._migrates and (refusal := self._refusal()) is not None:
             raise refusal
-        writer = self.connect()
+        writer = self._connect()
         try:
             ran = self._prepare(writer)
-            reader = self.connect()
+            reader = self._connect()
         except BaseException:
             writer.close()
             raise
         reader.execute("pragma query_only = 1")
-        self._writer, self._reader = writer, reader
+        self._openings += 1
+        self._reader, self._writer = reader, writer  # the writer last: it tells other threads that both are there
         return ran
 
     def _prepare(self, writer: sqlite3.Connection) -> list[str]:
@@ -247,7 +285,7 @@ class FileEngine:
         writer.execute(f"pragma journal_size_limit = {_LOG_LIMIT}")
         ran: list[str] = []
         if not _fits(writer):
-            ran = self._transaction(writer, _migrate)
+            ran = self._transaction(writer, migrate)
         # For `check (state in …)` SQLite builds a table anew at each row, a quarter of an insert. The checks still hold for
         # all other connections, and for `memory://`, which runs the same queries.
         writer.execute("pragma ignore_check_constraints = on")
@@ -258,7 +296,7 @@ class FileEngine:
 
     def _transaction(self, connection: sqlite3.Connection, do: Callable[[Cursor], T]) -> T:
         self._until_free(lambda: connection.execute("begin immediate"))
-        return _commit(connection, do)
+        return commit(connection, do)
 
     def _until_free(self, attempt: Callable[[], T]) -> T:
         """Try until no other process is in the way, and answer what the attempt did.
@@ -280,83 +318,8 @@ class FileEngine:
             return row
 
 
-class MemoryEngine:
-    """One connection to a database in memory."""
-
-    def __init__(self) -> None:
-        _check_version()
-        self.users = 0
-        self._inherited: list[sqlite3.Connection | None] = []
-        self._start()
-
-    def _start(self) -> None:
-        self._lock = threading.RLock()
-        self._connection: sqlite3.Connection | None = None
-        self.commits = Commits()
-        self._pid = os.getpid()
-
-    def ready(self, migrates: bool) -> list[str]:
-        if self._pid != os.getpid():
-            self._inherited.append(self._connection)
-            self._start()
-        if self._connection is None:
-            with self._lock:
-                if self._connection is None:
-                    connection = sqlite3.connect(
-                        ":memory:", isolation_level=None, check_same_thread=False, cached_statements=256
-                    )
-                    connection.text_factory = _TEXT
-                    ran = _migrate(Cursor(connection))
-                    self._connection = connection
-                    return ran
-        return []
-
-    def there(self) -> bool:
-        return True
-
-    def pending(self) -> list[Migration]:
-        return []  # nobody made tables in this memory before
-
-    def read(self, query: str, params: Params) -> list[Row]:
-        with self._lock:
-            assert self._connection is not None
-            return Cursor(self._connection).run(query, params)
-
-    def look(self, do: Callable[[Cursor], T]) -> T:
-        with self._lock:
-            assert self._connection is not None
-            return do(Cursor(self._connection))
-
-    def write(self, do: Callable[[Cursor], T], durable: bool) -> T:
-        with self._lock:
-            assert self._connection is not None
-            if self._connection.in_transaction:
-                raise _nested(":memory:")
-            before = self._connection.total_changes
-            self._connection.execute("begin immediate")
-            try:
-                answer = _commit(self._connection, do)
-            except sqlite3.Error as error:
-                raise meaning(error, Path(":memory:"), 0) from error
-            changed = self._connection.total_changes != before
-        if changed:
-            self.commits.add()
-        return answer
-
-    def write_one(self, query: str, params: Params) -> int:
-        return self.write(lambda cursor: cursor.change(query, params), durable=True)
-
-    def close(self) -> None:
-        with self._lock:
-            if self._connection is not None and self._pid == os.getpid():
-                self._connection.close()
-            self._connection = None
-
-    def vitals(self) -> tuple[list[str], dict[str, str | int | float]]:
-        return [], {"store": "memory", "version": sqlite3.sqlite_version}
-
-
-def _commit(connection: sqlite3.Connection, do: Callable[[Cursor], T]) -> T:
+def commit(connection: sqlite3.Connection, do: Callable[[Cursor], T]) -> T:
+    """Do it within the transaction that has begun, and end that: undone where anything fails."""
     try:
         answer = do(Cursor(connection))
         connection.execute("commit")
@@ -367,7 +330,8 @@ def _commit(connection: sqlite3.Connection, do: Callable[[Cursor], T]) -> T:
     return answer
 
 
-def _migrate(cursor: Cursor) -> list[str]:
+def migrate(cursor: Cursor) -> list[str]:
+    """Make the tables, or bring them up to date, and answer the names of the migrations that ran."""
     cursor.script(versions.TABLE)
     return versions.migrate(cursor.run, cursor.script, "sqlite")
 
@@ -380,13 +344,14 @@ def _fits(connection: sqlite3.Connection) -> bool:
     return _made(connection) and versions.fits(Cursor(connection).run, "sqlite")
 
 
-def _nested(path: Path | str) -> StoreError:
+def nested(path: Path | str) -> StoreError:
+    """What a thread is told that would write within its own transaction."""
     return StoreError(
         f"the SQLite file {path} is being written to by this very thread: a limit's key function may not change "
         "anything in the store that asks it"
     )
 
 
-def _check_version() -> None:
+def check_version() -> None:
     if sqlite3.sqlite_version_info < _OLDEST:
         raise ConfigError(f"SQLite {sqlite3.sqlite_version} is too old: 3.35 or newer is needed")

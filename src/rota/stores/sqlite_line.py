@@ -4,7 +4,6 @@ commit of others.
 
 from __future__ import annotations
 
-import sqlite3
 import time
 from collections import deque
 from collections.abc import Callable, Sequence
@@ -26,6 +25,9 @@ _ALERT = 0.05
 _NEXT = 0.0005
 _SHARE = 8
 """After that it looks again when an eighth of the time since the write has passed: the disk may be slow to take it."""
+
+Version = tuple[int, int]
+"""How often this process has opened a file, and the file's `data_version` since."""
 
 
 class Watch(Protocol):
@@ -74,10 +76,11 @@ class DirectLine:
 class CommitWatch:
     """Watches the file's `data_version`, which changes with every commit of another connection, of any process."""
 
-    def __init__(self, connect: Callable[[], sqlite3.Connection], path: Path) -> None:
-        self._connection = connect()
-        self._seen = self._version()
-        self._touches = touches([path, Path(f"{path}-wal")])
+    def __init__(self, version: Callable[[], Version], path: Path) -> None:
+        self._version = version
+        self._seen = version()
+        self._files = [path, Path(f"{path}-wal")]
+        self._touches = touches(self._files)
         self._touched_at = float("-inf")
 
     def wait(self, timeout: float, bell: Bell) -> bool:
@@ -86,6 +89,9 @@ class CommitWatch:
         while True:
             version = self._version()
             if version != self._seen:
+                if version[0] != self._seen[0]:  # opened anew, so the log may be another file
+                    self.close()
+                    self._touches = touches(self._files)
                 self._seen = version
                 return True
             now = time.monotonic()
@@ -94,7 +100,6 @@ class CommitWatch:
             rung = self._rest(now, deadline - now, bell)
 
     def close(self) -> None:
-        self._connection.close()
         if self._touches is not None:
             self._touches.close()
 
@@ -109,10 +114,6 @@ class CommitWatch:
         if self._touches.touched():
             self._touched_at = time.monotonic()
         return rung
-
-    def _version(self) -> int:
-        [version] = self._connection.execute("pragma data_version").fetchone()
-        return int(version)
 
 
 class Commits:
