@@ -30,6 +30,8 @@ def seconds(policy: RetryPolicy, attempts: int, dice: float = 0.5) -> list[float
 WAITS: list[tuple[RetryPolicy, list[float | None]]] = [
     (DEFAULT, [3, 18, 83, 258]),
     (Polynomial(power=2, plus=0), [1, 4, 9, 16]),
+    (Polynomial(power=2, plus=timedelta(seconds=1), cap=timedelta(seconds=12)), [2, 5, 10, 12]),
+    (Exponential(timedelta(seconds=10), cap=timedelta(minutes=1)), [10, 20, 40, 60]),
     (Polynomial(power=1.5, cap=5), [3, 2**1.5 + 2, 5, 5]),
     (Exponential(), [1, 2, 4, 8]),
     (Exponential(0.5, factor=10, cap=60), [0.5, 5, 50, 60]),
@@ -193,6 +195,7 @@ def test_what_cannot_be_a_policy_is_refused_when_it_is_declared(given: Any) -> N
     "declare",
     [
         lambda: Polynomial(power=-1),
+        lambda: Polynomial(power=timedelta(seconds=2)),
         lambda: Polynomial(jitter=2),
         lambda: Polynomial(jitter=math.nan),
         lambda: Polynomial(cap=math.nan),

@@ -10,9 +10,8 @@ from datetime import timedelta
 from rota.clock import Micros, span
 from rota.codec import clean, failure_of
 from rota.errors import ConfigError
-from rota.rules.retry import DEFAULT, BadWait, Polynomial, RetryPolicy, check_jitter, check_spans, jittered
+from rota.rules.retry import DEFAULT, BadWait, Polynomial, RetryPolicy, Span, check_jitter, check_spans, in_seconds, jittered
 
-Span = float | timedelta
 Wait = Callable[[int, BaseException], Span | None]
 """A function of the user's: seconds or a `timedelta` before the next attempt, or `None` for none."""
 
@@ -25,10 +24,10 @@ class Exponential:
     [1, 10, 100, 1000, 3600]
     """
 
-    base: float = 1.0
+    base: Span = 1.0
     _: KW_ONLY
     factor: float = 2.0
-    cap: float = 3600.0
+    cap: Span = 3600.0
     jitter: float = 0.0
 
     def __post_init__(self) -> None:
@@ -38,11 +37,12 @@ class Exponential:
             raise ConfigError(f"Exponential(factor={self.factor!r}): waits must not shrink, so factor is 1 or more")
 
     def wait(self, attempt: int, error: BaseException, dice: float) -> Micros:
+        base, cap = in_seconds(self.base), in_seconds(self.cap)
         try:
-            seconds = self.base * float(self.factor) ** (max(1, attempt) - 1)
+            seconds = base * float(self.factor) ** (max(1, attempt) - 1)
         except OverflowError:
-            seconds = self.cap if self.base else 0.0
-        return jittered(seconds, self.jitter, dice, self.cap)
+            seconds = cap if base else 0.0
+        return jittered(seconds, self.jitter, dice, cap)
 
 
 @dataclass(frozen=True)
@@ -62,7 +62,7 @@ class Fixed:
         check_jitter("Fixed", self.jitter)
 
     def wait(self, attempt: int, error: BaseException, dice: float) -> Micros:
-        return jittered(_seconds(self.seconds), self.jitter, dice)
+        return jittered(in_seconds(self.seconds), self.jitter, dice)
 
 
 @dataclass(frozen=True)
@@ -86,7 +86,7 @@ class Waits:
         check_jitter("Waits", self.jitter)
 
     def wait(self, attempt: int, error: BaseException, dice: float) -> Micros:
-        return jittered(_seconds(self.seconds[min(max(1, attempt), len(self.seconds)) - 1]), self.jitter, dice)
+        return jittered(in_seconds(self.seconds[min(max(1, attempt), len(self.seconds)) - 1]), self.jitter, dice)
 
 
 @dataclass(frozen=True)
@@ -189,7 +189,3 @@ def policy_of(given: object) -> RetryPolicy:
         f"retry={given!r} is no retry policy: pass a policy, seconds, a list of seconds, a dict by exception class, "
         "a function of (attempt, error), or None for no retries"
     )
-
-
-def _seconds(length: Span) -> float:
-    return length.total_seconds() if isinstance(length, timedelta) else length

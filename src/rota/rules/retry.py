@@ -7,11 +7,13 @@ microseconds, or `None` for no further attempt. No wait is longer than its cap, 
 from __future__ import annotations
 
 from dataclasses import KW_ONLY, dataclass
+from datetime import timedelta
 from typing import Protocol
 
 from rota.clock import LONGEST, SECOND, Micros, span
 from rota.errors import ConfigError, RotaError
 
+Span = float | timedelta
 MONTH = 30 * 86_400.0
 
 
@@ -42,20 +44,22 @@ class Polynomial:
 
     _: KW_ONLY
     power: float = 4
-    plus: float = 2
+    plus: Span = 2
     jitter: float = 0.0
-    cap: float = MONTH
+    cap: Span = MONTH
 
     def __post_init__(self) -> None:
-        check_spans("Polynomial", power=self.power, plus=self.plus, cap=self.cap)
+        check_spans("Polynomial", plus=self.plus, cap=self.cap)
+        if isinstance(self.power, bool) or not isinstance(self.power, int | float) or not self.power >= 0:
+            raise ConfigError(f"Polynomial(power={self.power!r}): waits must not shrink, so power is a number, 0 or more")
         check_jitter("Polynomial", self.jitter)
 
     def wait(self, attempt: int, error: BaseException, dice: float) -> Micros:
         try:
-            seconds = max(1, attempt) ** self.power + self.plus
+            seconds = max(1, attempt) ** self.power + in_seconds(self.plus)
         except OverflowError:
-            seconds = self.cap
-        return jittered(seconds, self.jitter, dice, self.cap)
+            seconds = in_seconds(self.cap)
+        return jittered(seconds, self.jitter, dice, in_seconds(self.cap))
 
 
 def jittered(seconds: float, jitter: float, dice: float, cap: float = LONGEST / SECOND) -> Micros:
@@ -66,7 +70,11 @@ def jittered(seconds: float, jitter: float, dice: float, cap: float = LONGEST / 
     return max(1, min(span(spread, "wait"), span(cap, "cap")))
 
 
-def check_spans(policy: str, **numbers: float) -> None:
+def in_seconds(length: Span) -> float:
+    return length.total_seconds() if isinstance(length, timedelta) else length
+
+
+def check_spans(policy: str, **numbers: Span) -> None:
     """Raise `ConfigError` naming the setting of this policy that is no span of time."""
     for name, number in numbers.items():
         span(number, f"{policy}: {name}")
