@@ -19,7 +19,7 @@ from rota.context import CurrentJob, enter
 from rota.errors import ConfigError, LeaseLost
 from rota.model import SUCCEEDED, Claimed, Ended, Failed, Failure, Outcome, Places, Succeeded
 from rota.rules.decide import End, Interrupted, Raised, Stopped, decide
-from rota.signals import Signal
+from rota.signals import signal_in
 from rota.task import Task
 
 log = logging.getLogger("rota")
@@ -196,7 +196,9 @@ def raised(run: Run, error: BaseException) -> End:
     asked = run.stop if run.interrupted or run.noticed else None
     if asked == TIMED_OUT:
         return timed_out(run)
-    if asked is None or isinstance(error, Signal):
+    if (signal := signal_in(error)) is not None:
+        return Raised(signal, failure_of(signal))
+    if asked is None:
         return Raised(error, failure_of(error))
     return _stopped(asked)
 

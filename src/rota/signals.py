@@ -60,3 +60,16 @@ class Snooze(Signal):
     def __init__(self, delay: float | timedelta) -> None:
         self.wait: Micros = max(span(delay, "delay"), SECOND // 10)
         super().__init__(f"snoozed for {self.wait / SECOND:g} s")
+
+
+def signal_in(error: BaseException) -> Signal | None:
+    """The signal that this is, or the first in a group of nothing but signals, as `asyncio.TaskGroup` raises them.
+
+    >>> signal_in(ExceptionGroup("both", [Abandon("refunded"), Snooze(5)]))
+    Abandon('refunded')
+    >>> signal_in(ExceptionGroup("both", [Abandon("refunded"), KeyError()]))
+    """
+    if isinstance(error, BaseExceptionGroup):
+        found = [signal_in(each) for each in error.exceptions]
+        return None if None in found else found[0]
+    return error if isinstance(error, Signal) else None

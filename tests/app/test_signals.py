@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Sequence
 from datetime import timedelta
 from typing import Any
@@ -52,6 +53,27 @@ def test_abandon_fails_the_job_whatever_attempts_are_left(clocked: Rota) -> None
     job = raising(clocked, Abandon("order 42 was refunded"))
     assert str(clocked.run_one()) == "failed t on attempt 1: order 42 was refunded"
     assert (job.refresh().status, job.attempt, job.max_attempts) == (State.FAILED, 1, 5)
+
+
+def test_a_signal_is_heeded_out_of_a_group_of_tasks(clocked: Rota) -> None:
+    async def part() -> None:
+        raise Abandon("order 42 was refunded")
+
+    @clocked.task(name="t")
+    async def body() -> None:
+        async with asyncio.TaskGroup() as outer, asyncio.TaskGroup() as inner:
+            outer.create_task(asyncio.Event().wait())
+            inner.create_task(part())
+
+    job = body.enqueue()
+    assert str(clocked.run_one()) == "failed t on attempt 1: order 42 was refunded"
+    assert job.refresh().status is State.FAILED
+
+
+def test_a_signal_hides_no_error_beside_it(clocked: Rota) -> None:
+    job = raising(clocked, ExceptionGroup("both", [Snooze(60), ValueError("it broke")]))
+    clocked.run_one()
+    assert (job.refresh().status, job.attempt) == (State.SCHEDULED, 1)
 
 
 def test_snooze_uses_no_attempt(clocked: Rota, clock: Clock) -> None:
