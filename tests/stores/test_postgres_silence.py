@@ -8,16 +8,17 @@ from urllib.parse import urlsplit
 
 import psycopg
 import pytest
-from in_postgres import connection_of, worker
+from in_postgres import connection_of, database_of, worker
 
 from bouncer import bouncing
 from rota.bell import Bell
 from rota.errors import StoreUnavailable
 from rota.ids import new_id
-from rota.model import Ask, Move, NewJob, State, Turn
-from rota.stores import open_store, postgres_silence, postgres_wire
+from rota.model import Ask, NewJob, Reaped, Turn
+from rota.stores import open_store, postgres_silence
 from rota.stores.base import Line, Store
 from rota.stores.postgres_queries import MARK
+from rota.testing.limits import Declares
 from servers import PostgresServer
 from working import eventually
 
@@ -44,7 +45,6 @@ def store(url: str) -> Iterator[Store]:
 @pytest.fixture
 def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(postgres_silence, "_SILENCE", "2s")
-    monkeypatch.setattr(postgres_wire, "_SILENCE", 1)
 
 
 class Frozen:
@@ -87,9 +87,32 @@ def test_its_jobs_go_to_others_when_its_lease_has_run_out(
 
 
 @pytest.mark.usefixtures("impatient")
-def test_a_change_that_waits_for_its_locks_goes_on(store: Store, frozen: Frozen) -> None:
-    [changed] = store.change(Move.CANCEL, [frozen.heavy])
-    assert (changed.before, changed.after) == (State.QUEUED, State.CANCELLED)
+def test_it_is_cut_off_where_its_user_takes_on_another_role(url: str) -> None:
+    with closing(open_store(f"{url}&options=-c%20role%3Dpg_database_owner")) as store, closing(store.line()) as line:
+        frozen = Frozen(store, line, url)
+        store.expire(frozen.id)
+        assert [job.id for job in eventually(lambda: store.lost(10).lost)] == [frozen.running]
+
+
+def test_who_reaps_does_not_wait_for_a_room_and_comes_back(store: Store, url: str) -> None:
+    dead, job = worker(store), new_id()
+    store.insert([NewJob(job, "t", "q", "[[],{}]")])
+    store.admit(Ask(dead, ("q",), 1, 1), Declares({"t": {"concurrency": 1}}))
+    store.expire(dead)
+    with psycopg.connect(url) as other:
+        other.execute("select from rota_rooms for update")
+        assert store.lost(10) == Reaped([], 0)
+    assert [lost.id for lost in store.lost(10).lost] == [job]
+
+
+@pytest.mark.parametrize("query", ["lock_rooms", "look_at_rooms"])
+@pytest.mark.parametrize(("own", "in_force"), [("0", "20s"), ("3s", "3s")])
+def test_a_wait_for_a_room_has_an_end_unless_another_is_set(store: Store, query: str, own: str, in_force: str) -> None:
+    database = database_of(store)
+    database.open()
+    with database._pool.session(database._queries) as session, session.transaction():
+        session.send([("lock_briefly", {"patience": own}), (query, {"rooms": '[["mail",""]]', "now": None})])
+        assert session.driver().execute("show lock_timeout").fetchall() == [(in_force,)]
 
 
 @pytest.mark.usefixtures("impatient")

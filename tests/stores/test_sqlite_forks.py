@@ -90,7 +90,9 @@ line, bell = app.store.line(), Bell()
 if os.fork() == 0:
     os._exit(0)
 os.wait()
-line.wait(0, bell)
+while line.wait(0.01, bell):
+    pass
+line._link._watch._touched_at = float("-inf")  # as long after the old log went, when it has stopped looking by itself
 threading.Timer(0.2, app.send, ["count"]).start()
 print(line.wait(3_600, bell))
 """

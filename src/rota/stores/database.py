@@ -6,7 +6,7 @@ from collections.abc import Callable, Generator, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Protocol, TypeVar
 
 from rota.clock import Micros
-from rota.model import Inserted, Migration, NewJob, Seal, Vitals
+from rota.model import Inserted, Lost, Migration, NewJob, Seal, Vitals
 
 if TYPE_CHECKING:
     from rota.bell import Bell
@@ -101,6 +101,14 @@ class Database(Protocol):
         """Run `do` in a transaction. It may be run anew when the database asks for that, so it changes nothing else."""
         ...
 
+    def reap(self, do: Callable[[Run], list[Lost]]) -> list[Lost]:
+        """`work` that takes jobs back from workers which may be frozen with rows locked.
+
+        Where it can, the database undoes what has stood still for long, and answers none rather than wait for the rest: whoever
+        reaps has a lease of its own to keep.
+        """
+        ...
+
     def decide(self, do: Callable[[Send, Send], T]) -> T:
         """The same, for what runs often: along indexes alone, and with what `do` sends by its second argument it commits.
 
@@ -124,10 +132,6 @@ class Database(Protocol):
 
     def sleepers(self) -> frozenset[str]:
         """Workers of this process that sleep, where the database itself need not know."""
-        ...
-
-    def cut_off_silent(self) -> None:
-        """Undo the transactions of processes that have stood still within them for long, where the database can."""
         ...
 
     def line(self) -> Link: ...

@@ -10,7 +10,7 @@ import psycopg
 
 from rota.clock import Micros
 from rota.errors import ConfigError, SchemaMismatch, StoreError, StoreUnavailable
-from rota.model import Inserted, Migration, NewJob, Seal, Vitals
+from rota.model import Inserted, Lost, Migration, NewJob, Seal, Vitals
 from rota.stores import rows, versions
 from rota.stores.adding import Ahead, add, as_added, at_one_go, in_order, key_order, settle
 from rota.stores.database import Call, Link, Params, Row, Run, Send
@@ -42,7 +42,7 @@ _CROWDED = 0.9
 _WIDE = frozenset({"counts", "find", "find_failed", "find_key", "prunable", "unfinished", "vitals", "oldest_transaction"})
 """Reads whose best plan depends on what is asked for and on how much there is."""
 
-_SILENCE = {"keepalives_idle": 30, "keepalives_interval": 10, "keepalives_count": 3, "tcp_user_timeout": 30_000}
+_KEEPALIVES = {"keepalives_idle": 30, "keepalives_interval": 10, "keepalives_count": 3, "tcp_user_timeout": 30_000}
 """What a network does that swallows packets without a word is noticed in half a minute to a minute, not after hours."""
 
 _CONNECTING = 5
@@ -52,6 +52,9 @@ _POOLER = {"": None, "true": True, "false": False}
 
 _LONG = "5 minutes"
 """How long a transaction of anybody may be open before people are told."""
+
+_BRIEFLY = "500ms"
+"""How long reaping waits for a lock."""
 
 _TRIES = 5
 """How often a transaction that met a deadlock is run."""
@@ -85,7 +88,7 @@ def open_postgres(
         pooler = _POOLER[told]
     else:
         flag("pooler", pooler)
-    defaults: dict[str, int | str] = {"connect_timeout": _CONNECTING, **_SILENCE}
+    defaults: dict[str, int | str] = {"connect_timeout": _CONNECTING, **_KEEPALIVES}
     if len(read.hosts) > 1:
         defaults["target_session_attrs"] = "read-write"
     settings = {key: value for key, value in defaults.items() if key not in read.known}
@@ -169,6 +172,19 @@ class PostgresDatabase:
 
         return self._again(transaction)
 
+    def reap(self, do: Callable[[Run], list[Lost]]) -> list[Lost]:
+        def briefly(run: Run) -> list[Lost]:
+            run("lock_briefly", {"patience": _BRIEFLY})
+            return do(run)
+
+        cut_off_silent(self.send)
+        try:
+            return self.work(briefly)
+        except StoreUnavailable as error:
+            if isinstance(error.__cause__, psycopg.errors.LockNotAvailable):
+                return []
+            raise
+
     def decide(self, do: Callable[[Send, Send], T]) -> T:
         def transaction(session: Session) -> T:
             exchange = Exchange(session, durable=False)
@@ -224,9 +240,6 @@ class PostgresDatabase:
 
     def sleepers(self) -> frozenset[str]:
         return frozenset()
-
-    def cut_off_silent(self) -> None:
-        self._again(lambda session: cut_off_silent(session.driver()), plans="kept")
 
     def line(self) -> Link:
         self.open()

@@ -436,6 +436,17 @@ select (select count(*) from promoted),
 -- The workers whose lease ran out, their rows locked so that they can neither claim nor beat until they are dealt with.
 select id, name from rota_workers where lease_until <= :now order by id for update skip locked
 
+-- name: own_role
+-- Be the user who logged in for the rest of this transaction: a role that one takes on may not end that user's connections.
+select set_config('role', 'none', true)
+
+-- name: cut_off
+-- End this user's connections that have locked rows by queries with this mark, and wait for their client in one that is so old.
+select pid, pg_terminate_backend(pid)
+from pg_stat_activity
+where datname = current_database() and usename = session_user and starts_with(query, :mark)
+  and backend_xid is not null and wait_event_type = 'Client' and state_change < now() - :silence::interval
+
 -- name: forget_all
 -- Forget those of these workers that hold no job any more, and answer which. What any of them counted is forgotten: the few jobs
 -- that one still holds, which some transaction is about to finish, are noted in all rooms in which they may have places.
@@ -674,10 +685,12 @@ limit :limit
 
 -- name: lock_rooms
 -- Lock these rooms, in one order for all; missing ones are made: [name, key, …].
--- A row that conflicts is locked although it is not updated.
+-- A row that conflicts is locked although it is not updated. The wait has an end, where none is set, later than that of a
+-- silent transaction: else all who wait for a frozen worker's room could keep a pooler's connections from whoever would cut it off.
 insert into rota_rooms (name, key)
 select room ->> 0, room ->> 1
 from jsonb_array_elements(:rooms) as room
+where (select case current_setting('lock_timeout') when '0' then set_config('lock_timeout', '20s', true) else '' end) is not null
 order by 1, 2
 on conflict (name, key) do update set name = excluded.name where false
 
@@ -826,9 +839,13 @@ returning queue
 -- name: look_at_rooms
 -- Have a claim look at these rooms, where they hold jobs, and ring sleepers: [name, key].
 -- A room that conflicts is locked, in one order for all, and then judged as the last claim left it, whatever this query sees.
+-- The wait has an end as in `lock_rooms`.
 with opened as (
     insert into rota_rooms (name, key)
-    select room ->> 0, room ->> 1 from jsonb_array_elements(:rooms) as room order by 1, 2
+    select room ->> 0, room ->> 1
+    from jsonb_array_elements(:rooms) as room
+    where (select case current_setting('lock_timeout') when '0' then set_config('lock_timeout', '20s', true) else '' end) is not null
+    order by 1, 2
     on conflict (name, key) do update set look_at = :now where rota_rooms.look_at > :now
     returning look_at
 )

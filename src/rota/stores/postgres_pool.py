@@ -14,7 +14,6 @@ from rota.stores.exits import at_exit
 from rota.stores.postgres_driver import Session
 from rota.stores.postgres_errors import READ_ONLY, meaning
 from rota.stores.postgres_queries import Queries
-from rota.stores.postgres_silence import cut_off_silent
 from rota.stores.postgres_url import PostgresUrl
 from rota.stores.postgres_wire import Wire
 from rota.stores.stock import Stock
@@ -70,7 +69,7 @@ class Pool:
             connection.adapters.register_loader("uuid", TextLoader)
             # Of several hosts it is this one that counts.
             there = {"host": connection.info.host, "hostaddr": connection.info.hostaddr, "port": connection.info.port}
-            return Wire(connection, pooled, partial(_stands_still, self._url.conninfo, {**self._settings, **there}, pooled))
+            return Wire(connection, pooled, partial(_stands_still, self._url.conninfo, {**self._settings, **there}))
 
     def _set_up(self, connection: psycopg.Connection[tuple[object, ...]], plans: Plans) -> bool:
         """Set what a session keeps, and say whether there is none to keep it.
@@ -153,15 +152,10 @@ class Loan:
             raise self._pool.told(error) from error
 
 
-def _stands_still(conninfo: str, settings: Mapping[str, Any], pooled: bool) -> bool:
-    """Whether the server leaves a new connection without any answer; a refusal is one.
-
-    Where it answers, it may be a frozen process's lock that is waited for. A pooler may have no connection left to see to that.
-    """
+def _stands_still(conninfo: str, settings: Mapping[str, Any]) -> bool:
+    """Whether the server leaves a new connection without any answer; a refusal is one."""
     try:
-        with psycopg.connect(conninfo, autocommit=True, **settings) as connection:
-            if not pooled:
-                cut_off_silent(connection)
+        psycopg.connect(conninfo, **settings).close()
     except psycopg.Error as error:
         return isinstance(error, psycopg.errors.ConnectionTimeout)
     return False

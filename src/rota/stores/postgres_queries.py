@@ -31,7 +31,7 @@ _TYPES = {
 _TEXT, _BINARY = 0, 1
 
 MARK = "/* rota */ "
-"""What the queries on Rota's own connections begin with, by which others know these in `pg_stat_activity`."""
+"""What the queries on Rota's own connections begin with, COPY aside, by which others know these in `pg_stat_activity`."""
 
 
 class Query:

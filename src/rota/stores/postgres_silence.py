@@ -7,18 +7,17 @@ larger than the socket's buffer, or for the rest of a pipeline: there only anoth
 from __future__ import annotations
 
 import logging
-from contextlib import suppress
-from typing import LiteralString
 
 import psycopg
 
-from rota.stores.database import Call
+from rota.errors import StoreError
+from rota.stores.database import Call, Send
 from rota.stores.postgres_queries import MARK
 
 log = logging.getLogger("rota")
 
 _SILENCE = "15s"
-"""How long a transaction may hear nothing of its client."""
+"""How long a transaction may wait for its client."""
 
 
 def bound(durable: bool) -> Call:
@@ -26,19 +25,16 @@ def bound(durable: bool) -> Call:
     return ("bound" if durable else "hurry_bound"), {"silence": _SILENCE}
 
 
-def cut_off_silent(connection: psycopg.Connection[tuple[object, ...]]) -> None:
-    """End the connections of Rota's own that have locked rows and waited for their client too long; nothing of it is committed.
+def cut_off_silent(send: Send) -> None:
+    """End Rota's own connections that have locked rows and wait for their client within a statement that began too long ago.
 
     Those of another user of the database stay, and all do where this one may end none.
     """
-    with suppress(psycopg.errors.InsufficientPrivilege):
-        for pid, _ in connection.execute(_CUT_OFF, {"mark": MARK, "silence": _SILENCE}).fetchall():
-            log.warning("the connection of Postgres's process %s was ended: it held locks, and its client stood still", pid)
-
-
-_CUT_OFF: LiteralString = """
-select pid, pg_terminate_backend(pid)
-from pg_stat_activity
-where datname = current_database() and usename = current_user and starts_with(query, %(mark)s)
-  and backend_xid is not null and wait_event_type = 'Client' and state_change < now() - %(silence)s::interval
-"""
+    try:
+        _, found = send([("own_role", {}), ("cut_off", {"mark": MARK, "silence": _SILENCE})])
+    except StoreError as error:
+        if isinstance(error.__cause__, psycopg.errors.InsufficientPrivilege):
+            return
+        raise
+    for pid in (pid for pid, ended in found if ended):
+        log.warning("the connection of Postgres's process %s was ended: it held locks, and its client stood still", pid)

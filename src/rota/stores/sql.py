@@ -152,8 +152,7 @@ class SqlStore:
         taken: list[Lost] = []
         lease_until, present = self._database.read("next_lease", {"now": now})[0]
         if lease_until is not None and lease_until <= present:
-            self._database.cut_off_silent()  # what a frozen worker has locked cannot be taken back
-            taken = self._database.work(lambda run: moves.reap(run, limit, now))
+            taken = self._database.reap(lambda run: moves.reap(run, limit, now))
             lease_until, present = self._database.read("next_lease", {"now": now})[0]
         return Reaped(taken, None if lease_until is None else max(0, lease_until - present))
 

@@ -10,7 +10,7 @@ from urllib.parse import unquote, urlsplit
 
 from rota.clock import Micros, machine_now
 from rota.errors import ConfigError, NotSupported
-from rota.model import Ask, Inserted, Migration, NewJob, Seal, Vitals
+from rota.model import Ask, Inserted, Lost, Migration, NewJob, Seal, Vitals
 from rota.stores import mounts, rows, versions
 from rota.stores.adding import add, as_added, at_one_go, chunked, settle
 from rota.stores.database import Call, Link, Params, Row, Run, Send
@@ -116,6 +116,9 @@ class SqliteDatabase:
         self.open()
         return self._engine.write(lambda cursor: do(cursor.run), durable=True)
 
+    def reap(self, do: Callable[[Run], list[Lost]]) -> list[Lost]:
+        return self.work(do)  # the lock of a file stays with its process
+
     def decide(self, do: Callable[[Send, Send], T]) -> T:
         def transaction(cursor: Cursor) -> T:
             def send(calls: Sequence[Call]) -> list[list[Row]]:
@@ -193,9 +196,6 @@ class SqliteDatabase:
 
     def sleepers(self) -> frozenset[str]:
         return frozenset(self._asleep)
-
-    def cut_off_silent(self) -> None:
-        """It cannot: the lock of a file stays with its process."""
 
     def line(self) -> Link:
         self.open()
