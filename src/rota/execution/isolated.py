@@ -11,21 +11,20 @@ import errno
 import logging
 import os
 import signal
-import threading
 import time
 from collections.abc import Callable
 from contextlib import suppress
-from types import FrameType
 from typing import TYPE_CHECKING, Any
 
 from rota._utils.clock import SECOND
-from rota._utils.fork import exit_forked_child
 from rota.codec import failure_of
 from rota.errors import ConfigError
-from rota.execution.attempt import Attempt, classify_error, conclude, not_started, perform_blocking, timed_out
-from rota.execution.log_relay import Forwarder, RecordData, log_forwarded, lowest_level
-from rota.execution.task_loader import TaskSource, load_hooks, load_task, source_of
-from rota.model import Claimed, Outcome, Released, Succeeded
+from rota.execution.attempt import Attempt, classify_error, conclude, not_started, timed_out
+from rota.execution.isolated_main import JobRequest, serve
+from rota.execution.log_relay import RecordData, log_forwarded, lowest_level
+from rota.execution.process_tree import kill_tree
+from rota.execution.task_loader import source_of
+from rota.model import Outcome, Released
 from rota.rules.outcomes import End, Raised
 from rota.tasks.current_job import CurrentJob
 from rota.tasks.task import Task
@@ -38,6 +37,8 @@ log = logging.getLogger("rota")
 
 START_TIMEOUT = 60.0
 """Seconds that a process may take to start and import a task's module. A task's timeout applies instead if it is longer."""
+EXIT_TIMEOUT = 5.0
+"""Seconds that an idle process may take to exit before it is killed."""
 _POLL_INTERVAL = 0.1
 """Seconds between checks for a stop request."""
 _OUT_OF_RESOURCES = (errno.EMFILE, errno.ENFILE, errno.EAGAIN, errno.ENOMEM)
@@ -49,11 +50,18 @@ class ChildDied(Exception):
 
 
 class Child:
-    """A process for isolated tasks, owned by one thread. It starts with the first job, and again after a kill."""
+    """A process for isolated tasks, used by one thread at a time. It starts with the first job, and again after a kill."""
 
     def __init__(self) -> None:
         self._process: BaseProcess | None = None
         self._pipe: Connection[Any, Any] | None = None
+        self._owner = os.getpid()
+        self._exiting = False
+
+    @property
+    def started(self) -> bool:
+        """Whether it has a process that was not killed or closed."""
+        return self._process is not None
 
     def perform(self, attempt: Attempt, on_start: Callable[[Attempt], object] = Attempt.start_clock) -> Outcome:
         """Run the job in the process until it ends, or kill the process when the job must stop.
@@ -77,20 +85,62 @@ class Child:
             return conclude(attempt, self._died(error))
 
     def kill(self) -> None:
-        """Kill the process immediately."""
-        if self._process is not None:
-            self._process.kill()
-        self.close()
+        """Immediately kill the process and the processes that its tasks started."""
+        self._kill_tree()
+        self._discard()
 
-    def close(self) -> None:
-        """Stop the process. It must not be running a job."""
+    def request_exit(self) -> None:
+        """Ask the idle process to exit, without waiting. Call `close` next."""
+        if self._pipe is not None and not self._exiting:
+            self._exiting = True
+            with suppress(OSError):  # it has died
+                self._pipe.send(None)  # closing the pipe is not enough: a fork of the worker may hold it open
+
+    def close(self, deadline: float | None = None) -> None:
+        """Let the idle process exit normally, so that it runs its exit handlers and flushes its files.
+
+        It is killed at `deadline`, a `time.monotonic` value that defaults to `EXIT_TIMEOUT` from now.
+        """
+        if self._process is None or self._pipe is None:
+            return
+        deadline = time.monotonic() + EXIT_TIMEOUT if deadline is None else deadline
+        self.request_exit()
+        try:
+            with suppress(EOFError, OSError):
+                while (ready := self._poll(0.01)) or time.monotonic() < deadline:
+                    if ready and (message := self._pipe.recv())[0] == "log":
+                        _log(None, message[2])
+                    if time.monotonic() > deadline + _POLL_INTERVAL:
+                        break
+            self._wait(deadline - time.monotonic())
+        finally:
+            if self._process.is_alive():
+                log.warning("isolated process %s did not exit within %g s and is killed", self._process.pid, EXIT_TIMEOUT)
+                self._kill_tree()
+            self._discard()
+
+    def _wait(self, timeout: float) -> None:
+        """Wait for the process to exit. `join` with a timeout would also wait for its forks, which hold its sentinel."""
+        assert self._process is not None
+        end = time.monotonic() + timeout
+        while self._process.is_alive() and time.monotonic() < end:
+            time.sleep(0.005)
+
+    def _kill_tree(self) -> None:
+        if (process := self._process) is not None and process.pid is not None and os.getpid() == self._owner:
+            kill_tree(process.pid)
+            process.kill()  # it may not lead a group yet
+
+    def _discard(self) -> None:
+        """Reap the process, which has exited or been killed."""
         if self._pipe is not None:
             self._pipe.close()
         if self._process is not None:
-            atexit.unregister(self._process.kill)
+            atexit.unregister(self._kill_tree)
             self._process.join()
             self._process.close()
         self._pipe = self._process = None
+        self._exiting = False
 
     def _start_or_release(self, attempt: Attempt) -> Released | None:
         """Start the process if needed. If the system is out of resources, release the job: it is not at fault."""
@@ -107,20 +157,21 @@ class Child:
     def _start(self) -> None:
         """Start the process if needed. It may not be ready yet on return; see `_send`."""
         if self._process is not None and not self._process.is_alive():
-            self.close()
+            self._discard()
         if self._pipe is not None:
             return
         import multiprocessing
 
         context = multiprocessing.get_context("spawn")
         parent_end, child_end = context.Pipe()
-        process = context.Process(target=_serve, args=(child_end,), name="rota-isolated", daemon=True)
+        start_method = multiprocessing.get_start_method(allow_none=True)
+        process = context.Process(target=serve, args=(child_end, start_method), name="rota-isolated", daemon=True)
         try:
             process.start()
         finally:
             child_end.close()
         # The child ignores the SIGTERM that Python sends to daemon processes at exit.
-        atexit.register(process.kill)
+        atexit.register(self._kill_tree)
         self._pipe, self._process = parent_end, process
 
     def _send(self, attempt: Attempt, start_deadline: float) -> End | None:
@@ -179,7 +230,7 @@ class Child:
         """Kill the process and return the outcome: the job's own if it finished first."""
         assert self._pipe is not None
         assert self._process is not None
-        self._process.kill()
+        self._kill_tree()
         self._process.join()
         outcome = None
         try:
@@ -187,14 +238,14 @@ class Child:
                 outcome = self._receive(attempt, on_start)
         except (EOFError, OSError):
             pass
-        self.kill()
+        self._discard()
         return conclude(attempt, end) if outcome is None else outcome
 
     def _died(self, reason: EOFError | OSError) -> Raised:
         if self._process is None:
             cause = f"could not be started: {reason}"
         else:
-            self._process.join(5)
+            self._wait(5)
             cause = _describe_exit(self._process.exitcode)
             self.kill()
         error = ChildDied(f"worker lost: the isolated process {cause}")
@@ -247,90 +298,3 @@ def _describe_exit(code: int | None) -> str:
         return f"was killed by {signal.Signals(-code).name}"
     except ValueError:
         return f"was killed by signal {-code}"
-
-
-SendMessage = Callable[[str, str, object], None]
-"""Sends a message to the worker: its kind, the job's id and a payload."""
-
-
-JobRequest = tuple[TaskSource, Claimed, str, int]
-"""What a process needs to run a job: the task's source, the job, the worker's id and the log level."""
-
-_FORWARDED = frozenset({"progress", "finishing", "result"})
-
-
-class _ForwardingAttempt(Attempt):
-    """An attempt that sends its progress and `finish_within` state to the worker before they take effect."""
-
-    __slots__ = ("_send",)
-
-    def __init__(self, job: Claimed, task: Task[..., Any, Any], worker: str, send: SendMessage) -> None:
-        self._send = send
-        super().__init__(job, task, worker)
-
-    def __setattr__(self, name: str, value: object) -> None:
-        super().__setattr__(name, value)
-        if name in _FORWARDED and value:
-            self._send(name, self.job.id, value)
-
-
-def _serve(pipe: Connection[Any, Any]) -> None:
-    """The child's main function."""
-    from multiprocessing.reduction import ForkingPickler
-
-    for number in (signal.SIGINT, signal.SIGTERM):
-        signal.signal(number, _ignore_signal)
-    threading.Thread(target=_exit_with_parent, name="rota-parent-watch", daemon=True).start()
-    send_lock = threading.Lock()  # several threads of a task may report progress at once
-
-    def send(kind: str, job: str, payload: object) -> None:
-        data = ForkingPickler.dumps((kind, job, payload))  # outside the lock: pickling may run finalizers that log
-        with send_lock:
-            pipe.send_bytes(data)
-
-    forwarder = Forwarder(lambda job, data: send("log", job, data))
-    while True:
-        try:
-            send("ready", "", None)
-            request: JobRequest = pipe.recv()
-        except (EOFError, OSError):
-            return
-        _perform(request, send, forwarder)
-
-
-def _perform(request: JobRequest, send: SendMessage, forwarder: Forwarder) -> None:
-    source, job, worker, level = request
-    try:
-        task = load_task(source)
-        forwarder.set_job(job.id, level)
-        if source.hooks:
-            load_hooks(task, source.hooks)
-    except BaseException as error:  # noqa: BLE001  # a module may raise anything, or exit
-        send("load_failed", job.id, failure_of(error))
-        return
-    send("started", job.id, None)
-    pid = os.getpid()
-    attempt = _ForwardingAttempt(job, task, worker, send)
-    outcome = perform_blocking(attempt)
-    if os.getpid() != pid:
-        exit_forked_child(job.task, job.id, isinstance(outcome, Succeeded))
-    if attempt.wrapped:
-        send("wrapped", job.id, None)
-    send("ended", job.id, outcome)
-
-
-def _ignore_signal(_number: int, _frame: FrameType | None) -> None:
-    """Ignore Ctrl+C and a supervisor's SIGTERM, which reach the whole process group. The worker decides when a job stops.
-
-    This is a handler, not `SIG_IGN`, because programs that the task starts would inherit `SIG_IGN`.
-    """
-
-
-def _exit_with_parent() -> None:
-    import multiprocessing
-    from multiprocessing.connection import wait
-
-    parent = multiprocessing.parent_process()
-    if parent is not None:
-        wait([parent.sentinel])
-        os._exit(1)

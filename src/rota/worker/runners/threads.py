@@ -11,7 +11,7 @@ from queue import SimpleQueue
 
 from rota._utils.clock import SECOND
 from rota.execution.attempt import Attempt, failed_to_run, perform
-from rota.execution.isolated import Child
+from rota.execution.isolated_pool import ChildPool
 from rota.model import Outcome, Released
 from rota.worker.slots import Slots
 
@@ -33,6 +33,7 @@ class Threads:
         """One entry per thread that is waiting for work or about to. A semaphore would add ten calls to a single job."""
         self._threads: list[threading.Thread] = []
         self._starting = threading.Lock()
+        self._children = ChildPool()
 
     def start(self, attempts: Sequence[Attempt]) -> None:
         """Run these attempts, which have slots."""
@@ -51,11 +52,12 @@ class Threads:
         return True
 
     def close(self) -> None:
-        """Stop the idle threads. A thread that is running a job ends with the process."""
+        """Stop the idle threads and isolated processes. A thread that is running a job ends with the process."""
         with self._starting:
             threads = list(self._threads)
         for _ in threads:
             self._inbox.put(None)
+        self._children.close()
 
     def join(self, timeout: float) -> None:
         """Wait at most `timeout` seconds for the threads to end."""
@@ -85,14 +87,10 @@ class Threads:
                 self._start_attempts([next_attempt])
 
     def _work(self) -> None:
-        process = _Process()
-        try:
-            while (work := self._inbox.get()) is not None:
-                if not self._serve(work if isinstance(work, Attempt) else self._dispatch(work), process):
-                    return
-                self._idle.append(None)
-        finally:
-            process.kill()
+        while (work := self._inbox.get()) is not None:
+            if not self._serve(work if isinstance(work, Attempt) else self._dispatch(work)):
+                return
+            self._idle.append(None)
 
     def _dispatch(self, dispatch: Dispatch) -> Attempt | None:
         """Dispatch until there is a job for this thread and another thread has taken over."""
@@ -100,11 +98,11 @@ class Threads:
             self._release(attempt)
         return attempt
 
-    def _serve(self, attempt: Attempt | None, process: _Process) -> bool:
+    def _serve(self, attempt: Attempt | None) -> bool:
         """Run this attempt and those that inherit its slot. Return false if the slot was reassigned meanwhile."""
         slots = self._slots
         while attempt is not None:
-            if not slots.end(attempt, self._outcome(attempt, process)):
+            if not slots.end(attempt, self._outcome(attempt)):
                 return False
             attempt = slots.next()
             if attempt is not None and attempt.task.on_loop:
@@ -112,28 +110,12 @@ class Threads:
                 return True
         return True
 
-    def _outcome(self, attempt: Attempt, process: _Process) -> Outcome:
+    def _outcome(self, attempt: Attempt) -> Outcome:
         try:
             self._slots.check_lease(attempt)
             if attempt.task.isolated and attempt.start_error is None:
-                return process.child().perform(attempt, self._slots.start_timer)
+                return self._children.perform(attempt, self._slots.start_timer)
             self._slots.start_timer(attempt)
             return perform(attempt)
         except Exception as error:  # noqa: BLE001  # an escaping error would leak the slot and the job
             return failed_to_run(attempt, error)
-
-
-class _Process:
-    """A thread's child process for isolated tasks, created on first use."""
-
-    def __init__(self) -> None:
-        self._child: Child | None = None
-
-    def child(self) -> Child:
-        if self._child is None:
-            self._child = Child()
-        return self._child
-
-    def kill(self) -> None:
-        if self._child is not None:
-            self._child.kill()

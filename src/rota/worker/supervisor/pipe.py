@@ -16,6 +16,8 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Protocol
 
+from rota._utils.signals import install_handler
+
 log = logging.getLogger("rota")
 VARIABLE = "ROTA_SUPERVISED"
 """The environment variable that marks `rota worker` as supervised: its two pipe ends and its name, comma-separated."""
@@ -146,7 +148,7 @@ def _leave_signals_to_the_supervisor() -> None:
     """
     for name in ("SIGINT", "SIGHUP", "SIGBREAK"):
         if hasattr(signal, name):
-            signal.signal(getattr(signal, name), lambda _number, _frame: None)
+            install_handler(getattr(signal, name), lambda _number, _frame: None)
 
 
 def _descriptor(number: int, flags: int) -> int:

@@ -1,0 +1,63 @@
+"""Signal handlers that forked children do not inherit.
+
+A child that kept the worker's SIGTERM handler would survive `Process.terminate()`, and `with Pool():` would wait forever.
+"""
+
+from __future__ import annotations
+
+import os
+import signal
+import threading
+from collections.abc import Callable
+from types import FrameType
+from typing import Any
+
+Handler = Callable[[int, FrameType | None], object]
+
+_installed: dict[int, tuple[Handler, Any]] = {}
+"""For each signal, the handler installed here and the program's own."""
+_job_checks: list[Callable[[], object]] = []
+_forking = threading.local()
+
+
+def install_handler(number: int, handler: Handler) -> Any:
+    """Like `signal.signal`, except that a forked child gets the program's own handler back."""
+    previous = signal.signal(number, handler)
+    ours, original = _installed.get(number, (None, None))
+    _installed[number] = (handler, original if previous is ours else previous)
+    return previous
+
+
+def reset_sigterm_in_forks(in_job: Callable[[], object]) -> None:
+    """Give SIGTERM its default action in children forked while `in_job()` is true, if a server's handler is installed."""
+    _job_checks[:] = [in_job]
+
+
+def _block() -> None:
+    """Hold signals across the fork: Python discards those that reach a child before its fork hooks have run."""
+    numbers = {*_installed, *([signal.SIGTERM] if _job_checks else [])}
+    _forking.blocked = numbers and numbers.difference(signal.pthread_sigmask(signal.SIG_BLOCK, numbers))
+
+
+def _unblock() -> None:
+    if blocked := vars(_forking).pop("blocked", None):
+        signal.pthread_sigmask(signal.SIG_UNBLOCK, blocked)
+
+
+def _reset() -> None:
+    try:
+        if any(in_job() for in_job in _job_checks):
+            signal.set_wakeup_fd(-1)  # or the server's event loop would take the child's signals for its own
+            if callable(signal.getsignal(signal.SIGTERM)):
+                signal.signal(signal.SIGTERM, signal.SIG_DFL)
+        for number, (ours, original) in _installed.items():
+            if signal.getsignal(number) is ours:
+                signal.signal(number, signal.SIG_DFL if original is None else original)
+        _installed.clear()
+        _job_checks.clear()
+    finally:
+        _unblock()
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(before=_block, after_in_parent=_unblock, after_in_child=_reset)

@@ -1,0 +1,115 @@
+"""The main function of an isolated process, which runs the jobs that `isolated.Child` sends it."""
+
+from __future__ import annotations
+
+import os
+import signal
+import threading
+from collections.abc import Callable
+from types import FrameType
+from typing import TYPE_CHECKING, Any
+
+from rota._utils.fork import exit_forked_child
+from rota._utils.signals import install_handler
+from rota.codec import failure_of
+from rota.execution.attempt import Attempt, perform_blocking
+from rota.execution.log_relay import Forwarder
+from rota.execution.process_tree import lead_tree
+from rota.execution.task_loader import TaskSource, load_hooks, load_task
+from rota.model import Claimed, Succeeded
+from rota.tasks.task import Task
+
+if TYPE_CHECKING:  # multiprocessing is imported only for isolated tasks
+    from multiprocessing.connection import Connection
+
+SendMessage = Callable[[str, str, object], None]
+"""Sends a message to the worker: its kind, the job's id and a payload."""
+
+
+JobRequest = tuple[TaskSource, Claimed, str, int]
+"""What a process needs to run a job: the task's source, the job, the worker's id and the log level."""
+
+_FORWARDED = frozenset({"progress", "finishing", "result"})
+
+
+class _ForwardingAttempt(Attempt):
+    """An attempt that sends its progress and `finish_within` state to the worker before they take effect."""
+
+    __slots__ = ("_send",)
+
+    def __init__(self, job: Claimed, task: Task[..., Any, Any], worker: str, send: SendMessage) -> None:
+        self._send = send
+        super().__init__(job, task, worker)
+
+    def __setattr__(self, name: str, value: object) -> None:
+        super().__setattr__(name, value)
+        if name in _FORWARDED and value:
+            self._send(name, self.job.id, value)
+
+
+def serve(pipe: Connection[Any, Any], start_method: str | None) -> None:
+    """Run jobs until the worker sends `None`. `start_method` is the worker's default for `multiprocessing`."""
+    import multiprocessing
+    from multiprocessing.reduction import ForkingPickler
+
+    for number in (signal.SIGINT, signal.SIGTERM):
+        install_handler(number, _ignore_signal)
+    lead_tree()
+    multiprocessing.current_process().daemon = False  # a daemon may not have children
+    multiprocessing.set_start_method(None, force=True)  # the app may set it on import, which works only once
+    send_lock = threading.Lock()  # several threads of a task may report progress at once
+
+    def send(kind: str, job: str, payload: object) -> None:
+        data = ForkingPickler.dumps((kind, job, payload))  # outside the lock: pickling may run finalizers that log
+        with send_lock:
+            pipe.send_bytes(data)
+
+    forwarder = Forwarder(lambda job, data: send("log", job, data))
+    while True:
+        try:
+            send("ready", "", None)
+            request: JobRequest | None = pipe.recv()
+        except (EOFError, OSError):
+            break
+        if request is None:
+            break
+        _perform(request, send, forwarder, start_method)
+    _stop_executors()
+
+
+def _stop_executors() -> None:
+    """Shut down executors as Python does at exit. `multiprocessing` would first wait for their processes, forever."""
+    if (shutdown := getattr(threading, "_shutdown", None)) is not None:
+        shutdown()
+
+
+def _perform(request: JobRequest, send: SendMessage, forwarder: Forwarder, start_method: str | None) -> None:
+    import multiprocessing
+
+    source, job, worker, level = request
+    try:
+        task = load_task(source)
+        forwarder.set_job(job.id, level)
+        if source.hooks:
+            load_hooks(task, source.hooks)
+    except BaseException as error:  # noqa: BLE001  # a module may raise anything, or exit
+        send("load_failed", job.id, failure_of(error))
+        return
+    if multiprocessing.get_start_method(allow_none=True) is None:
+        multiprocessing.set_start_method(start_method, force=True)
+    send("started", job.id, None)
+    pid = os.getpid()
+    attempt = _ForwardingAttempt(job, task, worker, send)
+    outcome = perform_blocking(attempt)
+    if os.getpid() != pid:
+        exit_forked_child(job.task, job.id, isinstance(outcome, Succeeded))
+    if attempt.wrapped:
+        send("wrapped", job.id, None)
+    send("ended", job.id, outcome)
+
+
+def _ignore_signal(_number: int, _frame: FrameType | None) -> None:
+    """Ignore a signal that a service manager sends to every process. The worker decides when a job stops.
+
+    This is a handler, not `SIG_IGN`, because programs that the task starts would inherit `SIG_IGN`.
+    """
