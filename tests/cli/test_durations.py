@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from rota.cli.params import format_duration, parse_duration
+from rota._utils.durations import parse_duration
+from rota.cli.params import format_duration
 
 
 @pytest.mark.parametrize(
@@ -27,7 +28,7 @@ def test_a_span_is_read(text: str, span: float) -> None:
     assert parse_duration(text) == pytest.approx(span)
 
 
-@pytest.mark.parametrize("text", ["", "s", "-5", "5 minutes", "1h30", "5x", "m5", "1e3", "nan", "inf", "½h", "5m,3s"])
+@pytest.mark.parametrize("text", ["", "s", "-5", "1h30", "5x", "m5", "1e3", "nan", "inf", "½h", "5m,3s"])
 def test_what_is_no_span_is_refused_with_examples(text: str) -> None:
     with pytest.raises(ValueError, match="write 90, 90s, 5m, 1h30m or 2d"):
         parse_duration(text)

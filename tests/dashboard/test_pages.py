@@ -131,7 +131,7 @@ def test_metrics_are_served(client: Client) -> None:
     ("path", "status", "message"),
     [
         ("/jobs?state=done", 400, "state='done'"),
-        ("/jobs?since=yesterday", 400, "enter a time"),
+        ("/jobs?since=yesterday", 400, "is not a timestamp"),
         ("/jobs?since=0001-01-01T00:00%2B10:00", 400, "outside the years"),
         ("/jobs?before=1", 400, "not a job id"),
         ("/jobs?queue=%00", 400, "control characters"),

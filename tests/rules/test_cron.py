@@ -53,7 +53,7 @@ def test_firings_go_by_the_calendar_of_their_zone(case: str) -> None:
         ("@daily", {"zone": "Europe"}, "is unknown"),
         ("@daily", {"zone": "../passwd"}, "is unknown"),
         ("@daily", {"zone": "localtime"}, "can differ between workers"),
-        ("@daily", {"zone": UTC}, "a zone must be a string"),
+        ("@daily", {"zone": 2}, "not a named time zone"),
         ("@daily", {"name": ""}, "a name must be a string"),
         ("@daily", {"catch_up": True}, "not a duration"),
     ],

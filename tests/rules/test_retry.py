@@ -162,8 +162,8 @@ async def coroutine(attempt: int, error: BaseException) -> float:
 
 
 BAD: list[Any] = [
-    "5",
-    b"5",
+    "soon",
+    b"soon",
     -1,
     math.nan,
     [],
@@ -199,7 +199,7 @@ def test_what_cannot_be_a_policy_is_refused_when_it_is_declared(given: Any) -> N
         lambda: Polynomial(jitter=2),
         lambda: Polynomial(jitter=math.nan),
         lambda: Polynomial(cap=math.nan),
-        lambda: Polynomial(plus="2"),  # type: ignore[arg-type]
+        lambda: Polynomial(plus="two"),
         lambda: Exponential(-1),
         lambda: Exponential(factor=0.5),
         lambda: Exponential(factor=math.nan),
@@ -208,7 +208,7 @@ def test_what_cannot_be_a_policy_is_refused_when_it_is_declared(given: Any) -> N
         lambda: Fixed(-1),
         lambda: Fixed(1, jitter=-0.1),
         lambda: Waits(()),
-        lambda: Waits("15"),  # type: ignore[arg-type]
+        lambda: Waits("15"),
         lambda: Waits([1], jitter=1.5),
         lambda: ByError({ValueError: "x"}),
         lambda: ByError({}, otherwise="x"),

@@ -6,10 +6,14 @@ import time
 from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
 
+from rota._utils.durations import parse_duration
 from rota.errors import ConfigError
 
 Micros = int
 """Microseconds: a timestamp counted from the epoch, or a duration."""
+
+Duration = float | timedelta | str
+"""Seconds, a `timedelta`, or text such as `"5min"`."""
 
 Clock = Callable[[], datetime]
 """Returns the current time as an aware `datetime`. Passed as `Rota(clock=…)`, it replaces the store's clock."""
@@ -51,8 +55,8 @@ def to_datetime(micros: Micros) -> datetime:
     return _EPOCH + timedelta(microseconds=micros)
 
 
-def to_duration(length: float | timedelta, name: str) -> Micros:
-    """Convert seconds or a `timedelta` to microseconds, capped at a century.
+def to_duration(length: Duration, name: str) -> Micros:
+    """Convert seconds, a `timedelta` or text such as `"5min"` to microseconds, capped at a century.
 
     Raises `ConfigError`, naming the argument `name`, if the value is negative or not a number.
 
@@ -60,8 +64,13 @@ def to_duration(length: float | timedelta, name: str) -> Micros:
     1500000
     """
     seconds = length.total_seconds() if isinstance(length, timedelta) else length
+    if isinstance(seconds, str):
+        try:
+            seconds = parse_duration(seconds)
+        except ValueError as error:
+            raise ConfigError(f"{name}={error}") from None
     if isinstance(seconds, bool) or not isinstance(seconds, int | float):
-        raise ConfigError(f"{name}={length!r} is not a duration: pass seconds or a timedelta")
+        raise ConfigError(f"{name}={length!r} is not a duration: pass seconds, a timedelta or text such as '5min'")
     if not seconds >= 0:  # also true of NaN
         raise ConfigError(f"{name}={length!r} is negative or not a number: pass zero or more seconds")
     if seconds >= LONGEST / SECOND:

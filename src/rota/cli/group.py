@@ -15,6 +15,7 @@ import click
 
 from rota._utils.version import __version__
 from rota.cli.loader.options import app_or_url_options
+from rota.cli.repeats import repeated_options
 from rota.cli.signals import unblock_signals
 from rota.codec.text import visible
 from rota.errors import RotaError
@@ -61,6 +62,12 @@ class LazyGroup(click.Group):
         module, _, name = _MODULES[cmd_name].partition(":")
         command: click.Command = getattr(import_module(module), name)
         return command
+
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        if not ctx.resilient_parsing and "ROTA_SUPERVISED" not in os.environ:  # the supervisor has warned
+            for name in repeated_options(self, args):
+                click.echo(f"rota: warning: {name} takes one value but is repeated; only the last is used", err=True)
+        return super().parse_args(ctx, args)
 
     def invoke(self, ctx: click.Context) -> Any:
         try:

@@ -3,37 +3,39 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable
 from datetime import datetime
 
 import click
 
+from rota._utils.clock import SECOND, Duration, to_duration
+from rota._utils.text import trim
+from rota.errors import ConfigError
+from rota.rules.times import parse_time
+
 _TIME_UNITS = {"w": 604_800.0, "d": 86_400.0, "h": 3_600.0, "m": 60.0, "s": 1.0, "ms": 0.001}
-_DURATION_PART = re.compile(r"(\d+(?:\.\d+)?)\s*(ms|[wdhms])")
 
-_SIZE_UNITS = {"": 1, "k": 1_000, "m": 1_000**2, "g": 1_000**3, "ki": 1_024, "mi": 1_024**2, "gi": 1_024**3}
-_SIZE = re.compile(r"(\d+(?:\.\d+)?)\s*([kmg]i?)?b?", re.IGNORECASE)
+_SIZE_UNITS = {"": 1} | {
+    f"{prefix}{binary}": base**power for power, prefix in enumerate("kmgt", 1) for binary, base in (("", 1_000), ("i", 1_024))
+}
+_SIZE = re.compile(r"(\d{1,20}(?:\.\d+)?)\s*([kmgt]i?)?b?", re.IGNORECASE)
 
 
-def duration(text: str) -> float:
-    """Parse a duration option into seconds."""
+def duration(value: Duration) -> float:
+    """Parse a duration option into seconds, at most a century. A default from Django's settings need not be text."""
     try:
-        return parse_duration(text)
-    except ValueError as error:
-        raise click.BadParameter(str(error)) from None
+        return to_duration(value, "") / SECOND
+    except ConfigError as error:
+        raise click.BadParameter(str(error).removeprefix("=")) from None
 
 
-def parse_duration(text: str) -> float:
-    """Parse a duration into seconds. A plain number means seconds. Raises `ValueError` with examples of valid input.
+def comma_separated(values: Iterable[str]) -> list[str]:
+    """Return the distinct items of a repeatable option whose values may be lists.
 
-    >>> parse_duration("1h30m"), parse_duration("90"), parse_duration("250ms")
-    (5400.0, 90.0, 0.25)
+    >>> comma_separated(["mail, reports", "mail", "video"])
+    ['mail', 'reports', 'video']
     """
-    plain = text.strip().lower()
-    if re.fullmatch(r"\d+(\.\d+)?", plain):
-        return float(plain)
-    if not re.fullmatch(rf"({_DURATION_PART.pattern}\s*)+", plain):
-        raise ValueError(f"{text!r} is not a duration: write 90, 90s, 5m, 1h30m or 2d")
-    return sum(float(number) * _TIME_UNITS[unit] for number, unit in _DURATION_PART.findall(plain))
+    return list(dict.fromkeys(item.strip() for value in values for item in value.split(",") if item.strip()))
 
 
 def format_duration(seconds: float) -> str:
@@ -55,24 +57,21 @@ def format_duration(seconds: float) -> str:
     return f"{left}s"
 
 
-def memory_size(text: str) -> int:
+def memory_size(text: str | int) -> int:
     """Parse a memory size option into bytes.
 
     >>> memory_size("512MB"), memory_size("1.5 g"), memory_size("256MiB")
     (512000000, 1500000000, 268435456)
     """
-    found = _SIZE.fullmatch(text.strip())
+    found = _SIZE.fullmatch(trim(str(text)))
     if found is None or not (number := int(float(found[1]) * _SIZE_UNITS[(found[2] or "").lower()])):
         raise click.BadParameter(f"{text!r} is not a memory size: write 512MB, 1.5GB or 256MiB")
     return number
 
 
 def timestamp(text: str) -> datetime:
-    """Parse a timestamp option: ISO 8601 with a time zone."""
+    """Parse a timestamp option, which must have a time zone."""
     try:
-        found = datetime.fromisoformat(text)
-    except ValueError:
-        raise click.BadParameter(f"{text!r} is not a timestamp: write 2030-01-31T09:00+01:00") from None
-    if found.tzinfo is None:
-        raise click.BadParameter(f"{text!r} has no time zone: end it with an offset such as +01:00, or with Z for UTC")
-    return found
+        return parse_time(text)
+    except ConfigError as error:
+        raise click.BadParameter(str(error)) from None

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
+from contextlib import suppress
 from datetime import UTC, datetime
 
 from rota._utils.clock import Micros, to_timestamp
@@ -13,6 +14,7 @@ from rota.codec.json_values import brief
 from rota.errors import ConfigError
 from rota.model import Edit, State
 from rota.rules.options import edit_of
+from rota.rules.times import parse_time
 
 FILTERS = {
     "state": "State",
@@ -33,7 +35,12 @@ STATES: dict[str, tuple[State, ...]] = {state.value: (state,) for state in State
 
 def filters_of(values: Mapping[str, str]) -> dict[str, str]:
     """Return the search parameters that are set."""
-    return {name: values[name] for name in FILTERS if values.get(name)}
+    filters = {name: values[name] for name in FILTERS if values.get(name)}
+    if "state" in filters:
+        filters["state"] = filters["state"].strip().lower()
+        with suppress(ValueError):
+            filters["state"] = State(filters["state"]).value
+    return filters
 
 
 def search_of(filters: Mapping[str, str]) -> Search:
@@ -56,7 +63,8 @@ def search_of(filters: Mapping[str, str]) -> Search:
 
 def edit(values: Mapping[str, str]) -> Edit:
     """Parse the fields of the edit form. Their names differ from the filters', which travel in the same form."""
-    queue, priority, run_at = values.get("new_queue") or None, integer(values, "new_priority"), moment(values, "new_run_at")
+    queue = values.get("new_queue", "").strip() or None
+    priority, run_at = integer(values, "new_priority"), moment(values, "new_run_at")
     if queue is None and priority is None and run_at is None:
         raise ConfigError("nothing to change: enter a queue, a priority or a time")
     return edit_of(queue, priority, None, run_at)
@@ -64,21 +72,20 @@ def edit(values: Mapping[str, str]) -> Edit:
 
 def integer(values: Mapping[str, str], name: str) -> int | None:
     text = values.get(name, "").strip()
-    if text and not re.fullmatch(r"-?[0-9]{1,18}", text):
+    if text and not re.fullmatch(r"[+-]?[0-9]{1,18}", text):
         raise ConfigError(f"{name}={brief(text)}: enter a whole number")
     return int(text) if text else None
 
 
 def moment(values: Mapping[str, str], name: str) -> datetime | None:
-    """Parse an ISO 8601 time. Without an offset it is in UTC."""
+    """Parse a time. Without a time zone it is in UTC."""
     text = values.get(name, "").strip()
     if not text:
         return None
     try:
-        found = datetime.fromisoformat(text)
-    except ValueError:
-        raise ConfigError(f"{name}={brief(text)}: enter a time such as 2030-01-31T09:00") from None
-    return found if found.tzinfo else found.replace(tzinfo=UTC)
+        return parse_time(text, UTC)
+    except ConfigError as error:
+        raise ConfigError(f"{name}={error}") from None
 
 
 def timestamp(values: Mapping[str, str], name: str) -> Micros | None:

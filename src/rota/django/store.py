@@ -9,6 +9,7 @@ from rota.django.database import database_url
 from rota.errors import ConfigError
 from rota.stores.base import Store
 from rota.stores.lazy import LazyStore
+from rota.stores.shared.url import normalize_url
 
 
 class ProjectStore(LazyStore):
@@ -18,18 +19,19 @@ class ProjectStore(LazyStore):
         super().__init__("", config.store)
         self.config = config
         self._assigned_url: str | None = None
+        self._configured_url = normalize_url(config.url or "")
         self._current_url: str | None = None
 
     @property
     def url(self) -> str:
-        url = self._assigned_url or self.config.url
+        url = self._assigned_url or self._configured_url
         if not url and not self.config.in_database:
             raise ConfigError(f"{self.config.where('url')} is not a URL: set it to one, or remove it to use the database")
         return url or database_url(self.config.database)
 
     @url.setter
     def url(self, url: str) -> None:
-        self._assigned_url = url
+        self._assigned_url = normalize_url(url)
 
     @property
     def is_derived(self) -> bool:
@@ -46,6 +48,7 @@ class ProjectStore(LazyStore):
         if config.store != self.config.store:
             self.close()
         self.config, self._options = config, config.store
+        self._configured_url = normalize_url(config.url or "")
 
     def open(self) -> Store:
         self._follow_settings()

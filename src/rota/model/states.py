@@ -21,6 +21,12 @@ class State(StrEnum):
     FAILED = "failed"
     CANCELLED = "cancelled"
 
+    @classmethod
+    def _missing_(cls, value: object) -> State | None:
+        """Accept a name in any case, and the spelling `canceled`."""
+        name = value.strip().upper() if isinstance(value, str) else ""
+        return cls.__members__.get("CANCELLED" if name == "CANCELED" else name)
+
     @property
     def final(self) -> bool:
         """Whether a job in this state is finished. Only a manual retry runs it again."""

@@ -11,6 +11,8 @@ from typing import assert_never
 from msgspec import Struct
 
 from rota._utils.clock import LONGEST, SECOND, Micros
+from rota._utils.durations import UNITS
+from rota._utils.text import trim
 from rota.codec.json_values import brief
 from rota.errors import ConfigError
 from rota.rules.options import MAX_INT32
@@ -73,7 +75,7 @@ def read_concurrency(given: object, label: str | None = None) -> Concurrency:
     rota.errors.ConfigError: concurrency=0: from 1 to 2147483647 jobs may run at once; to run none, pause their queue
     """
     label = label or f"concurrency={brief(given)}"
-    if isinstance(given, str) and _RATE.fullmatch(given):
+    if isinstance(given, str) and _RATE.fullmatch(trim(given)):
         raise ConfigError(f"{label} is a rate, not a concurrency limit: pass rate={brief(given)}")
     if isinstance(given, bool) or not isinstance(given, int):
         raise ConfigError(f"{label}: a concurrency limit must be a whole number, for example 2")
@@ -85,25 +87,27 @@ def read_concurrency(given: object, label: str | None = None) -> Concurrency:
 def read_rate(given: object, label: str | None = None) -> Rate:
     """Parse a rate such as `"10/m"`. Raises `ConfigError`, naming the option as `label`.
 
-    Both numbers are integers. The unit is a letter or a name, and is case-insensitive.
+    The unit is that of a duration, in any case. A rate with a fraction is converted to whole numbers.
 
     >>> read_rate("5/2 minutes").interval
     24000000
+    >>> print(read_rate("10 per minute"), read_rate("0.5/s"))
+    10/m 1/2s
     """
     label = label or f"rate={brief(given)}"
     if isinstance(given, int | float) and not isinstance(given, bool):
         raise ConfigError(f"{label} has no period: write, for example, '10/m' for ten starts a minute")
-    found = _RATE.fullmatch(given) if isinstance(given, str) else None
-    unit = None if found is None else _UNITS.get(found[3].lower())
+    found = _RATE.fullmatch(trim(given)) if isinstance(given, str) else None
+    unit = None if found is None else UNITS.get(found[3].lower())
     if found is None or unit is None:
+        comma = " without a comma in a number" if isinstance(given, str) and re.search(r"\d,\d", given) else ""
         raise ConfigError(
-            f"{label} is not a valid rate: write starts per period, in whole numbers, for example '10/m' or '1/30s'; "
-            "the units are s, m, h and d, or seconds, minutes, hours and days"
+            f"{label} is not a valid rate: write starts per period{comma}, for example '10/m' or '1/30s'; "
+            "the units are s, m, h, d and w, or seconds, minutes, hours, days and weeks"
         )
-    starts, multiple = int(found[1]), int(found[2] or 1)
-    if not starts or not multiple:
-        raise ConfigError(f"{label}: both numbers must be 1 or more; to run no jobs, pause their queue")
-    rate = Rate(starts, multiple * unit)
+    rate = _whole_rate(found[1], found[2] or "1", unit)
+    if rate is None:
+        raise ConfigError(f"{label}: both numbers must be more than 0; to run no jobs, pause their queue")
     if rate.starts > rate.period:
         raise ConfigError(
             f"{label} is too fast: the maximum is one start a microsecond, '1000000/s'; leave the rate out for no limit"
@@ -141,12 +145,26 @@ def describe_size(size: Size) -> str:
             assert_never(size)
 
 
+def _whole_rate(count: str, multiple: str, unit_millis: int) -> Rate | None:
+    """Return the rate in whole starts and seconds, or `None` if a number is zero."""
+    from fractions import Fraction  # slow to import
+
+    starts, seconds = Fraction(count), Fraction(multiple) * unit_millis / 1000
+    if not starts or not seconds:
+        return None
+    if starts.denominator == seconds.denominator == 1:
+        return Rate(int(starts), int(seconds) * SECOND)
+    frequency = starts / seconds
+    if frequency * _MAX_DENOMINATOR > 1:
+        frequency = frequency.limit_denominator(_MAX_DENOMINATOR)  # 0.3333333333333333 is a third
+    return Rate(frequency.numerator, frequency.denominator * SECOND)
+
+
+_MAX_DENOMINATOR = 10**8
 _LONGEST_FIRST = (("d", _DAY), ("h", _HOUR), ("m", _MINUTE), ("s", SECOND))
-_UNITS: dict[str, Micros] = {
-    **dict.fromkeys(("s", "sec", "secs", "second", "seconds"), SECOND),
-    **dict.fromkeys(("m", "min", "mins", "minute", "minutes"), _MINUTE),
-    **dict.fromkeys(("h", "hr", "hrs", "hour", "hours"), _HOUR),
-    **dict.fromkeys(("d", "day", "days"), _DAY),
-}
 _NUMBER = re.compile(r"\s*[+-]?[0-9]{1,15}\s*", re.ASCII)
-_RATE = re.compile(r"\s*([0-9]{1,15})\s*/\s*([0-9]{1,15})?\s*([a-z]+)\s*", re.IGNORECASE | re.ASCII)
+_DECIMAL = r"[0-9]{1,15}(?:\.[0-9]{1,20})?|\.[0-9]{1,20}"
+_RATE = re.compile(
+    rf"({_DECIMAL})\s*(?:(?:jobs?|tasks?|calls?|requests?|reqs?|times?)\s*)?(?:/|(?:per|an?|every)\s)\s*({_DECIMAL})?\s*([a-z]+)",
+    re.IGNORECASE,
+)

@@ -35,10 +35,10 @@ class Limit:
     Raises `ConfigError` for an invalid size, key or name.
 
     >>> limit = Limit(2, key=lambda tenant_id: tenant_id, name="reports")
-    >>> Limit("10 a minute", name="partner")
+    >>> Limit("often", name="partner")
     Traceback (most recent call last):
-    rota.errors.ConfigError: Limit('10 a minute') is not a valid rate: write starts per period, in whole numbers, \
-for example '10/m' or '1/30s'; the units are s, m, h and d, or seconds, minutes, hours and days
+    rota.errors.ConfigError: Limit('often') is not a valid rate: write starts per period, \
+for example '10/m' or '1/30s'; the units are s, m, h, d and w, or seconds, minutes, hours, days and weeks
     """
 
     size: int | str

@@ -7,13 +7,12 @@ microseconds, or `None` for no retry. No delay exceeds the policy's cap, or a ce
 from __future__ import annotations
 
 from dataclasses import KW_ONLY, dataclass
-from datetime import timedelta
 from typing import Protocol
 
 from rota._utils.clock import LONGEST, SECOND, Micros, to_duration
+from rota._utils.clock import Duration as Duration
 from rota.errors import ConfigError, RotaError
 
-Duration = float | timedelta
 MONTH = 30 * 86_400.0
 
 
@@ -71,7 +70,7 @@ def jittered(seconds: float, jitter: float, dice: float, cap: float = LONGEST / 
 
 
 def in_seconds(length: Duration) -> float:
-    return length.total_seconds() if isinstance(length, timedelta) else length
+    return length if isinstance(length, int | float) else to_duration(length, "wait") / SECOND
 
 
 def check_durations(policy: str, **numbers: Duration) -> None:

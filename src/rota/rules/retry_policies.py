@@ -172,7 +172,7 @@ class FunctionPolicy:
 def policy_of(given: object) -> RetryPolicy:
     """The policy meant by what is given as `retry=`.
 
-    A policy, a number of seconds or a `timedelta`, a list of them, a dict by class of exceptions, a function of
+    A policy, a duration, a list of them, a dict by class of exceptions, a function of
     `(attempt, error)`, `None` or `False` for no retries, `True` for the default. Raises `ConfigError` for anything else.
 
     >>> policy_of([1, 5, 30])
@@ -186,6 +186,9 @@ def policy_of(given: object) -> RetryPolicy:
         case True:
             return DEFAULT
         case int() | float() | timedelta():
+            return Fixed(given)
+        case str():
+            to_duration(given, "retry")
             return Fixed(given)
         case list() | tuple():
             return Waits(given)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from contextlib import suppress
 from datetime import timedelta
 
 from msgspec import Struct
@@ -47,10 +48,15 @@ def ages(keep: Mapping[str, float | timedelta | None]) -> dict[State, Micros]:
 
     Raises `ConfigError` for a name that is not a final state.
     """
-    for name in keep:
-        if name not in FINAL:
-            raise ConfigError(f"{name!r} is not a final state: use {', '.join(sorted(FINAL))}, for example purge(failed=86400)")
-    return {State(state): to_duration(age, state) for state, age in keep.items() if age is not None}
+    states = {name: _final_state(name) for name in keep}
+    return {states[name]: to_duration(age, name) for name, age in keep.items() if age is not None}
+
+
+def _final_state(name: str) -> State:
+    with suppress(ValueError):
+        if State(name).final:
+            return State(name)
+    raise ConfigError(f"{name!r} is not a final state: use {', '.join(sorted(FINAL))}, for example purge(failed=86400)")
 
 
 def check_lease(lease: float | timedelta) -> Micros:

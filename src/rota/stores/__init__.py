@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable
 from importlib import import_module
 from typing import Any
@@ -10,6 +9,7 @@ from typing import Any
 from rota._utils.redaction import redact
 from rota.errors import ConfigError, DriverMissing, StoreUnavailable
 from rota.stores.base import Limits, Store, WorkerChannel
+from rota.stores.shared.url import normalize_url, scheme_of, split_sqlite_options
 
 Line = WorkerChannel
 
@@ -28,7 +28,6 @@ _BUILT_IN = {
     },
 }
 
-_SCHEME = re.compile(r"[a-z0-9_+.-]+(?=:)", re.IGNORECASE)
 _TRIAL_TIMEOUT = 1.0
 """Seconds to wait for a locked SQLite file when the caller may be holding the lock."""
 _EXTRAS = {
@@ -45,9 +44,12 @@ def open_store(url: str, **options: object) -> Store:
 
     Raises `ConfigError` for an unknown scheme or option or an invalid URL, and `DriverMissing` if the driver is not installed.
     """
-    found = _SCHEME.match(url.strip())
-    scheme = found[0].lower() if found else ""
+    url = normalize_url(url)
+    scheme = scheme_of(url)
     opener = _opener(scheme, url)
+    if scheme == "sqlite":
+        url, in_url = split_sqlite_options(url)
+        options = in_url | options
     try:
         return opener(url, **options)
     except ConfigError as error:
@@ -61,7 +63,8 @@ def open_store(url: str, **options: object) -> Store:
 
 def as_it_is(url: str) -> dict[str, Any]:
     """Return options for opening a store by URL alone, without changing any setting that its app may have chosen."""
-    return {"journal": "kept"} if url.strip().lower().startswith("sqlite:") else {}
+    url = normalize_url(url)
+    return {"journal": "kept"} if scheme_of(url) == "sqlite" and "journal" not in split_sqlite_options(url)[1] else {}
 
 
 def try_to_open(url: str, **options: object) -> None:
@@ -101,8 +104,14 @@ def _opener(scheme: str, url: str) -> Callable[..., Store]:
         return found
     plain, plus, _ = scheme.partition("+")
     if plus and plain in _BUILT_IN:
-        raise ConfigError(f"{scheme}:// names a driver, as SQLAlchemy's URLs do: write {plain}://")
+        raise ConfigError(f"{scheme}:// names a driver that Rota does not know: write {plain}://")
     known = ", ".join(f"{name}://" for name in sorted({*_BUILT_IN, *others.names}))
+    if not url:
+        raise ConfigError(f"the store's URL is empty: it must start with one of {known}")
+    if url[0] in "\"'`":
+        raise ConfigError("the store's URL starts with a quote that is not closed: remove it")
+    if url[0] == "$":
+        raise ConfigError("the store's URL starts with $, like a variable that was not expanded: pass the variable's value")
     shown = scheme or redact(url)
     what = "this text, which is not shown because it may contain a password" if shown == "…" else repr(shown)
     raise ConfigError(f"no store is known for {what}: the URL must start with one of {known}")

@@ -11,6 +11,7 @@ from typing import Any
 from rota._utils.fork import in_child
 from rota.stores import open_store, try_to_open
 from rota.stores.base import Store
+from rota.stores.shared.url import normalize_url
 
 
 class LazyStore:
@@ -26,6 +27,14 @@ class LazyStore:
         """A picklable function that loads and returns the app in another process; set by the command line."""
         self._reset_lock()
         in_child(self._reset_lock)
+
+    @property
+    def url(self) -> str:
+        return self._url
+
+    @url.setter
+    def url(self, url: str) -> None:
+        self._url = normalize_url(url)
 
     @property
     def is_open(self) -> bool:

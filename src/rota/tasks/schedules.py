@@ -12,6 +12,7 @@ from rota._utils.ids import new_id
 from rota.errors import ConfigError
 from rota.model import NewJob, ScheduleRow
 from rota.rules.cron import Cron
+from rota.rules.cron_syntax import oversized_step
 from rota.rules.schedules import Advance, advance, differs
 from rota.rules.settings import MAX_PAYLOAD
 from rota.stores.base import Store
@@ -45,6 +46,8 @@ class ScheduleRegistry:
                 f"{job.task} has two schedules named {cron.name!r}: give one another name, "
                 f'with Cron({cron.expression!r}, name="…")'
             )
+        if problem := oversized_step(cron.expression):
+            log.warning("schedule %s of %s: %s; list the times instead", cron.name, job.task, problem)
         self.entries[job.task, cron.name] = Entry(cron, job)
 
     def step(self, store: Store, worker: str, now: Micros | None) -> Micros | None:

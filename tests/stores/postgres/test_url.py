@@ -114,7 +114,9 @@ def test_an_option_of_another_kind_is_refused_by_name(option: str, value: object
         open_store("postgresql://db/shop", **{option: value})
 
 
-@pytest.mark.parametrize(("option", "value"), [("migrate", "false"), ("patience", "30"), ("patience", -1), ("patience", None)])
+@pytest.mark.parametrize(
+    ("option", "value"), [("migrate", "false"), ("patience", "long"), ("patience", -1), ("patience", None)]
+)
 def test_so_is_one_of_sqlite(option: str, value: object) -> None:
     with pytest.raises(ConfigError, match=rf"^{option}="):
         open_store("sqlite:///jobs.db", **{option: value})

@@ -107,7 +107,7 @@ def test_a_url_means_what_it_says(url: str, meant: Address) -> None:
         ("redis://db?schema=x", "'schema' .* is unknown"),
         ("redis://db?timeout=3", r"timeout cannot be set in the Redis URL: .* keyword, as in Rota\(url, timeout=…\)"),
         ("redis://db?ssl_ca_certs=/a", "TLS settings need a TLS connection; write rediss://"),
-        ("rediss://db?ssl_check_hostname=1", "must be true or false"),
+        ("rediss://db?ssl_check_hostname=maybe", "must be true or false"),
         ("rediss://db?ssl_cert_reqs=some", "one of none, optional, required"),
         ("unix://run/redis.sock", "unix:///path/to/socket"),
         ("redis+sentinel://one,two", "names no service: write redis"),

@@ -25,7 +25,7 @@ from rota.rules.health import NAMES
 @click.option("--max-pause", type=duration, help="Report queues paused for longer than this, such as 1d. Default: no limit.")
 @click.option(
     "--ignore",
-    type=click.Choice(NAMES),
+    type=click.Choice(NAMES, case_sensitive=False),
     multiple=True,
     metavar="NAME",
     help="Ignore problems with this name. Can be repeated.",

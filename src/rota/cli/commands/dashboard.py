@@ -29,7 +29,13 @@ PASSWORD_VARIABLE = "ROTA_DASHBOARD_PASSWORD"  # noqa: S105
 @click.option("--trusted-origin", multiple=True, metavar="URL", help="Its origin, if a proxy hides it. Can be repeated.")
 @click.option("--redact", multiple=True, metavar="WORD", help="Also hide values whose key contains this. Can be repeated.")
 @click.option("--max-wait", type=duration, help="Report due jobs that have waited longer than this, such as 5m.")
-@click.option("--ignore", type=click.Choice(NAMES), multiple=True, metavar="NAME", help="Hide problems with this name.")
+@click.option(
+    "--ignore",
+    type=click.Choice(NAMES, case_sensitive=False),
+    multiple=True,
+    metavar="NAME",
+    help="Hide problems with this name.",
+)
 @click.option("--demo", is_flag=True, help="Show a sample shop, with its own workers and a temporary store.")
 @app_or_url_options
 @click.pass_context

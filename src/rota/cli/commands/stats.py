@@ -34,7 +34,11 @@ def _period(text: str) -> float:
 
 
 @click.command(short_help="Show job counts by queue and state, and workers.")
-@click.option("--by", type=click.Choice(["task", "queue"]), help="Show the history of attempts by task or queue instead.")
+@click.option(
+    "--by",
+    type=click.Choice(["task", "queue"], case_sensitive=False),
+    help="Show the history of attempts by task or queue instead.",
+)
 @click.option("--since", type=_period, metavar="DURATION", help="The period for --by, at most 30d.  [default: 24h]")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON.")
 @app_or_url_options

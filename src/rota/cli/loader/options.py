@@ -15,10 +15,12 @@ from msgspec import Struct
 
 from rota._utils.clock import Micros
 from rota._utils.redaction import has_password_setting
+from rota._utils.text import trim
 from rota.app import Rota
 from rota.cli.loader.find_app import find_app
 from rota.errors import StoreError
 from rota.stores import as_it_is, open_store
+from rota.stores.shared.url import normalize_url
 
 F = TypeVar("F", bound=Callable[..., Any])
 
@@ -81,7 +83,7 @@ def app_spec(ctx: click.Context) -> tuple[str, Path]:
     spec = target.app if target.app is not None else os.environ.get("ROTA_APP")
     if spec is None:
         raise click.UsageError("no app given: pass --app module:attribute, for example --app shop.tasks:app, or set ROTA_APP")
-    return spec, _app_dir(target)
+    return trim(spec), _app_dir(target)
 
 
 def open_app(ctx: click.Context) -> Rota:
@@ -96,6 +98,7 @@ def open_app(ctx: click.Context) -> Rota:
         raise click.UsageError(
             "no app or store given: pass --app module:attribute (or ROTA_APP), or --url sqlite:///jobs.db (or ROTA_URL)"
         )
+    url = normalize_url(url)
     return _close_on_exit(ctx, Rota(url, **as_it_is(url)))
 
 
@@ -132,7 +135,7 @@ def require_store(app: Rota) -> None:
 
 def _describe_missing_store(url: str) -> str:
     scheme, _, path = url.partition("://")
-    file = Path(unquote(path[1:]))
+    file = Path(unquote(path[1:].partition("?")[0]))
     nothing = "nothing has been enqueued there yet"
     if scheme == "sqlite" and not file.exists():
         return f"is no SQLite file {file} (from {url}, relative to {Path.cwd()}): {nothing}"

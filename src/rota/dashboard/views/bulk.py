@@ -41,9 +41,14 @@ def confirm(page: Page) -> Response:
     """Show how many jobs an action would change."""
     if not page.can_change:
         raise Forbidden("Viewers have read-only access. Ask for the operator role.")
-    values = page.request.args
+    return _confirmation(page, page.request.args)
+
+
+def _confirmation(page: Page, values: MultiDict[str, str], problem: str | None = None) -> Response:
+    """Render the confirmation form. With a `problem`, it keeps what the user entered."""
     action, filters = _action(values), forms.filters_of(values)
     shown: dict[str, Any] = {"action": action, "filters": filters, "labels": forms.FILTERS, "back": _back(values)}
+    shown |= {"values": values, "problem": problem, "status": 200 if problem is None else 400}
     if values.get("scope") != "all":
         ids = _ids(values)
         jobs = [job for job in page.store.get(ids) if job.state in TRANSITIONS[action]]
@@ -73,7 +78,10 @@ def confirm(page: Page) -> Response:
 def change(page: Page) -> Response:
     values = page.request.form
     action = _action(values)
-    edit = forms.edit(values) if action is Transition.EDIT else None
+    try:
+        edit = forms.edit(values) if action is Transition.EDIT else None
+    except ConfigError as error:
+        return _confirmation(page, values, str(error))
     return (_change_matching if values.get("scope") == "all" else _change_selected)(page, action, edit)
 
 

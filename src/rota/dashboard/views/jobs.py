@@ -9,10 +9,11 @@ import msgspec
 from werkzeug.wrappers import Response
 
 from rota._utils.ids import is_id
-from rota.admin import SearchPage, finished_counts, search_jobs
+from rota.admin import Search, SearchPage, finished_counts, search_jobs
 from rota.admin.explain import explanation
 from rota.dashboard import forms
 from rota.dashboard.page import Page
+from rota.errors import ConfigError
 from rota.model import TRANSITIONS, JobRow, Progress, State, Transition
 from rota.tasks.job import not_found
 
@@ -24,7 +25,12 @@ _MAX_ATTEMPTS = 50
 
 def index(page: Page) -> Response:
     filters = forms.filters_of(page.request.args)
-    search, before = forms.search_of(filters), forms.cursor(page.request.args)
+    try:
+        search, before, problem = forms.search_of(filters), forms.cursor(page.request.args), None
+    except ConfigError as error:
+        search, before, problem = Search(), None, str(error)
+        if filters.get("state") not in forms.STATES:  # the form has no field in which to correct it
+            filters.pop("state", None)
     counts = [*page.counts, *finished_counts(page.store)]
     totals: Counter[str] = Counter()
     for count in counts:
@@ -33,11 +39,14 @@ def index(page: Page) -> Response:
     totals[""] = totals.total()
     totals["waiting"] = totals[State.QUEUED] + totals[State.HELD]
     found = SearchPage([], 0, None)
-    if totals[filters.get("state", "")]:  # otherwise the search could only use up its budget
+    if problem is None and totals[filters.get("state", "")]:  # otherwise the search could only use up its budget
         matches = page.site.redactor.matches
         found = search_jobs(page.store, search, limit=PAGE_SIZE, before=before, match_args=matches, now=page.app.now())
     return page.render(
         "jobs.html",
+        live=problem is None,
+        status=200 if problem is None else 400,
+        problem=problem,
         filters=filters,
         labels=forms.FILTERS,
         found=found,
@@ -45,8 +54,8 @@ def index(page: Page) -> Response:
         states=list(State),
         # Counts by state know only the queue and the task.
         totals=totals if filters.keys() <= {"state", "queue", "task"} else None,
-        queues=sorted({count.queue for count in counts} | ({search.queue} if search.queue else set())),
-        tasks=sorted({count.task for count in counts} | ({search.task} if search.task else set())),
+        queues=sorted({count.queue for count in counts} | ({filters["queue"]} if "queue" in filters else set())),
+        tasks=sorted({count.task for count in counts} | ({filters["task"]} if "task" in filters else set())),
         actions=actions_for(search.filter.states or State),
         progress_of=progress_of,
     )

@@ -10,13 +10,14 @@ from werkzeug.wrappers import Response
 from rota.admin import limit_jobs
 from rota.dashboard import forms
 from rota.dashboard.page import Page
-from rota.errors import NotSupported
+from rota.errors import ConfigError, NotSupported
 
 _MAX_PARTITIONS = 10
 """The most partitions that are listed for one limit. A keyed limit can have one for each customer."""
 
 
-def index(page: Page) -> Response:
+def index(page: Page, problem: str | None = None) -> Response:
+    """Show the limits. With a `problem`, the submitted override form is shown again."""
     limits = [list(partitions) for _, partitions in groupby(page.app.limits(), lambda limit: limit.name)]
     values = page.request.args
     name, key, jobs = values.get("name"), values.get("key", ""), None
@@ -26,13 +27,26 @@ def index(page: Page) -> Response:
             key = keys.get(forms.integer(values, "rank") or 0, "")
         with suppress(NotSupported):
             jobs = limit_jobs(page.store, name, key)
-    return page.render("limits.html", limits=limits, most=_MAX_PARTITIONS, name=name, key=key, jobs=jobs)
+    return page.render(
+        "limits.html",
+        limits=limits,
+        most=_MAX_PARTITIONS,
+        name=name,
+        key=key,
+        jobs=jobs,
+        problem=problem,
+        live=problem is None,
+        status=200 if problem is None else 400,
+    )
 
 
 def override(page: Page) -> Response:
     form = page.request.form
     name, size = form["name"], None if "clear" in form else form["size"].strip()
-    page.app.set_limit(name, size)
+    try:
+        page.app.set_limit(name, size)
+    except ConfigError as error:
+        return index(page, str(error))
     done = f"cleared the override of limit {name!r}" if size is None else f"set limit {name!r} to {size!r}"
     page.audit("override", done)
     return page.redirect("limits", f"{done[0].upper()}{done[1:]}.")

@@ -9,6 +9,7 @@ from urllib.parse import parse_qsl, unquote, urlsplit
 
 from msgspec import Struct
 
+from rota._utils.text import trim
 from rota.errors import ConfigError
 
 TLS = Literal["starttls", "tls", "none"]
@@ -70,7 +71,8 @@ def parse_transport_url(url: str) -> Destination:
     >>> parse_transport_url("smtp://smtp.example.com")
     <Server smtp.example.com:587 tls=starttls>
     """
-    scheme = url.partition(":")[0].lower() if isinstance(url, str) else ""
+    url = trim(url) if isinstance(url, str) else ""
+    scheme = url.partition(":")[0].lower()
     match scheme:
         case "smtp" | "smtps":
             return _server(url, scheme)

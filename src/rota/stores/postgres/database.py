@@ -9,6 +9,7 @@ from typing import TypeVar
 import psycopg
 
 from rota._utils.clock import Micros
+from rota._utils.text import parse_bool
 from rota.errors import ConfigError, SchemaMismatch, StoreError, StoreUnavailable
 from rota.model import Inserted, Lost, Migration, NewJob, StoreHealth, TransferLock
 from rota.stores.base.dialect import Call, Dialect, Params, Row
@@ -26,7 +27,7 @@ from rota.stores.postgres.url import read_url
 from rota.stores.shared import transfer_lock
 from rota.stores.shared.batches import Peekable
 from rota.stores.shared.lifecycle import Once
-from rota.stores.shared.options import flag, integer, text
+from rota.stores.shared.options import MAX_TIMEOUT, flag, integer, text
 from rota.stores.sql import rows
 from rota.stores.sql.database import Connection, Run, Send
 from rota.stores.sql.insert import add, all_inserted, fits_one_statement, key_order, resolve_skipped, restore_order
@@ -55,8 +56,6 @@ _KEEPALIVES = {"keepalives_idle": 30, "keepalives_interval": 10, "keepalives_cou
 
 _CONNECT_TIMEOUT = 5
 _MAX_NAME_BYTES = 63
-_POOLER = {"": None, "true": True, "false": False}
-"""The values of the URL's `pooler` option."""
 
 _RESCUE_LOCK_TIMEOUT = "500ms"
 """How long the rescue of orphaned jobs waits for a lock."""
@@ -90,10 +89,10 @@ def open_postgres(
     parsed = read_url(url)
     name = _schema(text("schema", schema) or parsed.options.get("schema") or "public")
     in_url = parsed.options.get("pooler", "")
-    if in_url not in _POOLER:
+    if in_url and parse_bool(in_url) is None:
         raise ConfigError(f"pooler={in_url!r} in the URL is neither true nor false")
     if pooler is None:
-        pooler = _POOLER[in_url]
+        pooler = parse_bool(in_url)
     else:
         flag("pooler", pooler)
     defaults: dict[str, int | str] = {"connect_timeout": _CONNECT_TIMEOUT, **_KEEPALIVES}
@@ -101,7 +100,7 @@ def open_postgres(
         defaults["target_session_attrs"] = "read-write"
     settings = {key: value for key, value in defaults.items() if key not in parsed.known}
     if connect_timeout is not None:
-        settings["connect_timeout"] = integer("connect_timeout", connect_timeout, least=1)
+        settings["connect_timeout"] = min(integer("connect_timeout", connect_timeout, least=1), MAX_TIMEOUT)
     # Unlike `application_name`, this yields to a name from a service file or the environment.
     settings["fallback_application_name"] = "rota"
     return SqlStore(PostgresDatabase(parsed.redacted, Queries(name), Pool(parsed, settings, pooler, max_size), migrate))

@@ -63,7 +63,7 @@ from rota.stores.redis.repair import Repair
 from rota.stores.redis.url import read_url
 from rota.stores.shared.completion import has_succeeded
 from rota.stores.shared.lifecycle import Once
-from rota.stores.shared.options import flag, integer, number, text
+from rota.stores.shared.options import flag, integer, seconds, text
 
 _PREFIX = "rota"
 
@@ -94,7 +94,7 @@ def open_redis(
         raise ConfigError(
             f"prefix={name!r} is invalid: remove the braces, which mark a cluster hash tag and which Rota adds itself"
         )
-    timeouts = Timeouts(number("connect_timeout", connect_timeout, least=0.001), number("timeout", timeout, least=0.001))
+    timeouts = Timeouts(seconds("connect_timeout", connect_timeout, least=0.001), seconds("timeout", timeout, least=0.001))
     return RedisStore(address.shown, Client(Connections(address, timeouts, max_size), name), migrate)
 
 

@@ -10,6 +10,7 @@ from urllib.parse import unquote
 from msgspec import Struct
 
 from rota._utils.redaction import has_password_setting
+from rota._utils.text import parse_bool
 from rota.errors import ConfigError
 
 _URL_PATTERN = re.compile(
@@ -94,7 +95,7 @@ def read_url(url: str) -> Address:
         db = db or rest or None
     else:
         hosts = (_host(where, _PORT),)
-        db = db or path.removeprefix("/") or None
+        db = db or path.removeprefix("/").removesuffix("/") or None
     return Address(
         shown=_shown(found),
         hosts=hosts,
@@ -127,11 +128,14 @@ def _query(text: str) -> dict[str, str]:
 
 def _tls(name: str, value: str) -> str | bool:
     if name == "ssl_check_hostname":
-        if value not in {"true", "false"}:
+        if (checks := parse_bool(value)) is None:
             raise ConfigError(f"ssl_check_hostname={value!r} in the URL must be true or false")
-        return value == "true"
-    if name == "ssl_cert_reqs" and value not in _CERT_REQS:
-        raise ConfigError(f"ssl_cert_reqs={value!r} in the URL must be one of {', '.join(_CERT_REQS)}")
+        return checks
+    if name == "ssl_cert_reqs":
+        required = value.lower().removeprefix("cert_")  # Celery's URLs have CERT_REQUIRED
+        if required not in _CERT_REQS:
+            raise ConfigError(f"ssl_cert_reqs={value!r} in the URL must be one of {', '.join(_CERT_REQS)}")
+        return required
     return value
 
 

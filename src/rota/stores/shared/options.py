@@ -2,7 +2,13 @@
 
 from __future__ import annotations
 
+from datetime import timedelta
+
+from rota._utils.clock import SECOND, to_duration
 from rota.errors import ConfigError
+
+MAX_TIMEOUT = 2_000_000
+"""Seconds, about 23 days. SQLite and sockets take timeouts as milliseconds in 32 bits."""
 
 
 def flag(name: str, value: object) -> bool:
@@ -19,6 +25,13 @@ def number(name: str, value: object, least: float) -> float:
     if isinstance(value, bool) or not isinstance(value, int | float) or not value >= least:
         raise ConfigError(f"{name}={value!r} is invalid: it must be a number, {least:g} or more")
     return value
+
+
+def seconds(name: str, value: object, least: float) -> float:
+    """Return a timeout in seconds, capped at `MAX_TIMEOUT`. Raises `ConfigError` naming the option."""
+    if isinstance(value, str | timedelta):
+        value = to_duration(value, name) / SECOND
+    return min(number(name, value, least), MAX_TIMEOUT)
 
 
 def integer(name: str, value: object, least: int) -> int:

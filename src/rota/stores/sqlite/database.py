@@ -8,12 +8,12 @@ from pathlib import Path
 from typing import TypeVar, cast
 from urllib.parse import unquote, urlsplit
 
-from rota._utils.clock import Micros, machine_now
+from rota._utils.clock import Duration, Micros, machine_now
 from rota.errors import ConfigError, NotSupported
 from rota.model import ClaimRequest, Inserted, Lost, Migration, NewJob, StoreHealth, StoreWarning, TransferLock
 from rota.stores.base.dialect import Call, Dialect, Params, Row
 from rota.stores.shared.batches import chunked
-from rota.stores.shared.options import flag, number
+from rota.stores.shared.options import flag, seconds
 from rota.stores.sql import migrate as sql_migrate
 from rota.stores.sql import rows
 from rota.stores.sql.database import Connection, Run, Send
@@ -31,7 +31,7 @@ T = TypeVar("T")
 
 
 def open_sqlite(
-    url: str, *, journal: str = "wal", network: str = "warn", migrate: bool = True, patience: float = 30.0
+    url: str, *, journal: str = "wal", network: str = "warn", migrate: bool = True, patience: Duration = 30.0
 ) -> SqlStore:
     """Return the store for `sqlite:///relative.db` or `sqlite:////absolute.db`, without opening the file yet.
 
@@ -46,7 +46,7 @@ def open_sqlite(
     """
     path = _path(url)
     flag("migrate", migrate)
-    number("patience", patience, least=0)
+    patience = seconds("patience", patience, least=0)
     if journal not in {"wal", "delete", "kept"}:
         raise ConfigError(f"journal={journal!r} is invalid: use 'wal', 'delete' or 'kept'")
     if network not in {"warn", "refuse"}:
@@ -244,8 +244,13 @@ def _path(url: str) -> Path:
     except ValueError as error:  # a bracket in the host part
         raise invalid from error
     slashes = url.partition(":")[2].startswith("///")  # with fewer, the path would lose its first letter
+    if slashes and parts.fragment:
+        raise ConfigError("the SQLite URL has a #, which starts a comment or fragment: remove it, or write %23 in a file name")
     if not slashes or parts.netloc or parts.query or parts.fragment or not parts.path.strip("/"):
         raise invalid
     if parts.path == "/:memory:":
         raise ConfigError(f"{url!r} is not supported: for an in-memory store, write memory://")
-    return Path(unquote(parts.path[1:]))
+    path = Path(unquote(parts.path[1:]))
+    if url.endswith(('"', "'")) and url.count(url[-1]) % 2 and not path.exists():
+        raise ConfigError("the SQLite URL ends with a quote that was not opened: remove it")
+    return path

@@ -8,6 +8,7 @@ from typing import Any, TypeVar
 import click
 
 from rota.app import Rota
+from rota.cli.params import comma_separated
 from rota.errors import ConfigError, JobNotFound
 from rota.model import State
 
@@ -31,7 +32,8 @@ def filter_options_with(queue: str) -> Callable[[F], F]:
             [
                 click.option(
                     "--status",
-                    type=click.Choice([state.value for state in State], case_sensitive=False),
+                    metavar=f"[{'|'.join(State)}]",
+                    callback=_statuses,
                     multiple=True,
                     help="Only jobs in this state. Can be repeated.",
                 ),
@@ -44,6 +46,16 @@ def filter_options_with(queue: str) -> Callable[[F], F]:
         return command
 
     return add
+
+
+def _statuses(_ctx: click.Context, _param: click.Parameter, values: tuple[str, ...]) -> tuple[str, ...]:
+    states = []
+    for name in comma_separated(values) or values:  # an empty value must not select every job
+        try:
+            states.append(State(name).value)
+        except ValueError:
+            raise click.BadParameter(f"{name!r} is not one of {', '.join(repr(state.value) for state in State)}.") from None
+    return tuple(states)
 
 
 def given_filters(ctx: click.Context) -> dict[str, Any]:

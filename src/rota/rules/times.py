@@ -1,0 +1,111 @@
+"""Parses time zones, and times written as text."""
+
+from __future__ import annotations
+
+import re
+from contextlib import suppress
+from datetime import UTC, datetime, timedelta, timezone, tzinfo
+from zoneinfo import ZoneInfo, available_timezones
+
+from rota._utils.text import trim
+from rota.codec.json_values import brief
+from rota.errors import ConfigError
+
+_TIME = re.compile(
+    r"(?P<date>\d{4}-?(?:\d\d-?\d\d|W\d\d-?\d))"
+    r"(?:(?:[T_-]|,?\s+)(?P<time>\d\d?(?::\d\d(?::\d\d(?:[.,]\d+)?)?)?|\d{4}|\d{6}(?:[.,]\d+)?)(?:\s*(?P<half>[ap]m))?"
+    r"\s*(?:(?:UTC|GMT)?(?P<offset>[+-]\d\d?(?::\d\d(?::\d\d)?)?|[+-]\d{4}))?)?"
+    r"\s*\[?(?P<zone>[a-z][\w/+-]*)?\]?",
+    re.IGNORECASE | re.ASCII,
+)
+_EXAMPLE = "write 2030-01-31T09:00+01:00 or 2030-01-31 09:00 Europe/Berlin"
+
+
+def parse_time(text: str, default_zone: tzinfo | None = None) -> datetime:
+    """Parse an ISO 8601 time with an offset or the name of a time zone. Raises `ConfigError` with the cause.
+
+    >>> print(parse_time("2030-01-31 9:00 Europe/Berlin"), parse_time("2030-01-31 09:00 utc"))
+    2030-01-31 09:00:00+01:00 2030-01-31 09:00:00+00:00
+    """
+    plain = trim(text)
+    found = _TIME.fullmatch(plain)
+    if found is None:
+        unordered = re.match(r"\d\d?[/.-]\d\d?[/.-]\d", plain)
+        cause = " (the order of day and month is ambiguous)" if unordered else ""
+        raise ConfigError(f"{brief(text)} is not a timestamp{cause}: {_EXAMPLE}")
+    try:
+        clock, offset = _padded(found["time"] or "00"), found["offset"] or ""
+        moment = datetime.fromisoformat(f"{found['date'].upper()}T{clock}{offset[:1]}{_padded(offset[1:])}")
+        if found["half"]:
+            if not 1 <= moment.hour <= 12:
+                raise ValueError("with am or pm, the hour must be in 1..12")
+            moment = moment.replace(hour=moment.hour % 12 + (12 if found["half"].lower() == "pm" else 0))
+    except ValueError as error:
+        raise ConfigError(f"{brief(text)} is not a timestamp ({error}): {_EXAMPLE}") from None
+    if moment.tzinfo is not None:
+        return moment
+    if found["zone"]:
+        return _in_zone(moment, found["zone"], text)
+    if default_zone is None:
+        raise ConfigError(
+            f"{brief(text)} has no time zone: end it with an offset such as +01:00, a name such as Europe/Berlin, or Z for UTC"
+        )
+    return moment.replace(tzinfo=default_zone)
+
+
+def zone_name(zone: str | tzinfo) -> str:
+    """Return the IANA name of a time zone, given as an object or as a name in any case. Raises `ConfigError`.
+
+    >>> zone_name("utc"), zone_name("america/new york"), zone_name(ZoneInfo("Europe/Berlin"))
+    ('UTC', 'America/New_York', 'Europe/Berlin')
+    """
+    if isinstance(zone, timezone) and zone.utcoffset(None) == timedelta(0):
+        return "UTC"
+    given = zone if isinstance(zone, str) else getattr(zone, "key", None) or getattr(zone, "zone", None)  # pytz has `zone`
+    if not isinstance(given, str):
+        raise ConfigError(f"zone={brief(zone)} is not a named time zone: pass a name such as 'Europe/Berlin', or a ZoneInfo")
+    name = trim(given)
+    if name.upper() in ("UTC", "Z"):
+        return "UTC"
+    with suppress(ConfigError):
+        load_zone(name)
+        return name
+    known = {each.lower(): each for each in available_timezones()}
+    wanted = name.lower().replace(" ", "_")
+    if wanted not in known:
+        if re.fullmatch(r"(utc|gmt)?_?[+-][\d:]+", wanted):
+            raise ConfigError(
+                f"zone={brief(zone)} is an offset, which ignores daylight saving time: use a name such as 'Europe/Berlin'"
+            )
+        if cities := sorted(each for key, each in known.items() if key.endswith(f"/{wanted}")):
+            raise ConfigError(f"zone={brief(zone)} is unknown: did you mean {cities[0]!r}?")
+    name = known.get(wanted, name)
+    load_zone(name)
+    return name
+
+
+def load_zone(name: str) -> tzinfo:
+    """Return the time zone with exactly this name. Raises `ConfigError`."""
+    if name == "UTC":  # needs no time zone database
+        return UTC
+    if name == "localtime":
+        raise ConfigError("zone='localtime' can differ between workers: name a time zone such as 'Europe/Berlin'")
+    try:
+        return ZoneInfo(name)
+    except (KeyError, ValueError, OSError):
+        raise ConfigError(
+            f"zone={brief(name)} is unknown: use a name such as 'Europe/Berlin'; install tzdata if the system has no time zones"
+        ) from None
+
+
+def _padded(clock: str) -> str:
+    return f"0{clock}" if len(clock.partition(":")[0]) == 1 else clock
+
+
+def _in_zone(moment: datetime, name: str, text: str) -> datetime:
+    if "/" not in name and name.upper() not in ("UTC", "GMT", "Z"):  # in summer, people who write EST or CET mean either
+        raise ConfigError(f"{brief(text)} ends in {name!r}, which is not an offset or a time zone's full name: {_EXAMPLE}")
+    local = moment.replace(tzinfo=load_zone(zone_name(name)) if "/" in name else UTC)
+    if local.utcoffset() != local.replace(fold=1).utcoffset():
+        raise ConfigError(f"{brief(text)} is skipped or repeated when the clocks change: give an offset such as +01:00")
+    return local

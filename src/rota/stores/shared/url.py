@@ -1,0 +1,103 @@
+"""Rewrites store URLs as people and other libraries write them into Rota's own form."""
+
+from __future__ import annotations
+
+import logging
+import re
+from pathlib import Path
+from urllib.parse import parse_qsl, quote, unquote
+
+from rota._utils.text import parse_bool, trim
+from rota.errors import ConfigError
+
+log = logging.getLogger("rota")
+
+_SCHEME = re.compile(r"[a-z0-9_+.-]+(?=:)", re.IGNORECASE)
+_NATIVE = ("sqlite", "postgresql", "postgres", "memory")
+_FOREIGN = {
+    "sqlite": re.compile(r"(db\+|sqla\+)?sqlite3?(\+(aiosqlite|pysqlite))?"),
+    "postgresql": re.compile(r"(db\+|sqla\+)?(postgres(ql)?|postgis|pgsql)(\+(psycopg\w*|asyncpg|aiopg|pg8000))?"),
+}
+"""The schemes of SQLAlchemy, Celery and dj-database-url."""
+
+_SQLITE_OPTIONS = ("timeout", "patience", "journal", "network", "migrate")
+_WITHOUT_EFFECT = re.compile(r"check_same_thread=\w+|mode=rwc|cache=private|uri=false", re.IGNORECASE)
+"""Options of other SQLite clients that describe what Rota does anyway."""
+
+
+def normalize_url(url: str) -> str:
+    """Remove stray white space, quotes and the name of a driver. Never raises: the store reports an invalid URL.
+
+    >>> normalize_url(' "postgresql+asyncpg://db/shop?ssl=require" ')
+    'postgresql://db/shop?sslmode=require'
+    """
+    plain = trim(url)
+    scheme = scheme_of(plain)
+    rest = plain[len(scheme) :]
+    if scheme not in _NATIVE:
+        native = next((name for name, pattern in _FOREIGN.items() if pattern.fullmatch(scheme)), None)
+        if native is None or _is_registered(scheme):
+            return plain
+        if scheme.endswith("+asyncpg"):
+            rest = re.sub(r"(?<=[?&])ssl=(?=(disable|allow|prefer|require|verify-ca|verify-full)(&|$))", "sslmode=", rest)
+        scheme = native
+    if scheme == "sqlite" and rest.startswith(":///"):
+        return _sqlite_url(rest.removeprefix(":///"), url)
+    return scheme + rest
+
+
+def scheme_of(url: str) -> str:
+    """Return a URL's scheme in lower case, or an empty string."""
+    found = _SCHEME.match(url)
+    return found[0].lower() if found else ""
+
+
+def split_sqlite_options(url: str) -> tuple[str, dict[str, object]]:
+    """Return a SQLite URL without its query, and the query as store options. Raises `ConfigError` for an unknown option.
+
+    >>> split_sqlite_options("sqlite:///jobs.db?timeout=20&check_same_thread=False")
+    ('sqlite:///jobs.db', {'patience': '20'})
+    """
+    base, _, query = url.partition("?")
+    options: dict[str, object] = {}
+    for name, value in parse_qsl(query, keep_blank_values=True):
+        if name == "migrate":
+            options[name] = value if parse_bool(value) is None else parse_bool(value)
+        elif name in _SQLITE_OPTIONS:
+            options["patience" if name == "timeout" else name] = value.lower()
+        elif not _WITHOUT_EFFECT.fullmatch(f"{name}={value}"):
+            shown = f"the option {name!r}" if name.isidentifier() and "=" in query else "text after the ?"
+            raise ConfigError(
+                f"the SQLite URL has {shown}, which Rota does not support: the options are {', '.join(_SQLITE_OPTIONS)}; "
+                "write a ? in a file name as %3F"
+            )
+    return base, options
+
+
+def _sqlite_url(rest: str, given: str) -> str:
+    typed, mark, query = rest.partition("?")
+    if not mark and given.lstrip().lower().startswith("sqlite:///"):
+        typed = re.sub("[\t\r\n]", "", given.partition(":///")[2])
+    path = typed.strip()
+    if path != typed and _exists(unquote(typed)):  # it may hold jobs
+        log.warning("the name of the SQLite file %r has stray white space: rename the file and correct the URL", typed)
+        path = re.sub(r"\s", lambda blank: quote(blank[0]), typed)
+    elif path.startswith("~/") and not _exists("~"):
+        path = quote(str(Path.home())) + path[1:]
+    else:
+        path = trim(path) if not _exists(unquote(path)) else path
+    return f"sqlite:///{path}{mark}{query}"
+
+
+def _exists(path: str) -> bool:
+    try:
+        return Path(path).exists()
+    except OSError:
+        return False
+
+
+def _is_registered(scheme: str) -> bool:
+    """Return whether a third-party store has this scheme."""
+    from importlib.metadata import entry_points  # slow to import
+
+    return scheme in entry_points(group="rota.stores").names

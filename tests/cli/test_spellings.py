@@ -1,0 +1,34 @@
+"""Option values as people type them, and repeated options."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+
+import pytest
+
+from cli.conftest import Call, Shop
+from rota.cli.params import duration, memory_size
+
+pytestmark = pytest.mark.parametrize("url", ["sqlite"], indirect=True)
+
+
+def test_statuses_in_any_case_and_in_lists(shop: Shop, call: Call) -> None:
+    listing = call("jobs", "--status", "FAILED, canceled", "--json")
+    assert listing == call("jobs", "--status", "failed", "--status", "cancelled", "--json")
+    assert (shop.cancelled.id in listing, shop.waiting.id in listing) == (True, False)
+
+
+def test_an_empty_status_does_not_select_every_job(shop: Shop, call: Call) -> None:
+    call("jobs", "--status", "", status=2)
+
+
+def test_a_repeated_option_with_one_value_is_warned_about(shop: Shop, call: Call) -> None:
+    result = call.result("jobs", "retry", "--queue", "mail", "--queue=bills", "--status", "failed", "--dry-run")
+    assert result.exit_code == 0
+    assert "warning: --queue takes one value but is repeated; only the last is used" in result.output
+    assert "warning" not in call.result("jobs", "--status", "failed", "--status", "queued", "--json", "--json").output
+
+
+def test_defaults_from_settings_need_not_be_text(url: str) -> None:
+    assert {duration(30), duration(timedelta(seconds=30)), duration("30 seconds")} == {30}
+    assert memory_size(512_000_000) == memory_size("512 MB")
