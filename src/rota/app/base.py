@@ -13,7 +13,6 @@ from rota.app.async_methods import async_variant
 from rota.app.client import Client, in_pool
 from rota.codec.json_values import describe_type
 from rota.errors import ConfigError, NotSupported
-from rota.execution.attempt import is_coroutine_function
 from rota.execution.isolated import check_isolated
 from rota.rules.limits import ConcurrencyOption, Declared, RateOption
 from rota.rules.options import (
@@ -31,12 +30,14 @@ from rota.stores.base import Store
 from rota.stores.lazy import LazyStore
 from rota.stores.transactions import check_known
 from rota.stores.transactions.scope import ConnectionScope
+from rota.tasks.decorators import is_coroutine_function
 from rota.tasks.hooks import AroundHook, EnqueueHook, FailureHook, Hooks, StartHook, SuccessHook, When
 from rota.tasks.job import Job
 from rota.tasks.limits import LimitRegistry, declared_limits
+from rota.tasks.names import is_second_import, name_conflict, name_of
 from rota.tasks.propagation import ContextPropagator
 from rota.tasks.schedules import ScheduleRegistry
-from rota.tasks.task import NamedTask, Task, TaskDecorator, check_function, declarations, name_of
+from rota.tasks.task import NamedTask, Task, TaskDecorator, check_function, declarations
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -207,11 +208,11 @@ class BaseApp:
     adeclare = async_variant(declare)
 
     def _register(self, task: Task[..., Any, Any]) -> None:
-        if task.name in self.tasks:
-            raise ConfigError(
-                f"two tasks are named {task.name}: {self.tasks[task.name].function!r} and {task.function!r}; "
-                'give one of them another name with @app.task(name="…")'
-            )
+        if (first := self.tasks.get(task.name)) is not None:
+            if not is_second_import(first.function, task.function):
+                raise name_conflict(task.name, first.function, task.function)
+            task.second_import = True
+            return
         if task.isolated:
             check_isolated(task)
         if task.limits:

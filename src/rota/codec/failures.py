@@ -72,6 +72,14 @@ def kind_and_message(error: BaseException) -> str:
     return f"{_type_name(error).rpartition('.')[2]}: {message_of(error)}"
 
 
+def task_traceback(error: BaseException) -> TracebackType | None:
+    """Return the exception's traceback without Rota's own leading frames. Never raises."""
+    try:
+        return _skip_rota_frames(error.__traceback__)
+    except BaseException:  # noqa: BLE001  # the exception may override standard attributes
+        return None
+
+
 def _trace(error: BaseException, message: str) -> str:
     try:
         return "\n".join(_format_chain(error, message, set(), 0))
@@ -136,12 +144,15 @@ def _frames(traceback: TracebackType) -> Iterator[str]:
     yield from _lines(list(tail))
 
 
-def _walk(traceback: TracebackType) -> Iterator[tuple[FrameType, int]]:
-    first: TracebackType | None = traceback
+def _skip_rota_frames(traceback: TracebackType | None) -> TracebackType | None:
+    first = traceback
     while first is not None and _is_rota_frame(first.tb_frame):
         first = first.tb_next
-    # If all frames are Rota's own, show them.
-    step: TracebackType | None = first or traceback
+    return first or traceback  # if all frames are Rota's own, show them
+
+
+def _walk(traceback: TracebackType) -> Iterator[tuple[FrameType, int]]:
+    step = _skip_rota_frames(traceback)
     while step is not None:
         yield step.tb_frame, step.tb_lineno
         step = step.tb_next

@@ -15,12 +15,14 @@ from msgspec import UNSET
 from rota._utils.clock import SECOND, Micros
 from rota.codec import failure_of
 from rota.codec.json_values import check_size
+from rota.codec.remote_errors import RemoteError, rebuild_error
 from rota.errors import ConfigError, LeaseLost
 from rota.execution.before_hooks import acall_wrapped, call_wrapped
-from rota.model import SUCCEEDED, Claimed, Completion, Failed, Failure, Outcome, Permits, Succeeded
+from rota.model import SUCCEEDED, Again, Claimed, Completion, Failed, Failure, Outcome, Permits, Succeeded
 from rota.model.control import find_job_control
 from rota.rules.outcomes import End, Interrupted, Raised, Stopped, decide
 from rota.tasks.current_job import CurrentJob, enter
+from rota.tasks.events import Event, log_event, log_failed_attempt
 from rota.tasks.task import Task
 
 log = logging.getLogger("rota")
@@ -36,7 +38,8 @@ class Attempt:
 
     __slots__ = (
         "cancel", "counted_locally", "deadline", "ended", "finished", "finishing", "interrupted", "job", "permits",
-        "progress", "raised", "result", "start_error", "started", "stop", "stop_noticed", "task", "worker", "wrapped",
+        "progress", "raised", "remote_error", "result", "start_error", "started", "stop", "stop_noticed", "task",
+        "worker", "wrapped",
     )  # fmt: skip
 
     def __init__(self, job: Claimed, task: Task[..., Any, Any], worker: str = "") -> None:
@@ -63,7 +66,9 @@ class Attempt:
         self.start_error: Exception | None = None
         """Why the task function cannot start, if that is known in advance."""
         self.raised: Raised | None = None
-        """The failure, kept for hooks that need the exception object."""
+        """The failure, kept for the log and for hooks that need the exception object."""
+        self.remote_error: RemoteError | None = None
+        """The exception that the task raised in its isolated process."""
         self.finishing = False
         """Whether the task called `finish_within`. The call may have failed, or its transaction been rolled back."""
         self.finished = False
@@ -86,6 +91,16 @@ class Attempt:
     def exception_for(self, failure: Failure) -> BaseException | None:
         """Return the exception behind this failure, if it was raised in this process and kept."""
         return self.raised.error if self.raised is not None and self.raised.failure.type == failure.type else None
+
+    def log_outcome(self, event: Event, outcome: Outcome) -> None:
+        """Log the event of this attempt's recorded outcome, with the exception if it failed."""
+        if not isinstance(outcome, Failed | Again):
+            log_event([event])
+            return
+        error = self.exception_for(outcome.failure) if self.remote_error is None else rebuild_error(self.remote_error)
+        log_failed_attempt(event, outcome.failure, error)
+        if self.raised is not None and not self.task.hooks.has_after:
+            self.raised = None  # its traceback refers to this attempt, and the cycle would keep the task's variables alive
 
     def start_clock(self) -> None:
         """Record that the task function starts now. Its timeout counts from here."""
@@ -175,7 +190,7 @@ async def aperform(attempt: Attempt) -> Outcome:
         if attempt.task.hooks.has_before:
             value = await _awrapped(attempt, job, args, kwargs)
         else:
-            value = await attempt.task.function(*args, **kwargs)
+            value = await (attempt.task.entry_point or attempt.task.function)(*args, **kwargs)
         _check_awaited(attempt, value)
     except BaseException as error:  # noqa: BLE001  # as above; a cancellation arrives here too
         return conclude(attempt, classify_error(attempt, error))
@@ -255,7 +270,7 @@ def fail_before_start(attempt: Attempt, error: Exception) -> Outcome:
 def conclude(attempt: Attempt, end: End) -> Outcome:
     """Apply the task's retry policy to the end of an attempt, and return the outcome."""
     attempt.stop_clock()
-    if attempt.task.hooks.has_after and attempt.raised is None and isinstance(end, Raised):
+    if attempt.raised is None and isinstance(end, Raised):
         attempt.raised = end
     try:
         return decide(end, attempt.job, attempt.task.policy, random.random(), attempt.task.limits)  # noqa: S311  # for jitter, not for secrets
@@ -281,7 +296,7 @@ def _call(attempt: Attempt, args: tuple[Any, ...], kwargs: dict[str, Any]) -> ob
         attempt.task.client.restore_context(attempt.job.context)
     if attempt.task.hooks.has_before:
         return _wrapped(attempt, job, args, kwargs)
-    return attempt.task.function(*args, **kwargs)
+    return (attempt.task.entry_point or attempt.task.function)(*args, **kwargs)
 
 
 def _wrapped(attempt: Attempt, job: CurrentJob, args: tuple[Any, ...], kwargs: dict[str, Any]) -> object:
@@ -289,7 +304,7 @@ def _wrapped(attempt: Attempt, job: CurrentJob, args: tuple[Any, ...], kwargs: d
 
     def call() -> object:
         _check_not_stopped(attempt)
-        value = attempt.task.function(*args, **kwargs)
+        value = (attempt.task.entry_point or attempt.task.function)(*args, **kwargs)
         _check_awaited(attempt, value)
         return value
 
@@ -300,7 +315,7 @@ def _wrapped(attempt: Attempt, job: CurrentJob, args: tuple[Any, ...], kwargs: d
 async def _awrapped(attempt: Attempt, job: CurrentJob, args: tuple[Any, ...], kwargs: dict[str, Any]) -> object:
     async def call() -> object:
         _check_not_stopped(attempt)
-        value = await attempt.task.function(*args, **kwargs)
+        value = await (attempt.task.entry_point or attempt.task.function)(*args, **kwargs)
         _check_awaited(attempt, value)
         return value
 
@@ -330,11 +345,3 @@ def _check_awaited(attempt: Attempt, value: object) -> None:
         f"{attempt.task.name} is synchronous but returned an awaitable ({kind}) that was never awaited: "
         "declare it with `async def`; if a decorator wraps it, use functools.wraps"
     )
-
-
-def is_coroutine_function(function: Callable[..., object]) -> bool:
-    """Return whether a call returns a coroutine: `async def`, also behind `functools.partial` or a callable object."""
-    from inspect import iscoroutinefunction, unwrap
-
-    inner = unwrap(function)
-    return iscoroutinefunction(inner) or iscoroutinefunction(getattr(inner, "__call__", None))  # noqa: B004

@@ -26,7 +26,7 @@ from rota.model import (
     Transition,
 )
 from rota.rules.explain import Explanation, explain
-from rota.tasks.events import Event, ended, log_event
+from rota.tasks.events import Event, ended
 from rota.tasks.job import Job
 from rota.tasks.task import Task
 
@@ -78,7 +78,7 @@ def run_eagerly(app: EagerApp, new: NewJob, task: Task[..., Any, Any], now: Micr
     if attempt.finishing and isinstance(outcome, Succeeded):
         outcome = Succeeded(attempt.result)  # as if its transaction had committed
     event = ended(claimed, Completion(claimed.id, 1, outcome, attempt.took))
-    log_event([event])
+    attempt.log_outcome(event, outcome)
     with AfterHooks(task.hooks, task.client.restore_context) as after:
         after.ended(attempt, Failed(outcome.failure) if isinstance(outcome, Again) else outcome)  # there are no retries
     row = _row(new, attempt, outcome, event, now)

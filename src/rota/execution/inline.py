@@ -174,7 +174,7 @@ def _run_next(config: InlineConfig, worker: str, after: AfterHooks, history: His
     if recorded and history is not None:
         history.ended([(attempt, end.outcome)], [end], [job.id])
     event = ended(job, end)
-    log_event([event])
+    attempt.log_outcome(event, end.outcome)
     if outcome is INTERRUPTED:
         raise KeyboardInterrupt
     if recorded:
@@ -202,7 +202,7 @@ def _reconcile_completion(config: InlineConfig, worker: str, attempt: Attempt, e
 def _run_job(config: InlineConfig, worker: str, job: Claimed) -> tuple[Attempt, Outcome]:
     task = config.tasks.get(job.task)
     if task is None:
-        reason = unknown_task_reason(job.task)
+        reason = unknown_task_reason(job.task, config.tasks)
         end = Raised(LookupError(reason), Failure("UnknownTask", reason))
         return Attempt.unknown(job, worker), decide(end, job, Polynomial(), 0.0)
     attempt = Attempt(job, task, worker)

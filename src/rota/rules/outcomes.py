@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import assert_never
 
 from msgspec import Struct
@@ -12,6 +12,7 @@ from rota.model import Again, Cancelled, Claimed, Cooldown, Failed, Failure, Out
 from rota.model.control import Abandon, Retry, Snooze
 from rota.rules.limits import Declared, cooldown_limits
 from rota.rules.retry import BadWait, RetryPolicy
+from rota.rules.suggestions import did_you_mean
 
 MAX_UNKNOWN_RELEASES = 12
 _LONGEST_WAIT = 900 * SECOND
@@ -64,22 +65,22 @@ def decide(end: End, job: Claimed, policy: RetryPolicy, dice: float, limits: Seq
             assert_never(end)
 
 
-def unknown_task_outcome(job: Claimed) -> Outcome:
+def unknown_task_outcome(job: Claimed, known: Iterable[str] = ()) -> Outcome:
     """Return the outcome for a job whose task the worker does not know: release it with backoff, and eventually fail it.
 
     Workers of several releases or programs may share a queue, so another worker may know the task, or this one may after its
     next deploy.
     """
-    reason = unknown_task_reason(job.task)
+    reason = unknown_task_reason(job.task, known)
     wait = unknown_task_backoff(job.looks)
     if wait is None:
         return Failed(Failure("UnknownTask", reason))
     return Released(reason, wait, job.looks + 1)
 
 
-def unknown_task_reason(task: str) -> str:
+def unknown_task_reason(task: str, known: Iterable[str] = ()) -> str:
     """Return the reason for a job whose task is not registered. The wording is documented, and users alert on it."""
-    return f"no performer is named {task}"
+    return f"no performer is named {task}{did_you_mean(task, known)}"
 
 
 def is_retained(outcome: Outcome, kept: frozenset[State]) -> bool:

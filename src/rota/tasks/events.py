@@ -10,7 +10,21 @@ from typing import assert_never
 from msgspec import Struct
 
 from rota._utils.clock import SECOND, Micros
-from rota.model import Again, Cancelled, Claimed, Completion, Failed, Lost, Outcome, Released, Snoozed, State, Succeeded
+from rota.codec.failures import task_traceback
+from rota.model import (
+    Again,
+    Cancelled,
+    Claimed,
+    Completion,
+    Failed,
+    Failure,
+    Lost,
+    Outcome,
+    Released,
+    Snoozed,
+    State,
+    Succeeded,
+)
 
 log = logging.getLogger("rota")
 
@@ -81,6 +95,24 @@ def log_event(events: Iterable[Event]) -> None:
         # A release with a delay may need attention: the task's code is missing, or no thread could be started.
         level = logging.WARNING if event.kind is EventKind.RELEASED and event.wait else _LEVELS[event.kind]
         log.log(level, "%s", event, extra={"rota": event})
+
+
+def log_failed_attempt(event: Event, failure: Failure, error: BaseException | None) -> None:
+    """Log the event of a failed attempt, with its exception as `exc_info` and its stored traceback as `exc_text`.
+
+    Formatters print `exc_text` if it is set. It is bounded in size, and does not run the exception's own code again.
+    """
+    level = _LEVELS[event.kind]
+    if not log.isEnabledFor(level):
+        return
+    requested = event.kind is EventKind.AGAIN and failure.type == "rota.signals.Retry"
+    shown = bool(failure.trace) and not requested
+    exc_info = (type(error), error, task_traceback(error)) if shown and error is not None else None
+    file, line, function, _ = log.findCaller()
+    extra = {"rota": event, "error_type": failure.type}
+    record = log.makeRecord(log.name, level, file, line, "%s", (event,), exc_info, function, extra)
+    record.exc_text = failure.trace if shown else None
+    log.handle(record)
 
 
 def log_ignored_outcome(job: Claimed, outcome: Outcome) -> None:

@@ -15,6 +15,7 @@ from rota.rules.limit_partitions import BadKey, Partition, bind_arguments, parti
 from rota.rules.limit_sizes import Concurrency, Size
 from rota.rules.limits import ConcurrencyOption, Declared, RateOption, check_consistent, effective_sizes, limits_of
 from rota.stores.base import Feature, Store, supports
+from rota.tasks.decorators import as_called
 from rota.tasks.task import Task
 
 _MIN_PREFETCH_CAPACITY = 4
@@ -59,7 +60,7 @@ class LimitRegistry:
             self._declared.setdefault(limit.name, limit)
         keyed = any(limit.key is not None for limit in task.limits)
         partitions = () if keyed else partitions_of(task.limits, {})
-        self._tasks[task.name] = _LimitedTask(task, signature(task.function) if keyed else None, partitions)
+        self._tasks[task.name] = _LimitedTask(task, signature(as_called(task.function)) if keyed else None, partitions)
         self._sizes = None
 
     def sizes(self, overrides: Mapping[str, Size]) -> Mapping[str, Size]:
@@ -172,6 +173,6 @@ def declared_limits(
 ) -> tuple[Declared, ...]:
     """Parse a task's limit options. Raises `ConfigError` if one is invalid or does not match the function."""
     try:
-        return limits_of(task, concurrency, rate, signature(function))
+        return limits_of(task, concurrency, rate, signature(as_called(function)))
     except (TypeError, NameError):  # the signature cannot be read; the first enqueue reports that
         return limits_of(task, concurrency, rate)

@@ -50,6 +50,10 @@ class ScheduleRegistry:
             log.warning("schedule %s of %s: %s; list the times instead", cron.name, job.task, problem)
         self.entries[job.task, cron.name] = Entry(cron, job)
 
+    def has(self, task: str, when: str | Cron) -> bool:
+        """Return whether the task has a schedule of this name."""
+        return (task, (when if isinstance(when, Cron) else Cron(when)).name) in self.entries
+
     def step(self, store: Store, worker: str, now: Micros | None) -> Micros | None:
         """Advance each due schedule by one step. Return the time until the next is due, or zero to be called again now.
 

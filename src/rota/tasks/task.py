@@ -3,10 +3,8 @@
 from __future__ import annotations
 
 import inspect
-import sys
 from collections.abc import Callable, Coroutine, Iterable, Iterator, Sequence
 from datetime import datetime, timedelta
-from pathlib import Path
 from typing import Any, Generic, Literal, ParamSpec, Protocol, TypeVar, overload
 
 from rota._utils.clock import Micros
@@ -20,6 +18,7 @@ from rota.rules.limits import Declared
 from rota.rules.options import Options, UserConnection, changed, check_name, explicit_options
 from rota.rules.retry import RetryPolicy
 from rota.stores.transactions import check_known
+from rota.tasks.decorators import as_called, entry_point
 from rota.tasks.enqueuer import Enqueuer
 from rota.tasks.hooks import AroundHook, EnqueueHook, FailureHook, StartHook, SuccessHook, When
 from rota.tasks.job import Job
@@ -131,6 +130,9 @@ class BoundTask(Generic[P, R]):
         task, options = self._task, self._options
         if self._connection is not None or self._given & {"delay", "run_at"}:
             raise ConfigError(f"workers enqueue {task.name} on its schedule: omit delay, run_at and connection")
+        timetable = task.client.app.timetable
+        if task.second_import and timetable is not None and timetable.has(task.name, when):
+            return
         text = task.signature.encode(args, kwargs, task.client.max_payload)
         task.client.schedule(
             when,
@@ -201,7 +203,11 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
         self.limits = limits
         self.on_loop = is_coroutine and not isolated
         """Whether its jobs run on a worker's event loop."""
-        self.signature = Signature(function)
+        self.signature = Signature(as_called(function))
+        self.entry_point = entry_point(function)
+        """What a job calls in place of a decorated function."""
+        self.second_import = False
+        """Whether this repeats a declaration, in a file that runs as a script and is also imported."""
         self.__doc__ = function.__doc__
         self.__name__ = getattr(function, "__name__", name)
         self.__module__ = getattr(function, "__module__", type(function).__module__)
@@ -351,28 +357,6 @@ def _checked_connection(connection: UserConnection) -> UserConnection:
 def declarations(tasks: Iterable[Task[..., Any, Any]]) -> list[TaskRow]:
     """Return the defaults of these tasks as store records."""
     return [TaskRow(task.name, task.options.queue, task.options.priority, task.options.max_attempts) for task in tasks]
-
-
-def name_of(function: Callable[..., Any]) -> str:
-    """Return a task's default name: the function's module and qualified name.
-
-    A script's module is called `__main__`, but a worker imports it by its file name, so that name is used.
-    """
-    try:
-        return f"{_module_of(function)}.{function.__qualname__}"
-    except AttributeError:
-        raise ConfigError(f'{brief(function)} has no name: give it one with @app.task(name="…")') from None
-
-
-def _module_of(function: Callable[..., Any]) -> str:
-    if function.__module__ != "__main__":
-        return function.__module__
-    main = sys.modules["__main__"]
-    spec = getattr(main, "__spec__", None)
-    if spec is not None:
-        return str(spec.name).removesuffix(".__main__")
-    file = getattr(main, "__file__", None)
-    return "__main__" if file is None else Path(file).stem
 
 
 def check_function(function: object) -> None:

@@ -12,6 +12,7 @@ import sys
 from pathlib import Path
 from types import ModuleType
 
+from rota._utils.modules import import_root
 from rota.cli.loader.errors import AppNotFound, raise_app_error, user_traceback
 
 
@@ -56,24 +57,12 @@ def _module_of_file(location: str, folder: Path, spec: str) -> tuple[Path, str]:
     if found is None:
         raise AppNotFound(f"--app {spec}: there is no file {path}")
     file = found.resolve()
-    root, parts = _root_of(file, folder.resolve())
+    root, parts = import_root(file, folder.resolve())
     for part in parts:
         if not part.isidentifier():
             raise AppNotFound(f"--app {spec}: {found} cannot be imported: {part!r} is not a valid module name; rename it")
     prepend_sys_path(root)
     return file, ".".join(parts)
-
-
-def _root_of(file: Path, folder: Path) -> tuple[Path, list[str]]:
-    """Return the import root and the parts of the module's name."""
-    root = file.parent
-    if (root / "__init__.py").is_file():
-        while (root / "__init__.py").is_file():
-            root = root.parent
-    elif file.is_relative_to(folder) and all(part.isidentifier() for part in file.relative_to(folder).with_suffix("").parts):
-        root = folder
-    parts = list(file.relative_to(root).with_suffix("").parts)
-    return root, parts[:-1] if parts[-1] == "__init__" else parts
 
 
 def _exists(name: str) -> bool:

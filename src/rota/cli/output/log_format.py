@@ -7,6 +7,7 @@ import os
 import time
 from collections.abc import Callable
 from datetime import UTC, datetime
+from textwrap import indent
 
 import msgspec
 
@@ -32,6 +33,9 @@ def text_formatter(coloured: bool, process: str | None = None) -> LineFormatter:
         message = _event_text(event) if isinstance(event, Event) else _text(record)
         colour = _COLOURS.get(record.levelno) if coloured else None
         output = message if colour is None else f"\x1b[{colour}m{message}\x1b[0m"
+        if isinstance(event, Event) and (trace := _trace(record)):
+            # Indented, so that no line of an exception's message can pass for a log line.
+            output = f"{output}\n{indent(visible(trace), '    ')}"
         return f"{clock.time(record.created)}{prefix} {output}"
 
     return format_line
@@ -64,6 +68,8 @@ def json_line(record: logging.LogRecord, process: str | None = None) -> str:
             "wait": None if event.wait is None else event.wait / SECOND,
             "reason": event.reason,
         }
+        if (error_type := getattr(record, "error_type", None)) is not None:
+            fields |= {"error_type": error_type, "trace": _trace(record) or None}
     else:
         fields |= {"message": record.getMessage(), "logger": record.name}
         if (job := running_job()) is not None:
@@ -123,4 +129,4 @@ def _encode(fields: dict[str, object]) -> str:
 
 def _trace(record: logging.LogRecord) -> str:
     """Return the record's traceback, or an empty string. Records from isolated tasks carry it only as text."""
-    return logging.Formatter().formatException(record.exc_info) if record.exc_info else record.exc_text or ""
+    return record.exc_text or (logging.Formatter().formatException(record.exc_info) if record.exc_info else "")

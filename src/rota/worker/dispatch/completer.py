@@ -146,7 +146,7 @@ class Completer:
             if not quiet or not isinstance(
                 completion.outcome, Succeeded
             ):  # building an event costs more than the rest of a small job
-                events.log_event([events.ended(attempt.job, completion)])
+                attempt.log_outcome(events.ended(attempt.job, completion), completion.outcome)
 
     def _written_before(self, outcomes: list[EndedAttempt], counted: frozenset[str]) -> frozenset[str]:
         """Return the ids of jobs whose outcome was written by an earlier request that lost its reply."""

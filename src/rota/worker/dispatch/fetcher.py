@@ -139,7 +139,7 @@ class Fetcher:
         self._start(self._slots.add(known))
         if len(known) == len(claimed):
             return []
-        return [(Attempt.unknown(job, worker), unknown_task_outcome(job)) for job in claimed if job.task not in tasks]
+        return [(Attempt.unknown(job, worker), unknown_task_outcome(job, tasks)) for job in claimed if job.task not in tasks]
 
     def observe_completions(self, ended: int) -> None:
         """Update the throughput estimate with the number of outcomes written since the last call."""

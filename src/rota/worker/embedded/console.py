@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import logging
 import sys
+from textwrap import indent
 
 from rota.codec.text import one_line, visible
 from rota.tasks.events import Event
@@ -49,9 +50,8 @@ class ConsoleReporter(logging.Handler):
             return
         try:
             text = record.getMessage()
-            if record.exc_info:
-                text = f"{text}\n{logging.Formatter().formatException(record.exc_info)}"
-            text = visible(text) if record.exc_info else one_line(text)
+            trace = record.exc_text or (record.exc_info and logging.Formatter().formatException(record.exc_info))
+            text = f"{one_line(text)}\n{indent(visible(trace), '    ')}" if trace else one_line(text)
             sys.stderr.write(f"rota: {text}\n")
             sys.stderr.flush()
         except Exception:  # noqa: BLE001  # a closed stream or bad format arguments must not stop the worker

@@ -1,0 +1,78 @@
+"""Carries an exception out of an isolated process, for the `exc_info` of a log record.
+
+The exception itself is not pickled: many cannot be, and unpickling runs their code. The receiver builds a stand-in with the
+same type name, message, frames and cause, which is what error trackers read.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections import deque
+from functools import lru_cache
+from traceback import walk_tb
+from types import FrameType, FunctionType, TracebackType
+
+from msgspec import Struct
+
+from rota.codec.failures import MAX_MESSAGE_LENGTH, message_of, task_traceback
+from rota.codec.text import clean
+
+_MAX_FRAMES, _MAX_CHAIN = 100, 10
+
+
+class RemoteError(Struct, frozen=True):
+    """An exception as plain values."""
+
+    module: str
+    name: str
+    message: str
+    frames: tuple[tuple[str, str, str, int], ...]
+    """The module, file, function and line of each frame, outermost first."""
+    cause: RemoteError | None = None
+    explicit_cause: bool = False
+    """Whether the cause was set by `raise … from`."""
+
+
+def describe_error(error: BaseException, depth: int = 1) -> RemoteError | None:
+    """Return the exception as plain values, or `None` if its own code prevents that."""
+    try:
+        frames = (
+            (str(frame.f_globals.get("__name__")), frame.f_code.co_filename, frame.f_code.co_name, line or 0)
+            for frame, line in walk_tb(task_traceback(error))
+        )
+        explicit = error.__cause__ is not None
+        cause = error.__cause__ if explicit or error.__suppress_context__ else error.__context__
+        return RemoteError(
+            str(type(error).__module__),
+            type(error).__qualname__,
+            clean(message_of(error), MAX_MESSAGE_LENGTH),
+            tuple(deque(frames, _MAX_FRAMES)),
+            None if cause is None or depth == _MAX_CHAIN else describe_error(cause, depth + 1),
+            explicit,
+        )
+    except BaseException:  # noqa: BLE001  # the exception may override standard attributes
+        return None
+
+
+def rebuild_error(remote: RemoteError) -> BaseException:
+    """Return a stand-in for the exception. It is no instance of the original class, and its frames have no variables."""
+    error = _stand_in_class(remote.module, remote.name)(remote.message)
+    for module, file, function, line in reversed(remote.frames):
+        # An instruction offset of -1 makes Python use the given line and draw no column markers.
+        error.__traceback__ = TracebackType(error.__traceback__, _frame(module, file, function, line), -1, line)
+    if remote.cause is not None:
+        setattr(error, "__cause__" if remote.explicit_cause else "__context__", rebuild_error(remote.cause))
+    return error
+
+
+@lru_cache(256)
+def _stand_in_class(module: str, name: str) -> type[Exception]:
+    return type(name.rpartition(".")[2], (Exception,), {"__module__": module, "__qualname__": name})
+
+
+def _frame(module: str, file: str, function: str, line: int) -> FrameType:
+    code = (lambda: sys._getframe()).__code__.replace(  # its code object is the template
+        co_filename=file, co_name=function, co_qualname=function, co_firstlineno=max(line, 0)
+    )
+    frame: FrameType = FunctionType(code, {"__name__": module, "sys": sys})()
+    return frame

@@ -1,0 +1,131 @@
+"""Looks through the decorators of a task function, so that a job calls it the way a direct call would."""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Callable
+from contextlib import suppress
+from functools import cached_property, partial
+from typing import Any
+
+from rota.tasks.wrappers import Wrapper, read_wrapper
+
+Function = Callable[..., Any]
+
+_MAX_LAYERS = 50
+_RUNS_A_LOOP = frozenset({"run", "run_until_complete", "run_coroutine_threadsafe", "async_to_sync", "AsyncToSync"})
+_NEEDS_A_LOOP = frozenset({"create_task", "current_task", "ensure_future", "gather", "get_running_loop", "shield"})
+
+
+class Decorated:
+    """A decorated function that takes a job's arguments, which are stored by name, and passes them as its wrappers expect.
+
+    Its signature is the one that callers see: without the parameters that a wrapper supplies, and with those that it adds.
+    The wrappers are read on first use.
+    """
+
+    def __init__(self, function: Function) -> None:
+        self.__wrapped__ = function
+        self.__qualname__ = getattr(function, "__qualname__", type(function).__qualname__)
+
+    def __call__(self, /, *args: Any, **kwargs: Any) -> Any:
+        for name in self._by_position[len(args) :]:
+            if name not in kwargs:
+                break
+            args += (kwargs.pop(name),)
+        return self.__wrapped__(*args, **kwargs)
+
+    @property
+    def __signature__(self) -> inspect.Signature:
+        return self._outside[0]
+
+    @cached_property
+    def _by_position(self) -> tuple[str, ...]:
+        signature, count = self._outside
+        return tuple(name for name, each in signature.parameters.items() if each.kind <= each.POSITIONAL_OR_KEYWORD)[:count]
+
+    @cached_property
+    def _outside(self) -> tuple[inspect.Signature, int]:
+        """The signature of the outermost wrapper, and how many arguments it needs by position."""
+        wrappers: list[tuple[Function, Wrapper | None]] = []
+        layer = self.__wrapped__
+        while hasattr(layer, "__wrapped__") and len(wrappers) < _MAX_LAYERS:
+            wrappers.append((layer, read_wrapper(layer)))
+            layer = layer.__wrapped__
+        # A stated signature is the decorator's own word. The `self` of a bound method is not in its function's.
+        stated = any(inspect.ismethod(each) or hasattr(each, "__signature__") for each, _ in wrappers)
+        signature, count = inspect.signature(self.__wrapped__ if stated else layer), 0
+        for _, wrapper in reversed(wrappers):
+            if wrapper is not None:
+                signature = signature if stated else wrapper.signature(signature)
+                count = wrapper.positionals(signature, count)
+        return signature, count
+
+
+def as_called(function: Function) -> Function:
+    """Return the function as a job calls it. One without decorators is returned as it is."""
+    return Decorated(function) if hasattr(function, "__wrapped__") else function
+
+
+def entry_point(function: Function) -> Function | None:
+    """Return what a job calls in place of the function, or `None` if it calls the function itself."""
+    if _is_async(function) or not is_coroutine_function(function):
+        return None if (called := as_called(function)) is function else called
+    from rota.tasks.sync_wrappers import SyncWrapper  # imports asyncio
+
+    names = {name for layer in _layers(function) if not _is_async(layer) for name in _names(layer)}
+    drives_loop = "run_until_complete" in names
+    return SyncWrapper(as_called(function), on_loop=bool(names & _NEEDS_A_LOOP) and not drives_loop, needs_own_loop=drives_loop)
+
+
+def is_coroutine_function(function: Function) -> bool:
+    """Return whether a function's jobs run on an event loop: it, or a function that it wraps, is an `async def`."""
+    layers = _layers(function)
+    if any(map(_is_async, layers)):
+        return True
+    inner = layers[-1]  # possibly a wrapper without `functools.wraps`
+    code = _code(inner)
+    if code is None or not code.co_flags & inspect.CO_VARARGS or hasattr(inner, "__signature__"):
+        return False
+    return _RUNS_A_LOOP.isdisjoint(code.co_names) and any(_is_async(each) for held in _held(inner) for each in _layers(held))
+
+
+def held_functions(wrapper: Function) -> list[Function]:
+    """Return the functions in a wrapper's closure or, if it is an object, among its attributes."""
+    if inspect.isclass(wrapper) or inspect.ismethod(wrapper):
+        return []
+    values = [] if inspect.isfunction(wrapper) else list(getattr(wrapper, "__dict__", {}).values())
+    for cell in wrapper.__closure__ or () if inspect.isfunction(wrapper) else ():
+        with suppress(ValueError):  # the variable has no value yet
+            values.append(cell.cell_contents)
+    return [value for value in values if inspect.isfunction(value) or inspect.ismethod(value)]
+
+
+def _held(wrapper: Function, depth: int = 3) -> list[Function]:
+    """Return the functions that a stack of wrappers holds."""
+    found = held_functions(wrapper)
+    return found if depth == 0 else found + [inner for each in found for inner in _held(each, depth - 1)]
+
+
+def _layers(function: Function) -> list[Function]:
+    """Return the function and those that it wraps, outermost first."""
+    layers = [function]
+    while len(layers) < _MAX_LAYERS:
+        last = layers[-1]
+        inner = last.func if isinstance(last, partial) else getattr(last, "__wrapped__", None)
+        if inner is None:
+            break
+        layers.append(inner)
+    return layers
+
+
+def _is_async(function: Function) -> bool:
+    return inspect.iscoroutinefunction(function) or inspect.iscoroutinefunction(getattr(function, "__call__", None))  # noqa: B004
+
+
+def _code(function: Function) -> Any:
+    return getattr(function, "__code__", None) or getattr(type(function).__call__, "__code__", None)
+
+
+def _names(function: Function) -> tuple[str, ...]:
+    return getattr(_code(function), "co_names", ())
