@@ -1,6 +1,6 @@
 """A limit that is mostly far from full holds over workers that are killed, frozen and cut off at random, and nothing stalls.
 
-On Postgres workers count the places themselves then. What is so is judged by what the bodies wrote down.
+The tasks' own log is the evidence.
 """
 
 from __future__ import annotations
@@ -11,12 +11,9 @@ import signal
 import time
 from collections.abc import Iterator, Sequence
 from pathlib import Path
-from urllib.parse import unquote
 
-import psycopg
 import pytest
 from fleet import Fleet, Program
-from psycopg import sql
 
 from rota import Rota
 from rota.model import State
@@ -34,7 +31,7 @@ Attempt = tuple[str, int]
 
 @pytest.fixture
 def url(postgres_server: PostgresServer) -> Iterator[str]:
-    """The one store in which workers count places."""
+    """A store whose connections can be cut."""
     with postgres_server.tables() as url:
         yield url
 
@@ -46,34 +43,6 @@ def app(url: str) -> Iterator[Rota]:
         yield app
 
 
-class Tallies:
-    """Looks at the places that workers count themselves."""
-
-    def __init__(self, postgres: psycopg.Connection, schema: str) -> None:
-        self._postgres = postgres
-        self._query = sql.SQL("select coalesce(sum(taken), 0) from {}.rota_tallies").format(sql.Identifier(schema))
-        self.most = 0
-
-    def watch(self, seconds: float) -> None:
-        """Look for so long, again and again: they come and go within milliseconds."""
-        end = time.monotonic() + seconds
-        while True:
-            [[taken]] = self._postgres.execute(self._query).fetchall()
-            self.most = max(self.most, int(str(taken)))
-            if (left := end - time.monotonic()) <= 0:
-                return
-            time.sleep(min(left, 0.01))
-
-
-@pytest.fixture
-def tallies(url: str, app: Rota) -> Iterator[Tallies]:
-    """Of the store's tables, which the app has made."""
-    app.migrate()
-    database, schema = url.split("&schema=")
-    with psycopg.connect(database, autocommit=True) as postgres:
-        yield Tallies(postgres, unquote(schema))
-
-
 def start(fleet: Fleet, number: int) -> Program:
     """The first has the slots for all slow jobs that may run at once; the others have few."""
     served = {"queues": ["slow"], "concurrency": PLACES} if number == 0 else {"queues": ["default"], "concurrency": 60}
@@ -82,7 +51,7 @@ def start(fleet: Fleet, number: int) -> Program:
 
 @pytest.mark.timeout(300)
 def test_a_wide_limit_holds_while_workers_are_killed_frozen_and_cut_off(
-    app: Rota, fleet: Fleet, tallies: Tallies, postgres_server: PostgresServer
+    app: Rota, fleet: Fleet, postgres_server: PostgresServer
 ) -> None:
     chance = random.Random(11)
     ids: list[str] = []
@@ -91,12 +60,12 @@ def test_a_wide_limit_holds_while_workers_are_killed_frozen_and_cut_off(
     frozen: dict[Program, float] = {}
     eventually(lambda: len(app.store.workers()) == WORKERS)
     end = time.monotonic() + STRETCH
-    while (now := time.monotonic()) < end or not tallies.most:
+    while (now := time.monotonic()) < end:
         ids += refill(app, chance)
         for worker in [worker for worker, until in frozen.items() if now >= until]:
             del frozen[worker]
             worker.send(signal.SIGCONT)
-        tallies.watch(chance.uniform(0.05, 0.5))
+        time.sleep(chance.uniform(0.05, 0.5))
         victim = chance.randrange(WORKERS)
         match chance.choice(("cut", "cut", "cut", "freeze", "kill", "cut all")):
             case "kill":
@@ -116,7 +85,7 @@ def test_a_wide_limit_holds_while_workers_are_killed_frozen_and_cut_off(
     assert PLACES * 3 // 4 < most_of_all(app, fleet, ids, killed) <= PLACES
 
 
-class TestWhereTheStoreCounts:
+class TestOtherStores:
     @pytest.fixture(params=["sqlite", "redis"])
     def url(self, request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[str]:
         with fresh_url(request.param, request, tmp_path) as url:

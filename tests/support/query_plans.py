@@ -100,23 +100,11 @@ rare properties, and `paused`, whose table has a row for each queue that someone
 
 _BEHIND = f'[["q1",1,1000,"{IDS[0]}"],["q2",4294967296,0,"{IDS[0]}"]]'
 
-_TOLD: Mapping[str, object] = {"worker": "w", "counter_key": "w/1", "counts": '[["mail","",-5],["post","7",0]]'}
-
 HOT_ON_POSTGRES: Mapping[str, Mapping[str, object]] = {
     **HOT,
     "insert_strict": HOT["insert"],
     "insert_alike_strict": HOT["insert_alike"],
     "undo_insert": {"jobs": f'["{IDS[0]}"]'},
-    "fast_claim": {
-        **_TOLD,
-        "partitions": '[["mail","",800],["post","7",80]]',
-        "permits": '{"t":[["mail",""]],"u":[["mail",""],["post","7"]]}',
-        "names": ["mail", "post"],
-        "positions": _BEHIND,
-        "limit": 100,
-        "now": None,
-    },
-    "report_permits": {**_TOLD, "absolute": False},
     "claim_after": {
         "worker": "w",
         "positions": _BEHIND,

@@ -35,7 +35,7 @@ STORE_DEPENDENT = (
     "app/test_unique_key_races.py",
     "execution/test_transactional_completion.py",
     "tasks/test_limits.py",
-    "worker/test_limit_counters.py",
+    "worker/test_wide_limits.py",
     "worker/test_limits.py",
     "worker/test_lost_leases.py",
     "worker/test_pausing.py",

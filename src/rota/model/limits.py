@@ -1,4 +1,4 @@
-"""Records of concurrency and rate limits: permits, counters and partitions."""
+"""Records of concurrency and rate limits: permits and partitions."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ Permits = tuple[tuple[str, str], ...]
 
 
 class FastClaim(Struct, frozen=True):
-    """A fast-path claim, which skips per-job admission under limits that are far from full. See `WorkerChannel.ample`."""
+    """The terms of `ClaimRequest.ample`. Workers do not send it; custom stores may still import it."""
 
     rooms: tuple[tuple[str, str, int], ...]
     """Each partition that a claimed job could need: limit name, partition key, and the most permits that may be in use already.
@@ -31,7 +31,7 @@ class Adopted(Struct, frozen=True):
 
 
 class Tally(Struct, frozen=True):
-    """The permits that a worker holds through fast-path claims (`ClaimRequest.ample`), which do not record them per job."""
+    """A worker's own count of its permits. Workers do not send it; custom stores may still import it."""
 
     rooms: Mapping[tuple[str, str], int]
     """The change since the last report, positive or negative, by limit name and partition key."""

@@ -73,7 +73,7 @@ class ClaimRequest(Struct, frozen=True):
     then waits for a claim without this hint.
     """
     ample: FastClaim | None = None
-    """Claim by the fast path under these limits, if the channel supports it. Claims nothing if a limit may be nearly full."""
+    """Workers never set this. The built-in stores claim nothing if it is set."""
 
 
 class Claimed(Struct, frozen=True, gc=False):

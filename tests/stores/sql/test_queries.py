@@ -26,7 +26,6 @@ ONLY_SQLITE = {
 ONLY_POSTGRES = {
     "begin",
     "idle_timeout",
-    "fast_claim",
     "claim_after",
     "clock",
     "commit",
@@ -48,7 +47,6 @@ ONLY_POSTGRES = {
     "set_idle",
     "sizes",
     "tables",
-    "report_permits",
     "table_lock_holders",
     "health",
     "server_identity",

@@ -21,7 +21,7 @@ class WorkerChannel(Protocol):
     """The most requests in flight. More than one if the store can process a request while the worker handles a reply."""
 
     ample: bool
-    """Whether requests may use the fast-path claim (`ClaimRequest.ample`), which has no separate admission step."""
+    """Ignored by workers."""
 
     def post(
         self,
@@ -31,13 +31,7 @@ class WorkerChannel(Protocol):
         now: Micros | None = None,
         tally: Tally | None = None,
     ) -> None:
-        """Send a request: the equivalent of `Store.finish`, or of `Store.claim` if `ends` is empty.
-
-        With fast-path claims, `tally` reports the permits that the worker holds through them, not counting `ends`. The store
-        adds the permits that this request takes, and drops the counters when the worker is removed. The first tally on a
-        channel holds totals (`whole`) and covers all partitions of its fast-path claims. From then on, the store ignores
-        whatever was sent on an earlier, abandoned channel.
-        """
+        """Send a request: the equivalent of `Store.finish`, or of `Store.claim` if `ends` is empty. `tally` is unused."""
         ...
 
     def answered(self) -> FinishResult | None:

@@ -118,7 +118,6 @@ def _schema(name: str) -> str:
 class PostgresDatabase:
     """A `Database` backed by a connection pool."""
 
-    counts_permits = True
     scans_dead_rows = True
     reads_before_locking = False
     kind = "postgres"

@@ -10,8 +10,8 @@ from (select queue, task, state, worker, due from rota_jobs order by id offset 0
 group by 1, 2, 3
 
 -- name: permit_holders
--- The running jobs that hold a permit of a partition. Permits of fast-path claims are only counted per worker, so their holders
--- are that worker's jobs of the tasks under this limit that have no permit row for it.
+-- The running jobs that hold a permit of a partition. Workers of earlier releases may only count their permits. The holders
+-- are then that worker's jobs of the tasks under this limit that have no permit row for it.
 with recorded as materialized (
     select p.key, permit.job::uuid as id, permit.claim::integer as claim
     from rota_places as p cross join lateral jsonb_each_text(p.jobs) as permit (job, claim)

@@ -39,7 +39,7 @@ class RedisChannel:
     """
 
     ahead = 2
-    ample = True
+    ample = False
 
     def __init__(self, client: Client) -> None:
         self._client = client
@@ -70,7 +70,7 @@ class RedisChannel:
         ends: Sequence[Completion],
         ask: ClaimRequest | None = None,
         now: Micros | None = None,
-        tally: object = None,  # unused: Redis keeps exact permit counts
+        tally: object = None,
     ) -> None:
         payload = self._client.encode_call("finish_and_claim", *finish_arguments(worker, ends, ask), now=now)
         with self._client.connections.errors:
@@ -178,10 +178,9 @@ class RedisChannel:
 def finish_arguments(worker: str, ends: Sequence[Completion], ask: ClaimRequest | None) -> tuple[object, ...]:
     """Return the arguments of `finish_and_claim.lua`."""
     cooldowns = [(*partition, end.closes_for) for end in ends for partition in end.closes]
-    if ask is None or ask.limit <= 0 or not ask.queues:
+    if ask is None or ask.limit <= 0 or not ask.queues or ask.ample is not None:
         return worker, *records.encode_completions(ends), (), 0, cooldowns
-    fast = () if ask.ample is None else (ask.ample.rooms, ask.ample.places)
-    return worker, *records.encode_completions(ends), list(dict.fromkeys(ask.queues)), ask.limit, cooldowns, *fast
+    return worker, *records.encode_completions(ends), list(dict.fromkeys(ask.queues)), ask.limit, cooldowns
 
 
 def finish_result(ends: Sequence[Completion], reply: object) -> tuple[frozenset[str], list[Claimed]]:

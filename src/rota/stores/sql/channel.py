@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from collections import deque
 from collections.abc import Sequence
 
@@ -13,20 +12,18 @@ from rota.stores.base.dialect import Call, Row
 from rota.stores.sql import rows
 from rota.stores.sql.database import Database
 
-_CLAIMS = frozenset({"claim", "claim_after", "fast_claim"})
-_NO_COUNTS = Tally({})
+_CLAIMS = frozenset({"claim", "claim_after"})
 
 
 class SqlChannel:
     """A `WorkerChannel` over a database `Connection`."""
 
-    ample = True
+    ample = False
 
     def __init__(self, database: Database) -> None:
         self._database = database
         self._connection = database.connect()
         self.ahead = self._connection.ahead
-        self._id = f"{time.monotonic_ns():020}"  # only orders a worker's channels: a later one sorts later
         self._pending: deque[list[Call]] = deque()
 
     def post(
@@ -37,7 +34,7 @@ class SqlChannel:
         now: Micros | None = None,
         tally: Tally | None = None,
     ) -> None:
-        calls = round_trip_calls(self._database, worker, ends, ask, now, tally, self._id)
+        calls = round_trip_calls(self._database, worker, ends, ask, now)
         if calls:
             self._connection.send(calls, durable=bool(ends))
         self._pending.append(calls)
@@ -80,38 +77,16 @@ def round_trip_calls(
     completions: Sequence[Completion],
     request: ClaimRequest | None,
     now: Micros | None,
-    counts: Tally | None = None,
-    channel_id: str = "",
 ) -> list[Call]:
     """Return the queries of one round trip. There are none if nothing has completed and a read finds nothing to claim.
 
     To avoid deadlocks, every transaction locks the worker first and then the partitions, in sorted order.
     """
     calls = rows.locked_completion_calls(worker, completions, now)
-    fast = None if request is None else request.ample
-    if not database.counts_permits:
-        counts = None
-    elif counts is None and fast is not None:
-        counts = _NO_COUNTS
-    if counts is not None:
-        calls.insert(0, ("worker_exists", {"worker": worker}))
-        partitions = {
-            *counts.rooms,
-            *(partition for completion in completions for partition in (*completion.places, *completion.closes)),
-        }
-        calls += rows.lock_partitions_calls(
-            partitions.union(() if fast is None else ((name, key) for name, key, _ in fast.rooms))
-        )
-        if counts.rooms and (counts.whole or fast is None):
-            calls.append(rows.report_permits_call(worker, counts, channel_id))
-    calls += rows.release_permits_calls(completions, now, counts.rooms if counts is not None and counts.whole else ())
+    calls += rows.release_permits_calls(completions, now)
     if any(query == "put_back" for query, _ in calls):
         calls.append(("notify", {}))
-    if request is not None and fast is not None and counts is not None:
-        calls.append(rows.fast_claim_call(request, fast, _NO_COUNTS if counts.whole else counts, channel_id, now))
-    elif fast is not None:
-        calls.append(("fast_claim", {"request": request, "now": now}))
-    elif request is not None and request.limit > 0 and request.queues:
+    if request is not None and request.limit > 0 and request.queues and request.ample is None:
         nothing_queued = (
             not calls and database.reads_before_locking and not database.read("has_queued", {"queues": list(request.queues)})
         )

@@ -60,8 +60,6 @@ class Database(Protocol):
     """Selects the queries and migrations: `sqlite` or `postgres`."""
     reads_before_locking: bool
     """Whether to check for work with a read first, because a write would lock out other processes."""
-    counts_permits: bool
-    """Whether workers count and report the permits of their fast-path claims. If not, these are stored like all others."""
     scans_dead_rows: bool
     """Whether a claim scans the index entries of deleted jobs for as long as some transaction might still see them."""
 

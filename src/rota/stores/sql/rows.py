@@ -21,7 +21,6 @@ from rota.model import (
     Count,
     Failed,
     Failure,
-    FastClaim,
     Filter,
     JobRow,
     NewJob,
@@ -30,7 +29,6 @@ from rota.model import (
     Snoozed,
     State,
     Succeeded,
-    Tally,
     WorkerRow,
 )
 from rota.stores.base.dialect import Call, Params, Row
@@ -77,45 +75,6 @@ def claim_call(request: ClaimRequest, now: Micros | None, scans_dead_rows: bool)
     if not request.behind or not scans_dead_rows:
         return "claim", params | {"queues": list(dict.fromkeys(request.queues))}
     return "claim_after", params | {"positions": _positions_json(request)}
-
-
-def fast_claim_call(request: ClaimRequest, fast: FastClaim, counts: Tally, channel_id: str, now: Micros | None) -> Call:
-    """Return the query of a fast-path claim in locked partitions, which also counts the permits that it takes."""
-    return "fast_claim", {
-        "worker": request.worker,
-        "counter_key": _counter_key(channel_id, request.worker),
-        "positions": _positions_json(request),
-        "limit": request.limit,
-        "partitions": as_json(fast.rooms),
-        "permits": as_json(fast.places),
-        "names": [name for name, _, _ in fast.rooms],
-        "counts": _counts_json(counts),
-        "now": now,
-    }
-
-
-def report_permits_call(worker: str, counts: Tally, channel_id: str) -> Call:
-    """Return the query that stores a worker's permit counts. The partitions must be locked."""
-    return "report_permits", {
-        "worker": worker,
-        "counter_key": _counter_key(channel_id, worker),
-        "counts": _counts_json(counts),
-        "absolute": counts.whole,
-    }
-
-
-def lock_partitions_calls(partitions: Iterable[tuple[str, str]]) -> list[Call]:
-    """Return the query that locks these partitions in sorted order, if there are any."""
-    return [("lock_partitions", {"partitions": as_json(sorted(partitions))})] if partitions else []
-
-
-def _counts_json(counts: Tally) -> str:
-    return as_json([(name, key, count) for (name, key), count in counts.rooms.items()])
-
-
-def _counter_key(channel_id: str, worker: str) -> str:
-    """Return the key under which the permit counts from one channel of a worker are stored."""
-    return f"{worker}/{channel_id}"
 
 
 def _positions_json(request: ClaimRequest) -> str:
@@ -203,16 +162,13 @@ def insert_permits_call(by_partition: Mapping[tuple[str, str], Mapping[str, int]
     }
 
 
-def release_permits_calls(
-    completions: Sequence[Completion], now: Micros | None, reported: Iterable[tuple[str, str]] = ()
-) -> list[Call]:
+def release_permits_calls(completions: Sequence[Completion], now: Micros | None) -> list[Call]:
     """Return the queries that mark partitions for a recheck and start cooldowns, to run after the completions.
 
-    The partitions in `reported`, for which the worker sent absolute counts, are marked too. Each query locks the partitions
-    that it writes. If there are cooldowns as well, all are locked first, in sorted order.
+    Each query locks the partitions that it writes. If there are cooldowns as well, all are locked first, in sorted order.
     """
     limited = [completion for completion in completions if completion.places or completion.closes]
-    freed = {*reported, *(partition for completion in limited for partition in completion.places)}
+    freed = {partition for completion in limited for partition in completion.places}
     cooldowns = [(*partition, completion.closes_for) for completion in limited for partition in completion.closes]
     calls: list[Call] = []
     if cooldowns:

@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
-from functools import partial
 from pathlib import Path
-from typing import TypeVar, cast
+from typing import TypeVar
 from urllib.parse import unquote, urlsplit
 
 from rota._utils.clock import Duration, Micros, machine_now
 from rota.errors import ConfigError, NotSupported
-from rota.model import ClaimRequest, Inserted, Lost, Migration, NewJob, StoreHealth, StoreWarning, TransferLock
+from rota.model import Inserted, Lost, Migration, NewJob, StoreHealth, StoreWarning, TransferLock
 from rota.stores.base.dialect import Call, Dialect, Params, Row
 from rota.stores.shared.batches import chunked
 from rota.stores.shared.options import flag, seconds
@@ -23,7 +22,6 @@ from rota.stores.sqlite import filesystem, transfer_lock
 from rota.stores.sqlite.channel import CommitWatch, DirectChannel, MemoryWatch
 from rota.stores.sqlite.dialect import SqliteDialect
 from rota.stores.sqlite.engine import Engine, FileEngine
-from rota.stores.sqlite.fast_claim import fast_claim
 from rota.stores.sqlite.memory import MemoryEngine
 from rota.stores.sqlite.queries import Cursor
 
@@ -69,7 +67,6 @@ def open_memory(url: str = "memory://") -> SqlStore:
 class SqliteDatabase:
     """A `Database` whose clones share one engine. All threads use one write connection, as SQLite allows one writer."""
 
-    counts_permits = False
     scans_dead_rows = False
     reads_before_locking = True
     kind = "sqlite"
@@ -219,8 +216,6 @@ _SINGLE_QUEUE = {"claim": "claim_one_queue", "candidates": "candidates_one_queue
 
 
 def _run(cursor: Cursor, query: str, params: Params) -> list[Row]:
-    if query == "fast_claim":
-        return fast_claim(partial(_run, cursor), cast(ClaimRequest, params["request"]), cast(Micros | None, params["now"]))
     return _first_queued(cursor, query, params) if query in _SINGLE_QUEUE else cursor.run(query, params)
 
 

@@ -1,13 +1,10 @@
--- Record the outcomes of attempts and claim jobs: [now, worker, succeeded, ends, queues, limit, cooldowns, partitions,
--- permits].
+-- Record the outcomes of attempts and claim jobs: [now, worker, succeeded, ends, queues, limit, cooldowns].
 --
 -- `succeeded` is [ids, claims, tooks, results] for successful attempts whose jobs are kept. Every other completion is in `ends`
 -- as [id, claim, outcome, took, keep, wait, excuse, looks, reason, result, kind, message, trace]. A cooldown is [name, key,
--- duration]. For a fast-path claim, `partitions` has [name, key, threshold], where the threshold is the most permits that may
--- already be in use, and `permits` maps each task to the permits that its jobs acquire. Returns the ids of stale completions
--- and the claimed jobs.
+-- duration]. Returns the ids of stale completions and the claimed jobs.
 
-local worker, succeeded, ends, queues, limit, cooldowns, partitions, permits = unpack(input, 2, 9)
+local worker, succeeded, ends, queues, limit, cooldowns = unpack(input, 2, 7)
 local running = running_key(worker)
 local stale, claimed = {}, {}
 call('HDEL', OFFERS, worker) -- the worker is awake and claims what it can run
@@ -90,44 +87,24 @@ local function finish_rest()
   end
 end
 
--- Claim these jobs, stopping at the first whose task needs admission. Returns how many ids to remove from the waitlists,
--- including those whose job key was deleted.
-local function claim(ids, needs_admission)
-  local moved, templates, shared_template, total = {}, {}, not permits and claim_template(worker), #ids
+-- Claim these jobs, which the caller removes from their waitlists.
+local function claim(ids)
+  local moved, template = {}, claim_template(worker)
   fetch(ids)
-  for number, id in ipairs(ids) do
+  for _, id in ipairs(ids) do
     local packed = job_cache[id]
     local head, claims
     if packed then head, claims = plain_header(packed) end
     if head then
-      local template = shared_template or templates[head]
-      if not template then
-        local task = cmsgpack.unpack(head)
-        template = needs_admission[task] and 'kept' or claim_template(worker, permits[task])
-        templates[head] = template
-      end
-      if template == 'kept' then
-        total = number - 1
-        break
-      end
       claimed[#claimed + 1] = claim_plain(running, id, packed, claims, template)
       moved[head] = (moved[head] or 0) + 1
     elseif packed then
-      local job = load(id)
-      if needs_admission[job[TASK]] then
-        total = number - 1
-        break
-      end
-      claimed[#claimed + 1] = claim_job(worker, id, job, shared_template or claim_template(worker, permits[job[TASK]]))
+      claimed[#claimed + 1] = claim_job(worker, id, load(id), template)
     else
       drop_missing(id)
     end
   end
   count_plain(moved, 'queued', 'running')
-  for head, template in pairs(templates) do
-    if template.permits then acquire_permits(template.permits, moved[head]) end
-  end
-  return total
 end
 
 -- Admit no job to a partition for this duration.
@@ -135,37 +112,15 @@ local function start_cooldown(partition, duration)
   retain_partition(partition, now + duration, 'closed', math.max(now + duration, read_partition(partition).closed or 0))
 end
 
--- Return the tasks that need per-job admission because one of their partitions is nearly full, taking overrides into account.
--- Returns nil if a partition is due for a recheck, which must come first because it may requeue held jobs.
-local function tasks_needing_admission()
-  flush_partitions()
-  local names, scarce, found = {}, {}, {}
-  for number, each in ipairs(partitions) do
-    local partition, capacity, threshold =
-      read_partition(partition_name(each)), tonumber(call('HGET', LIMITS, each[1])), each[3]
-    if capacity then threshold = prefetch_capacity(capacity) - limit end
-    names[number] = each[1]
-    scarce[partition_name(each)] = partition.running > threshold or partition.held > 0 or (partition.closed or 0) > now
-  end
-  if #due_partitions(names, worker, 1) > 0 then return nil end
-  for task, needed in pairs(permits) do
-    for _, permit in ipairs(needed) do found[task] = found[task] or scarce[partition_name(permit)] end
-  end
-  return found
-end
-
 if #succeeded > 0 then finish_plain() end
 if #ends > 0 then finish_rest() end
 for _, each in ipairs(cooldowns or {}) do start_cooldown(partition_name(each), each[3]) end
-local needs_admission = limit > 0 and call('HEXISTS', WORKERS, worker) == 1
-  and (not partitions and {} or tasks_needing_admission())
-if needs_admission then
+if limit > 0 and call('HEXISTS', WORKERS, worker) == 1 then
   repeat
     local wanted = limit - #claimed
     local ids, taken = peek_waitlists('queued', queues, wanted)
-    local total = claim(ids, needs_admission)
-    if total < #ids then taken = total > 0 and select(2, peek_waitlists('queued', queues, total)) or {} end
+    claim(ids)
     for key, first in pairs(taken) do call('ZREMRANGEBYRANK', key, 0, first - 1) end
-  until total < wanted or #claimed == limit
+  until #ids < wanted or #claimed == limit
 end
 return done(array(2) .. pack(stale) .. list(claimed))

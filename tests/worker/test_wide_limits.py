@@ -1,0 +1,155 @@
+"""Concurrency limits that are mostly far from full, so that workers prefetch under them."""
+
+from __future__ import annotations
+
+import threading
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+import pytest
+
+from rota import Limit, Retry, Rota, current_job
+from rota._utils.clock import SECOND
+from rota.model import State
+from support.postgres_servers import PostgresServer
+from support.postgres_tables import table
+from support.workers import eventually, working
+
+PATIENCE = 30.0
+
+
+@pytest.fixture
+def store_url(postgres_server: PostgresServer) -> Iterator[str]:
+    """Postgres, where a worker has several requests in flight."""
+    with postgres_server.tables() as url:
+        yield url
+
+
+class Crowd:
+    """Counts who is inside."""
+
+    def __init__(self) -> None:
+        self.now = self.most = 0
+        self._lock = threading.Lock()
+
+    @contextmanager
+    def inside(self) -> Iterator[None]:
+        with self._lock:
+            self.now += 1
+            self.most = max(self.most, self.now)
+        try:
+            yield
+        finally:
+            with self._lock:
+                self.now -= 1
+
+
+@pytest.fixture
+def app(store_url: str) -> Iterator[Rota]:
+    with Rota(store_url) as app:
+        yield app
+
+
+def all_free(app: Rota) -> bool:
+    return all(room.running == 0 for room in app.store.rooms())
+
+
+def test_prefetched_and_slow_jobs_together_keep_to_the_limit(app: Rota) -> None:
+    crowd = Crowd()
+    shared = Limit(40, name="shared")
+
+    @app.task(concurrency=shared)
+    def quick() -> None:
+        with crowd.inside():
+            pass
+
+    @app.task(concurrency=shared)
+    async def slow() -> None:
+        import asyncio
+
+        with crowd.inside():
+            while crowd.most < 30:  # noqa: ASYNC110  # bodies on the loops of two workers
+                await asyncio.sleep(0.01)
+            await asyncio.sleep(0.05)
+
+    jobs = [*quick.enqueue_many([()] * 1_500), *slow.enqueue_many([()] * 200), *quick.enqueue_many([()] * 1_500)]
+    with working(app, concurrency=4), working(app, concurrency=50):
+        assert {job.wait(PATIENCE).status for job in jobs} == {State.SUCCEEDED}
+        eventually(lambda: all_free(app))
+    assert 30 <= crowd.most <= 40
+
+
+def test_a_smaller_size_that_is_set_holds_at_once_for_workers_that_prefetch(app: Rota) -> None:
+    crowd = Crowd()
+    go = threading.Event()
+
+    @app.task(concurrency=Limit(400, name="wide"))
+    def wide(waits: bool) -> None:
+        with crowd.inside():
+            if waits:
+                go.wait(PATIENCE)
+
+    quick = wide.enqueue_many([(False,)] * 800)
+    with working(app, concurrency=8):
+        quick[0].wait(PATIENCE)
+        app.set_limit("wide", 3)
+        jobs = [*quick, *wide.enqueue_many([(True,)] * 10)]
+        eventually(lambda: (crowd.now, app.stats().states[State.HELD]) == (3, 7), within=PATIENCE)
+        assert crowd.now == 3
+        go.set()
+        assert {job.wait(PATIENCE).status for job in jobs} == {State.SUCCEEDED}
+
+
+def test_a_job_that_reports_somebody_elses_limit_closes_the_room_for_workers_that_prefetch(app: Rota) -> None:
+    told = threading.Event()
+
+    @app.task(concurrency=400, retry=0)
+    def call(reports: bool) -> None:
+        if reports and not told.is_set():
+            told.set()
+            raise Retry(after=2.0, limit=True)
+
+    jobs = call.enqueue_many([(number == 1_000,) for number in range(6_000)])
+    with working(app, concurrency=2):
+        for job in (jobs[1_000], *jobs[-50:]):
+            assert job.wait(PATIENCE).status is State.SUCCEEDED
+        eventually(lambda: all_free(app))
+    closed_at = app.store.attempts(jobs[1_000].id)[0].ended_at
+    rows = [row for step in range(0, 6_000, 500) for row in app.store.get([job.id for job in jobs[step : step + 500]])]
+    later = sorted(after for row in rows if (after := (row.claimed_at or 0) - closed_at) > SECOND // 2)  # no claim overlaps it
+    assert later
+    assert later[0] >= 2 * SECOND
+
+
+@pytest.mark.parametrize("committed", [True, False])
+def test_a_job_that_is_finished_within_its_bodys_transaction_gives_its_place_back(app: Rota, committed: bool) -> None:
+    @app.task(concurrency=400)
+    def wide() -> None: ...
+
+    @app.task(concurrency=400, max_attempts=1)
+    def within() -> None:
+        with table(app.url, "rota_jobs") as (postgres, _):
+            current_job().finish_within(postgres)
+            if committed:
+                postgres.commit()
+
+    jobs = [*wide.enqueue_many([()] * 1_000), *within.enqueue_many([()] * 30), *wide.enqueue_many([()] * 1_000)]
+    with working(app, concurrency=4):
+        assert {job.wait(PATIENCE).status for job in jobs} == {State.SUCCEEDED}
+        eventually(lambda: all_free(app))
+
+
+def test_permits_taken_under_a_lost_worker_id_are_freed(app: Rota) -> None:
+    @app.task(concurrency=400, max_attempts=50)
+    def wide() -> None:
+        time.sleep(0.0005)
+
+    jobs = wide.enqueue_many([()] * 3_000)
+    with working(app, concurrency=8, lease=3) as worker:
+        jobs[0].wait(PATIENCE)
+        former = worker.id
+        app.store.leave(former)  # as one that takes it for dead does
+        eventually(lambda: worker.id != former)
+        assert {job.wait(PATIENCE).status for job in jobs} == {State.SUCCEEDED}
+        eventually(lambda: all_free(app))
