@@ -16,6 +16,7 @@ PYTEST_DONT_REWRITE: Rota ships a pytest plugin. Without this marker, pytest war
 from rota import _compat
 from rota._utils.version import __version__
 from rota.app import Rota
+from rota.codec import register_type
 from rota.errors import (
     ArgumentsError,
     ConfigError,
@@ -84,6 +85,7 @@ __all__ = [
     "WaitTimeout",
     "__version__",
     "current_job",
+    "register_type",
 ]
 
 Kind = EventKind

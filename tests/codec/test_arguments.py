@@ -5,7 +5,6 @@
 from __future__ import annotations
 
 import threading
-from collections import OrderedDict, defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, date, datetime, time, timedelta, timezone
@@ -228,9 +227,6 @@ REFUSED = [
     (Any, frozenset(), "x is a frozenset"),
     (Any, Colour.RED, "annotate the parameter with Colour"),
     (Any, Lang.DE, "x is a Lang and would come back as a str"),
-    (str, Lang.DE, "x is a Lang"),
-    (int, Level.LOW, "x is a Level"),
-    (Any, {Lang.DE: 1}, "x"),
     (Any, {1: "a"}, r"x .*dict\[int"),
     (dict, {1: "a"}, "annotate"),
     (dict[int, str], {"1": "a"}, "keys"),
@@ -238,8 +234,6 @@ REFUSED = [
     (Any, Order([]), "x is an Order and would come back as a dict: annotate"),
     (Any, Point(1.0), "x is a Point"),
     (Any, Pair(1, "a"), "annotate the parameter with Pair"),
-    (Any, OrderedDict(a=1), "pass a plain dict"),
-    (dict[str, int], defaultdict(int, a=1), "pass a plain dict"),
     (tuple[int, ...], [1], "x is a list and would come back as a tuple: pass a tuple"),
     (frozenset[int], {1}, "pass a frozenset"),
     (datetime, "2024-01-01T00:00:00", "x is a str and would come back as a datetime: pass a datetime"),
@@ -263,7 +257,6 @@ REFUSED = [
     (Any, object(), "x cannot be stored"),
     (Any, int, "x cannot be stored"),
     (Any, (n for n in [1]), "generator"),
-    (str, type("SafeString", (str,), {})("a"), "pass a plain str"),
     (Any, 10**5000, "x cannot be stored"),
     (Any, CYCLE, "nested too deeply or contains itself"),
     (Any, DEEP, "nested too deeply"),
@@ -284,7 +277,7 @@ def test_what_would_not_come_back_is_refused_with_its_path(annotation: Any, valu
     assert "task: x" in str(refused.value)
 
 
-CANNOT_BE_CARRIED = [Plain, list[Plain], Callable[[], None], Iterator[int], Path | str, complex, "NotDefinedAnywhere", "1 +"]
+CANNOT_BE_CARRIED = [Plain, list[Plain], Callable[[], None], Iterator[int], Plain | None, complex, "NotDefinedAnywhere", "1 +"]
 
 
 @pytest.mark.parametrize("annotation", CANNOT_BE_CARRIED)

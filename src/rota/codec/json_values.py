@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import sys
 from collections.abc import Iterator, Mapping
 from enum import Enum
 from pathlib import PurePath
@@ -10,6 +11,8 @@ from typing import Any
 
 import msgspec
 
+from rota.codec.registry import registration_of
+from rota.codec.subclasses import as_builtin
 from rota.errors import ArgumentsError, PayloadTooLarge
 
 
@@ -71,12 +74,20 @@ def children(value: object) -> Iterator[tuple[str, object]]:
 
 
 def fields_of(kind: type) -> tuple[str, ...]:
-    """Return the field names of a dataclass, Struct or attrs class, or an empty tuple for any other class."""
+    """Return the field names of a dataclass, Struct, attrs class or Pydantic model, or an empty tuple for any other class."""
+    if is_model(kind):
+        return tuple(kind.model_fields)  # type: ignore[attr-defined]
     if dataclasses.is_dataclass(kind):
         return tuple(field.name for field in dataclasses.fields(kind))
     if issubclass(kind, msgspec.Struct):
         return kind.__struct_fields__
     return tuple(field.name for field in getattr(kind, "__attrs_attrs__", ()))
+
+
+def is_model(kind: type) -> bool:
+    """Return whether the class is a Pydantic 2 model, without importing Pydantic."""
+    main = sys.modules.get("pydantic.main")
+    return hasattr(kind, "__pydantic_root_model__") and main is not None and issubclass(kind, main.BaseModel)
 
 
 def brief(value: object) -> str:
@@ -97,9 +108,17 @@ def describe_type(value: object) -> str:
 
 
 def encode_hook(value: object) -> object:
-    """Encode a path, which msgspec does not support, as a string. Raises `NotSerializable` for any other value."""
+    """Return the JSON form of a value that msgspec does not support. Raises `NotSerializable` if it has none."""
     if isinstance(value, PurePath):
         return str(value)
+    if type(plain := as_builtin(value)) is not type(value):
+        return plain
+    if registration := registration_of(value):
+        return registration.encode(value)
+    if is_model(type(value)):
+        from rota.codec.converters.pydantic import pydantic_converter  # it imports this module
+
+        return pydantic_converter(type(value)).dump(value, type(value).__name__)
     raise NotSerializable(f"{type(value).__qualname__} is not JSON serializable")
 
 
@@ -111,7 +130,8 @@ _encode = msgspec.json.Encoder(enc_hook=encode_hook).encode
 
 
 def _find_unencodable(value: object, path: str, error: BaseException) -> tuple[str, object, BaseException]:
-    for step, part in children(value):
+    # These are encoded as a whole, so their fields need no JSON form of their own.
+    for step, part in () if is_model(type(value)) or registration_of(value) else children(value):
         try:
             _encode({part: None} if step.startswith("[key ") else part)
         except RecursionError:
@@ -126,14 +146,13 @@ def _reason(value: Any, error: BaseException) -> str:
         return "pass flatter data"
     if isinstance(error, UnicodeEncodeError):
         return f"{brief(value)} has a lone surrogate, which UTF-8 cannot encode; pass bytes (os.fsencode for file names)"
+    if isinstance(error, ArgumentsError):
+        return str(error)
     if isinstance(error, TypeError):
-        base = next((base for base in type(value).__mro__[1:] if base in _PLAIN), None)
-        hint = f"pass a plain {base.__name__}" if base else "pass an identifier (an id, a name) or its data instead"
+        hint = "pass an identifier (an id, a name) or its data instead, or see rota.register_type"
         return f"it is {describe_type(value)}, which is not JSON serializable; {hint}"
     return f"{type(error).__name__}: {brief(str(error))}"
 
-
-_PLAIN = frozenset({str, int, float, bytes})
 
 _SELF_EXPLANATORY = (msgspec.MsgspecError, NotSerializable, UnicodeEncodeError, RecursionError)
 """Errors whose traceback adds nothing to their message."""

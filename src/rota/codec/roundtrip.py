@@ -13,7 +13,8 @@ from uuid import UUID
 
 from msgspec import UnsetType
 
-from rota.codec.json_values import brief, children, describe_type, fields_of
+from rota.codec.json_values import brief, children, describe_type, fields_of, is_model
+from rota.codec.subclasses import as_builtin
 from rota.errors import ArgumentsError
 
 EXACT_TYPES: frozenset[type] = frozenset({str, int, float, bool, type(None), bytes, date, timedelta, UUID, UnsetType})
@@ -28,11 +29,14 @@ class Loss(NamedTuple):
     decoded: object
 
 
-def find_loss(original: object, decoded: object, path: str) -> Loss | None:
+def find_loss(original: object, decoded: object, path: str, *, annotated: bool = False) -> Loss | None:
     """Return the first part that differs, or `None` if there is none, apart from the conversions that `rota.codec` lists.
 
+    An enum member may become its `str` or `int` only inside a container or where that type was `annotated`.
     Raises `ArgumentsError` if the value is nested beyond Python's recursion limit.
     """
+    if not annotated and isinstance(original, Enum) and original is not decoded:
+        return Loss(path, original, decoded)
     try:
         return _find(original, decoded, path)
     except RecursionError as error:
@@ -64,7 +68,7 @@ def check_finite(value: object, path: str) -> None:
             return
     except RecursionError as error:
         raise _too_deep(path) from error
-    if isinstance(value, float):
+    if isinstance(as_builtin(value), float):
         raise ArgumentsError(f"{path} is {value}, which JSON cannot hold: pass None or a string, or annotate a Decimal")
     for step, part in children(value):
         check_finite(part, path + step)
@@ -79,6 +83,8 @@ def _has_non_finite(value: object) -> bool:
         return any(map(_has_non_finite, value)) or any(map(_has_non_finite, value.values()))
     if isinstance(value, list | tuple | set | frozenset):
         return any(map(_has_non_finite, value))
+    if isinstance(number := as_builtin(value), float):
+        return not isfinite(number)
     return any(_has_non_finite(part) for _, part in children(value))
 
 
@@ -120,11 +126,15 @@ _ACCEPTED = frozenset({(int, float), (bytearray, bytes), (memoryview, bytes)})
 
 def _compare(original: object, decoded: object, path: str) -> Loss | None:
     kind = type(original)
-    if kind is not type(decoded):
+    if kind is not type(decoded) and _generic_origin(kind) is not _generic_origin(type(decoded)):
         if (kind, type(decoded)) in _ACCEPTED and original == decoded:
             return None
         if kind is tuple and type(decoded) is list:
             return _compare_items(original, decoded, path)  # type: ignore[arg-type]
+        plain = as_builtin(original)
+        if type(plain) is not kind and not _hides_values(original):
+            loss = _find(plain, decoded, path)
+            return Loss(path, original, decoded) if loss and loss.original is plain else loss
         return Loss(path, original, decoded)
     match original:
         case list() | tuple():
@@ -140,11 +150,24 @@ def _compare(original: object, decoded: object, path: str) -> Loss | None:
             same = _same_datetime(original, decoded)  # type: ignore[arg-type]
         case time():
             same = _same_time(original, decoded)  # type: ignore[arg-type]
+        case _ if is_model(kind):
+            extra = (getattr(each, "__pydantic_extra__", None) or {} for each in (original, decoded))
+            return _compare_fields(original, decoded, fields_of(kind), path) or _find(next(extra), next(extra), path)
         case _ if names := fields_of(kind):
             return _compare_fields(original, decoded, names, path)
         case _:
             same = _equal(original, decoded)
     return None if same else Loss(path, original, decoded)
+
+
+def _generic_origin(kind: type) -> type:
+    """Return `Page` for the Pydantic model `Page[Item]`, and any other class itself."""
+    return getattr(kind, "__pydantic_generic_metadata__", {}).get("origin") or kind
+
+
+def _hides_values(value: object) -> bool:
+    """Return whether a dict subclass shows other values than it holds, as multi-value dicts do."""
+    return isinstance(value, dict) and any(item is not dict.get(value, key) for key, item in value.items())
 
 
 def _compare_items(

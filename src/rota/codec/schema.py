@@ -7,14 +7,15 @@ from __future__ import annotations
 
 import inspect
 import typing
-from collections.abc import Awaitable, Callable, Coroutine, Iterator
+from collections.abc import Awaitable, Callable, Coroutine
 from inspect import Parameter
-from pathlib import PurePath
-from typing import Any, NamedTuple, get_args, get_origin
+from typing import Annotated, Any, NamedTuple, get_args, get_origin
 
 import msgspec
 from msgspec.json import Decoder
 
+from rota.codec.converters.base import ANY, Converter, Native, Unsupported
+from rota.codec.converters.build import converter_for
 from rota.codec.json_values import decode_hook
 from rota.errors import ArgumentsError
 
@@ -46,42 +47,59 @@ class ArgumentSchema(NamedTuple):
     """Whether no parameter has a default, so that no field is ever `UNSET`."""
     exact_types: tuple[object, ...]
     """Each parameter's type if values of exactly that type need no round-trip check, otherwise `None`."""
+    types: dict[str, Any]
+    """Each parameter's annotation. That of `*args` is a tuple, and that of `**kwargs` a dict."""
+    converters: dict[str, Converter]
+    """The converters of the parameters that msgspec cannot decode by itself. Their fields hold `Raw` JSON."""
 
 
 def schema_of(function: Callable[..., Any], name: str) -> ArgumentSchema:
-    """Build the schema of a function's arguments. Raises `ArgumentsError`, naming the parameter, if one is not serializable."""
+    """Build the schema of a function's arguments.
+
+    Raises `ArgumentsError`, naming the parameter, if one that every call must pass is not serializable.
+    """
     signature = signature_of(function, name)
+    signature = signature.replace(parameters=_with_injected_defaults(function, signature))
     parameters = tuple(signature.parameters.values())
+    types: dict[str, Any] = {}
+    converters: dict[str, Converter] = {}
+    for parameter in parameters:
+        types[parameter.name], converter = _parameter_type(function, parameter, name)
+        if converter is not None:
+            converters[parameter.name] = converter
     # Structs cannot have fields like `__x`, the legacy spelling of positional-only parameters.
-    plain = all(parameter.kind in (NAMED, KEYWORD_ONLY) and parameter.name[:2] != "__" for parameter in parameters)
-    types = {parameter.name: _field_type(function, parameter, name) for parameter in parameters}
+    plain = not converters and all(each.kind in (NAMED, KEYWORD_ONLY) and each.name[:2] != "__" for each in parameters)
     labels = {parameter.name: _label(index, parameter) for index, parameter in enumerate(parameters)}
-    struct = _struct(parameters, types, labels, plain)
+    struct = _struct(parameters, types | dict.fromkeys(converters, msgspec.Raw), labels, plain)
     return ArgumentSchema(
         signature=signature,
         struct=struct,
-        decoder=_decoder(struct, parameters, types, name),
+        decoder=Decoder(struct, dec_hook=decode_hook),
         names=tuple(labels),
         labels=labels,
         plain=plain,
         positionals=sum(parameter.kind is NAMED for parameter in parameters),
         all_required=all(parameter.default is Parameter.empty for parameter in parameters),
         exact_types=tuple(kind if kind in (int, str, bool) else None for kind in types.values()),
+        types=types,
+        converters=converters,
     )
 
 
-def result_decoder(function: Callable[..., Any], name: str) -> Decoder[Any]:
-    """Return a decoder for the function's return value, or for the awaited value of a coroutine function."""
+def result_converter(function: Callable[..., Any], name: str) -> Converter:
+    """Return the converter for the function's return value, or for the awaited value of a coroutine function."""
     annotation = signature_of(function, name).return_annotation
     if annotation is Parameter.empty:
-        return Decoder()
+        return ANY
     kind = _resolve(function, "return", annotation, f"{name}: the return annotation")
     if get_origin(kind) in (Coroutine, Awaitable):
         kind = get_args(kind)[-1]
     if kind in (typing.NoReturn, typing.Never):
         kind = None
-    _check_serializable(kind, f"{name}: the result")
-    return Decoder(kind, dec_hook=decode_hook)
+    return converter_for(kind, f"{name}: the result") or Native(kind, _RESULT_ADVICE)
+
+
+_RESULT_ADVICE = "return a value of the annotated type, or change the annotation"
 
 
 def signature_of(function: Callable[..., Any], name: str) -> inspect.Signature:
@@ -122,6 +140,63 @@ def _label(index: int, parameter: Parameter) -> str:
     return "**" if parameter.kind is VARKW else parameter.name
 
 
+def _parameter_type(function: Callable[..., Any], parameter: Parameter, name: str) -> tuple[Any, Converter | None]:
+    optional = parameter.default is not Parameter.empty or parameter.kind in (VARARGS, VARKW)
+    try:
+        kind = _field_type(function, parameter, name)
+    except ArgumentsError as error:
+        if not optional:
+            raise
+        return Any, Unsupported(str(error))
+    return kind, converter_for(kind, f"{name}: the parameter {parameter.name!r}", optional=optional)
+
+
+def _with_injected_defaults(function: Callable[..., Any], signature: inspect.Signature) -> list[Parameter]:
+    """Make parameters such as `db: Annotated[Session, Depends(…)]` optional, if there is a decorator to supply them."""
+    parameters = list(signature.parameters.values())
+    if not hasattr(function, "__wrapped__"):
+        return parameters
+    by_name = False
+    for index, parameter in enumerate(parameters):
+        if parameter.kind not in (NAMED, KEYWORD_ONLY):
+            if by_name and parameter.kind is VARARGS:  # it cannot follow a keyword-only parameter
+                return list(signature.parameters.values())
+        elif parameter.default is Parameter.empty and _is_injected(function, parameter):
+            parameters[index] = parameter.replace(default=_INJECTED)
+        elif parameter.default is Parameter.empty and (by_name or any(each.default is _INJECTED for each in parameters)):
+            by_name = True  # a required positional parameter cannot follow an optional one
+        if by_name and parameter.kind is NAMED:
+            parameters[index] = parameters[index].replace(kind=KEYWORD_ONLY)
+    return parameters
+
+
+def _is_injected(function: Callable[..., Any], parameter: Parameter) -> bool:
+    try:
+        kind = _field_type(function, parameter, "")
+    except ArgumentsError:
+        return False
+    if get_origin(kind) is not Annotated:
+        return False
+    if any(type(marker).__name__ in _INJECTION_MARKERS for marker in kind.__metadata__):
+        return True
+    try:
+        converter_for(kind, "")
+    except ArgumentsError:
+        return True
+    return False
+
+
+_INJECTION_MARKERS = frozenset({"Depends", "Dependant", "Provide", "Closing", "Inject"})
+
+
+class _Injected:
+    def __repr__(self) -> str:
+        return "<injected>"
+
+
+_INJECTED = _Injected()
+
+
 def _field_type(function: Callable[..., Any], parameter: Parameter, name: str) -> Any:
     where = f"{name}: the annotation of {parameter.name!r}"
     kind: Any = Any
@@ -147,45 +222,3 @@ def _resolve(function: Callable[..., Any], key: str, annotation: object, where: 
             "the names in it must exist in the task's module when the task is first used (not only under TYPE_CHECKING)"
         ) from error
     return Any if kind is object else kind
-
-
-def _decoder(struct: type[msgspec.Struct], parameters: tuple[Parameter, ...], types: dict[str, Any], name: str) -> Decoder[Any]:
-    for parameter in parameters:
-        _check_serializable(types[parameter.name], f"{name}: the parameter {parameter.name!r}")
-    return Decoder(struct, dec_hook=decode_hook)
-
-
-def _check_serializable(kind: Any, where: str) -> None:
-    try:
-        Decoder(kind)
-        unsupported = [found.cls for found in _custom_types(msgspec.inspect.type_info(kind)) if not _has_decode_hook(found.cls)]
-    except Exception as error:
-        raise ArgumentsError(f"{where} is annotated {kind!r}, which is not JSON serializable: {error}") from error
-    if unsupported:
-        raise ArgumentsError(
-            f"{where} is annotated with {unsupported[0].__qualname__}, which is not JSON serializable: "
-            "pass an identifier (an id, a name, a URL) and look it up in the task"
-        )
-
-
-def _has_decode_hook(kind: type) -> bool:
-    return kind is object or issubclass(kind, PurePath)
-
-
-def _custom_types(kind: msgspec.inspect.Type) -> Iterator[msgspec.inspect.CustomType]:
-    """Yield the classes anywhere in a type that msgspec does not support."""
-    seen: set[int] = set()
-    stack: list[object] = [kind]
-    while stack:
-        found = stack.pop()
-        if id(found) in seen:
-            continue
-        seen.add(id(found))
-        if isinstance(found, msgspec.inspect.CustomType):
-            yield found
-        elif isinstance(found, tuple):
-            stack.extend(found)
-        elif isinstance(found, msgspec.inspect.Field):
-            stack.append(found.type)
-        elif isinstance(found, msgspec.inspect.Type):
-            stack.extend(getattr(found, name) for name in found.__struct_fields__ if name not in ("cls", "values"))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Callable, Iterator, Mapping
+from inspect import Parameter
 from typing import Any
 
 import msgspec
@@ -11,10 +12,11 @@ from msgspec import UNSET, Raw
 from msgspec.json import Decoder
 from msgspec.structs import asdict, astuple
 
+from rota.codec.converters.base import Converter, Native, to_raw
 from rota.codec.json_values import check_size, encode_json, encoding_error, user_cause
 from rota.codec.mismatch import describe_mismatch
 from rota.codec.roundtrip import EXACT_TYPES, check_finite, find_loss, roundtrip_error
-from rota.codec.schema import KEYWORD_ONLY, NAMED, POSITIONAL_ONLY, VARARGS, VARKW, ArgumentSchema, result_decoder, schema_of
+from rota.codec.schema import KEYWORD_ONLY, NAMED, POSITIONAL_ONLY, VARARGS, VARKW, ArgumentSchema, result_converter, schema_of
 from rota.errors import ArgumentsError, ConfigError
 
 _SAFE_LENGTH = sys.int_info.str_digits_check_threshold
@@ -27,7 +29,8 @@ class Signature:
     A payload is a JSON object of arguments by parameter name. Unnamed arguments are listed in order under `*`. Omitted
     arguments are not stored, so the defaults of the code that runs the job apply.
 
-    Construction is cheap. Annotations are resolved on first use, so they may contain forward references.
+    Construction is cheap. Annotations are resolved on first use, so they may contain forward references. With
+    `keep_result`, the return annotation is checked along with the parameters.
 
     >>> def send(order_id: int, lang: str = "en") -> None: ...
     >>> signature = Signature(send)
@@ -37,16 +40,17 @@ class Signature:
     ((), {'order_id': 42, 'lang': 'de'})
     """
 
-    __slots__ = ("_function", "_name", "_result", "_schema")
+    __slots__ = ("_function", "_keep_result", "_name", "_result", "_schema")
 
-    def __init__(self, function: Callable[..., Any]) -> None:
+    def __init__(self, function: Callable[..., Any], keep_result: bool = False) -> None:
         self._function = function
+        self._keep_result = keep_result
         self._name: str = getattr(function, "__qualname__", type(function).__qualname__).rpartition("<locals>.")[2]
         self._schema: ArgumentSchema | None = None
-        self._result: Decoder[Any] | None = None
+        self._result: Converter | None = None
 
     def check(self) -> None:
-        """Resolve the annotations now. Raises `ConfigError`, naming the parameter, if one is not serializable."""
+        """Resolve the annotations now. Raises `ConfigError`, naming the annotation, if one is not serializable."""
         try:
             self._resolve()
         except ArgumentsError as error:
@@ -97,44 +101,38 @@ class Signature:
         bound.apply_defaults()
         return bound.arguments
 
+    def decode_argument(self, name: str, text: bytes) -> Any:
+        """Decode the JSON of one parameter. Raises `ArgumentsError` if it does not match the annotation."""
+        schema = self._schema or self._resolve()
+        return _load(schema.converters.get(name) or Native(schema.types[name]), text, f"{self._name}: {name}")
+
+    def parameter_at(self, position: int) -> Parameter | None:
+        """Return the parameter that receives the positional argument at this index, if there is one."""
+        for index, parameter in enumerate((self._schema or self._resolve()).signature.parameters.values()):
+            if parameter.kind is VARARGS or (index == position and parameter.kind in (POSITIONAL_ONLY, NAMED)):
+                return parameter
+        return None
+
     def encode_result(self, value: object) -> str:
         """Encode a return value. Raises `ArgumentsError` if it would not survive the round trip."""
-        decoder = self._result or self._resolve_result()
-        subject = f"{self._name}: the result"
-        try:
-            payload = encode_json(value)
-        except Exception as error:  # noqa: BLE001  # a type's own code may raise anything
-            raise encoding_error(value, subject, error) from user_cause(error)
-        try:
-            decoded, decode_error = decoder.decode(payload), None
-        except Exception as error:  # noqa: BLE001  # a type's own code may raise anything
-            decoded, decode_error = None, error
-        if decode_error is not None:
-            check_finite(value, subject)
-            mismatch = describe_mismatch(decode_error, payload, decoder, "result", {})
-            raise ArgumentsError(
-                f"{self._name}: {mismatch}; return a value of the annotated type, or change the annotation"
-            ) from user_cause(decode_error)
-        if loss := find_loss(value, decoded, subject):
-            raise roundtrip_error(loss)
-        return payload.decode()
+        return bytes(_dump(self._result or self._resolve_result(), value, f"{self._name}: the result")).decode()
 
     def decode_result(self, text: str) -> Any:
         """Decode a stored result. Raises `ArgumentsError` if it does not match the return annotation."""
-        decoder = self._result or self._resolve_result()
-        try:
-            return decoder.decode(text)
-        except Exception as error:  # noqa: BLE001  # a type's own code may raise anything
-            mismatch = describe_mismatch(error, text, decoder, "result", {})
-            message = f"{self._name}: the stored result does not fit the return annotation: {mismatch}"
-            raise ArgumentsError(message) from user_cause(error)
+        path = f"{self._name}: the stored result does not fit the return annotation: result"
+        return _load(self._result or self._resolve_result(), text.strip().encode(errors="surrogatepass"), path)
 
     def _resolve(self) -> ArgumentSchema:
+        if self._schema is None and self._keep_result:
+            try:
+                self._resolve_result()
+            except ArgumentsError as error:
+                raise ArgumentsError(f"{error}; or declare the task without keep_result=True") from error.__cause__
         self._schema = self._schema or schema_of(self._function, self._name)
         return self._schema
 
-    def _resolve_result(self) -> Decoder[Any]:
-        self._result = self._result or result_decoder(self._function, self._name)
+    def _resolve_result(self) -> Converter:
+        self._result = self._result or result_converter(self._function, self._name)
         return self._result
 
     def _bind(self, schema: ArgumentSchema, args: tuple[Any, ...], kwargs: Mapping[str, Any]) -> dict[str, Any]:
@@ -152,6 +150,10 @@ class Signature:
     def _encode_bound(self, schema: ArgumentSchema, arguments: dict[str, Any], limit: int) -> str:
         if "*" in arguments.get(self._varkw(schema), {}):
             raise ArgumentsError(f"{self._name}: the argument name '*' is reserved for positional arguments: rename it")
+        for name in filter(arguments.__contains__, schema.converters):
+            raw = _dump(schema.converters[name], arguments[name], f"{self._name}: {name}")
+            unpack = _UNPACK.get(schema.signature.parameters[name].kind)
+            arguments[name] = raw if unpack is None else unpack.decode(raw)
         fields = dict(zip(schema.names, schema.struct.__struct_fields__, strict=True))
         filled = schema.struct(**{fields[name]: value for name, value in arguments.items()})
         payload = self._write(schema, filled)
@@ -174,7 +176,10 @@ class Signature:
             filled = schema.decoder.decode(payload)
         except Exception as error:  # noqa: BLE001  # a type's own code may raise anything
             raise self._mismatch_error(schema, payload, error) from user_cause(error)
-        return self._split(schema, {name: value for name, value in _arguments(schema, filled) if value is not UNSET})
+        found = {name: value for name, value in _arguments(schema, filled) if value is not UNSET}
+        for name in filter(found.__contains__, schema.converters):
+            found[name] = _load(schema.converters[name], found[name], f"{self._name}: {name}")
+        return self._split(schema, found)
 
     def _split(self, schema: ArgumentSchema, arguments: dict[str, Any]) -> tuple[tuple[Any, ...], dict[str, Any]]:
         """Split arguments into positional and keyword. If *args is used, all parameters before it are positional."""
@@ -221,7 +226,9 @@ class Signature:
         if EXACT_TYPES.issuperset(kinds) and kinds == tuple(map(type, got)) and given == got:
             return
         for name, one, other in zip(schema.names, given, got, strict=True):
-            if loss := find_loss(one, other, f"{self._name}: {name}"):
+            if name in schema.converters:  # the converter has checked it
+                continue
+            if loss := find_loss(one, other, f"{self._name}: {name}", annotated=schema.types[name] is not Any):
                 raise roundtrip_error(loss)
 
     def _mismatch_error(self, schema: ArgumentSchema, payload: bytes, error: Exception) -> ArgumentsError:
@@ -230,10 +237,25 @@ class Signature:
         return ArgumentsError(f"{self._name}: {mismatch}; pass a value of the annotated type")
 
 
+def _dump(converter: Converter, value: object, path: str) -> Raw:
+    try:
+        return to_raw(converter.dump(value, path), path)
+    except RecursionError:
+        raise ArgumentsError(f"{path} is nested too deeply or contains itself: pass flatter data") from None
+
+
+def _load(converter: Converter, text: bytes | Raw, path: str) -> Any:
+    try:
+        return converter.load(Raw(text), path)
+    except RecursionError:
+        raise ArgumentsError(f"{path} is nested too deeply: pass flatter data") from None
+
+
 def _arguments(schema: ArgumentSchema, filled: msgspec.Struct) -> Iterator[tuple[str, Any]]:
     return zip(schema.names, astuple(filled), strict=True)
 
 
 _RAW = Decoder(dict[str, Raw])
 _RAW_LIST = Decoder(list[Raw])
+_UNPACK: dict[object, Decoder[Any]] = {VARARGS: _RAW_LIST, VARKW: _RAW}
 _STARS: dict[object, str] = {VARARGS: "*", VARKW: "**"}

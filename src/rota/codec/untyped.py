@@ -8,6 +8,7 @@ from typing import Any
 import msgspec
 
 from rota.codec.json_values import check_size, encode_json, encoding_error, user_cause
+from rota.codec.registry import REGISTERED, registration_of
 from rota.codec.roundtrip import check_finite
 from rota.errors import ArgumentsError
 
@@ -25,11 +26,11 @@ def encode_untyped(args: tuple[Any, ...], kwargs: Mapping[str, Any], limit: int)
         raise ArgumentsError("the argument name '*' is reserved for positional arguments: rename it")
     call = {"*": args, **kwargs} if args else kwargs
     try:
-        payload = encode_json(call)
+        payload = encode_json(_apply_registrations(call) if REGISTERED else call)
     except Exception as error:  # noqa: BLE001  # a value's own code may raise anything
         for path, value in _labelled(args, kwargs):
             try:
-                encode_json(value)
+                encode_json(_apply_registrations(value))
             except Exception as inner:  # noqa: BLE001  # a value's own code may raise anything
                 raise encoding_error(value, path, inner) from user_cause(inner)
         raise ArgumentsError(f"the arguments cannot be stored: {error}") from user_cause(error)
@@ -39,6 +40,17 @@ def encode_untyped(args: tuple[Any, ...], kwargs: Mapping[str, Any], limit: int)
         for path, value in _labelled(args, kwargs):
             check_finite(value, path)
     return payload.decode()
+
+
+def _apply_registrations(value: object) -> object:
+    """Encode registered types first: msgspec would write a dataclass or an enum in its own way, without calling the hook."""
+    if registration := registration_of(value):
+        return registration.encode(value)
+    if type(value) is dict:
+        return {key: _apply_registrations(item) for key, item in value.items()}
+    if type(value) is list or type(value) is tuple:
+        return [_apply_registrations(item) for item in value]
+    return value
 
 
 _NON_FINITE_MARKERS = (b"null", b'nan":', b'inf":')

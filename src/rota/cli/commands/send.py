@@ -4,10 +4,13 @@ from __future__ import annotations
 
 import difflib
 import json
+import math
+from collections import Counter
 from datetime import datetime
 from typing import Any
 
 import click
+from msgspec import Raw
 
 from rota.admin.records import job_record
 from rota.app import Rota
@@ -15,7 +18,9 @@ from rota.cli.loader.options import app_or_url_options, open_app
 from rota.cli.output.console import echo
 from rota.cli.output.json import write_json
 from rota.cli.params import duration, timestamp
-from rota.codec import encode_untyped
+from rota.codec import Signature, encode_untyped
+from rota.codec.json_values import encode_json
+from rota.errors import ArgumentsError
 from rota.tasks.job import Job
 
 
@@ -50,7 +55,8 @@ def send(
     """Enqueue a job for task NAME and print its id.
 
     Each of ARGS is parsed as JSON if possible, and is otherwise a string: 42 is a number, while Ada and '"42"' are strings. Put
-    -- before arguments that start with a dash. With --app, the arguments are validated against the task's signature.
+    -- before arguments that start with a dash. Numbers keep their digits. With --app, the arguments are validated against the
+    task's signature, and 42 is a string if its parameter takes only strings.
 
     \b
     Examples:
@@ -76,6 +82,9 @@ def send(
     app = open_app(ctx)
     if app.url.startswith("memory:"):
         raise click.UsageError("a job in memory:// would be lost when this command exits: use a persistent store")
+    if args and name in app.tasks:
+        signature = app.tasks[name].signature
+        positional = [_as_annotated(signature, index, arg, positional[index]) for index, arg in enumerate(args)]
     job = _enqueue(app, name, positional, named, options)
     if job.existed:
         echo(f"rota: an unfinished job of {name} has the key {key!r}, so none was added", err=True)
@@ -105,21 +114,57 @@ def _warn_unknown_task(app: Rota, name: str) -> None:
     echo(f"rota: unknown task {name!r}: the job will wait until a worker declares it{suggestion}", err=True)
 
 
+def _as_annotated(signature: Signature, position: int, text: str, parsed: Any) -> Any:
+    """Return the argument's text if its parameter accepts that but not its JSON value, and otherwise the JSON value."""
+    parameter = signature.parameter_at(position)
+
+    def accepts(value: Any) -> bool:
+        if parameter is None:
+            return False
+        try:
+            signature.decode_argument(
+                parameter.name, encode_json([value] if parameter.kind is parameter.VAR_POSITIONAL else value)
+            )
+        except (ArgumentsError, UnicodeEncodeError):
+            return False
+        return True
+
+    return text if not isinstance(parsed, str) and not accepts(parsed) and accepts(text) else parsed
+
+
 def _json_or_text(arg: str) -> Any:
     try:
-        return json.loads(arg, parse_constant=_reject_constant)
+        return _loads(arg)
     except (ValueError, RecursionError):
         return arg
 
 
 def _parse_json(option: str, text: str, kind: type, description: str) -> Any:
     try:
-        found = json.loads(text, parse_constant=_reject_constant)
+        found = _loads(text)
     except (ValueError, RecursionError) as error:
         raise click.BadParameter(f"{text!r} is not valid JSON ({error})", param_hint=option) from None
     if not isinstance(found, kind):
         raise click.BadParameter(f"{text!r} is not {description}", param_hint=option)
     return found
+
+
+def _loads(text: str) -> Any:
+    return json.loads(text, parse_constant=_reject_constant, parse_float=_keep_digits, object_pairs_hook=_unique_keys)
+
+
+def _keep_digits(number: str) -> Raw:
+    """Return the number as it was typed. A float would turn 19.90 into 19.9 before it reaches a `Decimal`."""
+    if math.isinf(float(number)):
+        raise ValueError(f"{number} is out of range")
+    return Raw(number.encode())
+
+
+def _unique_keys(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
+    for key, count in Counter(key for key, _ in pairs).items():
+        if count > 1:
+            raise click.UsageError(f"a JSON object has the key {key!r} more than once: keep only one")
+    return dict(pairs)
 
 
 def _reject_constant(name: str) -> Any:

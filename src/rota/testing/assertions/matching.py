@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 from inspect import Parameter
 from typing import Any
@@ -235,11 +236,16 @@ def _convert(task: Task[..., Any, Any], name: str, value: object) -> object:
     if not _takes(task, name):
         takes = ", ".join(schema.names) or "none"
         raise ArgumentsError(f"{task.name} has no parameter {name!r}: its parameters are {takes}")
-    kinds = dict(zip(schema.names, msgspec.structs.fields(schema.struct), strict=True))
-    if name not in kinds or schema.signature.parameters[name].kind is Parameter.VAR_KEYWORD:
+    if name not in schema.names or schema.signature.parameters[name].kind is Parameter.VAR_KEYWORD:
         return value
     try:
-        return msgspec.json.decode(encode_value(value), type=kinds[name].type, dec_hook=decode_hook)
+        if name in schema.converters:
+            with suppress(ArgumentsError):  # it may be given in its JSON form instead
+                return task.signature.decode_argument(name, encode_value(schema.converters[name].dump(value, name)))
+            return task.signature.decode_argument(name, encode_value(value))
+        return msgspec.json.decode(encode_value(value), type=schema.types[name], dec_hook=decode_hook)
+    except ArgumentsError:
+        raise
     except Exception as error:
         message = f"{task.name} does not accept {name}={short_repr(value)}: {error}; pass a value of the annotated type"
         raise ArgumentsError(message) from error

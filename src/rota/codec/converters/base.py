@@ -1,0 +1,183 @@
+"""The interface of a converter, and the converters for single values."""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import Any
+
+from msgspec import Raw
+from msgspec.json import Decoder
+
+from rota.codec.json_values import brief, decode_hook, describe_type, encode_json, encoding_error, user_cause
+from rota.codec.mismatch import describe_mismatch
+from rota.codec.registry import Registration
+from rota.codec.roundtrip import check_finite, find_loss, roundtrip_error
+from rota.codec.subclasses import as_builtin
+from rota.errors import ArgumentsError
+
+
+class Converter(ABC):
+    """Converts the values of one annotation. Both methods raise `ArgumentsError`, starting with `path`."""
+
+    @abstractmethod
+    def dump(self, value: Any, path: str) -> Any:
+        """Return what `encode_json` writes for the value, after checking that `load` would restore it."""
+
+    @abstractmethod
+    def load(self, raw: Raw, path: str) -> Any:
+        """Return the value for this JSON."""
+
+
+class Native(Converter):
+    """An annotation that msgspec supports. `advice` ends the message about a value of another type."""
+
+    def __init__(self, kind: Any, advice: str = "pass a value of the annotated type") -> None:
+        self._decoder: Decoder[Any] = Decoder(kind, dec_hook=decode_hook)
+        self._annotated = kind is not Any
+        self._advice = advice
+
+    def dump(self, value: Any, path: str) -> Raw:
+        raw = to_raw(value, path)
+        try:
+            decoded = self.load(raw, path)
+        except ArgumentsError:
+            check_finite(value, path)
+            raise
+        if loss := find_loss(value, decoded, path, annotated=self._annotated):
+            raise roundtrip_error(loss)
+        return raw
+
+    def load(self, raw: Raw, path: str) -> Any:
+        try:
+            return self._decoder.decode(raw)
+        except Exception as error:  # noqa: BLE001  # a type's own code may raise anything
+            mismatch = describe_mismatch(error, bytes(raw), self._decoder, path, {})
+            raise ArgumentsError(f"{mismatch}; {self._advice}") from user_cause(error)
+
+
+class Unsupported(Converter):
+    """An annotation without a JSON form, on a parameter that callers may omit. Only a value for it is an error."""
+
+    def __init__(self, message: str) -> None:
+        self._message = message
+
+    def dump(self, value: Any, path: str) -> Any:
+        raise ArgumentsError(self._message)
+
+    def load(self, raw: Raw, path: str) -> Any:
+        raise ArgumentsError(self._message)
+
+
+class Reference(Converter):
+    """Stands for a converter that is still being built, in a recursive type."""
+
+    target: Converter
+
+    def dump(self, value: Any, path: str) -> Any:
+        return self.target.dump(value, path)
+
+    def load(self, raw: Raw, path: str) -> Any:
+        return self.target.load(raw, path)
+
+
+class Registered(Converter):
+    """A class that was passed to `register_type`."""
+
+    def __init__(self, cls: type, registration: Registration) -> None:
+        self._cls = cls
+        self._registration = registration
+
+    def dump(self, value: Any, path: str) -> Raw:
+        check_instance(value, self._cls, path)
+        raw = self._encode(value, path)
+        decoded = self.load(raw, path)
+        with user_code(path, f"comparing {self._cls.__qualname__} values"):
+            # Without `__eq__`, or with an elementwise one, only the JSON can be compared.
+            unequal = value.__class__.__eq__ is not object.__eq__ and (value == decoded) is False
+        if unequal or self._encode(decoded, path) != raw:
+            raise ArgumentsError(
+                f"{path} is {brief(value)} and would come back as {brief(decoded)}: "
+                f"the functions registered for {self._cls.__qualname__} must restore an equal value"
+            )
+        return raw
+
+    def load(self, raw: Raw, path: str) -> Any:
+        plain = ANY.load(raw, path)
+        source = f"the decode function of {self._cls.__qualname__}"
+        with user_code(path, source):
+            value = self._registration.decode(plain)
+        if not isinstance(value, self._cls):
+            raise ArgumentsError(f"{path}: {source} returned {describe_type(value)}; return an instance of the class")
+        return value
+
+    def _encode(self, value: object, path: str) -> Raw:
+        source = f"the encode function of {self._cls.__qualname__}"
+        with user_code(path, source):
+            plain = self._registration.encode(value)
+        raw = to_raw(plain, f"{path}: the result of {source}")
+        check_finite(plain, path)
+        return raw
+
+
+class Subclass(Converter):
+    """A subclass of a built-in type, or a numpy scalar type: stored as the built-in value, and constructed from it."""
+
+    def __init__(self, cls: type, base: Converter) -> None:
+        self._cls = cls
+        self._base = base
+
+    def dump(self, value: Any, path: str) -> Raw:
+        check_instance(value, self._cls, path)
+        raw = to_raw(self._base.dump(as_builtin(value), path), path)
+        decoded = self.load(raw, path)
+        if loss := find_loss(value, decoded, path):
+            raise roundtrip_error(loss)
+        if getattr(value, "__dict__", None) != getattr(decoded, "__dict__", None):
+            raise ArgumentsError(f"{path} has attributes that would be lost: pass {self._cls.__qualname__} to register_type")
+        return raw
+
+    def load(self, raw: Raw, path: str) -> Any:
+        plain = self._base.load(raw, path)
+        with user_code(path, f"{self._cls.__qualname__}({brief(plain)})"):
+            return self._cls(plain)
+
+
+ANY = Native(Any)
+
+
+def to_raw(value: object, path: str) -> Raw:
+    """Encode a value, or what a converter's `dump` returned. Raises `ArgumentsError`."""
+    try:
+        return value if isinstance(value, Raw) else Raw(encode_json(value))
+    except Exception as error:  # noqa: BLE001  # a type's own code may raise anything
+        raise encoding_error(value, path, error) from user_cause(error)
+
+
+def check_instance(value: object, cls: type, path: str) -> None:
+    if not isinstance(value, cls):
+        raise wrong_type(value, cls.__name__, path)
+
+
+def check_exact_class(value: object, cls: type, path: str) -> None:
+    """Reject an instance of a subclass too, because it would be restored as `cls`."""
+    check_instance(value, cls, path)
+    if type(value) is not cls:
+        raise ArgumentsError(
+            f"{path} is {describe_type(value)} and would come back as its base class {cls.__name__}: "
+            f"annotate it with {type(value).__name__}, or with a union that includes it"
+        )
+
+
+def wrong_type(value: object, expected: str, path: str) -> ArgumentsError:
+    return ArgumentsError(f"{path}: expected `{expected}`, got {describe_type(value)}; pass a value of the annotated type")
+
+
+@contextmanager
+def user_code(path: str, source: str) -> Iterator[None]:
+    """Turn an exception from the application's own code into an `ArgumentsError`."""
+    try:
+        yield
+    except Exception as error:
+        raise ArgumentsError(f"{path}: {source} raised {brief(error)}") from error

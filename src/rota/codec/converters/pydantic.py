@@ -1,0 +1,147 @@
+"""The converter for Pydantic 2 models and types. Pydantic is imported only after the application has imported it."""
+
+from __future__ import annotations
+
+import inspect
+import json
+import re
+import sys
+from collections.abc import Callable, Iterator
+from decimal import Decimal
+from functools import lru_cache
+from typing import Any, Literal, get_origin
+
+from msgspec import Raw
+
+from rota.codec.converters.base import Converter, check_instance, to_raw
+from rota.codec.json_values import brief, is_model
+from rota.codec.roundtrip import check_finite, find_loss, roundtrip_error
+from rota.errors import ArgumentsError
+
+
+def is_pydantic(cls: type) -> bool:
+    """Return whether the class brings its own Pydantic schema, as models and types such as `HttpUrl` do."""
+    return "pydantic" in sys.modules and (
+        hasattr(cls, "__get_pydantic_core_schema__") or hasattr(cls, "__pydantic_core_schema__")
+    )
+
+
+class Pydantic(Converter):
+    """Stores the JSON that Pydantic writes, and restores the value by validating it."""
+
+    def __init__(self, cls: type) -> None:
+        from pydantic import TypeAdapter
+
+        self._cls = cls
+        self._adapter: TypeAdapter[Any] = TypeAdapter(cls)
+        by_name = "by_name" in inspect.signature(self._adapter.validate_json).parameters  # since Pydantic 2.11
+        self._options: dict[str, Any] = {"by_name": True} if by_name else {}
+
+    def dump(self, value: Any, path: str) -> Raw:
+        if is_model(self._cls):
+            check_instance(value, getattr(self._cls, "__pydantic_generic_metadata__", {}).get("origin") or self._cls, path)
+        errors = []
+        # A field's alias for output may differ from its alias for input, and a custom serializer may need every field.
+        for exclude in (unset, None) if (unset := _unset_defaults(value)) else (None,):
+            for by_alias in (True, False):
+                try:
+                    return self._dump(value, path, by_alias, exclude)
+                except ArgumentsError as error:
+                    errors.append(error)
+        check_finite(value, path)
+        raise errors[0]
+
+    def load(self, raw: Raw, path: str) -> Any:
+        text = bytes(raw)
+        value = self._validate(text, path)
+        if any(repr(float(number)).encode() != number for number in _FRACTION.findall(text)):
+            # Pydantic reads a JSON number through a float, even for a Decimal. It reads a string exactly.
+            tree = json.loads(text, parse_float=lambda number: Raw(number.encode()))
+            exact = bytes(to_raw(_quote_decimals(tree, value), path))
+            return value if exact == text else self._validate(exact, path)
+        return value
+
+    def _dump(self, value: Any, path: str, by_alias: bool, exclude: Any) -> Raw:
+        try:
+            raw = Raw(self._adapter.dump_json(value, by_alias=by_alias, exclude=exclude, round_trip=True, warnings=False))
+        except Exception as error:
+            raise ArgumentsError(f"{path} cannot be stored: {error}") from error
+        if loss := find_loss(value, self.load(raw, path), path):
+            if hasattr(loss.original, "get_secret_value"):
+                raise ArgumentsError(
+                    f"{loss.path} is a secret, which Pydantic masks: look it up in the task, "
+                    "or give the field a serializer to store it in plain text"
+                )
+            raise roundtrip_error(loss)
+        return raw
+
+    def _validate(self, text: bytes, path: str) -> Any:
+        from pydantic import ValidationError
+
+        try:
+            return self._adapter.validate_json(text, **self._options)
+        except ValidationError as error:
+            first = error.errors()[0]
+            steps = "".join(f"[{step}]" if isinstance(step, int) else f".{step}" for step in first["loc"])
+            raise ArgumentsError(f"{path}{steps}: {first['msg']}; pass a value of the annotated type") from None
+        except Exception as error:
+            raise ArgumentsError(f"{path}: the type's own validation rejected it: {brief(error)}") from error
+
+
+pydantic_converter: Callable[[type], Pydantic] = lru_cache(maxsize=256)(Pydantic)
+
+_FRACTION = re.compile(rb"[:,\[]\s*(-?\d+(?:\.\d+(?:[eE][-+]?\d+)?|[eE][-+]?\d+))(?=\s*[,\]}])")
+
+
+def model_keys(cls: Any) -> frozenset[str]:
+    """Return the names under which a model accepts its fields."""
+    return frozenset(key for name, field in cls.model_fields.items() for key in _keys(name, field))
+
+
+def _keys(name: str, field: Any) -> Iterator[str]:
+    return (key for key in (field.validation_alias, field.alias, name) if isinstance(key, str))
+
+
+def _unset_defaults(value: object) -> dict[Any, Any]:
+    """Return an `exclude` tree of the fields that were left at a constant default, so that they are still unset when loaded."""
+    if is_model(type(value)):
+        model: Any = value
+        if model.__pydantic_root_model__:
+            return _unset_defaults(model.root)
+        tree = {
+            name: (name not in model.model_fields_set and _is_default(field, item)) or _unset_defaults(item)
+            for name, field in type(model).model_fields.items()
+            for item in [model.__dict__.get(name)]
+        }
+    elif isinstance(value, dict | list | tuple):
+        tree = {key: _unset_defaults(item) for key, item in (value.items() if isinstance(value, dict) else enumerate(value))}
+    else:
+        return {}
+    return {key: excluded for key, excluded in tree.items() if excluded}
+
+
+def _is_default(field: Any, item: object) -> bool:
+    if get_origin(field.annotation) is Literal:  # it may be the discriminator of a union
+        return False
+    if field.default_factory is not None:
+        return field.default_factory in (list, dict, set) and not item
+    return find_loss(item, field.default, "") is None
+
+
+def _quote_decimals(node: Any, value: Any) -> Any:
+    """Return the JSON tree with a string in place of each number that became a `Decimal` in `value`."""
+    if isinstance(node, Raw) and isinstance(value, Decimal):
+        return bytes(node).decode()
+    if is_model(type(value)):
+        if value.__pydantic_root_model__:
+            return _quote_decimals(node, value.root)
+        fields = type(value).model_fields.items()
+        value = {key: value.__dict__.get(name) for name, field in fields for key in _keys(name, field)}
+    elif hasattr(value, "__dataclass_fields__"):
+        value = {name: getattr(value, name, None) for name in value.__dataclass_fields__}
+    if isinstance(node, dict) and isinstance(value, dict):
+        by_text = {str(key): item for key, item in value.items()}
+        return {key: _quote_decimals(item, by_text.get(key)) for key, item in node.items()}
+    if isinstance(node, list) and isinstance(value, list | tuple) and len(node) == len(value):
+        return [_quote_decimals(*pair) for pair in zip(node, value, strict=True)]
+    return node
