@@ -30,11 +30,11 @@ GUIDE = Path(__file__).parents[3] / "docs" / "stores" / "redis.md"
 HEAVY = 100_000
 """Jobs whose weight is taken."""
 
-OF_STATES = r"all|keyed|keys|counts|scheduled|finished:(succeeded|failed|cancelled)"
+OF_STATES = r"all|keyed|keys|counts|scheduled|expiring|finished:(succeeded|failed|cancelled)"
 OF_LINES = r"(queued|held)(:priorities:.*|:-?\d+:.*)?"
 OF_LIMITS = r"rooms|holding|remembered|(room|looks|opens):.*"
-OF_WORKERS = r"workers|worker_limits|leases|sleepers|offers|strangers|running:.*"
-OF_OPERATORS = r"version|tasks|limits|pauses|history:.*"
+OF_WORKERS = r"workers|worker_limits|worker_versions|leases|sleepers|offers|strangers|running:.*"
+OF_OPERATORS = r"version|tasks|declared|task_expiry|limits|pauses|history:.*"
 
 
 @pytest.fixture

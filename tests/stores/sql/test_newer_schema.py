@@ -167,7 +167,9 @@ def test_a_migration_that_lets_older_processes_go_on_asks_nothing_of_what_they_w
         r"|alter table \w+\s+add column \w+ \w+( not null default \S+| default \S+)?$"
         # Triggers that only count, and their table.
         r"|create trigger rota_count_\w+ after |(create|revoke execute on) function rota_count_finished\("
-        r"|(insert into|alter table) rota_finished_counts ",
+        r"|(insert into|alter table) rota_finished_counts "
+        # The trigger that refuses them once they may no longer run.
+        r"|create trigger rota_refuse_outdated |create function rota_check_worker\(",
         re.DOTALL,
     )
     for _, name, text in queries.migrations(kind):

@@ -29,6 +29,8 @@ class Feature(Enum):
     """Searching jobs and grouping failures in bounded steps."""
     LIMIT_JOBS = ("permit_holders", "held_jobs")
     """Listing the jobs that hold a limit's permits, and the jobs that it holds."""
+    GATES = ("require",)
+    """Shutting out the workers that are too old for a feature, when it is first used."""
 
 
 def supports(store: object, feature: Feature) -> bool:

@@ -13,7 +13,7 @@ from rota.stores.sql import queries
 
 _TABLE = re.compile(
     r"\brota_(?:jobs|history|attempts|workers|tasks|rooms|places|tallies|slots|limits|queues|schedules|metrics|"
-    r"finished_counts|count_finished|migrations)\b"
+    r"finished_counts|count_finished|check_worker|migrations)\b"
 )
 _PARAMETER = re.compile(r"(?:\bin )?(?<!:):([a-z_]+)")
 _UUID = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}").fullmatch
@@ -24,7 +24,7 @@ _TYPES = {
     **dict.fromkeys(("adopted", "asleep", "durable", "absolute", "among_live", "among_finished", "key_waiting"), "boolean"),
     **dict.fromkeys(("age", "delay", "lease", "limit", "many", "pid", "run_at", "span", "until", "now", "wait"), "bigint"),
     **dict.fromkeys(("settled_at", "next_at", "read_next_at", "keep_until", "last_at", "missed"), "bigint"),
-    **dict.fromkeys(("priority", "max_attempts", "concurrency", "excuse", "needs", "number"), "integer"),
+    **dict.fromkeys(("priority", "max_attempts", "concurrency", "excuse", "needs", "number", "supports"), "integer"),
     **dict.fromkeys(("job_id", "before"), "uuid"),
     **dict.fromkeys(("names", "queues", "states", "workers"), "text[]"),
     **dict.fromkeys(("entries", "ranges"), "jsonb"),

@@ -103,7 +103,7 @@ _key_holders = msgpack.Decoder(list[int | str]).decode
 _attempt = msgpack.Decoder(Attempt).decode
 _Task = tuple[str, int, int]
 """[queue, priority, max attempts]"""
-_task = msgpack.Decoder(_Task).decode
+_tasks = msgpack.Decoder(list[tuple[str, _Task]]).decode
 _encode = msgpack.Encoder().encode
 
 _MAX_EXACT = 2**53
@@ -381,6 +381,6 @@ def key_holders(reply: bytes) -> Iterable[tuple[int, str]]:
     return [(int(found[at]), canonical_id(str(found[at + 1]))) for at in range(0, len(found), 2)]
 
 
-def task(name: str, packed: bytes) -> TaskRow:
-    """Decode the declared defaults of a task."""
-    return TaskRow(name, *_task(packed))
+def tasks(reply: bytes) -> list[TaskRow]:
+    """Decode the declared defaults of tasks, sorted by name."""
+    return [TaskRow(name, *defaults) for name, defaults in sorted(_tasks(reply))]

@@ -49,6 +49,7 @@ from rota.model import (
 from rota.rules.limit_sizes import Size
 from rota.stores.base import Limits
 from rota.stores.base.dialect import Dialect
+from rota.stores.base.gates import Gate
 from rota.stores.redis import acl, health, limit_state, records, search, stats, transfer, transitions
 from rota.stores.redis import migrate as redis_migrate
 from rota.stores.redis import schedules as redis_schedules
@@ -136,6 +137,9 @@ class RedisStore(RedisReads, RedisHistory):
     def schema(self) -> list[tuple[str, str]]:
         return redis_migrate.steps(self._client.prefix)
 
+    def require(self, gate: Gate) -> None:
+        self._ready().run("require", gate.layout)
+
     def insert(self, jobs: Iterable[NewJob], now: Micros | None = None) -> list[Inserted]:
         return insert(self._ready(), jobs, now)
 
@@ -144,16 +148,15 @@ class RedisStore(RedisReads, RedisHistory):
             self._ready().run("declare", [astuple(task) for task in tasks])
 
     def declared(self, name: str) -> TaskRow | None:
-        client = self._ready()
-        found = client.send(b"HGET", client.key("tasks"), name.encode())
-        return records.task(name, found) if isinstance(found, bytes) else None
+        return next(iter(records.tasks(self._ready().run("declarations", name))), None)
 
     def join(self, worker: WorkerRow, now: Micros | None = None) -> None:
         self._acl_checked.do(lambda: acl.check(self._ready()))
-        added = self._ready().run(
-            "register_worker", worker.id, worker.lease, records.worker_row(worker), worker.limits, now=now
-        )
-        if not msgpack.decode(added, type=bool):
+        values = (worker.id, worker.lease, records.worker_row(worker), worker.limits, redis_migrate.VERSION)
+        added = msgpack.decode(self._ready().run("register_worker", *values, now=now))
+        if not isinstance(added, bool):
+            redis_migrate.check(added)
+        if not added:
             raise StoreError(f"a worker with the id {worker.id!r} is already registered: each start of a worker needs a new id")
 
     def leave(self, worker: str, now: Micros | None = None) -> None:

@@ -66,11 +66,7 @@ def load(client: Client, id: str, jobs: Sequence[ExportedJob], now: Micros | Non
 
 def declarations(client: Client) -> list[TaskRow]:
     """`Store.declarations`."""
-    found = client.send(b"HGETALL", client.key("tasks"))
-    assert isinstance(found, list)
-    return sorted(
-        (records.task(found[at].decode(), found[at + 1]) for at in range(0, len(found), 2)), key=lambda task: task.name
-    )
+    return records.tasks(client.run("declarations", None))
 
 
 def _exported(reply: JobReply, attempts: Sequence[records.Attempt]) -> ExportedJob:

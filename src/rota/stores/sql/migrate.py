@@ -77,8 +77,8 @@ def script(dialect: str) -> list[tuple[str, str]]:
         record = f"insert into rota_migrations (version, name, applied_at) values ({version}, '{name}', 0);"  # noqa: S608  # no user input
         steps.append((name, f"{text.strip()}\n\n{record}"))
     last, text = steps.pop()
-    record = f"update rota_migrations set needs = {required_version(dialect)} where version = {newest(dialect)};"  # noqa: S608  # no user input
-    return [*steps, (last, f"{text}\n\n{record}")]
+    record = queries.load(dialect)["record_needs"].replace(":needs", str(required_version(dialect)))
+    return [*steps, (last, f"{text}\n\n{record};")]
 
 
 def pending(run: Run | None, dialect: str, sizes: Mapping[str, int]) -> list[Migration]:
@@ -106,7 +106,7 @@ def migrate(run: Run, script: Callable[[str], None], dialect: str) -> list[str]:
         script(text)
         run("record_migration", {"number": version, "name": name, "now": None})
         ran.append(name)
-    run("record_needs", {"number": newest(dialect), "needs": required_version(dialect)})
+    run("record_needs", {"needs": required_version(dialect)})
     return ran
 
 

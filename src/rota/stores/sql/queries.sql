@@ -17,8 +17,27 @@ select max(version) from rota_migrations
 select needs from rota_migrations order by version desc limit 1
 
 -- name: record_needs
--- Store that version with the latest migration.
-update rota_migrations set needs = :needs where version = :number
+-- Store that version with the latest migration. It never decreases, because the use of a feature may have raised it.
+update rota_migrations
+set needs = (select max(needs) from (select needs from rota_migrations union all select :needs) as required)
+where version = (select max(version) from rota_migrations)
+
+-- name: suspend_outdated
+-- Rename the workers that do not support this version, so that their claims find no registration. The rows keep their leases.
+update rota_workers
+set id = 'outdated:' || id, asleep = false, concurrency = 0, trouble = :trouble
+where coalesce(supports, 0) < :needs and substr(id, 1, 9) <> 'outdated:'
+returning 1
+
+-- name: expire_outdated
+-- End the leases of those of them that have no jobs.
+update rota_workers
+set lease_until = 0
+where substr(id, 1, 9) = 'outdated:' and substr(id, 10) not in (select worker from rota_jobs where worker is not null)
+
+-- name: restore_outdated
+-- Give them their ids back once their leases have expired, so that they are rescued like any dead worker.
+update rota_workers set id = substr(id, 10) where substr(id, 1, 9) = 'outdated:' and lease_until <= :now
 
 -- name: record_migration
 -- Record that a migration has run.
@@ -39,8 +58,9 @@ select name, queue, priority, max_attempts from rota_tasks where name = :name
 
 -- name: join
 -- Register a worker. Adds nothing if its id exists.
-insert into rota_workers (id, name, host, pid, queues, tasks, concurrency, lease, version, started_at, lease_until, trouble, limits)
-values (:id, :name, :host, :pid, :served, :tasks, :concurrency, :lease, :version, :now, :now + :lease, :trouble, :limits)
+insert into rota_workers (id, name, host, pid, queues, tasks, concurrency, lease, version, started_at, lease_until, trouble, limits,
+                          supports)
+values (:id, :name, :host, :pid, :served, :tasks, :concurrency, :lease, :version, :now, :now + :lease, :trouble, :limits, :supports)
 on conflict do nothing
 returning id
 

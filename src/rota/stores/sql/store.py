@@ -49,10 +49,12 @@ from rota.model import (
 from rota.rules.limit_sizes import Size, read_size
 from rota.stores.base import Limits
 from rota.stores.base.dialect import Call, Dialect
+from rota.stores.base.gates import Gate
 from rota.stores.sql import migrate, rows, transfer, transitions
 from rota.stores.sql import schedules as sql_schedules
 from rota.stores.sql.channel import SqlChannel, finish_result, round_trip_calls
-from rota.stores.sql.database import Database
+from rota.stores.sql.database import Database, run_steps
+from rota.stores.sql.gate import require_steps
 from rota.stores.sql.history import SqlHistory
 from rota.stores.sql.limits.admit import admit_jobs
 from rota.stores.sql.reads import SqlReads
@@ -92,6 +94,10 @@ class SqlStore(SqlReads, SqlHistory):
     def schema(self) -> list[tuple[str, str]]:
         return self._database.schema()
 
+    def require(self, gate: Gate) -> None:
+        if self._database.read("needs", {})[0][0] < gate.schema:
+            self._database.transaction(lambda run: run_steps(run, require_steps(gate)))
+
     def insert(self, jobs: Iterable[NewJob], now: Micros | None = None) -> list[Inserted]:
         return self._database.insert(jobs, now)
 
@@ -108,10 +114,10 @@ class SqlStore(SqlReads, SqlHistory):
         return TaskRow(*found[0]) if found else None
 
     def join(self, worker: WorkerRow, now: Micros | None = None) -> None:
+        migrate.check(self._database.read("needs", {})[0][0], self._database.kind)
+        params = {**rows.worker_params(worker, now), "supports": migrate.newest(self._database.kind)}
         # Recheck held jobs: the new worker may declare different limit sizes than the workers that held them.
-        added, _ = self._database.send(
-            [("join", rows.worker_params(worker, now)), ("recheck_all_partitions", {"now": now})], durable=False
-        )
+        added, _ = self._database.send([("join", params), ("recheck_all_partitions", {"now": now})], durable=False)
         if not added:
             raise StoreError(
                 f"a worker with the id {worker.id!r} is already registered: use a new id each time a worker starts"

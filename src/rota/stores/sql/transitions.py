@@ -21,6 +21,7 @@ def rescue(run: Run, limit: int, now: Micros | None) -> list[Lost]:
 
     The workers' rows are locked before their jobs are read, so they cannot claim in between.
     """
+    run("restore_outdated", {"now": now})
     names: dict[str, str] = {worker: name for worker, name in run("expired_workers", {"now": now})}  # noqa: C416  # mypy does not see rows as pairs
     if not names:
         return []

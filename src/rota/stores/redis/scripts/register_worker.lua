@@ -1,14 +1,18 @@
--- Register a worker: [now, worker, lease, row, limits], where the row is [name, host, pid, queues, tasks, concurrency, lease,
--- version, started, trouble]. Returns whether its id was new.
+-- Register a worker: [now, worker, lease, row, limits, supports], where the row is [name, host, pid, queues, tasks, concurrency,
+-- lease, version, started, trouble]. Returns whether its id was new, or the required layout version if it does not support it.
 
-local worker, lease, row, limits = unpack(input, 2, 5)
+local worker, lease, row, limits, supports = unpack(input, 2, 6)
+if required_version() > supports then return pack(required_version()) end
 local new = call('HEXISTS', WORKERS, worker) == 0
 if new then
   row[STARTED] = now
   call('HSET', WORKERS, worker, record(unpack(row, 1, WORKER_FIELDS)))
   if limits then call('HSET', WORKER_LIMITS, worker, pack(limits)) end
-  for _, other in ipairs(call('HKEYS', WORKER_LIMITS)) do -- older processes leave these behind when they delete a worker
-    if call('HEXISTS', WORKERS, other) == 0 then call('HDEL', WORKER_LIMITS, other) end
+  call('HSET', WORKER_VERSIONS, worker, supports)
+  for _, key in ipairs({WORKER_LIMITS, WORKER_VERSIONS}) do -- older processes leave these behind when they delete a worker
+    for _, other in ipairs(call('HKEYS', key)) do
+      if call('HEXISTS', WORKERS, other) == 0 then call('HDEL', key, other) end
+    end
   end
   call('ZADD', LEASES, now + lease, worker)
   call('SREM', IMPORTED_WORKERS, worker)

@@ -1,0 +1,9 @@
+-- Return the declared defaults of one task or, without a name, of all: [now, name]. Each is [name, [queue, priority, max
+-- attempts]]. Read-only.
+
+local key, reply = tasks_key(), {}
+for _, name in ipairs(input[2] and {input[2]} or call('HKEYS', key)) do
+  local defaults = call('HGET', key, name)
+  if defaults then reply[#reply + 1] = array(2) .. pack(name) .. defaults end
+end
+return list(reply)

@@ -1,0 +1,27 @@
+-- Version gates; see `rota.stores.base.gates`.
+
+local function required_version() return tonumber(call('HGET', VERSION, 'needs')) or 1 end
+
+-- A layout 1 worker checks the required version only when its process opens the store, and not when it restarts inside it. It
+-- does write to TASKS before it registers, so from version 2 on that key is a string, which makes the write fail.
+local MOVED_TASKS = base .. ':declared'
+
+local function tasks_key() return required_version() < 2 and TASKS or MOVED_TASKS end
+
+-- Raise the required version, and unregister older workers so that they cannot claim. Those that have jobs keep their leases.
+local function require_version(version)
+  local before = required_version()
+  if before >= version then return end
+  call('HSET', VERSION, 'needs', version, 'version', math.max(version, tonumber(call('HGET', VERSION, 'version')) or 1))
+  if before < 2 then
+    call_batched('HSET', MOVED_TASKS, call('HGETALL', TASKS))
+    call('SET', TASKS, 'the store uses features of a newer Rota')
+  end
+  for _, worker in ipairs(call('HKEYS', WORKERS)) do
+    if (tonumber(call('HGET', WORKER_VERSIONS, worker)) or 1) < version then
+      local lease_until = call('ZSCORE', LEASES, worker)
+      delete_worker(worker)
+      if call('EXISTS', running_key(worker)) == 1 then call('ZADD', LEASES, lease_until or now, worker) end
+    end
+  end
+end

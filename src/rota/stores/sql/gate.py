@@ -1,0 +1,19 @@
+"""Raises the schema version that processes must support; see `rota.stores.base.gates`."""
+
+from __future__ import annotations
+
+from rota.stores.base.dialect import Steps
+from rota.stores.base.gates import Gate
+
+_TROUBLE = "it is too old for a feature that the store now uses: install a newer Rota there"
+
+
+def require_steps(gate: Gate) -> Steps[None]:
+    """The steps of `GatedStore.require`. After the first use of a feature they are a single read."""
+    [[needs]] = yield "needs", {}
+    if needs >= gate.schema:
+        return
+    yield "record_needs", {"needs": gate.schema}
+    # Renaming waits for claims in progress, so only a second statement sees which workers have jobs.
+    if (yield "suspend_outdated", {"needs": gate.schema, "trouble": _TROUBLE}):
+        yield "expire_outdated", {}

@@ -1,0 +1,127 @@
+"""Workers of the first release keep running on today's store, until it uses a feature that they would ignore."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import sys
+from collections.abc import Callable, Iterator
+from contextlib import closing
+from pathlib import Path
+from zipfile import ZipFile
+
+import pytest
+
+from released import HERE
+from rota import Rota, State
+from rota._utils.clock import SECOND, machine_now
+from rota.stores import open_store
+from rota.stores.base.gates import EXPIRY
+from support.newer_schema import GO_ON, migrated
+from support.workers import eventually
+
+SERVED = pytest.mark.parametrize("store_url", ["sqlite", "postgres", "redis"], indirect=True)
+PROGRAM = """
+import sys, time
+from rota import Rota
+from rota.worker import Worker
+
+app = Rota(sys.argv[1])
+app.task(lambda: None, name="quick")
+app.task(lambda: time.sleep(600), name="endless")
+if sys.argv[2] == "limits":
+    app.task(lambda: None, name="limited", concurrency=2)
+for _ in range(2):  # an embedded worker restarts in the same way
+    worker = Worker(app, lease=float(sys.argv[3]), poll=0.05, shutdown_timeout=0)
+    worker.start()
+    worker.wait()
+"""
+Start = Callable[..., subprocess.Popen[str]]
+
+
+@pytest.fixture(scope="module")
+def release(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    folder = tmp_path_factory.mktemp("release")
+    with ZipFile(HERE / "wheels" / "b9f8489" / "rota-0.1.0-py3-none-any.whl") as wheel:
+        wheel.extractall(folder)
+    return folder
+
+
+@pytest.fixture
+def app(store_url: str) -> Iterator[Rota]:
+    with Rota(store_url) as app:
+        app.migrate()
+        yield app
+
+
+@pytest.fixture
+def old_worker(app: Rota, store_url: str, release: Path) -> Iterator[Start]:
+    processes: list[subprocess.Popen[str]] = []
+
+    def start(kind: str = "plain", lease: float = 600) -> subprocess.Popen[str]:
+        command = [sys.executable, "-c", PROGRAM, store_url, kind, str(lease)]
+        environment = os.environ | {"PYTHONPATH": str(release)}
+        processes.append(subprocess.Popen(command, env=environment, cwd=release, stderr=subprocess.PIPE, text=True))
+        return processes[-1]
+
+    yield start
+    for process in processes:
+        with process:
+            process.kill()
+
+
+def shut_out(app: Rota) -> None:
+    app.store.require(EXPIRY)  # type: ignore[attr-defined]
+
+
+@SERVED
+@pytest.mark.slow
+@pytest.mark.parametrize("kind", ["plain", "limits"])
+def test_an_idle_worker_claims_nothing_before_its_heartbeat_notices(app: Rota, old_worker: Start, kind: str) -> None:
+    old_worker(kind)
+    assert app.send("quick").wait(60).status is State.SUCCEEDED
+    shut_out(app)
+    jobs = [app.send("quick"), app.send("limited")]
+    with pytest.raises(TimeoutError):
+        jobs[0].wait(1)  # twenty of its polls
+    assert [job.refresh().row.claim for job in jobs] == [0, 0]
+
+
+@SERVED
+@pytest.mark.slow
+def test_a_busy_worker_releases_its_job_and_cannot_start_again(app: Rota, old_worker: Start) -> None:
+    worker = old_worker()
+    job = app.send("endless")
+    eventually(lambda: job.refresh().status is State.RUNNING)
+    shut_out(app)
+    stopped, refused = worker.communicate(timeout=60)[1].splitlines()[-2:]
+    assert "install a newer Rota here" in stopped
+    assert refused.startswith("the worker ends")
+    assert (job.refresh().status, job.attempt, job.row.claim) == (State.QUEUED, 0, 1)
+    assert "install a newer Rota here" in old_worker().communicate(timeout=60)[1]
+
+
+@SERVED
+@pytest.mark.slow
+def test_the_jobs_of_a_dead_older_worker_are_rescued_when_its_lease_expires(app: Rota, old_worker: Start) -> None:
+    worker = old_worker()
+    job = app.send("endless")
+    eventually(lambda: job.refresh().status is State.RUNNING)
+    worker.kill()
+    worker.wait()
+    shut_out(app)
+    assert app.store.lost(10).lost == []
+    assert [lost.id for lost in app.store.lost(10, machine_now() + 700 * SECOND).lost] == [job.id]
+    assert app.store.workers() == []
+
+
+def test_a_later_migration_keeps_the_required_version(shared_url: str) -> None:
+    def needs() -> int:
+        with closing(open_store(shared_url)) as store:
+            return int(store._database.read("needs", {})[0][0])  # type: ignore[attr-defined]
+
+    assert needs() <= 11
+    with Rota(shared_url) as app:
+        shut_out(app)
+    migrated(shared_url, GO_ON)
+    assert needs() == EXPIRY.schema
