@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import math
 import random
 import time
 from collections.abc import Callable, Coroutine
@@ -37,9 +38,27 @@ class Attempt:
     """The state of a claimed job in a worker: its task, timing, stop request and progress."""
 
     __slots__ = (
-        "cancel", "counted_locally", "deadline", "ended", "finished", "finishing", "interrupted", "job", "permits",
-        "progress", "raised", "remote_error", "result", "start_error", "started", "stop", "stop_noticed", "task",
-        "worker", "wrapped",
+        "cancel",
+        "counted_locally",
+        "deadline",
+        "ended",
+        "finished",
+        "finishing",
+        "interrupted",
+        "job",
+        "permits",
+        "progress",
+        "raised",
+        "remote_error",
+        "result",
+        "start_error",
+        "started",
+        "stop",
+        "stop_noticed",
+        "task",
+        "waited_at",
+        "worker",
+        "wrapped",
     )  # fmt: skip
 
     def __init__(self, job: Claimed, task: Task[..., Any, Any], worker: str = "") -> None:
@@ -75,6 +94,8 @@ class Attempt:
         """Whether the store has confirmed that completion."""
         self.result: str | None = None
         """The JSON result passed to `finish_within`, if any."""
+        self.waited_at = -math.inf
+        """When the task last polled for another job in `Job.wait`, from `time.monotonic`."""
         self.wrapped = False
         """Whether `around` hooks were called for this attempt and, in an isolated process, ran to their end."""
 

@@ -16,6 +16,7 @@ from rota.errors import JobFailed, JobNotFound, MoveRefused, ResultNotKept, Wait
 from rota.model import TRANSITIONS, AttemptRow, Changed, Edit, JobRow, Progress, State, Transition
 from rota.rules.explain import Explanation
 from rota.rules.options import edit_of
+from rota.tasks.current_job import attempt_of, running_job
 
 R_co = TypeVar("R_co", covariant=True)
 T = TypeVar("T")
@@ -283,7 +284,10 @@ class Job(Generic[R_co]):
         limit: Micros | None = None if timeout is None else to_duration(timeout, "timeout")
         end = None if limit is None else time.monotonic() + limit / SECOND
         interval = 0.005
+        attempt = None if (caller := running_job()) is None else attempt_of(caller)
         while True:
+            if attempt is not None and hasattr(attempt, "waited_at"):  # lets the worker warn about a deadlock
+                attempt.waited_at = time.monotonic()
             left = None if end is None else end - time.monotonic()
             yield interval if left is None else max(0.0, min(interval, left))
             if left is not None and left <= 0:

@@ -30,6 +30,7 @@ from rota.worker.hooks import HookThread
 from rota.worker.liveness import Liveness
 from rota.worker.registration import Registration
 from rota.worker.slots import Slots
+from rota.worker.waiting import WaitingSlots
 
 log = logging.getLogger("rota")
 _BUSY_INTERVAL = 1.0
@@ -79,6 +80,18 @@ class Heartbeat:
         self._clock_offset = time.time() - self._last_heartbeat_at
         self._rescue_at = 0.0
         self._prune_at = time.monotonic() + _PRUNE_INTERVAL
+        self._waiting = WaitingSlots(slots)
+        self.stepped_at = time.monotonic()
+
+    @property
+    def connected(self) -> bool:
+        """Whether its last call to the store succeeded."""
+        return not self._backoff.tries
+
+    @property
+    def caught_up(self) -> bool:
+        """Whether it has rescued the jobs of every worker that is known to be dead."""
+        return not self._dead and time.monotonic() < self._rescue_at
 
     def start(self) -> None:
         self._thread.start()
@@ -123,8 +136,9 @@ class Heartbeat:
 
     def _step(self) -> None:
         self._liveness.beat()
+        self._waiting.check()
         self._clock_jumped()
-        now = time.monotonic()
+        self.stepped_at = now = time.monotonic()
         if now >= self._next_heartbeat_at or self._slots.in_flight or self._registration.needs_rejoin:
             self._send_heartbeat()
             if now - self._last_heartbeat_at > 3 * self._interval:
@@ -134,8 +148,8 @@ class Heartbeat:
             self._next_heartbeat_at = now + self._interval
         while self._dead:
             self._store.expire(self._dead[0], self._app.now())
-            self._dead.popleft()
             self._rescue_at = now
+            self._dead.popleft()
         stalled = time.monotonic() - now > self._interval  # its own lease may have expired since the heartbeat
         if now >= self._rescue_at and not (stalled or self._clock_jumped()):
             self._rescue(now)

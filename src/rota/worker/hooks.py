@@ -9,6 +9,7 @@ from __future__ import annotations
 import logging
 import threading
 import time
+from collections import deque
 from collections.abc import Callable
 from queue import SimpleQueue
 
@@ -40,6 +41,8 @@ class HookThread:
         self._store = store
         self._notify = notify
         self._queue: SimpleQueue[HookEvent | None] = SimpleQueue()
+        self._unfinished: deque[None] = deque()
+        """One entry per event that is queued or being processed."""
         self._starting = threading.Lock()
         self._thread: threading.Thread | None = None
         self._called_at = 0.0
@@ -52,6 +55,11 @@ class HookThread:
     def enabled(self) -> bool:
         """Whether the app has any after hook."""
         return self._app.hooks.has_after
+
+    @property
+    def idle(self) -> bool:
+        """Whether no hook is running or waiting, other than behind a hung one."""
+        return not self._unfinished or self._stuck()
 
     @property
     def backlogged(self) -> bool:
@@ -90,6 +98,7 @@ class HookThread:
                 log.error("hooks do not return, or have no thread: skipping hooks for further outcomes")
             self._dropped += 1
         else:
+            self._unfinished.append(None)
             self._queue.put(event)
 
     def _ensure_thread(self) -> bool:
@@ -120,6 +129,7 @@ class HookThread:
                 except Exception:
                     log.exception("the hooks of a job could not be called")
                 del event
+                self._unfinished.pop()
                 self._called_at = 0.0
                 self._check_caught_up()
 

@@ -41,6 +41,8 @@ class Scheduler:
         self._fail = fail
         self._stopping = threading.Event()
         self._thread = threading.Thread(target=self._serve, name="rota-scheduler", daemon=True)
+        self.caught_up = False
+        """Whether it has enqueued the runs that were due when it started."""
 
     def start(self) -> None:
         self._thread.start()
@@ -71,6 +73,7 @@ class Scheduler:
                 backoff.wait()
             else:
                 errors = 0
+                self.caught_up = self.caught_up or wait > 0
                 backoff.reset()
                 self._stopping.wait(wait)
 

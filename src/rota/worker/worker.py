@@ -5,6 +5,7 @@ from __future__ import annotations
 import logging
 import signal
 import threading
+import time
 from collections.abc import Sequence
 from contextlib import suppress
 from datetime import timedelta
@@ -14,6 +15,7 @@ from typing import TYPE_CHECKING, Any, Generic, TypeVar
 from msgspec import structs
 
 from rota._utils.clock import SECOND, to_duration
+from rota._utils.signals import install_handler, reset_sigterm_in_forks
 from rota._utils.version import __version__
 from rota._utils.wakeup import Wakeup
 from rota.codec import kind_and_message, message_of
@@ -24,11 +26,13 @@ from rota.rules.options import check_queues
 from rota.rules.settings import check_lease
 from rota.stores.base import Store
 from rota.tasks.app_protocol import App
+from rota.tasks.current_job import running_job
+from rota.worker.burst import CHECK_INTERVAL, Burst
 from rota.worker.dispatch.dispatcher import Dispatcher
 from rota.worker.dispatch.poller import Poller
 from rota.worker.heartbeat import Heartbeat
 from rota.worker.history import HistoryFlusher
-from rota.worker.liveness import Liveness, NullLiveness
+from rota.worker.liveness import STALL_TOLERANCE, Health, Liveness, NullLiveness
 from rota.worker.registration import Registration
 from rota.worker.runners.threads import Threads
 from rota.worker.scheduler import Scheduler
@@ -61,6 +65,7 @@ class Worker(Generic[AppT]):
     - `poll_minimum`: rate-limited tasks shorten `poll` to their interval, but not below this or 0.05 seconds.
     - `shutdown_timeout`: how long a graceful shutdown waits for running jobs before it requeues them.
     - `name`: its display name. The default is the host name and process id.
+    - `burst`: stop as soon as no job is running here and none is due.
 
     Use `run` in a dedicated process, or `start` and `stop` to run the worker in the background.
 
@@ -78,6 +83,7 @@ class Worker(Generic[AppT]):
         poll_minimum: float | timedelta = 0.05,
         shutdown_timeout: float | timedelta = 30.0,
         name: str | None = None,
+        burst: bool = False,
     ) -> None:
         self.app = app
         self.queues = check_queues(queues)
@@ -120,6 +126,7 @@ class Worker(Generic[AppT]):
         self._signals = 0
         self._signals_handled = 0
         self._main_wakeup = Wakeup()  # wakes the main thread in `run`
+        self.burst = Burst(self.queues, app.now, lambda: self.request_stop(self.shutdown_timeout)) if burst else None
         self.signs: Liveness = NullLiveness()
         """Receives liveness signals from the worker's threads. Set it before starting the worker."""
 
@@ -135,7 +142,7 @@ class Worker(Generic[AppT]):
         graceful shutdown; a second releases running jobs immediately. SIGHUP, as from a closed terminal, acts the same way if
         it would otherwise kill the process.
         """
-        previous = {number: signal.signal(number, self._on_signal) for number in _stop_signals()}
+        previous = {number: install_handler(number, self._on_signal) for number in _stop_signals()}
         try:
             self.start()
             while not self._ended.is_set():
@@ -164,6 +171,7 @@ class Worker(Generic[AppT]):
         """Start the worker in background threads and return immediately. An unavailable store is retried."""
         if self._started:
             raise ConfigError("this worker has already been started: create a new one")
+        reset_sigterm_in_forks(running_job)
         if not self._threads.submit(self._dispatch):
             raise RuntimeError("cannot start a thread for the worker: raise the system's limit on threads")
         self._started = True
@@ -206,6 +214,22 @@ class Worker(Generic[AppT]):
             return kind_and_message(self._error)
         return None if self._dispatcher is None else self._dispatcher.failed
 
+    def health(self) -> Health:
+        """Return whether the worker is live and ready, without calling the store. A store outage affects only readiness."""
+        dispatcher, heartbeat = self._dispatcher, self._heartbeat
+        if self.trouble is not None:
+            return Health(False, "stopped by a fatal error")
+        if self._stopping.is_set():
+            return Health(True, "shutting down")
+        if dispatcher is None or heartbeat is None:
+            return Health(True, "starting")
+        tolerance = max(2 * self._registration.row.lease / SECOND, STALL_TOLERANCE)
+        if time.monotonic() - min(dispatcher.stepped_at + self._poll, heartbeat.stepped_at) > tolerance:
+            return Health(False, "the dispatcher or heartbeat thread is hung")
+        if not (dispatcher.connected and heartbeat.connected) or self._registration.lease_expired:
+            return Health(True, "the store is unavailable")
+        return Health()
+
     def after_fall(self, trouble: str) -> None:
         """Record in this worker's row why its predecessor crashed. Call it before starting the worker."""
         self._registration.activate(structs.replace(self._registration.row, trouble=trouble))
@@ -242,7 +266,10 @@ class Worker(Generic[AppT]):
         declared_queues = ["default", *(task.options.queue for task in self.app.tasks.values())]
         limits = self.app.limiting is not None
         poller = Poller(store, self._registration, self.app.now, self.queues, declared_queues, self._poll, limits)
-        dispatcher = Dispatcher(self.app, store, self._slots, self._wakeup, self._registration, poller, self._poll, self.signs)
+        sleep = self._poll if self.burst is None else min(self._poll, CHECK_INTERVAL)
+        dispatcher = Dispatcher(self.app, store, self._slots, self._wakeup, self._registration, poller, sleep, self.signs)
+        if (burst := self.burst) is not None:
+            dispatcher.before_sleep = lambda: burst.step(store, self._idle(dispatcher), dispatcher.notify)
         self._heartbeat = Heartbeat(
             self.app,
             store,
@@ -272,6 +299,11 @@ class Worker(Generic[AppT]):
             )
             self._scheduler.start()
         return dispatcher
+
+    def _idle(self, dispatcher: Dispatcher) -> bool:
+        """Return whether nothing is in progress here that runs or enqueues a job."""
+        caught_up = all(thread is None or thread.caught_up for thread in (self._heartbeat, self._scheduler))
+        return caught_up and dispatcher.idle() and dispatcher.hooks.idle
 
     def _close(self) -> None:
         """Stop every thread and leave the store, even if the store is failing."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import sys
 import threading
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
 
 import click
@@ -16,6 +16,7 @@ from rota.cli.params import duration, memory_size
 from rota.cli.signals import unblock_signals
 from rota.errors import RotaError
 from rota.worker import Worker
+from rota.worker.liveness import Health
 from rota.worker.shutdown import ensure_exit
 from rota.worker.supervisor import Supervisor, SupervisorConfig
 from rota.worker.supervisor.pipe import SupervisorPipe
@@ -68,6 +69,14 @@ from rota.worker.supervisor.systemd import Announcer, Notifier
     metavar="DURATION",
     help="Kill and restart a worker process that is unresponsive for this long. Default: twice the lease.",
 )
+@click.option("--burst", is_flag=True, help="Exit when no job is running and none is due.")
+@click.option(
+    "--health-port",
+    type=click.IntRange(min=1, max=65535),
+    metavar="PORT",
+    help="Serve this worker's liveness at /livez and its readiness at /readyz on this HTTP port.",
+)
+@click.option("--health-host", metavar="ADDRESS", help="The address for --health-port. Default: all interfaces.")
 @click.option("--reload", is_flag=True, help="Restart when one of the app's Python files changes. For development.")
 @click.option(
     "--reload-dir",
@@ -105,6 +114,9 @@ def worker(
     max_jobs: int | None,
     max_memory: int | None,
     wedged_after: float | None,
+    burst: bool,
+    health_port: int | None,
+    health_host: str | None,
     reload: bool,
     reload_dirs: tuple[str, ...],
     log_level: str,
@@ -125,12 +137,18 @@ def worker(
       rota worker --app src/shop/tasks.py --log-format json
       rota worker --app shop.tasks:app --processes 4 --max-jobs 10000 --max-memory 512MB
       rota worker --app shop.tasks:app --reload
+      rota worker --app shop.tasks:app --burst
     """
+    if burst and reload:
+        raise click.UsageError("--burst exits when no job is due, but --reload waits for changes: use only one of them")
+    if health_host is not None and health_port is None:
+        raise click.UsageError("--health-host has no effect without --health-port: add a port")
     pipe = _supervisor_pipe()
     supervised = any(option is not None for option in (processes, max_jobs, max_memory, wedged_after)) or reload
     if pipe is not None or not supervised:
         unblock_signals()  # a supervisor unblocks them once its handlers are installed
     with log_to_stderr(log_level, log_format, None if pipe is None else pipe.label) as log:
+        report_health = _serve_probes(ctx, health_host or "", health_port if pipe is None else None)
         if pipe is None and supervised:
             ctx.exit(
                 supervise(
@@ -144,6 +162,8 @@ def worker(
                     max_memory=max_memory,
                     reload=reload,
                     reload_dirs=reload_dirs,
+                    burst=burst,
+                    report_health=report_health,
                 )
             )
         app = load_app(ctx)
@@ -160,9 +180,21 @@ def worker(
             poll_minimum=poll_minimum,
             shutdown_timeout=shutdown_timeout,
             name=name if pipe is None else pipe.name,
+            burst=burst,
         )
+        report_health(instance.health)
         status = _run(instance, pipe)
     ctx.exit(status)
+
+
+def _serve_probes(ctx: click.Context, host: str, port: int | None) -> Callable[[Callable[[], Health]], None]:
+    """Serve probes until the command ends, if there is a port. Return a function that sets the source of their health."""
+    if port is None:
+        return lambda _health: None
+    from rota.worker.probes import ProbeServer
+
+    server = ctx.with_resource(ProbeServer(host, port))
+    return lambda health: setattr(server, "health", health)
 
 
 def _supervisor_pipe() -> SupervisorPipe | None:
@@ -176,6 +208,7 @@ def _run(worker: Worker, pipe: SupervisorPipe | None) -> int:
     """Run the worker until it stops, reporting liveness to the supervisor or systemd if there is one."""
     if pipe is not None:
         worker.signs = pipe
+        pipe.report(worker.health, worker.burst)
         pipe.attach(worker, worker.bury)
     elif "NOTIFY_SOCKET" in os.environ:
         worker.signs = Announcer(Notifier())
@@ -202,6 +235,8 @@ def supervise(
     max_memory: int | None,
     reload: bool,
     reload_dirs: Sequence[str],
+    burst: bool = False,
+    report_health: Callable[[Callable[[], Health]], None] = lambda _health: None,
 ) -> int:
     """Run the same command line in child processes until they exit, and return the exit status. Does not import the app."""
     spec, folder = app_spec(ctx) if host_loader(ctx) is None else ("", Path.cwd())
@@ -221,9 +256,12 @@ def supervise(
         max_jobs=max_jobs,
         max_memory=max_memory,
         reload=_reload_paths(spec, folder, reload_dirs) if reload else (),
+        burst=burst,
     )
     _fill_standard_streams()
-    return Supervisor(config).run()
+    supervisor = Supervisor(config)
+    report_health(supervisor.health)
+    return supervisor.run()
 
 
 def _fill_standard_streams() -> None:

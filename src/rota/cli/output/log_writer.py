@@ -14,9 +14,10 @@ import threading
 import time
 from collections import deque
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from typing import TextIO
 
+from rota._utils.fork import around_fork, in_child
 from rota.cli.output.log_format import LineFormatter, json_formatter, text_formatter
 from rota.codec.text import visible
 
@@ -66,6 +67,10 @@ class BackgroundHandler(logging.Handler):
         self._dropped = 0
         self._pending = threading.Event()
         self._closing = False
+        self._writing = threading.RLock()
+        self._forked = False
+        around_fork(self._before_fork, self._after_fork)
+        in_child(self._in_fork)
         self._thread = threading.Thread(target=self._write_all, name="rota-log", daemon=True)
         self._thread.start()
 
@@ -77,6 +82,9 @@ class BackgroundHandler(logging.Handler):
             line = self._format_line(record)
         except Exception as error:  # noqa: BLE001  # the record's arguments do not match its format string
             line = f"{record.name}: cannot format log record ({type(error).__name__}): {visible(repr(record.msg))}"
+        if self._forked:  # there is no background thread here
+            self._write([line])
+            return
         self._lines.append(line)
         if not self._pending.is_set():
             self._pending.set()
@@ -91,11 +99,25 @@ class BackgroundHandler(logging.Handler):
         self._thread.join(_FLUSH_TIMEOUT)
         super().close()
 
+    def _before_fork(self) -> None:
+        """Wait for the current write. A child that inherited the stream's lock would hang when it flushes at exit."""
+        self._writing.acquire(timeout=_FLUSH_TIMEOUT)
+
+    def _after_fork(self) -> None:
+        with suppress(RuntimeError):  # it was not acquired in time
+            self._writing.release()
+
+    def _in_fork(self) -> None:
+        self._forked = True
+        self._writing = threading.RLock()
+        self._lines.clear()
+
     def _write_all(self) -> None:
         while True:
             self._pending.wait()
             self._pending.clear()
-            self._write(self._drain())
+            with self._writing:
+                self._write(self._drain())
             if self._closing and not self._lines:
                 return
             if not self._closing:

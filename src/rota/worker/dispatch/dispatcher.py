@@ -9,7 +9,7 @@ import logging
 import threading
 import time
 from collections import deque
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 
 from rota._utils.wakeup import Wakeup
@@ -101,6 +101,12 @@ class Dispatcher:
         self.failed: str | None = None
         """The reason for a fatal error, if there was one."""
         self._fail_lock = threading.Lock()
+        self.stepped_at = time.monotonic()
+        self.before_sleep: Callable[[], None] | None = None
+
+    @property
+    def connected(self) -> bool:
+        return not self._backoff.tries
 
     def notify(self) -> None:
         """Signal that the store may have new jobs."""
@@ -176,6 +182,10 @@ class Dispatcher:
             self._shutdown.wait(min(0.05 * 2**self._errors, 2.0))
         return True
 
+    def idle(self) -> bool:
+        """Return whether no claim, job or outcome is in progress."""
+        return not (self._requests or self._completer.pending or self._slots.unrecorded() or self._transactional.attempts)
+
     def _done(self) -> bool:
         if not self._shutdown.begun or self._requests or self._completer.pending or self._slots.unrecorded():
             return False
@@ -186,6 +196,7 @@ class Dispatcher:
     def _step(self) -> None:
         """Enforce deadlines and shutdown, exchange with the store if needed, and sleep until there is more to do."""
         self._liveness.led()
+        self.stepped_at = time.monotonic()
         self._poller.update()
         self._timeouts.end_overdue()
         if self._shutdown.begun:
@@ -215,6 +226,8 @@ class Dispatcher:
             self._poller.check_pauses(jobs_wait=self._slots.waiting > 0)
             release_jobs(self._slots, self._slots.take_waiting_in(self._poller.paused), "its queue was paused")
             self._poller.promote()
+            if self.before_sleep is not None:
+                self.before_sleep()
         if not self._has_work() and not self._done():
             self._sleep(channel)
         if self._got_reply:  # not reached if claims succeed but promoting due jobs always fails

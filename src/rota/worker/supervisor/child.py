@@ -13,6 +13,7 @@ from contextlib import suppress
 
 from msgspec import Struct
 
+from rota.worker.liveness import Health
 from rota.worker.supervisor.config import STABLE_AFTER, restart_delay
 from rota.worker.supervisor.pipe import VARIABLE
 
@@ -67,6 +68,11 @@ class Child:
         self.kill_at: float | None = None
         """When to kill it if it has not exited. Set once it has been asked to stop."""
         self.killed = False
+        self.health = Health(True, "the app is loading")
+        self.burst = "busy"
+        """Its state in burst mode: `busy`, `idle` or `done`."""
+        self.finishing = False
+        """Whether it has been allowed to end its burst."""
         self.max_jobs: int | None = None
         self.max_memory: int | None = None
         self._last_seen: dict[str, float] = {}
@@ -115,6 +121,10 @@ class Child:
                 self.joined_at = self.joined_at or now
             case "ended" if rest.isdecimal():
                 self.jobs += int(rest)
+            case "live" | "failing":
+                self.health = Health(word == "live", rest or None)
+            case "burst":
+                self.burst = rest
             case "alive" | "led" | "beat":
                 self._last_seen[word] = now
             case _:  # a message from another version

@@ -37,6 +37,8 @@ class SupervisorConfig(Struct, frozen=True):
     """In bytes."""
     reload: Sequence[Path] = ()
     """Directories to watch. All processes are replaced when a Python file in them changes."""
+    burst: bool = False
+    """Whether the processes run in burst mode. They exit when all are idle, and the supervisor with them."""
 
     def names(self) -> list[str | None]:
         """Return each process's name. `None` lets the worker choose its own.

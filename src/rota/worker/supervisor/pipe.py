@@ -1,7 +1,8 @@
 """A worker's end of the two pipes to its supervisor: one carries liveness signals, the other commands.
 
 Pipes work on every platform, and end of file shows a child that its supervisor is gone, whatever the cause. Each message is a
-line. From the child: `alive`, `led`, `beat`, `joined ID`, `ended N`. To the child: `stop`, `now`, `dead ID`.
+line. From the child: `alive`, `led`, `beat`, `joined ID`, `ended N`, `live [PROBLEM]`, `failing PROBLEM`, `burst STATE`.
+To the child: `stop`, `now`, `dead ID`, `finish`.
 """
 
 from __future__ import annotations
@@ -17,6 +18,8 @@ from contextlib import suppress
 from typing import Protocol
 
 from rota._utils.signals import install_handler
+from rota.worker.burst import Burst
+from rota.worker.liveness import Health
 
 log = logging.getLogger("rota")
 VARIABLE = "ROTA_SUPERVISED"
@@ -51,6 +54,9 @@ class SupervisorPipe:
         self._worker: Stoppable | None = None
         self._expire_worker: Callable[[str], None] | None = None
         self._dead: list[str] = []
+        self._burst: Burst | None = None
+        self._health: Callable[[], Health] | None = None
+        self._sent_health: Health | None = None
 
     @classmethod
     def inherited(cls) -> SupervisorPipe | None:
@@ -72,6 +78,13 @@ class SupervisorPipe:
         for each in dead:
             expire_worker(each)
 
+    def report(self, health: Callable[[], Health], burst: Burst | None) -> None:
+        """Send changes of the worker's health and burst state, and let the supervisor decide when the burst may end."""
+        self._health, self._burst = health, burst
+        if burst is not None:
+            burst.may_exit = False
+            burst.report = lambda state: self._send(b"burst " + state.encode())
+
     @property
     def label(self) -> str:
         """The name of this process in log lines, as its supervisor also shows it: its name or its process id."""
@@ -79,6 +92,9 @@ class SupervisorPipe:
 
     def alive(self) -> None:
         self._send_throttled(b"alive")
+        if self._health is not None and (health := self._health()) != self._sent_health:
+            self._sent_health = health
+            self._send(f"{'live' if health.live else 'failing'} {health.problem or ''}".encode())
 
     def led(self) -> None:
         self._send_throttled(b"led")
@@ -117,6 +133,8 @@ class SupervisorPipe:
                         self._stop(None)
                     case "now":
                         self._stop(0.0)
+                    case "finish" if self._burst is not None:
+                        self._burst.may_exit = True
                     case "dead":
                         self._report_dead(rest)
                     case _:  # a command from a newer supervisor

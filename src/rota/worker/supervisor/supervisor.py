@@ -17,8 +17,10 @@ from types import FrameType
 
 from msgspec import Struct
 
+from rota.worker.liveness import STALL_TOLERANCE, Health
 from rota.worker.supervisor.child import Child, Exited, Received, Slot
 from rota.worker.supervisor.config import FIRST_PROCESS_WAIT, STAGGER, START_TIMEOUT, SupervisorConfig, jittered
+from rota.worker.supervisor.fleet import finish_burst, health_of
 from rota.worker.supervisor.reload import FilesChanged, Watch
 from rota.worker.supervisor.rolling_restart import RollingRestart
 from rota.worker.supervisor.system import handled_signals, has_terminal, ignores_sighup, logical_cwd, reap_orphans
@@ -90,9 +92,18 @@ class Supervisor:
         log.info("all workers have exited")
         return self._status
 
+    def health(self) -> Health:
+        """Return the health of the supervisor and its processes. Any thread may call this."""
+        if self._signals:
+            return Health(True, "shutting down")
+        if time.monotonic() - self._checked_at > STALL_TOLERANCE:
+            return Health(False, "the supervisor is hung")
+        return health_of(self._slots)
+
     @property
     def _finished(self) -> bool:
-        return self._signals > 0 and not self._leaving and not any(slot.children for slot in self._slots)
+        burst_over = self._config.burst and all(slot.start_at is None for slot in self._slots)
+        return (self._signals > 0 or burst_over) and not self._children()
 
     def _on_signal(self, number: int, _frame: FrameType | None) -> None:
         self._events.put(Signalled(number))  # SimpleQueue.put is reentrant, so it is safe in a signal handler
@@ -181,7 +192,8 @@ class Supervisor:
 
     def _exited(self, child: Child) -> None:
         child.close()
-        if child.status != 0 or not self._signals:  # a job may have exited the process with status 0
+        done = child.status == 0 and child.burst == "done"
+        if child.status != 0 or not (self._signals or done):  # a job may have exited the process with status 0
             self._report_dead(child)
         slot = self._slots[child.number - 1]
         if child in self._leaving:
@@ -195,7 +207,8 @@ class Supervisor:
             self._replacement_failed(slot, child)
         else:
             slot.child = None
-            self._died(slot, child)
+            if not done:
+                self._died(slot, child)
 
     def _ended_at_stop(self, slot: Slot, child: Child) -> None:
         slot.child, slot.replacement = (None if each is child else each for each in (slot.child, slot.replacement))
@@ -237,7 +250,12 @@ class Supervisor:
         """Ask a live worker to rescue a dead one's jobs now, without waiting for its lease to expire."""
         for worker in child.workers:
             for slot in self._slots:
-                if (other := slot.child) is not None and other is not child and other.joined_at is not None:
+                if (
+                    (other := slot.child) is not None
+                    and other is not child
+                    and other.joined_at is not None
+                    and not other.finishing
+                ):
                     other.send("dead", worker)
                     break
             else:
@@ -261,6 +279,8 @@ class Supervisor:
             for slot in self._slots:
                 self._restarts.recycle(slot, now)
         self._replace_next()
+        if self._config.burst and not self._leaving:
+            finish_burst(self._slots)
 
     def _kill_hung(self) -> None:
         """Kill processes that send no liveness signal, or that are stalled while another makes progress."""

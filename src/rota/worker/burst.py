@@ -1,0 +1,67 @@
+"""Burst mode, in which a worker exits once its queues have no due job."""
+
+from __future__ import annotations
+
+import logging
+import time
+from collections.abc import Callable, Sequence
+
+from rota._utils.clock import Micros
+from rota.model import State
+from rota.stores.base import Store
+
+log = logging.getLogger("rota")
+
+CHECK_INTERVAL = 0.2
+"""Seconds between an idle worker's checks."""
+
+
+class Burst:
+    """Decides when a burst is over. Only the dispatcher thread calls `step`."""
+
+    def __init__(self, queues: Sequence[str] | None, now: Callable[[], Micros | None], stop: Callable[[], None]) -> None:
+        self._queues = queues
+        self._now = now
+        self._stop = stop
+        self._check_at = 0.0
+        self._state = "busy"
+        self._logged_held = False
+        self.may_exit = True
+        """False under a supervisor until all its processes are idle: another's job may still enqueue work for all."""
+        self.report: Callable[[str], None] = lambda _state: None
+        """Receives each change of state: `busy`, `idle` or `done`."""
+
+    def step(self, store: Store, idle: bool, claim: Callable[[], None]) -> None:
+        """Stop the worker if it is `idle` and no job is due. Call `claim` if there are jobs to claim.
+
+        `idle` means that no job, claim, outcome or hook is in progress in this worker.
+        """
+        if not idle:
+            self._enter("busy")
+        elif (began := time.monotonic()) >= self._check_at:
+            due = self._due(store)
+            now = time.monotonic()
+            self._check_at = now + max(CHECK_INTERVAL / 2, 5 * (now - began))  # counting many scheduled jobs is slow
+            self._enter("busy" if due else "done" if self.may_exit else "idle")
+            if State.QUEUED in due:
+                claim()
+            elif due and not self._logged_held:
+                self._logged_held = True
+                log.info("burst: waiting for due jobs that a limit holds")
+
+    def _due(self, store: Store) -> set[State]:
+        """Return the states of the due jobs in the queues that this worker serves and that are not paused."""
+        if store.promote(1, self._now()).count:
+            return {State.QUEUED}
+        paused = store.paused(self._now()).queues
+        served = (row for row in store.unfinished() if self._queues is None or row.queue in self._queues)
+        return {row.state for row in served if row.queue not in paused} & {State.QUEUED, State.HELD}
+
+    def _enter(self, state: str) -> None:
+        if self._state in (state, "done"):
+            return
+        self._state = state
+        self.report(state)
+        if state == "done":
+            log.info("burst: no job is due")
+            self._stop()

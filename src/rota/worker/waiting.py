@@ -1,0 +1,41 @@
+"""Warns when every slot of a worker is occupied by a job that waits for another job."""
+
+from __future__ import annotations
+
+import logging
+import math
+import time
+
+from rota.worker.slots import Slots
+
+log = logging.getLogger("rota")
+
+WARN_AFTER = 2.0
+"""Seconds for which the same jobs must have been waiting."""
+_RECENT = 1.5
+"""Seconds after its last poll for which a job counts as waiting. `Job.wait` polls at least twice a second."""
+_REPEAT_AFTER = 300.0
+
+
+class WaitingSlots:
+    """Used only by the heartbeat thread."""
+
+    def __init__(self, slots: Slots) -> None:
+        self._slots = slots
+        self._waiting: set[str] = set()
+        self._since = 0.0
+        self._warned_at = -math.inf
+
+    def check(self) -> None:
+        now = time.monotonic()
+        jobs = [attempt.job for attempt in list(self._slots.in_flight) if now - attempt.waited_at < _RECENT]
+        if (waiting := {job.id for job in jobs}) != self._waiting:
+            self._waiting, self._since = waiting, now
+        if len(jobs) >= self._slots.capacity and now - self._since >= WARN_AFTER and now - self._warned_at >= _REPEAT_AFTER:
+            self._warned_at = now
+            log.warning(
+                "every slot is waiting for other jobs (concurrency %d; in %s): this is a deadlock unless another worker runs "
+                "those jobs. Enqueue the next step instead of waiting, or give the awaited tasks their own queue and worker",
+                self._slots.capacity,
+                ", ".join(sorted({job.task for job in jobs})),
+            )

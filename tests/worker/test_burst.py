@@ -1,0 +1,79 @@
+"""A worker in burst mode runs what is due and then stops."""
+
+from __future__ import annotations
+
+import threading
+
+import pytest
+
+from rota import Rota
+from rota.model import State
+from rota.worker import Worker
+from support.workers import eventually, working
+
+one_store = pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
+
+
+def burst(app: Rota, queues: list[str] | None = None) -> None:
+    with working(app, burst=True, queues=queues) as worker:
+        assert worker.wait(60)
+        assert worker.trouble is None
+
+
+def test_it_runs_due_jobs_and_those_they_enqueue_and_leaves_the_rest(app: Rota) -> None:
+    ran: list[int] = []
+
+    @app.task
+    def count_down(n: int) -> None:
+        ran.append(n)
+        if n:
+            count_down.enqueue(n - 1)
+
+    count_down.using(delay=0.001).enqueue(3)
+    left = [count_down.using(delay=3600).enqueue(9), *(count_down.using(queue=q).enqueue(9) for q in ("other", "paused"))]
+    app.pause("paused")
+    burst(app, ["default", "paused"])
+    assert ran == [3, 2, 1, 0]
+    assert [job.refresh().status for job in left] == [State.SCHEDULED, State.QUEUED, State.QUEUED]
+
+
+def test_it_waits_for_jobs_that_a_rate_limit_holds(app: Rota) -> None:
+    @app.task(rate="2/s")
+    def call() -> None: ...
+
+    jobs = [call.enqueue() for _ in range(3)]
+    burst(app)
+    assert {job.refresh().status for job in jobs} == {State.SUCCEEDED}
+
+
+@one_store
+def test_it_runs_a_job_that_a_hook_enqueues(app: Rota) -> None:
+    ran: list[str] = []
+
+    @app.task
+    def step(name: str) -> None:
+        ran.append(name)
+
+    @app.on_success
+    def follow_up(*_: object) -> None:
+        if ran == ["first"]:
+            threading.Event().wait(0.5)  # slower than the worker's checks
+            step.enqueue("second")
+
+    step.enqueue("first")
+    burst(app)
+    assert ran == ["first", "second"]
+
+
+@one_store
+def test_it_does_not_wait_for_the_jobs_of_other_workers(app: Rota, go: threading.Event) -> None:
+    @app.task
+    def long() -> None:
+        go.wait()
+
+    with working(app):
+        job = long.enqueue()
+        eventually(lambda: job.refresh().status is State.RUNNING)
+        assert Worker(app, burst=True).run() == 0
+        assert job.refresh().status is State.RUNNING
+        go.set()
