@@ -157,6 +157,7 @@ def test_times(text: str) -> None:
         ("2030-01-31T09.30Z", "not a timestamp"),
         ("2030-01-31+01:00", "not a timestamp"),
         ("1801011200000", "not a timestamp"),
+        ("2030-01-31T09:00+01:00[Asia/Tokyo]", "does not go with it"),
         ("2030-07-31 09:00 EST", "ends in 'EST'"),
         ("2030-03-31 02:30 Europe/Berlin", "clocks change"),
         ("2030-10-27 02:30 Europe/Berlin", "clocks change"),

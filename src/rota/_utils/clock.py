@@ -21,9 +21,12 @@ Clock = Callable[[], datetime]
 SECOND: Micros = 1_000_000
 LONGEST: Micros = 100 * 365 * 86_400 * SECOND
 """The longest duration, a century. Longer durations are capped at this value."""
+MAX_TIMEOUT = 2_000_000
+"""The longest single wait in seconds, about 23 days. SQLite, sockets and `poll` take milliseconds in 32 bits."""
 
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _MICRO = timedelta(microseconds=1)
+_EARLIEST, _LATEST = ((limit.replace(tzinfo=UTC) - _EPOCH) // _MICRO for limit in (datetime.min, datetime.max))  # noqa: DTZ901
 
 
 def machine_now() -> Micros:
@@ -52,7 +55,7 @@ def to_datetime(micros: Micros) -> datetime:
     >>> to_datetime(1_000_000).isoformat()
     '1970-01-01T00:00:01+00:00'
     """
-    return _EPOCH + timedelta(microseconds=micros)
+    return _EPOCH + timedelta(microseconds=min(max(micros, _EARLIEST), _LATEST))  # Redis rounds such extremes
 
 
 def to_duration(length: Duration, name: str) -> Micros:

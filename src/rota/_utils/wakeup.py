@@ -7,6 +7,8 @@ import socket
 from collections.abc import Collection
 from contextlib import suppress
 
+from rota._utils.clock import MAX_TIMEOUT
+
 
 class Wakeup:
     """A wake-up signal. Notifications are not counted: one `wait` consumes all earlier ones.
@@ -55,6 +57,8 @@ class Wakeup:
 
 def ready(reading: Collection[int], writing: Collection[int] = (), timeout: float | None = None) -> tuple[list[int], list[int]]:
     """Wait up to `timeout` seconds and return the file descriptors that are readable and those that are writable."""
+    if timeout is not None:
+        timeout = min(timeout, MAX_TIMEOUT)
     if not hasattr(select, "poll"):
         return select.select(reading, writing, [], timeout)[:2]  # Windows, where select accepts any socket number
     poll = select.poll()

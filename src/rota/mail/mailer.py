@@ -12,7 +12,7 @@ from typing import Any, Literal, Protocol, TypedDict, Unpack, assert_never
 
 from msgspec.structs import replace
 
-from rota._utils.clock import SECOND, machine_now, to_datetime, to_duration
+from rota._utils.clock import MAX_TIMEOUT, SECOND, machine_now, to_datetime, to_duration
 from rota._utils.ids import new_id
 from rota.app import Rota
 from rota.codec.json_values import brief
@@ -306,7 +306,7 @@ def _timeout_seconds(name: str, value: float | timedelta) -> float:
     seconds = to_duration(value, name) / SECOND
     if not seconds:
         raise ConfigError(f"{name}={value!r}: the timeout must be greater than zero")
-    return seconds
+    return min(seconds, MAX_TIMEOUT)
 
 
 def _positive(name: str, value: Any) -> int:

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Iterator
+from contextlib import suppress
 from datetime import datetime, timedelta, tzinfo
 from itertools import islice
 
@@ -44,6 +46,8 @@ class Cron:
 
     def upcoming(self, after: datetime, count: int = 5) -> list[datetime]:
         """Return the next run times after an aware `datetime`, in the schedule's time zone."""
+        if not isinstance(count, int) or not 0 <= count <= sys.maxsize:
+            raise ConfigError(f"count={brief(count)}: pass the number of run times to return")
         times = run_times(self.expression, self.zone, to_timestamp(after, "after"))
         return [to_datetime(each).astimezone(load_zone(self.zone)) for each in islice(times, count)]
 
@@ -61,10 +65,11 @@ def run_times(expression: str, zone: str, after: Micros) -> Iterator[Micros]:
         times = CronSim(expression, start)
     except (CronSimError, ValueError) as error:
         raise ConfigError(f"{brief(expression)} is not a valid cron expression ({str(error).lower()}): {SYNTAX_HINT}") from None
-    for local in times:
-        # Started in the second pass of a repeated hour, cronsim yields a time in the first pass.
-        if (run_at := to_timestamp(local, "run time")) > after:
-            yield (after := run_at)
+    with suppress(OverflowError):  # the year 9999 has ended
+        for local in times:
+            # Started in the second pass of a repeated hour, cronsim yields a time in the first pass.
+            if (run_at := to_timestamp(local, "run time")) > after:
+                yield (after := run_at)
 
 
 def _normalize(expression: str) -> str:

@@ -64,6 +64,8 @@ def read_size(text: str) -> Size:
     """
     if isinstance(text, str) and _NUMBER.fullmatch(text):
         return read_concurrency(int(text), f"size {brief(text)}")
+    if isinstance(text, str) and re.fullmatch(r"[0-9]*[.,][0-9]+", text.strip()):
+        raise ConfigError(f"size {brief(text)}: write a whole number of jobs, or a rate with its period, such as '1.5/s'")
     return read_rate(text, f"size {brief(text)}")
 
 
@@ -162,7 +164,7 @@ def _whole_rate(count: str, multiple: str, unit_millis: int) -> Rate | None:
 
 _MAX_DENOMINATOR = 10**8
 _LONGEST_FIRST = (("d", _DAY), ("h", _HOUR), ("m", _MINUTE), ("s", SECOND))
-_NUMBER = re.compile(r"\s*[+-]?[0-9]{1,15}\s*", re.ASCII)
+_NUMBER = re.compile(r"\s*[+-]?[0-9]{1,100}\s*", re.ASCII)
 _DECIMAL = r"[0-9]{1,15}(?:\.[0-9]{1,20})?|\.[0-9]{1,20}"
 _RATE = re.compile(
     rf"({_DECIMAL})\s*(?:(?:jobs?|tasks?|calls?|requests?|reqs?|times?)\s*)?(?:/|(?:per|an?|every)\s)\s*({_DECIMAL})?\s*([a-z]+)",

@@ -65,7 +65,7 @@ def jittered(seconds: float, jitter: float, dice: float, cap: float = LONGEST / 
     """Apply jitter to a delay. The result never exceeds the cap, and a positive delay stays positive."""
     if seconds <= 0:
         return 0
-    spread = min(seconds, cap) * (1 + jitter * (2 * dice - 1))
+    spread = min(seconds, cap, LONGEST / SECOND) * (1 + jitter * (2 * dice - 1))
     return max(1, min(to_duration(spread, "wait"), to_duration(cap, "cap")))
 
 

@@ -49,9 +49,9 @@ class Exponential:
     def wait(self, attempt: int, error: BaseException, dice: float) -> Micros:
         base, cap = in_seconds(self.base), in_seconds(self.cap)
         try:
-            seconds = base * float(self.factor) ** (max(1, attempt) - 1)
+            seconds = base * float(self.factor) ** (max(1, attempt) - 1) if base else 0.0
         except OverflowError:
-            seconds = cap if base else 0.0
+            seconds = cap
         return jittered(seconds, self.jitter, dice, cap)
 
 

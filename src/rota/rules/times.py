@@ -13,8 +13,8 @@ from rota.errors import ConfigError
 
 _TIME = re.compile(
     r"(?P<date>\d{4}-?(?:\d\d-?\d\d|W\d\d-?\d))"
-    r"(?:(?:[T_-]|,?\s+)(?P<time>\d\d?(?::\d\d(?::\d\d(?:[.,]\d+)?)?)?|\d{4}|\d{6}(?:[.,]\d+)?)(?:\s*(?P<half>[ap]m))?"
-    r"\s*(?:(?:UTC|GMT)?(?P<offset>[+-]\d\d?(?::\d\d(?::\d\d)?)?|[+-]\d{4}))?)?"
+    r"(?:(?:[T_:/@-]|,?\s+)(?P<time>\d\d?(?::\d\d(?::\d\d(?:[.,]\d+)?)?)?|\d{4}|\d{6}(?:[.,]\d+)?)(?:\s*(?P<half>[ap]m))?"
+    r"\s*(?:(?:UTC|GMT)?(?P<offset>[+-]\d\d?(?::\d\d(?::\d\d)?)?|[+-]\d{4}(?:\d\d)?))?)?"
     r"\s*\[?(?P<zone>[a-z][\w/+-]*)?\]?",
     re.IGNORECASE | re.ASCII,
 )
@@ -43,6 +43,9 @@ def parse_time(text: str, default_zone: tzinfo | None = None) -> datetime:
     except ValueError as error:
         raise ConfigError(f"{brief(text)} is not a timestamp ({error}): {_EXAMPLE}") from None
     if moment.tzinfo is not None:
+        name = found["zone"] or ""
+        if name.lower() in ("am", "pm") or ("/" in name and _offset_in(name, moment) != moment.utcoffset()):
+            raise ConfigError(f"{brief(text)} has {name!r} after an offset that does not go with it: {_EXAMPLE}")
         return moment
     if found["zone"]:
         return _in_zone(moment, found["zone"], text)
@@ -96,6 +99,13 @@ def load_zone(name: str) -> tzinfo:
         raise ConfigError(
             f"zone={brief(name)} is unknown: use a name such as 'Europe/Berlin'; install tzdata if the system has no time zones"
         ) from None
+
+
+def _offset_in(zone: str, moment: datetime) -> timedelta | None:
+    try:
+        return moment.astimezone(load_zone(zone_name(zone))).utcoffset()
+    except OverflowError:
+        return None
 
 
 def _padded(clock: str) -> str:

@@ -8,7 +8,7 @@ from typing import TypeVar
 
 import psycopg
 
-from rota._utils.clock import Micros
+from rota._utils.clock import MAX_TIMEOUT, Micros
 from rota._utils.text import parse_bool
 from rota.errors import ConfigError, SchemaMismatch, StoreError, StoreUnavailable
 from rota.model import Inserted, Lost, Migration, NewJob, StoreHealth, TransferLock
@@ -27,7 +27,7 @@ from rota.stores.postgres.url import read_url
 from rota.stores.shared import transfer_lock
 from rota.stores.shared.batches import Peekable
 from rota.stores.shared.lifecycle import Once
-from rota.stores.shared.options import MAX_TIMEOUT, flag, integer, text
+from rota.stores.shared.options import flag, integer, text
 from rota.stores.sql import rows
 from rota.stores.sql.database import Connection, Run, Send
 from rota.stores.sql.insert import add, all_inserted, fits_one_statement, key_order, resolve_skipped, restore_order

@@ -4,11 +4,8 @@ from __future__ import annotations
 
 from datetime import timedelta
 
-from rota._utils.clock import SECOND, to_duration
+from rota._utils.clock import MAX_TIMEOUT, SECOND, to_duration
 from rota.errors import ConfigError
-
-MAX_TIMEOUT = 2_000_000
-"""Seconds, about 23 days. SQLite and sockets take timeouts as milliseconds in 32 bits."""
 
 
 def flag(name: str, value: object) -> bool:
