@@ -76,7 +76,7 @@ class Total(Struct, frozen=True):
 
 
 def series(
-    store: Store, since: float | timedelta, step: Step | None, queue: str | None, task: str | None, now: Micros | None
+    store: Store, since: float | timedelta | str, step: Step | None, queue: str | None, task: str | None, now: Micros | None
 ) -> Series:
     """Return the series of everything, or of a queue, a task or both. See `Rota.history`."""
     span, length = _period(since, step)
@@ -100,7 +100,7 @@ def series(
 
 
 def summaries(
-    store: Store, by: GroupBy, since: float | timedelta, queue: str | None, task: str | None, now: Micros | None
+    store: Store, by: GroupBy, since: float | timedelta | str, queue: str | None, task: str | None, now: Micros | None
 ) -> list[Summary]:
     """Return the sum for each task or queue that had attempts, busiest first. See `Rota.history_by`."""
     if by not in ("task", "queue"):
@@ -164,7 +164,7 @@ def _history(store: Store) -> HistoryStore:
     return history
 
 
-def _period(since: float | timedelta, step: Step | None) -> tuple[Micros, Micros]:
+def _period(since: float | timedelta | str, step: Step | None) -> tuple[Micros, Micros]:
     """Validate a period, and return its length and its step."""
     span = to_duration(since, "since")
     if step not in (None, *_STEPS):

@@ -108,7 +108,9 @@ def active_pauses(pauses: Iterable[PauseRow], now: Micros) -> list[PauseRow]:
     return [pause for pause in pauses if pause.until is None or pause.until > now]
 
 
-def pause(store: Store, queue: str, until: datetime | timedelta | float | None, by: str | None, now: Micros | None) -> None:
+def pause(
+    store: Store, queue: str, until: datetime | timedelta | float | str | None, by: str | None, now: Micros | None
+) -> None:
     """Pause a queue. Raises `ConfigError` for an invalid name, or if `until` is invalid or in the past."""
     check_name("queue", queue)
     by = "" if by in (None, "") else check_name("by", by)

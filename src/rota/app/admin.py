@@ -68,8 +68,8 @@ class AdminMethods(BaseApp):
 
     def check(
         self,
-        max_wait: float | timedelta | None = None,
-        max_pause: float | timedelta | None = None,
+        max_wait: float | timedelta | str | None = None,
+        max_pause: float | timedelta | str | None = None,
         *,
         ignore: str | Iterable[str] = (),
     ) -> list[Problem]:
@@ -167,7 +167,7 @@ class AdminMethods(BaseApp):
         *,
         priority: int | None = None,
         queue: str | None = None,
-        delay: float | timedelta | None = None,
+        delay: float | timedelta | str | None = None,
         run_at: datetime | None = None,
     ) -> Job[Any]:
         """Change the priority, queue or due time of a waiting job; see `Job.edit`."""
@@ -202,7 +202,7 @@ class AdminMethods(BaseApp):
         *,
         priority: int | None = None,
         queue: str | None = None,
-        delay: float | timedelta | None = None,
+        delay: float | timedelta | str | None = None,
         run_at: datetime | None = None,
     ) -> list[Changed]:
         """Edit every waiting job that matches `where`; see `Job.edit`. Works in batches, like `change_all`."""
@@ -211,7 +211,7 @@ class AdminMethods(BaseApp):
 
     aedit_all = async_variant(edit_all)
 
-    def pause(self, queue: str, until: datetime | timedelta | float | None = None, by: str | None = None) -> None:
+    def pause(self, queue: str, until: datetime | timedelta | float | str | None = None, by: str | None = None) -> None:
         """Pause a queue until a `datetime`, for a duration, or until `resume` is called.
 
         Running jobs continue and new jobs can be enqueued, but due jobs wait. Each worker notices the pause within about a
@@ -240,7 +240,7 @@ class AdminMethods(BaseApp):
 
     aset_limit = async_variant(set_limit)
 
-    def purge(self, /, **keep: float | timedelta | None) -> dict[State, int]:
+    def purge(self, /, **keep: float | timedelta | str | None) -> dict[State, int]:
         """Delete finished jobs whose retention period has ended, and return how many were deleted in each state.
 
         The app's `keep_…` settings apply by default. Pass other periods by state, as in `purge(failed=86400)`. If keys of a
@@ -251,7 +251,7 @@ class AdminMethods(BaseApp):
 
     apurge = async_variant(purge)
 
-    def purgeable(self, /, **keep: float | timedelta | None) -> dict[State, int]:
+    def purgeable(self, /, **keep: float | timedelta | str | None) -> dict[State, int]:
         """Return how many finished jobs `purge` would delete now, by state."""
         return self.store.prunable(ages(keep) if keep else self.settings.ages, self.now())
 

@@ -14,7 +14,12 @@ class HistoryMethods(BaseApp):
     """The part of `Rota` that reads what workers have recorded. On a store without history, it raises `NotSupported`."""
 
     def history(
-        self, since: float | timedelta = 3_600.0, *, step: Step | None = None, queue: str | None = None, task: str | None = None
+        self,
+        since: float | timedelta | str = 3_600.0,
+        *,
+        step: Step | None = None,
+        queue: str | None = None,
+        task: str | None = None,
     ) -> Series:
         """Return outcomes, run times, wait times and queue depth over time, for everything or for a queue or task.
 
@@ -38,7 +43,7 @@ class HistoryMethods(BaseApp):
     ahistory = async_variant(history)
 
     def history_by(
-        self, by: GroupBy, since: float | timedelta = DAY, *, queue: str | None = None, task: str | None = None
+        self, by: GroupBy, since: float | timedelta | str = DAY, *, queue: str | None = None, task: str | None = None
     ) -> list[Summary]:
         """Sum the last `since` seconds by `"task"` or `"queue"`, busiest first. Those without attempts are omitted."""
         return summaries(self.store, by, since, queue, task, self.now())

@@ -1,15 +1,27 @@
-"""Finds options that take one value but were given several times. Click silently keeps the last."""
+"""Repeated options: those that collect their values, and those of which click silently keeps the last."""
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
+from pathlib import PurePath
+from typing import Any
 
 import click
 
 
+class Repeatable(click.Option):
+    """An option that can be repeated. Its default from Django's settings may be a list or a single value."""
+
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, multiple=True, **kwargs)
+
+    def type_cast_value(self, ctx: click.Context, value: Any) -> Any:
+        return super().type_cast_value(ctx, [value] if isinstance(value, str | PurePath) else value)
+
+
 def repeated_options(command: click.Command, args: Sequence[str]) -> Iterator[str]:
-    """Yield the names of such options of the command and of its subcommands."""
+    """Yield the options, also of subcommands, that take one value but are given several times."""
     ctx = click.Context(command, resilient_parsing=True, **command.context_settings)
     _, rest, order = command.make_parser(ctx).parse_args(list(args))
     for param, times in Counter(order).items():

@@ -70,9 +70,9 @@ class Dashboard:
         redact: Iterable[str] = (),
         title: str = "Rota",
         links: Mapping[str, str] | Callable[[Request], Mapping[str, str]] | None = None,
-        refresh: float | timedelta = 3,
-        max_wait: float | timedelta | None = None,
-        max_pause: float | timedelta | None = None,
+        refresh: float | timedelta | str = 3,
+        max_wait: float | timedelta | str | None = None,
+        max_pause: float | timedelta | str | None = None,
         ignore: str | Iterable[str] = (),
     ) -> None:
         if not isinstance(app, Rota):

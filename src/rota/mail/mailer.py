@@ -59,7 +59,7 @@ class LaterOptions(TypedDict, total=False):
 
     queue: str | None
     priority: int | None
-    delay: float | timedelta | None
+    delay: float | timedelta | str | None
     run_at: datetime | None
     key: str | None
     key_until: Literal["finished", "started"] | None
@@ -117,10 +117,10 @@ class Mailer:
         retry: object = DEFAULT,
         rate: RateOption | None = None,
         concurrency: ConcurrencyOption | None = None,
-        timeout: float | timedelta = 30.0,
-        total_timeout: float | timedelta = 120.0,
+        timeout: float | timedelta | str = 30.0,
+        total_timeout: float | timedelta | str = 120.0,
         connections: int = 4,
-        idle: float | timedelta = 10.0,
+        idle: float | timedelta | str = 10.0,
         max_size: int = MAX_SIZE,
     ) -> None:
         if name in app.tasks:
@@ -302,7 +302,7 @@ def _sender(text: str) -> str:
     return text
 
 
-def _timeout_seconds(name: str, value: float | timedelta) -> float:
+def _timeout_seconds(name: str, value: float | timedelta | str) -> float:
     seconds = to_duration(value, name) / SECOND
     if not seconds:
         raise ConfigError(f"{name}={value!r}: the timeout must be greater than zero")

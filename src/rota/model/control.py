@@ -27,7 +27,7 @@ class Retry(JobControl):
     """
 
     def __init__(
-        self, after: float | timedelta, reason: str = "the task asked for another attempt", *, limit: bool | str = False
+        self, after: float | timedelta | str, reason: str = "the task asked for another attempt", *, limit: bool | str = False
     ) -> None:
         super().__init__(reason)
         self.wait: Micros = to_duration(after, "after")
@@ -58,7 +58,7 @@ class Snooze(JobControl):
     rota.model.control.Snooze: snoozed for 60 s
     """
 
-    def __init__(self, delay: float | timedelta) -> None:
+    def __init__(self, delay: float | timedelta | str) -> None:
         self.wait: Micros = max(to_duration(delay, "delay"), SECOND // 10)
         super().__init__(f"snoozed for {self.wait / SECOND:g} s")
 

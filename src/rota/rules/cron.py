@@ -37,7 +37,7 @@ class Cron:
     """
 
     def __init__(
-        self, expression: str, *, zone: str | tzinfo = "UTC", name: str = "default", catch_up: float | timedelta = 3600.0
+        self, expression: str, *, zone: str | tzinfo = "UTC", name: str = "default", catch_up: float | timedelta | str = 3600.0
     ) -> None:
         self.expression = _normalize(expression)
         self.zone = zone_name(zone)

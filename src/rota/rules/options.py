@@ -55,7 +55,7 @@ def changed(
     base: Options,
     queue: str | None,
     priority: int | None,
-    delay: float | timedelta | None,
+    delay: float | timedelta | str | None,
     run_at: datetime | None,
     key: str | None,
     key_until: Literal["finished", "started"] | None,
@@ -94,7 +94,7 @@ def explicit_options(before: frozenset[str], requested: Mapping[str, object]) ->
     return (before - replaced) | new
 
 
-def edit_of(queue: str | None, priority: int | None, delay: float | timedelta | None, run_at: datetime | None) -> Edit:
+def edit_of(queue: str | None, priority: int | None, delay: float | timedelta | str | None, run_at: datetime | None) -> Edit:
     """Build the `Edit` for a waiting job. Raises `ConfigError` if a value is invalid or none is given."""
     if delay is not None and run_at is not None:
         raise ConfigError("delay and run_at are both given: pass one of them")

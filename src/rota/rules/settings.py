@@ -29,9 +29,9 @@ class Settings(Struct, frozen=True):
 
 
 def settings(
-    keep_succeeded: float | timedelta | None,
-    keep_failed: float | timedelta | None,
-    keep_cancelled: float | timedelta | None,
+    keep_succeeded: float | timedelta | str | None,
+    keep_failed: float | timedelta | str | None,
+    keep_cancelled: float | timedelta | str | None,
     max_payload: int,
     history: bool = True,
 ) -> Settings:
@@ -43,7 +43,7 @@ def settings(
     return Settings(keep, frozenset(state for state in FINAL if keep.get(state) != 0), history)
 
 
-def ages(keep: Mapping[str, float | timedelta | None]) -> dict[State, Micros]:
+def ages(keep: Mapping[str, float | timedelta | str | None]) -> dict[State, Micros]:
     """Convert retention periods by state name, in seconds or as a `timedelta`, to microseconds. `None` keeps jobs forever.
 
     Raises `ConfigError` for a name that is not a final state.
@@ -59,7 +59,7 @@ def _final_state(name: str) -> State:
     raise ConfigError(f"{name!r} is not a final state: use {', '.join(sorted(FINAL))}, for example purge(failed=86400)")
 
 
-def check_lease(lease: float | timedelta) -> Micros:
+def check_lease(lease: float | timedelta | str) -> Micros:
     """Validate a lease, which must be long enough for three heartbeats, and return it. Raises `ConfigError`."""
     length = to_duration(lease, "lease")
     if length < SHORTEST_LEASE:

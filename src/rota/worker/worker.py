@@ -22,7 +22,7 @@ from rota.codec import kind_and_message, message_of
 from rota.errors import ConfigError, StoreSealed
 from rota.execution.attempt import Attempt
 from rota.model import WorkerRow
-from rota.rules.options import check_queues
+from rota.rules.options import MAX_INT32, check_queues
 from rota.rules.settings import check_lease
 from rota.stores.base import Store
 from rota.tasks.app_protocol import App
@@ -78,10 +78,10 @@ class Worker(Generic[AppT]):
         *,
         queues: Sequence[str] | None = None,
         concurrency: int = 8,
-        lease: float | timedelta = 60.0,
-        poll: float | timedelta = 5.0,
-        poll_minimum: float | timedelta = 0.05,
-        shutdown_timeout: float | timedelta = 30.0,
+        lease: float | timedelta | str = 60.0,
+        poll: float | timedelta | str = 5.0,
+        poll_minimum: float | timedelta | str = 0.05,
+        shutdown_timeout: float | timedelta | str = 30.0,
         name: str | None = None,
         burst: bool = False,
     ) -> None:
@@ -91,7 +91,7 @@ class Worker(Generic[AppT]):
             raise ConfigError(f"concurrency={concurrency!r}: must be an integer of at least 1")
         if self.queues == []:
             raise ConfigError("queues=[]: name the queues to serve, or leave it out to serve all")
-        self.concurrency = concurrency
+        self.concurrency = concurrency = min(concurrency, MAX_INT32)
         self.shutdown_timeout = to_duration(shutdown_timeout, "shutdown_timeout") / SECOND
         poll_seconds = to_duration(poll, "poll") / SECOND
         if poll_seconds < 0.05:

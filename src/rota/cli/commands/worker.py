@@ -12,7 +12,8 @@ import click
 
 from rota.cli.loader.options import app_options, app_spec, host_loader, load_app, prepare_worker
 from rota.cli.output.log_writer import log_to_stderr
-from rota.cli.params import duration, memory_size
+from rota.cli.params import comma_separated, duration, memory_size
+from rota.cli.repeats import Repeatable
 from rota.cli.signals import unblock_signals
 from rota.errors import RotaError
 from rota.worker import Worker
@@ -26,7 +27,12 @@ from rota.worker.supervisor.systemd import Announcer, Notifier
 
 @click.command(short_help="Start a worker.")
 @app_options
-@click.option("--queues", metavar="A,B", help="Comma-separated queues to take jobs from. Default: all queues.")
+@click.option(
+    "--queues",
+    cls=Repeatable,
+    metavar="A,B",
+    help="Comma-separated queues to take jobs from. Can be repeated. Default: all queues.",
+)
 @click.option("--concurrency", type=click.IntRange(min=1), default=8, show_default=True, help="Number of jobs run at once.")
 @click.option(
     "--lease",
@@ -81,7 +87,7 @@ from rota.worker.supervisor.systemd import Announcer, Notifier
 @click.option(
     "--reload-dir",
     "reload_dirs",
-    multiple=True,
+    cls=Repeatable,
     type=click.Path(exists=True, file_okay=False),
     metavar="DIRECTORY",
     help="With --reload, watch this directory instead of the app's package. Can be repeated.",
@@ -103,7 +109,7 @@ from rota.worker.supervisor.systemd import Announcer, Notifier
 @click.pass_context
 def worker(
     ctx: click.Context,
-    queues: str | None,
+    queues: tuple[str, ...],
     concurrency: int,
     lease: float,
     poll: float,
@@ -173,7 +179,7 @@ def worker(
             log.warning("memory:// is private to this process: the worker will not see jobs enqueued by other processes")
         instance = Worker(
             app,
-            queues=None if queues is None else [each.strip() for each in queues.split(",") if each.strip()],
+            queues=comma_separated(queues) if queues else None,
             concurrency=concurrency,
             lease=lease,
             poll=poll,

@@ -14,6 +14,7 @@ from rota.cli.output.humanize import elapsed, plural, short_id
 from rota.cli.output.json import write_json
 from rota.cli.output.tables import Cell, Column, name_column, write_table
 from rota.model import Filter, JobRow, State, WorkerRow
+from rota.rules.options import MAX_INT32
 
 COLUMNS = (
     name_column("worker"),
@@ -53,7 +54,7 @@ def workers(ctx: click.Context, limit: int, as_json: bool) -> None:
     """
     app = open_existing_app(ctx)
     known = app.workers()
-    running = app.store.find(Filter((State.RUNNING,)), limit)
+    running = app.store.find(Filter((State.RUNNING,)), min(limit, MAX_INT32))
     if as_json:
         write_json({"workers": [_record(worker, running) for worker in known], "more": len(running) == limit})
         return

@@ -39,10 +39,10 @@ class EmbeddedWorkerOptions(TypedDict, total=False):
 
     queues: Sequence[str] | None
     concurrency: int
-    lease: float | timedelta
-    poll: float | timedelta
-    poll_minimum: float | timedelta
-    shutdown_timeout: float | timedelta
+    lease: float | timedelta | str
+    poll: float | timedelta | str
+    poll_minimum: float | timedelta | str
+    shutdown_timeout: float | timedelta | str
     name: str | None
 
 
@@ -79,10 +79,10 @@ class EmbeddedWorker(Generic[AppT]):
         *,
         queues: Sequence[str] | None = None,
         concurrency: int = 4,
-        lease: float | timedelta = 60.0,
-        poll: float | timedelta = 1.0,
-        poll_minimum: float | timedelta = 0.05,
-        shutdown_timeout: float | timedelta = 5.0,
+        lease: float | timedelta | str = 60.0,
+        poll: float | timedelta | str = 1.0,
+        poll_minimum: float | timedelta | str = 0.05,
+        shutdown_timeout: float | timedelta | str = 5.0,
         name: str | None = None,
     ) -> None:
         self.app = app
