@@ -27,6 +27,8 @@ class Succeeded(Struct, frozen=True):
 
     result: str | None = None
     """The return value as JSON, if the task keeps results."""
+    reason: str | None = None
+    """Why the result was dropped, if it was. A store saves it as the job's reason."""
 
 
 SUCCEEDED = Succeeded()

@@ -86,7 +86,7 @@ class Job(Generic[R_co]):
 
     @property
     def reason(self) -> str | None:
-        """Why the last attempt failed, or why the job was cancelled or released."""
+        """Why the last attempt failed, why the job was cancelled or released, or why its result was dropped."""
         return self.row.reason
 
     @property
@@ -166,6 +166,8 @@ class Job(Generic[R_co]):
         if row.state is not State.SUCCEEDED:
             when = f" on attempt {row.attempt}" if row.attempt else ""
             raise JobFailed(f"{row.task} {row.state}{when}: {row.reason}")
+        if row.result is None and row.reason is not None:
+            raise ResultNotKept(f"{row.task} succeeded, but {row.reason}")
         if row.result is None:
             raise ResultNotKept(
                 f"no result of {row.task} is kept: declare it with @app.task(keep_result=True), "

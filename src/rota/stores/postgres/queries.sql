@@ -228,16 +228,16 @@ from (
 ) as locked
 
 -- name: succeed
--- Move succeeded jobs to the history, if their claim is current: [claim, took, result] by id.
+-- Move succeeded jobs to the history, if their claim is current: [claim, took, result, reason] by id.
 with done as (
     delete from rota_jobs
     where id in :ids and worker = :worker and claim = ((:ends -> (id::text)) ->> 0)::integer
     returning *, :ends -> (id::text) as entry
 )
 insert into rota_history (id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, args, key,
-                          key_waiting, worker, claimed_at, finished_at, took, result, progress, context)
+                          key_waiting, worker, claimed_at, finished_at, took, result, reason, progress, context)
 select id, task, queue, 'succeeded', priority, due, created_at, claim, excused, max_attempts, args, key,
-       key_waiting, worker, claimed_at, (select :now), (entry ->> 1)::bigint, entry ->> 2, progress, context
+       key_waiting, worker, claimed_at, (select :now), (entry ->> 1)::bigint, entry ->> 2, entry ->> 3, progress, context
 from done
 returning id
 

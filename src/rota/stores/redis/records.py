@@ -162,7 +162,7 @@ def encode_completions(completions: Sequence[Completion]) -> tuple[object, list[
     ids, claims, durations, results, rest = [], [], [], dict[int, str](), []
     for end in completions:
         outcome = end.outcome
-        if not end.keep or not isinstance(outcome, Succeeded):
+        if not end.keep or not isinstance(outcome, Succeeded) or outcome.reason is not None:
             rest.append(_encode_completion(end))
             continue
         ids.append(compact_id(end.id))
@@ -177,8 +177,8 @@ def _encode_completion(end: Completion) -> tuple[object, ...]:
     """Return [id, claim, outcome, took, keep, wait, excuse, looks, reason, result, type, message, trace], or a prefix."""
     outcome, head = end.outcome, (compact_id(end.id), end.claim)
     match outcome:
-        case Succeeded(result):
-            return (*head, "succeeded", end.took, end.keep, None, None, None, None, result)
+        case Succeeded(result, dropped):
+            return (*head, "succeeded", end.took, end.keep, None, None, None, dropped and storable(dropped), result)
         case Failed(failure):
             return (
                 *head,

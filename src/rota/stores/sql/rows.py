@@ -115,7 +115,9 @@ def completion_calls(worker: str, completions: Sequence[Completion], now: Micros
     for completion in completions:
         # The common case, for which `match` would cost more than all the rest.
         if completion.outcome.__class__ is Succeeded and completion.keep:
-            succeed[completion.id] = (completion.claim, completion.took, completion.outcome.result)
+            entry = (completion.claim, completion.took, completion.outcome.result)
+            dropped = completion.outcome.reason
+            succeed[completion.id] = entry if dropped is None else (*entry, _storable(dropped))
             continue
         match completion.outcome:
             case Failed(failure) if completion.keep:

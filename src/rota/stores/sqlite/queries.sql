@@ -149,13 +149,13 @@ select id, args from rota_jobs where id in :ids
 select 1
 
 -- name: succeed
--- Move succeeded jobs to the history, if their claim is current: [claim, took, result] by id. The moved jobs are then among its
--- last rows, and are the only jobs in both tables.
+-- Move succeeded jobs to the history, if their claim is current: [claim, took, result, reason] by id. The moved jobs are then
+-- among its last rows, and are the only jobs in both tables.
 insert into rota_history (id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, args, key,
                           key_waiting, worker, claimed_at, finished_at, took, result, reason, progress, context)
 select j.id, j.task, j.queue, 'succeeded', j.priority, j.due, j.created_at, j.claim, j.excused,
        j.max_attempts, j.args, j.key, j.key_waiting, j.worker, j.claimed_at, :now, json_extract(e.value, '$[1]'),
-       json_extract(e.value, '$[2]'), null, j.progress, j.context
+       json_extract(e.value, '$[2]'), json_extract(e.value, '$[3]'), j.progress, j.context
 from json_each(:ends) as e cross join rota_jobs as j
 where j.id = e.key and j.worker = :worker and j.claim = json_extract(e.value, '$[0]');
 select json_group_array(json_array(id)) as packed
