@@ -25,7 +25,7 @@ from rota import (
     State,
     current_job,
 )
-from support.app_helpers import NOT_AWAITED, careless, nothing
+from support.app_helpers import NOT_AWAITED, nothing
 from support.apps import Clock
 
 
@@ -100,8 +100,8 @@ def test_a_signal_ends_the_job_since_nothing_is_waited_for(app: Rota, signal: Ex
     assert (job.status, job.reason, len(job.attempts())) == (State.FAILED, reason, 1)
 
 
-def test_a_coroutine_function_behind_a_careless_decorator_fails_and_says_what_to_do(app: Rota) -> None:
-    job = app.task(name="t")(careless(nothing)).enqueue()
+def test_a_coroutine_function_behind_a_plain_function_fails_and_says_what_to_do(app: Rota) -> None:
+    job = app.task(name="t")(lambda *_: nothing()).enqueue()
     assert (job.status, job.reason) == (State.FAILED, NOT_AWAITED.format(task="t"))
 
 

@@ -14,7 +14,7 @@ import pytest
 from rota import ConfigError, EventKind, Rota, State, current_job
 from rota._utils.clock import SECOND
 from rota.execution.inline import LEASE
-from support.app_helpers import NOT_AWAITED, careless, claimed, nothing
+from support.app_helpers import NOT_AWAITED, claimed, nothing
 from support.apps import Clock
 
 
@@ -213,8 +213,8 @@ def test_whatever_a_body_raises_is_a_failure(app: Rota, error: BaseException, co
 
 
 @pytest.mark.parametrize("work", [Rota.run_one, Rota.drain])
-def test_a_coroutine_function_behind_a_careless_decorator_fails_and_says_what_to_do(app: Rota, work: Any) -> None:
-    app.task(name="t", max_attempts=1)(careless(nothing))
+def test_a_coroutine_function_behind_a_plain_function_fails_and_says_what_to_do(app: Rota, work: Any) -> None:
+    app.task(name="t", max_attempts=1)(lambda *_: nothing())
     job = app.send("t")
     work(app)
     assert (job.refresh().status, job.reason) == (State.FAILED, NOT_AWAITED.format(task="t"))

@@ -218,6 +218,8 @@ class Child:
                 attempt.result = payload
             case "wrapped":
                 attempt.wrapped = True
+            case "raised":
+                attempt.remote_error = payload
             case "load_failed":
                 return conclude(attempt, Raised(ImportError(payload.message), payload))
             case "ended":

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 from rota._utils.fork import exit_forked_child
 from rota._utils.signals import install_handler
 from rota.codec import failure_of
+from rota.codec.remote_errors import describe_error
 from rota.execution.attempt import Attempt, perform_blocking
 from rota.execution.log_relay import Forwarder
 from rota.execution.process_tree import lead_tree
@@ -93,6 +94,7 @@ def _perform(request: JobRequest, send: SendMessage, forwarder: Forwarder, start
         if source.hooks:
             load_hooks(task, source.hooks)
     except BaseException as error:  # noqa: BLE001  # a module may raise anything, or exit
+        send("raised", job.id, describe_error(error))
         send("load_failed", job.id, failure_of(error))
         return
     if multiprocessing.get_start_method(allow_none=True) is None:
@@ -105,6 +107,9 @@ def _perform(request: JobRequest, send: SendMessage, forwarder: Forwarder, start
         exit_forked_child(job.task, job.id, isinstance(outcome, Succeeded))
     if attempt.wrapped:
         send("wrapped", job.id, None)
+    if attempt.raised is not None:
+        send("raised", job.id, describe_error(attempt.raised.error))
+        attempt.raised = None  # frees the task's variables
     send("ended", job.id, outcome)
 
 
