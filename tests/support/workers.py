@@ -42,6 +42,16 @@ def eventually(check: Callable[[], T], within: float = 60.0) -> T:
         pause.wait(max(0.005, 3 * (now - began), min(0.05, (now - start) / 20)))
 
 
+def has_exited(pid: int) -> bool:
+    """Return whether the process is gone or only waits to be reaped."""
+    import psutil
+
+    try:
+        return bool(psutil.Process(pid).status() == psutil.STATUS_ZOMBIE)
+    except psutil.NoSuchProcess:
+        return True
+
+
 def grown(count: Callable[[], int], total: int, within: float = 60.0) -> None:
     """Wait until `count` answers so many, however long that takes as long as it grows; it may rest for `within` seconds."""
     now = count()

@@ -301,9 +301,12 @@ def perform_in_process(attempt: Attempt) -> Outcome:
 def _run_isolated(attempt: Attempt) -> Outcome:
     child = Child()
     try:
-        return child.perform(attempt)
-    finally:
+        outcome = child.perform(attempt)
+    except BaseException:
         child.kill()
+        raise
+    child.close()
+    return outcome
 
 
 def _run_coroutine(attempt: Attempt) -> Outcome:

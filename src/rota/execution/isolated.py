@@ -216,6 +216,8 @@ class Child:
                 attempt.finishing = True
             case "result":
                 attempt.result = payload
+            case "waiting":
+                attempt.waited_at = time.monotonic()
             case "wrapped":
                 attempt.wrapped = True
             case "raised":

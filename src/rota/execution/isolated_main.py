@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import os
 import signal
 import threading
@@ -46,6 +47,8 @@ class _ForwardingAttempt(Attempt):
         super().__setattr__(name, value)
         if name in _FORWARDED and value:
             self._send(name, self.job.id, value)
+        elif name == "waited_at" and value != -math.inf:
+            self._send("waiting", self.job.id, None)
 
 
 def serve(pipe: Connection[Any, Any], start_method: str | None) -> None:
