@@ -24,11 +24,11 @@ from django.utils.datastructures import MultiValueDict
 from fastapi import Depends
 from markupsafe import Markup
 
+from codec.test_arguments import LIMIT, Lang, Level, Plain, round_trip, taking
 from rota.codec import Signature, encode_untyped, register_type
 from rota.codec.converters import containers
 from rota.codec.registry import REGISTERED
 from rota.errors import ArgumentsError, ConfigError, PayloadTooLarge
-from tests.codec.test_arguments import LIMIT, Lang, Level, Plain, round_trip, taking
 
 T = TypeVar("T")
 ONE = UUID(int=1)

@@ -11,10 +11,10 @@ import pytest
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field, HttpUrl, Json, RootModel, SecretStr, computed_field
 from pydantic.alias_generators import to_camel
 
+from codec.test_arguments import LIMIT, round_trip, taking
+from codec.test_converters import numbered, stored
 from rota.codec import encode_untyped
 from rota.errors import ArgumentsError
-from tests.codec.test_arguments import LIMIT, round_trip, taking
-from tests.codec.test_converters import numbered, stored
 
 T = TypeVar("T")
 

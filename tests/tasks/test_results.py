@@ -14,7 +14,8 @@ from uuid import UUID
 
 import pytest
 
-from rota import ConfigError, JobFailed, JobNotFound, ResultError, ResultNotKept, Rota, WaitTimeout
+from rota import ArgumentsError, ConfigError, JobFailed, JobNotFound, ResultError, ResultNotKept, Rota, WaitTimeout
+from rota.worker import Worker
 
 
 @dataclass
@@ -94,10 +95,21 @@ def test_a_result_that_was_not_asked_for_is_not_kept(app: Rota) -> None:
 
 def test_a_result_that_cannot_be_stored_does_not_undo_the_work(app: Rota, caplog: pytest.LogCaptureFixture) -> None:
     job = returning(app, threading.Lock())
-    with pytest.raises(ResultNotKept, match="see the worker's log if it was and the value could not be stored"):
+    with pytest.raises(ResultNotKept, match=r"^body succeeded, but the result was dropped: .* it is a lock"):
         job.result()
     assert job.status == "succeeded"
     assert "the result of body" in caplog.text
+
+
+def test_a_return_annotation_that_cannot_be_stored_is_rejected_before_a_job_runs(app: Rota) -> None:
+    def report() -> threading.Thread: ...  # type: ignore[empty-body]
+
+    app.task(name="discarded")(report).enqueue()
+    kept = app.task(name="kept", keep_result=True)(report)
+    with pytest.raises(ArgumentsError, match=r"the result is annotated with Thread.* without keep_result=True"):
+        kept.enqueue()
+    with pytest.raises(ConfigError, match="the result is annotated with Thread"):
+        Worker(app)
 
 
 def test_a_job_that_failed_has_its_reason_for_a_result(app: Rota) -> None:

@@ -43,6 +43,17 @@ def find_loss(original: object, decoded: object, path: str, *, annotated: bool =
         raise _too_deep(path) from error
 
 
+def has_subclass(value: object) -> bool:
+    """Return whether the value contains an instance of a subclass of a built-in type, which `find_loss` lets pass."""
+    if type(value) in EXACT_TYPES:
+        return False
+    if type(value) is dict:
+        return any(map(has_subclass, value)) or any(map(has_subclass, value.values()))
+    if type(value) is list or type(value) is tuple:
+        return any(map(has_subclass, value))
+    return type(as_builtin(value)) is not type(value)
+
+
 def roundtrip_error(loss: Loss) -> ArgumentsError:
     """Return an error that names the original value, the decoded value and the fix."""
     path, original, decoded = loss

@@ -268,12 +268,11 @@ def _with_result(attempt: Attempt, value: object, *, log_failure: bool = True) -
         check_size(result.encode(), attempt.task.client.max_payload, f"the result of {attempt.task.name}")
         return Succeeded(result)
     except Exception as error:  # noqa: BLE001  # the value's own code may raise anything
+        why = failure_of(error).message
         with suppress(Exception):  # a logging error must not fail a job whose work is done
             if log_failure:
-                log.warning(
-                    "the result of %s (job %s) is not kept: %s", attempt.task.name, attempt.job.id, failure_of(error).message
-                )
-        return SUCCEEDED
+                log.warning("the result of %s (job %s) is not kept: %s", attempt.task.name, attempt.job.id, why)
+        return Succeeded(reason=f"the result was dropped: {why}")
 
 
 def failed_to_run(attempt: Attempt, error: Exception) -> Outcome:

@@ -104,7 +104,9 @@ def _row(new: NewJob, attempt: Attempt, outcome: Outcome, event: Event, now: Mic
         finished_at=now + attempt.took,
         took=attempt.took,
         result=outcome.result if isinstance(outcome, Succeeded) else None,
-        reason=None if succeeded else event.reason or f"{event.kind}: eager mode runs a job once",
+        reason=outcome.reason
+        if isinstance(outcome, Succeeded)
+        else event.reason or f"{event.kind}: eager mode runs a job once",
         progress=attempt.progress,
         key_waiting=new.key_waiting,
         context=new.context,

@@ -10,7 +10,7 @@ from typing import Any
 import msgspec
 
 from rota.codec.json_values import brief, check_size, encode_json, encoding_error
-from rota.codec.roundtrip import find_loss
+from rota.codec.roundtrip import find_loss, has_subclass
 from rota.errors import ArgumentsError, ConfigError
 from rota.tasks.metadata import RESERVED_NAME
 
@@ -76,7 +76,7 @@ class ContextPropagator:
 def _fails_round_trip(value: object, text: bytes) -> bool:
     """Return whether JSON would change the value or its class. An enum member, for example, can equal a string."""
     decoded = msgspec.json.decode(text)
-    return bool(decoded != value) or find_loss(value, decoded, "") is not None
+    return bool(decoded != value) or find_loss(value, decoded, "") is not None or has_subclass(value)
 
 
 def _round_trip_error(values: dict[str, Any]) -> ArgumentsError:

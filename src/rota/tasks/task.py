@@ -203,7 +203,7 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
         self.limits = limits
         self.on_loop = is_coroutine and not isolated
         """Whether its jobs run on a worker's event loop."""
-        self.signature = Signature(as_called(function))
+        self.signature = Signature(as_called(function), keep_result)
         self.entry_point = entry_point(function)
         """What a job calls in place of a decorated function."""
         self.second_import = False

@@ -171,5 +171,6 @@ class Completer:
 def fallback_outcome(outcome: Outcome, error: Exception) -> Outcome:
     """Return a substitute for an outcome that cannot be stored: a success without its result, or a generic failure."""
     if isinstance(outcome, Succeeded):
-        return Succeeded()
+        dropped = f"the result was dropped: the store rejected it with {type(error).__name__}"
+        return Succeeded(reason=None if outcome.result is None else dropped)
     return Failed(Failure(type(error).__name__, "the attempt's outcome could not be stored; see the worker's log"))
