@@ -7,7 +7,8 @@ from datetime import timedelta
 import pytest
 
 from cli.conftest import Call, Shop
-from rota.cli.params import duration, memory_size
+from rota.cli.commands.worker import worker
+from rota.cli.params import comma_separated, duration, memory_size
 
 pytestmark = pytest.mark.parametrize("url", ["sqlite"], indirect=True)
 
@@ -32,3 +33,16 @@ def test_a_repeated_option_with_one_value_is_warned_about(shop: Shop, call: Call
 def test_defaults_from_settings_need_not_be_text(url: str) -> None:
     assert {duration(30), duration(timedelta(seconds=30)), duration("30 seconds")} == {30}
     assert memory_size(512_000_000) == memory_size("512 MB")
+
+
+@pytest.mark.parametrize(
+    ("args", "settings"),
+    [
+        (["--queues", "mail", "--queues", "reports, mail"], {}),
+        ([], {"queues": "mail,reports"}),
+        ([], {"queues": ["mail", "reports"]}),
+    ],
+)
+def test_a_worker_gets_every_queue(url: str, args: list[str], settings: dict[str, object]) -> None:
+    context = worker.make_context("worker", list(args), default_map=settings)
+    assert comma_separated(context.params["queues"]) == ["mail", "reports"]

@@ -1,0 +1,53 @@
+"""Options at their extremes, which people use to mean "never" or "no limit"."""
+
+from __future__ import annotations
+
+import math
+import socket
+from datetime import UTC, datetime
+from pathlib import Path
+
+import pytest
+
+from rota import Cron, Rota
+from rota._utils.clock import LONGEST, SECOND, to_datetime
+from rota._utils.wakeup import ready
+from rota.retries import Exponential
+from rota.worker import Worker
+from support.stores import fresh_url
+
+
+@pytest.mark.parametrize("kind", ["sqlite", "postgres", "redis"])
+def test_a_worker_without_limits_runs_jobs(kind: str, request: pytest.FixtureRequest, tmp_path: Path) -> None:
+    options = {"sqlite": {"patience": math.inf}, "postgres": {"connect_timeout": 10**30}, "redis": {"timeout": math.inf}}[kind]
+    with fresh_url(kind, request, tmp_path) as url, Rota(url, keep_succeeded=math.inf, **options) as app:
+        job = app.task(name="answer", timeout=math.inf, keep_result=True)(lambda: 42).enqueue()
+        worker = Worker(app, concurrency=10**30, lease=math.inf, poll=math.inf, shutdown_timeout=math.inf)
+        worker.start()
+        try:
+            assert job.wait("1 minute").result() == 42
+        finally:
+            worker.stop()
+
+
+@pytest.mark.parametrize("kind", ["sqlite", "postgres", "redis"])
+def test_a_pause_until_the_last_datetime_can_be_read(kind: str, request: pytest.FixtureRequest, tmp_path: Path) -> None:
+    with fresh_url(kind, request, tmp_path) as url, Rota(url) as app:
+        app.pause("mail", datetime.max.replace(tzinfo=UTC))
+        [pause] = app.store.pauses()
+        assert to_datetime(pause.until).year == 9999
+
+
+def test_waiting_for_a_socket_takes_any_timeout() -> None:
+    one, other = socket.socketpair()
+    with one, other:
+        assert ready([], [one.fileno()], LONGEST / SECOND) == ([], [one.fileno()])
+
+
+def test_a_schedule_ends_with_the_calendar() -> None:
+    assert Cron("@daily").upcoming(datetime(9999, 12, 30, tzinfo=UTC)) == [datetime(9999, 12, 31, tzinfo=UTC)]
+
+
+def test_infinite_backoff_settings_give_a_delay() -> None:
+    assert Exponential(0, factor=math.inf).wait(2, ValueError(), 0.5) == 0
+    assert Exponential(math.inf, cap=math.inf, jitter=1).wait(2, ValueError(), 0) == 1
