@@ -129,7 +129,7 @@ class Job(Generic[R_co]):
     async def arefresh(self) -> Self:
         return await self._client.in_thread(self.refresh)
 
-    def wait(self, timeout: float | timedelta | None = None) -> Self:
+    def wait(self, timeout: float | timedelta | str | None = None) -> Self:
         """Block until the job has succeeded, failed or been cancelled. Raises `WaitTimeout` after `timeout` seconds.
 
         Raises `JobNotFound` if the job no longer exists, as when it ends in a state that the app does not retain.
@@ -140,7 +140,7 @@ class Job(Generic[R_co]):
             time.sleep(interval)
         return self
 
-    async def await_(self, timeout: float | timedelta | None = None) -> Self:
+    async def await_(self, timeout: float | timedelta | str | None = None) -> Self:
         """Async version of `wait`. The name ends in an underscore because `await` is a keyword."""
         import asyncio
 
@@ -238,7 +238,7 @@ class Job(Generic[R_co]):
         *,
         priority: int | None = None,
         queue: str | None = None,
-        delay: float | timedelta | None = None,
+        delay: float | timedelta | str | None = None,
         run_at: datetime | None = None,
     ) -> Self:
         """Change the priority, queue or due time of a waiting job.
@@ -267,7 +267,7 @@ class Job(Generic[R_co]):
         *,
         priority: int | None = None,
         queue: str | None = None,
-        delay: float | timedelta | None = None,
+        delay: float | timedelta | str | None = None,
         run_at: datetime | None = None,
     ) -> Self:
         return await self._client.in_thread(lambda: self.edit(priority=priority, queue=queue, delay=delay, run_at=run_at))
@@ -281,7 +281,7 @@ class Job(Generic[R_co]):
             raise not_found(self.id)
         return changed
 
-    def _poll_intervals(self, timeout: float | timedelta | None) -> Iterator[float]:
+    def _poll_intervals(self, timeout: float | timedelta | str | None) -> Iterator[float]:
         """Yield the seconds to sleep between polls, growing to half a second. Raises `WaitTimeout` at the timeout."""
         limit: Micros | None = None if timeout is None else to_duration(timeout, "timeout")
         end = None if limit is None else time.monotonic() + limit / SECOND
