@@ -194,7 +194,7 @@ def test_a_wrapper_may_take_other_arguments_than_the_function(app: Rota) -> None
 
     assert result_of(app, by_id(greet), 7) == "user 7!"
     assert result_of(app, for_tenant(greet), 7, "ada") == "7: ada!"
-    job = app.task(name="limited", concurrency=Limit(1, key="tenant_id"))(for_tenant(greet)).enqueue(7, "ada")
+    job = app.task(name="limited", concurrency=Limit(1, key=lambda tenant_id: tenant_id))(for_tenant(greet)).enqueue(7, "ada")
     app.drain()
     assert job.refresh().status is State.SUCCEEDED
 

@@ -25,7 +25,8 @@ class Decorated:
     """
 
     def __init__(self, function: Function) -> None:
-        self.__wrapped__ = function
+        self._function = function
+        self.__wrapped__ = _inside(function)
         self.__qualname__ = getattr(function, "__qualname__", type(function).__qualname__)
 
     def __call__(self, /, *args: Any, **kwargs: Any) -> Any:
@@ -33,7 +34,7 @@ class Decorated:
             if name not in kwargs:
                 break
             args += (kwargs.pop(name),)
-        return self.__wrapped__(*args, **kwargs)
+        return self._function(*args, **kwargs)
 
     @property
     def __signature__(self) -> inspect.Signature:
@@ -48,13 +49,13 @@ class Decorated:
     def _outside(self) -> tuple[inspect.Signature, int]:
         """The signature of the outermost wrapper, and how many arguments it needs by position."""
         wrappers: list[tuple[Function, Wrapper | None]] = []
-        layer = self.__wrapped__
-        while hasattr(layer, "__wrapped__") and len(wrappers) < _MAX_LAYERS:
-            wrappers.append((layer, read_wrapper(layer)))
-            layer = layer.__wrapped__
+        layer = self._function
+        while (inner := _inside(layer)) is not None and len(wrappers) < _MAX_LAYERS:
+            wrappers.append((layer, read_wrapper(layer, inner)))
+            layer = inner
         # A stated signature is the decorator's own word. The `self` of a bound method is not in its function's.
         stated = any(inspect.ismethod(each) or hasattr(each, "__signature__") for each, _ in wrappers)
-        signature, count = inspect.signature(self.__wrapped__ if stated else layer), 0
+        signature, count = inspect.signature(self._function if stated else layer), 0
         for _, wrapper in reversed(wrappers):
             if wrapper is not None:
                 signature = signature if stated else wrapper.signature(signature)
@@ -64,7 +65,7 @@ class Decorated:
 
 def as_called(function: Function) -> Function:
     """Return the function as a job calls it. One without decorators is returned as it is."""
-    return Decorated(function) if hasattr(function, "__wrapped__") else function
+    return function if _inside(function) is None else Decorated(function)
 
 
 def entry_point(function: Function) -> Function | None:
@@ -99,6 +100,16 @@ def held_functions(wrapper: Function) -> list[Function]:
         with suppress(ValueError):  # the variable has no value yet
             values.append(cell.cell_contents)
     return [value for value in values if inspect.isfunction(value) or inspect.ismethod(value)]
+
+
+def _inside(wrapper: Function) -> Function | None:
+    """Return the function that a wrapper stands for, or `None` if it is no wrapper."""
+    inner: Function | None = getattr(wrapper, "__wrapped__", None)
+    # `inspect` finds no signature for an object with `__get__`, such as asgiref's `async_to_sync` returns.
+    if inner is None and not isinstance(wrapper, partial) and inspect.ismethoddescriptor(wrapper):
+        held = held_functions(wrapper)
+        return held[0] if len(held) == 1 else None
+    return inner
 
 
 def _held(wrapper: Function, depth: int = 3) -> list[Function]:

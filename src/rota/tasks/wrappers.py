@@ -97,7 +97,7 @@ class Wrapper:
         return any(each.kind is kind for each in self.own)
 
 
-def read_wrapper(layer: Callable[..., Any]) -> Wrapper | None:
+def read_wrapper(layer: Callable[..., Any], inner: Callable[..., Any]) -> Wrapper | None:
     """Describe a wrapper: a function, a bound method or a callable object. Return `None` if it is not written in Python."""
     bound = type(layer) is not FunctionType
     function = (layer.__func__ if inspect.ismethod(layer) else type(layer).__call__) if bound else layer
@@ -111,7 +111,6 @@ def read_wrapper(layer: Callable[..., Any]) -> Wrapper | None:
     values = _closure(function) | ({f"self.{k}": v for k, v in getattr(layer, "__dict__", {}).items()} if bound else {})
     args, kwargs = (next((each.name for each in own if each.kind is kind), "") for kind in _VARIADIC)
     nodes = _nodes(function.__code__)
-    inner = getattr(layer, "__wrapped__", None)
     _read_call(wrapper, nodes, {name for name, value in values.items() if value is inner}, args)
     _read_uses(wrapper, nodes, args, kwargs)
     wrapper.reads_args = _uses(nodes, args) > _uses(nodes, kwargs)
@@ -142,6 +141,8 @@ def _read_uses(wrapper: Wrapper, nodes: tuple[ast.AST, ...], args: str, kwargs: 
         match node:
             case ast.Subscript(ast.Name(name), ast.Constant(int(index))) if name == args:
                 wrapper.indexed = max(wrapper.indexed, index + 1)
+            case ast.Assign([ast.Tuple(targets)], ast.Name(name)) if name == args:
+                wrapper.indexed = max(wrapper.indexed, sum(not isinstance(each, ast.Starred) for each in targets))
             case ast.Subscript(ast.Name(name), ast.Constant(str(key)), ast.Store()) if name == kwargs:
                 wrapper.defaulted.add(key)
             case ast.Call(ast.Attribute(ast.Name(name), "setdefault"), [ast.Constant(str(key)), _]) if name == kwargs:

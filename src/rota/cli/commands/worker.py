@@ -10,6 +10,7 @@ from pathlib import Path
 
 import click
 
+from rota.cli.loader.monkey_patching import refusing_late_patch
 from rota.cli.loader.options import app_options, app_spec, host_loader, load_app, prepare_worker
 from rota.cli.output.log_writer import log_to_stderr
 from rota.cli.params import comma_separated, duration, memory_size
@@ -172,7 +173,8 @@ def worker(
                     report_health=report_health,
                 )
             )
-        app = load_app(ctx)
+        with refusing_late_patch():
+            app = load_app(ctx)
         log.disabled = False  # `logging.config` disables existing loggers if the app configures logging
         prepare_worker(ctx, concurrency)
         if app.url.startswith("memory:"):
