@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import difflib
 import json
 import math
 from collections import Counter
@@ -21,6 +20,7 @@ from rota.cli.params import duration, timestamp
 from rota.codec import Signature, encode_untyped
 from rota.codec.json_values import encode_json
 from rota.errors import ArgumentsError
+from rota.rules.suggestions import did_you_mean
 from rota.tasks.job import Job
 
 
@@ -109,8 +109,7 @@ def _enqueue(app: Rota, name: str, args: list[Any], kwargs: dict[str, Any], opti
 
 def _warn_unknown_task(app: Rota, name: str) -> None:
     """Warn about an unknown task. It is not an error, because its worker may not have started yet."""
-    matches = difflib.get_close_matches(name, app.tasks, 1)
-    suggestion = f"; did you mean {matches[0]}?" if matches else ""
+    suggestion = did_you_mean(name, app.tasks)
     echo(f"rota: unknown task {name!r}: the job will wait until a worker declares it{suggestion}", err=True)
 
 

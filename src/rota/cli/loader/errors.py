@@ -34,6 +34,8 @@ class AppLoadError(click.ClickException):
 
 def raise_app_error(summary: str, error: BaseException) -> NoReturn:
     """Print the traceback without the loader's frames, and raise `AppLoadError`."""
+    if isinstance(error, AppLoadError):
+        raise error
     if isinstance(error, SystemExit):
         raise AppLoadError(
             f"{summary}: it called sys.exit({error.code!r}); move that call under `if __name__ == '__main__':`"

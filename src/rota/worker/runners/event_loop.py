@@ -13,6 +13,7 @@ from contextvars import Context
 from functools import partial
 from types import CodeType, FrameType
 
+from rota._utils.event_loops import new_event_loop
 from rota.execution.attempt import Attempt, aperform, failed_to_run
 from rota.tasks.current_job import entered
 from rota.worker.slots import Slots
@@ -49,7 +50,7 @@ class Loop:
         self._missed_pings = 0
         self.blocked = False
         """Whether the loop was found unresponsive and has not responded since. A blocked loop accepts no jobs."""
-        self._loop = asyncio.new_event_loop()
+        self._loop = new_event_loop()
         name = "rota-loop" if self._is_first else f"rota-loop-{number}"
         self.thread = threading.Thread(target=self._serve, name=name, daemon=True)
         try:
