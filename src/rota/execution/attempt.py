@@ -80,8 +80,6 @@ class Attempt:
         """Interrupts the task from another thread, if it can be interrupted."""
         self.permits: Permits = ()
         """The limit permits that the job holds."""
-        self.counted_locally = False
-        """Whether only the worker counts these permits, with no record per job in the store."""
         self.start_error: Exception | None = None
         """Why the task function cannot start, if that is known in advance."""
         self.raised: Raised | None = None

@@ -9,8 +9,8 @@ from typing import Any
 
 from rota._utils.clock import SECOND, Micros
 from rota.errors import NotSupported
-from rota.model import Again, Claimed, Cooldown, Failed, FastClaim, Outcome
-from rota.rules.admission import count_threshold, max_prefetched, poll_interval
+from rota.model import Again, Claimed, Cooldown, Failed, Outcome
+from rota.rules.admission import poll_interval
 from rota.rules.limit_partitions import BadKey, Partition, bind_arguments, partitions_of
 from rota.rules.limit_sizes import Concurrency, Size
 from rota.rules.limits import ConcurrencyOption, Declared, RateOption, check_consistent, effective_sizes, limits_of
@@ -92,29 +92,6 @@ class LimitRegistry:
             isinstance(limit.size, Concurrency) and limit.size.most >= _MIN_PREFETCH_CAPACITY
             for limit in self._declared.values()
         )
-
-    def fast_claim(self, count: int) -> FastClaim | None:
-        """Return the terms for a fast-path claim of `count` jobs, or `None` if the claim must examine each job.
-
-        The fast path is a single step, for limits that are far from full.
-        """
-        if any(limit.key is not None for limit in self._declared.values()):
-            return None
-        sizes = self.sizes({})
-        partitions = {(partition.limit, partition.key) for limited in self._tasks.values() for partition in limited.partitions}
-        headroom = [(name, key, count_threshold(count, sizes.get(name))) for name, key in sorted(partitions)]
-        if any(spare < 0 for _, _, spare in headroom):
-            return None
-        permits = {
-            task: tuple((partition.limit, partition.key) for partition in limited.partitions)
-            for task, limited in self._tasks.items()
-        }
-        return FastClaim(tuple(headroom), permits)
-
-    @property
-    def max_prefetch(self) -> int:
-        """The most permits that prefetched jobs may take under each limit. Considers concurrency limits only."""
-        return min(max_prefetched(limit.size.most) for limit in self._declared.values() if isinstance(limit.size, Concurrency))
 
     def poll_interval(self, seconds: float, minimum: Micros) -> float:
         """Return a poll interval of `seconds`, shortened as the limits require; see `rota.rules.admission`."""

@@ -86,7 +86,6 @@ class Dispatcher:
             slots,
             self._fetcher,
             poller,
-            self._requests,
             send=self._send,
             write=self._write_batch,
             begin=self._begin_admitted,
@@ -211,7 +210,6 @@ class Dispatcher:
         self._reconciler.update()
         if self._reconciler.needed and not self._requests:  # jobs claimed by a pending request would look orphaned
             self._reconciler.reconcile()
-            self._fetcher.permit_counter.invalidate()  # the store's permit counts may include jobs that were just released
             self._poller.notify()
         if self._transactional.poll():
             self._poller.notify()  # a permit may be free, or a job requeued
@@ -248,7 +246,6 @@ class Dispatcher:
     def _drop_channel(self) -> None:
         """Close the channel after an error, and buffer the outcomes of its pending requests again."""
         self._reconciler.begin()
-        self._fetcher.permit_counter.invalidate()
         self._completer.resend([(sent.worker, sent.outcomes) for sent in self._requests])
         self._requests.clear()
         channel, self._channel = self._channel, None
@@ -271,7 +268,7 @@ class Dispatcher:
             return False
         if self._transactional.next_at is not None and time.monotonic() >= self._transactional.next_at:
             return True
-        return bool(self._completer.pending) or not self._fetcher.permit_counter.in_sync or self._fetcher.should_claim()
+        return bool(self._completer.pending) or self._fetcher.should_claim()
 
     def _post(self, channel: WorkerChannel) -> None:
         """Send buffered outcomes and a claim request, if there are any."""
@@ -279,12 +276,11 @@ class Dispatcher:
             attempt, outcome = ended
             if attempt.finishing:
                 self._transactional.add(attempt, outcome)
-                self._limit_claims.ended_off_channel([ended])
             else:
                 self._completer.add(ended)
         worker = self._registration.id
         for previous in [id for id in self._completer.pending if id != worker]:  # claimed under a lease that has been lost
-            self._write_singly(previous)
+            self._completer.write_singly(previous)
         outcomes = self._completer.pending.get(worker, [])
         if self._app.limiting is not None:
             self._limit_claims.exchange(channel, worker, outcomes, self._app.limiting)
@@ -294,9 +290,7 @@ class Dispatcher:
 
     def _send(self, channel: WorkerChannel, worker: str, outcomes: list[EndedAttempt], request: ClaimRequest | None) -> None:
         completions = [self._completer.completion(attempt, outcome) for attempt, outcome in outcomes]
-        counts = self._limit_claims.counts_to_report(outcomes, request)
-        extra = () if counts is None else (counts,)
-        channel.post(worker, completions, request, self._app.now(), *extra)
+        channel.post(worker, completions, request, self._app.now())
         self._completer.mark_sent(worker)
         self._requests.append(PendingRequest(outcomes, completions, request, worker, self._poller.notifications))
 
@@ -305,7 +299,7 @@ class Dispatcher:
         completions = [self._completer.completion(attempt, outcome) for attempt, outcome in outcomes]
         if (result := self._completer.write_batch(worker, completions)) is None:
             self._reconciler.needed = True
-            self._write_singly(worker)
+            self._completer.write_singly(worker)
         else:
             self._handle_reply(PendingRequest(outcomes, completions, None, worker, self._poller.notifications), result)
         return any(end.places for end in completions)
@@ -324,7 +318,7 @@ class Dispatcher:
                 log.exception("a batch of outcomes could not be stored; storing them one by one")
                 self._drop_channel()
                 for worker in list(self._completer.pending):
-                    self._write_singly(worker)
+                    self._completer.write_singly(worker)
                 return False
             if result is None:
                 break
@@ -341,10 +335,7 @@ class Dispatcher:
         """Start the claimed jobs, report the written outcomes and update the prefetch estimate."""
         self._note_reply()
         request = sent.claim
-        fast_claim = None if request is None else request.ample
-        self._begin(
-            result.claimed, sent.worker, {} if fast_claim is None else fast_claim.places, counted=fast_claim is not None
-        )
+        self._begin(result.claimed, sent.worker, {})
         self._completer.report(sent.outcomes, sent.completions, result.counted)
         self._fetcher.observe_completions(len(sent.completions))
         if sent.completions:
@@ -356,13 +347,9 @@ class Dispatcher:
         self._got_reply = True
         self._backoff.reset()
 
-    def _write_singly(self, worker: str) -> None:
-        self._limit_claims.ended_off_channel(self._completer.pending[worker])
-        self._completer.write_singly(worker)
-
-    def _begin(self, claimed: list[Claimed], worker: str, permits: Mapping[str, Permits], counted: bool = False) -> None:
+    def _begin(self, claimed: list[Claimed], worker: str, permits: Mapping[str, Permits]) -> None:
         """Start claimed jobs. Jobs of unknown tasks are buffered for release."""
-        for unknown in self._fetcher.begin(claimed, worker, permits, counted):
+        for unknown in self._fetcher.begin(claimed, worker, permits):
             self._completer.add(unknown)
 
     def _begin_admitted(self, claimed: list[Claimed], worker: str, permits: Mapping[str, Permits]) -> None:

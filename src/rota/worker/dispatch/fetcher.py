@@ -6,16 +6,13 @@ import time
 from collections.abc import Collection, Mapping
 
 from msgspec import Struct
-from msgspec.structs import replace
 
 from rota.execution.attempt import Attempt
 from rota.model import Claimed, ClaimRequest, Completion, Permits
 from rota.rules.outcomes import unknown_task_outcome
 from rota.rules.prefetch import Prefetch
 from rota.tasks.app_protocol import App
-from rota.tasks.limits import LimitRegistry
 from rota.worker.dispatch.completer import EndedAttempt
-from rota.worker.dispatch.limit_counters import PermitCounter
 from rota.worker.dispatch.limit_prefetch import LimitPrefetch
 from rota.worker.dispatch.poller import Poller
 from rota.worker.hooks import HookThread
@@ -61,7 +58,6 @@ class Fetcher:
         self.max_requests = 1
         """How many pending requests the channel allows."""
         self.limit_prefetch = LimitPrefetch(slots)
-        self.permit_counter = PermitCounter(registration.id)
         self.own_attempt: Attempt | None = None
         """A job that the dispatcher thread will run itself."""
         self._prefetch = Prefetch(slots.capacity)
@@ -73,17 +69,6 @@ class Fetcher:
         return (
             request if request is None or request.worker == worker else None
         )  # the worker may just have rejoined with a new id
-
-    def fast_claim_request(self, worker: str, finishing: bool, limits: LimitRegistry) -> ClaimRequest | None:
-        """Return a fast-path claim to send with the outcomes, if the limits are probably far from full."""
-        if not self.limit_prefetch.may_fast_claim(limits):
-            return None
-        request = self.claim_request(worker, finishing)
-        fast_claim = None if request is None else limits.fast_claim(request.limit)
-        if request is None or fast_claim is None:
-            return None
-        self.permit_counter.cover(fast_claim)
-        return replace(request, ample=fast_claim) if self.permit_counter.in_sync or not self._requests else None
 
     def request_on_notify(self) -> ClaimRequest | None:
         """Return the claim to send on a notification. There is none with a custom clock, whose time the claim would need."""
@@ -103,7 +88,7 @@ class Fetcher:
             return 0  # a limited job is claimed only when it can start
         if self._hooks.enabled and self._hooks.backlogged:
             return 0  # more outcomes would add to the hook backlog
-        cap = None if limits is None else self.limit_prefetch.max_in_flight(limits)
+        cap = None if limits is None else self.limit_prefetch.max_in_flight()
         return self._prefetch.claim_size(
             self._slots.load + requested, self.max_requests, None if cap is None else cap - self.unrecorded()
         )
@@ -119,23 +104,19 @@ class Fetcher:
             at = max(at, _MIN_PIPELINED_BATCH) if len(self._requests) < self.max_requests else 1 << 30
         self._slots.wake_after = at
 
-    def begin(
-        self, claimed: list[Claimed], worker: str, permits: Mapping[str, Permits], counted: bool = False
-    ) -> list[EndedAttempt]:
+    def begin(self, claimed: list[Claimed], worker: str, permits: Mapping[str, Permits]) -> list[EndedAttempt]:
         """Start claimed jobs, and return those of unknown tasks so that they can be released.
 
-        `permits` is keyed by job id, or by task name if the permits are `counted` (a fast-path claim).
+        `permits` is keyed by job id.
         """
         tasks = self._app.tasks
         self._prefetch = self._prefetch.with_payloads(sum(len(job.args) for job in claimed), len(claimed))
         known = [Attempt(job, tasks[job.task], worker) for job in claimed if job.task in tasks]
         if (limits := self._app.limiting) is not None:
             for attempt in known:
-                attempt.permits = permits.get(attempt.job.task if counted else attempt.job.id, ())
+                attempt.permits = permits.get(attempt.job.id, ())
                 if limits.key_errors:
                     attempt.start_error = limits.key_errors.pop(attempt.job.id, None)
-            if counted:
-                self.permit_counter.acquire(known)
         self._start(self._slots.add(known))
         if len(known) == len(claimed):
             return []
@@ -150,11 +131,6 @@ class Fetcher:
 
     def observe_claim(self, request: ClaimRequest, claimed: list[Claimed], notifications: int) -> None:
         """Decide from a claim's result whether to claim again. `notifications` is the poller's count when it was sent."""
-        if request.ample is not None:
-            self.limit_prefetch.observe_fast_claim(len(claimed), request.limit)
-            if len(claimed) < request.limit:
-                self._poller.should_claim = True  # refused, or no more jobs: the next claim shows which
-                return
         self._poller.after_claim(request, claimed)
         if notifications < self._poller.notifications:
             self._poller.should_claim = True  # a job announced since then may have arrived after this claim ran

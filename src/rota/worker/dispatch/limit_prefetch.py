@@ -22,8 +22,6 @@ from rota.worker.slots import Slots
 
 _HOLD_OFF = 1.0
 """Seconds for which an admission result applies: no prefetch after a full limit, less after one reached its reserve."""
-_MAX_EMPTY_FAST_CLAIMS = 4
-"""Consecutive empty fast-path claims after which the fast path is suspended."""
 _RESERVE_SHARE = 0.75
 """Share of its jobs that a worker may hold after a limit reached its reserve. This evens out prefetch between workers."""
 
@@ -42,49 +40,23 @@ class LimitPrefetch:
         self._capped_until = 0.0
         self._cap = 0
         """The maximum number of jobs in flight until `_capped_until`."""
-        self._fast_from = self._fast_until = 0.0
-        self._empty_fast_claims = 0
-        """Consecutive fast-path claims that returned no job."""
 
     def may_prefetch(self, limits: LimitRegistry) -> bool:
         """Return whether limited jobs may be claimed without a free slot, which requires that no limit was full recently."""
         return limits.allows_prefetch and time.monotonic() >= self._no_prefetch_until
 
-    def max_in_flight(self, limits: LimitRegistry) -> int | None:
+    def max_in_flight(self) -> int | None:
         """Return the maximum number of jobs in flight, or `None` if there is no bound."""
-        bounds = [self._cap] if time.monotonic() < self._capped_until else []
-        if self.may_fast_claim(limits):
-            bounds.append(limits.max_prefetch)
-        return min(bounds, default=None)
+        return self._cap if time.monotonic() < self._capped_until else None
 
     def restrict(self, request: ClaimRequest, limits: LimitRegistry) -> ClaimRequest:
         """Return the request, restricted to the slots that limited jobs may use now."""
         free = min(request.limit, self._slots.free)
         return replace(request, slots=request.limit if self.may_prefetch(limits) else free, at_once=free)
 
-    def may_fast_claim(self, limits: LimitRegistry) -> bool:
-        """Return whether the limits are probably so far from full that a claim need not check each job."""
-        return self._fast_from <= time.monotonic() < self._fast_until and self.may_prefetch(limits)
-
-    @property
-    def fast_claims_failing(self) -> bool:
-        """Whether several consecutive fast-path claims returned nothing while ordinary claims returned jobs."""
-        return self._empty_fast_claims >= _MAX_EMPTY_FAST_CLAIMS
-
-    def observe_fast_claim(self, claimed: int, wanted: int) -> None:
-        """Record the result of a fast-path claim. One that returned fewer jobs than requested may have been refused."""
-        self._empty_fast_claims = 0 if claimed else self._empty_fast_claims + 1
-        if claimed < wanted:
-            self._fast_until = 0.0
-
     def observe_admission(self, admission: AdmissionResult, taken: int) -> None:
-        """Record the result of an ordinary claim. `taken` counts this worker's jobs that hold permits in the store."""
+        """Record the result of a claim. `taken` counts this worker's jobs that hold permits in the store."""
         now = time.monotonic()
-        self._fast_until = 0.0 if admission.held or admission.reserved or not admission.claimed else now + _HOLD_OFF
-        if self.fast_claims_failing:
-            self._fast_from = now + _HOLD_OFF  # every try would fail, for example after a limit override
-        if self.fast_claims_failing or not admission.claimed:
-            self._empty_fast_claims = 0
         if admission.held:
             self._no_prefetch_until = now + _HOLD_OFF
         elif admission.reserved:
