@@ -45,12 +45,15 @@ def test_patching_threads_too_late_ends_the_worker_with_the_fix(tmp_path: Path, 
 def test_other_patching_works(tmp_path: Path, launcher: list[str], options: str) -> None:
     (tmp_path / "tasks.py").write_text(TASKS.format(options=options) + "app = make()")
     command = [sys.executable, "-m", *launcher, "rota", "worker", "--app", "tasks:app"]
-    with Rota(f"sqlite:///{tmp_path}/jobs.db") as app, (tmp_path / "log").open("w") as log:
-        with subprocess.Popen(command, cwd=tmp_path, stderr=log) as worker:
-            try:
-                assert [app.send(name).wait(30).status for name in ("sync", "async") * 2] == [State.SUCCEEDED] * 4
-                worker.terminate()
-                assert worker.wait(30) == 0
-            finally:
-                worker.kill()
+    with (
+        Rota(f"sqlite:///{tmp_path}/jobs.db") as app,
+        (tmp_path / "log").open("w") as log,
+        subprocess.Popen(command, cwd=tmp_path, stderr=log) as worker,
+    ):
+        try:
+            assert [app.send(name).wait(30).status for name in ("sync", "async") * 2] == [State.SUCCEEDED] * 4
+            worker.terminate()
+            assert worker.wait(30) == 0
+        finally:
+            worker.kill()
     assert "Traceback" not in (tmp_path / "log").read_text()

@@ -26,13 +26,19 @@ def name_of(function: Callable[..., Any]) -> str:
 
     A script's module is called `__main__`, but a worker imports it by its file name, so that name is used.
     """
-    if not hasattr(function, "__qualname__") and not isinstance(function, partial):
-        held = held_functions(function)  # a decorator that is a class, such as asgiref's `async_to_sync`
-        function = held[0] if len(held) == 1 else function
+    function = named_function(function)
     try:
         return f"{_module_of(function)}.{function.__qualname__}"
     except AttributeError:
         raise ConfigError(f'{brief(function)} has no name: give it one with @app.task(name="…")') from None
+
+
+def named_function(function: Callable[..., Any]) -> Callable[..., Any]:
+    """Return the function itself or, for a nameless decorator object such as `async_to_sync` returns, the one that it holds."""
+    if hasattr(function, "__qualname__") or isinstance(function, partial):
+        return function
+    held = held_functions(function)
+    return held[0] if len(held) == 1 else function
 
 
 def is_second_import(first: Callable[..., Any], second: Callable[..., Any]) -> bool:

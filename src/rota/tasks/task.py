@@ -22,6 +22,7 @@ from rota.tasks.decorators import as_called, entry_point
 from rota.tasks.enqueuer import Enqueuer
 from rota.tasks.hooks import AroundHook, EnqueueHook, FailureHook, StartHook, SuccessHook, When
 from rota.tasks.job import Job
+from rota.tasks.names import named_function
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -209,9 +210,11 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
         self.second_import = False
         """Whether this repeats a declaration, in a file that runs as a script and is also imported."""
         self.__doc__ = function.__doc__
-        self.__name__ = getattr(function, "__name__", name)
-        self.__module__ = getattr(function, "__module__", type(function).__module__)
-        self.__qualname__ = getattr(function, "__qualname__", name)
+        # An object that is no decorator keeps its own module: a function that it holds may be defined anywhere.
+        named = function if self.entry_point is None else named_function(function)
+        self.__name__ = getattr(named, "__name__", name)
+        self.__module__ = getattr(named, "__module__", type(named).__module__)
+        self.__qualname__ = getattr(named, "__qualname__", name)
         self.__wrapped__ = function
 
     def __call__(self, /, *args: P.args, **kwargs: P.kwargs) -> C_co:
