@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from datetime import datetime
 from pathlib import Path
 from typing import Any
@@ -9,6 +10,7 @@ from typing import Any
 import pytest
 
 from cli.conftest import Call, environment, run
+from rota import Rota
 
 
 def sent(call: Call, *args: str) -> dict[str, Any]:
@@ -61,6 +63,8 @@ def test_arguments_as_json(call: Call) -> None:
         ("--json-args", "["),
         ("--kwargs", "[]"),
         ("--kwargs", "{"),
+        ("--kwargs", '{"a": 1, "a": 2}'),
+        ("--json-args", "[1e999]"),
         ("--json-args", "[]", "more"),
         ("--run-at", "2030-01-31T09:00"),
         ("--run-at", "tomorrow"),
@@ -122,3 +126,19 @@ def test_a_moment_that_is_not_written_whole_is_refused_with_one_that_is(folder: 
     refused = run("send", "late.remind", "2030-01-01T00:00Z", "--app", "late:app", cwd=folder, env=env)
     assert refused.returncode == 1
     assert "which is written 2030-01-31T09:00:00+01:00" in refused.stderr
+
+
+def test_numbers_keep_their_digits_without_the_app(call: Call) -> None:
+    id = call("send", "shop.pay", "19.90", "--kwargs", '{"rate": [1.000000000000000001]}').strip()
+    with Rota() as app:
+        assert app.get(id).row.args == '{"*":[19.90],"rate":[1.000000000000000001]}'
+
+
+def test_arguments_are_read_as_their_parameters_are_annotated(folder: Path) -> None:
+    (folder / "till.py").write_text(
+        "from decimal import Decimal\nfrom rota import Rota\napp = Rota('sqlite:///jobs.db')\n@app.task\n"
+        "def pay(amount: Decimal, rate: float, note: str | None, *codes: str, fees: list[Decimal]) -> None: ...\n"
+    )
+    typed = ("19.90", "0.50", "null", "1.10", "true", '"7"', "--kwargs", '{"fees": [12345678901234567.89]}')
+    job = json.loads(run("send", "--app", "till:app", "--json", "till.pay", *typed, cwd=folder).stdout)
+    assert (job["args"], job["kwargs"]) == (["19.90", 0.5, None, "1.10", "true", "7"], {"fees": ["12345678901234567.89"]})

@@ -134,8 +134,9 @@ def test_a_result_that_cannot_be_stored_does_not_run_the_work_again(store_url: s
         with working(app):
             job = work.enqueue().wait(PATIENCE)
         assert job.status is State.SUCCEEDED
-        with pytest.raises(ResultNotKept):
+        with pytest.raises(ResultNotKept, match="the result was dropped: "):
             job.result()
+        assert "but the result was dropped: " in str(job.explain())
     assert times == [1]
 
 

@@ -87,6 +87,7 @@ def run_eagerly(app: EagerApp, new: NewJob, task: Task[..., Any, Any], now: Micr
 
 def _row(new: NewJob, attempt: Attempt, outcome: Outcome, event: Event, now: Micros) -> JobRow:
     succeeded = isinstance(outcome, Succeeded)
+    not_retried = f"{event.kind}: eager mode runs a job once"
     return JobRow(
         id=new.id,
         task=new.task,
@@ -104,9 +105,7 @@ def _row(new: NewJob, attempt: Attempt, outcome: Outcome, event: Event, now: Mic
         finished_at=now + attempt.took,
         took=attempt.took,
         result=outcome.result if isinstance(outcome, Succeeded) else None,
-        reason=outcome.reason
-        if isinstance(outcome, Succeeded)
-        else event.reason or f"{event.kind}: eager mode runs a job once",
+        reason=outcome.reason if isinstance(outcome, Succeeded) else event.reason or not_retried,
         progress=attempt.progress,
         key_waiting=new.key_waiting,
         context=new.context,

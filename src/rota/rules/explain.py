@@ -242,7 +242,7 @@ def _finished(job: JobRow, now: Micros) -> str:
     )
     attempt = f", on attempt {job.attempt} of {job.max_attempts}" if job.attempt else ""
     ran = "" if job.took is None else f", after {_format_runtime(job.took)}"
-    reason = "" if job.reason is None or job.state is State.SUCCEEDED else f": {job.reason}"
+    reason = "" if job.reason is None else f"{', but' if job.state is State.SUCCEEDED else ':'} {job.reason}"
     verb = "was cancelled" if job.state is State.CANCELLED else str(job.state)
     return f"It {verb}{when}{attempt}{ran}{reason}."
 
