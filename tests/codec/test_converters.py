@@ -23,6 +23,7 @@ import pytest
 from django.utils.datastructures import MultiValueDict
 from fastapi import Depends
 from markupsafe import Markup
+from typing_extensions import TypeAliasType
 
 from codec.test_arguments import LIMIT, Lang, Level, Plain, round_trip, taking
 from rota.codec import Signature, encode_untyped, register_type
@@ -32,6 +33,7 @@ from rota.errors import ArgumentsError, ConfigError, PayloadTooLarge
 
 T = TypeVar("T")
 ONE = UUID(int=1)
+Either = TypeAliasType("Either", T | str, type_params=(T,))
 Location = NewType("Location", Path)
 
 
@@ -125,6 +127,7 @@ EXACT = [
     (Literal["auto"] | Path, Path("auto")),
     (Literal["auto"] | Path, "auto"),
     (Location | str, Path("a")),
+    (Either[Path] | None, Path("a")),
     (Card | Voucher, Voucher("1")),
     (Card | GiftCard, GiftCard("1")),
     (Card | dict[str, Any], Card("1")),

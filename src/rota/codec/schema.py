@@ -68,7 +68,7 @@ def schema_of(function: Callable[..., Any], name: str) -> ArgumentSchema:
         if converter is not None:
             converters[parameter.name] = converter
     # Structs cannot have fields like `__x`, the legacy spelling of positional-only parameters.
-    plain = not converters and all(each.kind in (NAMED, KEYWORD_ONLY) and each.name[:2] != "__" for each in parameters)
+    plain = all(each.kind in (NAMED, KEYWORD_ONLY) and each.name[:2] != "__" for each in parameters)
     labels = {parameter.name: _label(index, parameter) for index, parameter in enumerate(parameters)}
     struct = _struct(parameters, types | dict.fromkeys(converters, msgspec.Raw), labels, plain)
     return ArgumentSchema(

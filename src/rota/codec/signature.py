@@ -71,6 +71,8 @@ class Signature:
             filled = None
         if filled is None:  # build the error outside the except block, so that the TypeError is not chained
             return self._encode_bound(schema, self._bind(schema, args, kwargs), limit)
+        if schema.converters:
+            self._dump_converted(schema, filled)
         payload = self._write(schema, filled)
         check_size(payload, limit, f"the payload of {self._name}")
         self._verify(schema, filled, payload)
@@ -90,6 +92,8 @@ class Signature:
             found = None
         if found is None:
             return self._decode_bound(schema, text)
+        if schema.converters:
+            self._load_converted(schema, found)
         if schema.all_required:
             return (), found
         return (), {name: value for name, value in found.items() if value is not UNSET}
@@ -177,9 +181,18 @@ class Signature:
         except Exception as error:  # noqa: BLE001  # a type's own code may raise anything
             raise self._mismatch_error(schema, payload, error) from user_cause(error)
         found = {name: value for name, value in _arguments(schema, filled) if value is not UNSET}
-        for name in filter(found.__contains__, schema.converters):
-            found[name] = _load(schema.converters[name], found[name], f"{self._name}: {name}")
+        self._load_converted(schema, found)
         return self._split(schema, found)
+
+    def _dump_converted(self, schema: ArgumentSchema, filled: msgspec.Struct) -> None:
+        for name, converter in schema.converters.items():
+            if (value := getattr(filled, name)) is not UNSET:
+                setattr(filled, name, _dump(converter, value, f"{self._name}: {name}"))
+
+    def _load_converted(self, schema: ArgumentSchema, found: dict[str, Any]) -> None:
+        for name, converter in schema.converters.items():
+            if (raw := found.get(name, UNSET)) is not UNSET:
+                found[name] = _load(converter, raw, f"{self._name}: {name}")
 
     def _split(self, schema: ArgumentSchema, arguments: dict[str, Any]) -> tuple[tuple[Any, ...], dict[str, Any]]:
         """Split arguments into positional and keyword. If *args is used, all parameters before it are positional."""

@@ -22,7 +22,9 @@ from rota.errors import ArgumentsError
 def is_pydantic(cls: type) -> bool:
     """Return whether the class brings its own Pydantic schema, as models and types such as `HttpUrl` do."""
     return "pydantic" in sys.modules and (
-        hasattr(cls, "__get_pydantic_core_schema__") or hasattr(cls, "__pydantic_core_schema__")
+        hasattr(cls, "__get_pydantic_core_schema__")
+        or hasattr(cls, "__pydantic_core_schema__")
+        or cls.__module__.startswith("pydantic_core")  # `Url`, before Pydantic 2.10
     )
 
 
