@@ -28,8 +28,8 @@ def test_a_url_without_a_scheme_is_refused() -> None:
 
 
 def test_a_url_of_sqlalchemys_is_refused_with_what_to_write() -> None:
-    with pytest.raises(ConfigError, match=r"postgresql\+psycopg://.*write postgresql://"):
-        open_store("postgresql+psycopg://localhost/jobs")
+    with pytest.raises(ConfigError, match=r"postgresql\+pygresql://.*write postgresql://"):
+        open_store("postgresql+pygresql://localhost/jobs")
 
 
 def test_an_unknown_option_is_refused_by_name() -> None:
@@ -37,7 +37,7 @@ def test_an_unknown_option_is_refused_by_name() -> None:
         open_store("memory://", colour="red")
 
 
-@pytest.mark.parametrize("url", ["sqlite://", "sqlite:///", "sqlite://host/jobs.db", "sqlite:///jobs.db?mode=ro"])
+@pytest.mark.parametrize("url", ["sqlite://", "sqlite:///", "sqlite://host/jobs.db", "sqlite:///?timeout=5"])
 def test_a_sqlite_url_that_names_no_file_is_refused(url: str) -> None:
     with pytest.raises(ConfigError, match=r"sqlite:///relative\.db"):
         open_store(url)

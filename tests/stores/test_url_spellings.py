@@ -81,7 +81,7 @@ def test_urls_of_other_libraries(typed: str, clean: str) -> None:
         ('"sqlite:///jobs.db', "quote"),
         ("sqlite+pysqlcipher:///jobs.db", "names a driver"),
         ("${DATABASE_URL}", "not expanded"),
-        (" ", "is empty"),
+        (" ", "empty URL"),
     ],
 )
 def test_a_doubtful_url_is_refused_with_the_cause(url: str, cause: str, tmp_path: Path) -> None:

@@ -54,7 +54,7 @@ def test_a_number_of_attempts_below_one_is_refused(app: Rota, count: Any) -> Non
     )
 
 
-@pytest.mark.parametrize("timeout", [-1, float("nan"), "5 minutes", True, timedelta(seconds=-1)])
+@pytest.mark.parametrize("timeout", [-1, float("nan"), "5 moments", True, timedelta(seconds=-1)])
 def test_a_timeout_that_is_no_span_is_refused(app: Rota, timeout: Any) -> None:
     assert refused(app, timeout=timeout).startswith(f"timeout={timeout!r} is ")
 
@@ -200,7 +200,7 @@ def test_a_lease_too_short_for_its_beats_is_refused(app: Rota, lease: Any) -> No
         Worker(app, lease=lease)
 
 
-@pytest.mark.parametrize("lease", [-1, float("nan"), "60", True])
+@pytest.mark.parametrize("lease", [-1, float("nan"), "long", True])
 def test_a_lease_is_a_span(app: Rota, lease: Any) -> None:
     with pytest.raises(ConfigError, match=r"^lease="):
         Worker(app, lease=lease)

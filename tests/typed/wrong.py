@@ -65,7 +65,7 @@ def sync_use() -> None:
     plain.enqueue(1, other="x")  # wrong
     plain.using(delay=60).enqueue("one")  # wrong
     plain.using(prioritee=1)  # wrong
-    plain.using(delay="soon")  # wrong
+    plain.using(delay=b"5m")  # wrong
     build.enqueue("seven")  # wrong
     plain.using(connection="sqlite:///jobs.db")  # wrong
     plain.using(connection=7)  # wrong

@@ -28,6 +28,7 @@ class Cron:
 
     Raises `ConfigError` if the expression is invalid or never matches, or if the time zone is unknown.
 
+    >>> from datetime import UTC
     >>> nightly = Cron("30 2 * * *", zone="Europe/Berlin")
     >>> for run in nightly.upcoming(datetime(2030, 3, 30, tzinfo=UTC), 3):
     ...     print(run)

@@ -107,7 +107,7 @@ def _opener(scheme: str, url: str) -> Callable[..., Store]:
         raise ConfigError(f"{scheme}:// names a driver that Rota does not know: write {plain}://")
     known = ", ".join(f"{name}://" for name in sorted({*_BUILT_IN, *others.names}))
     if not url:
-        raise ConfigError(f"the store's URL is empty: it must start with one of {known}")
+        raise ConfigError(f"no store is known for an empty URL: it must start with one of {known}")
     if url[0] in "\"'`":
         raise ConfigError("the store's URL starts with a quote that is not closed: remove it")
     if url[0] == "$":

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from itertools import chain
 from typing import Any, TypeVar
 
 import click
@@ -32,8 +33,8 @@ def filter_options_with(queue: str) -> Callable[[F], F]:
             [
                 click.option(
                     "--status",
-                    metavar=f"[{'|'.join(State)}]",
-                    callback=_statuses,
+                    type=_Statuses([state.value for state in State], case_sensitive=False),
+                    callback=lambda _ctx, _param, lists: tuple(chain.from_iterable(lists)),
                     multiple=True,
                     help="Only jobs in this state. Can be repeated.",
                 ),
@@ -48,14 +49,17 @@ def filter_options_with(queue: str) -> Callable[[F], F]:
     return add
 
 
-def _statuses(_ctx: click.Context, _param: click.Parameter, values: tuple[str, ...]) -> tuple[str, ...]:
-    states = []
-    for name in comma_separated(values) or values:  # an empty value must not select every job
-        try:
-            states.append(State(name).value)
-        except ValueError:
-            raise click.BadParameter(f"{name!r} is not one of {', '.join(repr(state.value) for state in State)}.") from None
-    return tuple(states)
+class _Statuses(click.Choice):  # type: ignore[type-arg]  # not generic in click 8.1
+    """A comma-separated list of states."""
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> list[str]:
+        states = []
+        for name in comma_separated([value]) or [value]:  # an empty value must not select every job
+            try:
+                states.append(State(name).value)
+            except ValueError:
+                states.append(super().convert(name, param, ctx))
+        return states
 
 
 def given_filters(ctx: click.Context) -> dict[str, Any]:
