@@ -14,7 +14,8 @@ class Repeatable(click.Option):
     """An option that can be repeated. Its default from Django's settings may be a list or a single value."""
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
-        super().__init__(*args, **kwargs | {"multiple": True})
+        kwargs["multiple"] = True
+        super().__init__(*args, **kwargs)
 
     def type_cast_value(self, ctx: click.Context, value: Any) -> Any:
         return super().type_cast_value(ctx, [value] if isinstance(value, str | PurePath) else value)
