@@ -22,7 +22,7 @@ def test_store_in_the_projects_database(shared_url: str, tmp_path: Path) -> None
     project = Project(tmp_path, database_of(shared_url), databases={"other": sqlite(tmp_path, "other.db")}, **MAIL)
     own = ["renamed_database"] if shared_url.startswith("sqlite") else ["postgres_urls", "drain_keeps_the_callers_transaction"]
     common = ["transactions", "results", "failures", "signals", "options", "times", "plain_tasks_and_mail", "connections"]
-    output = project.scenario(*common, "first_attempt_reads_nothing", "commands", *own)
+    output = project.scenario(*common, "first_attempt_reads_nothing", "unknown_task", "commands", *own)
     assert output.count("Migrated Rota's tables") == 1
     with Rota(shared_url) as app:
         assert app.there()
@@ -31,8 +31,18 @@ def test_store_in_the_projects_database(shared_url: str, tmp_path: Path) -> None
 @pytest.mark.parametrize("store_url", ["redis"], indirect=True)
 def test_another_store_gets_jobs_on_commit(store_url: str, tmp_path: Path) -> None:
     project = Project(tmp_path, sqlite(tmp_path), {"url": store_url}, databases={"other": sqlite(tmp_path, "other.db")})
-    output = project.scenario("transactions", "results", "failures", "drain_keeps_the_callers_transaction")
+    output = project.scenario("transactions", "results", "failures", "unknown_task", "drain_keeps_the_callers_transaction")
     assert "Rota's tables" not in output
+
+
+def test_a_store_failure_after_the_commit_is_raised_and_logged(tmp_path: Path) -> None:
+    options = {"url": f"sqlite:///{tmp_path / 'jobs.db'}", "store": {"patience": 0.5}}
+    Project(tmp_path, sqlite(tmp_path), options).scenario("store_fails_at_commit")
+
+
+@pytest.mark.slow
+def test_the_result_of_a_job_whose_process_died(tmp_path: Path) -> None:
+    Project(tmp_path, sqlite(tmp_path)).scenario("lost_worker")
 
 
 def test_app_option_uses_an_existing_app(tmp_path: Path) -> None:

@@ -54,6 +54,29 @@ def test_checks_name_each_mistake(tmp_path: Path) -> None:
     assert not (tmp_path / "site.db").exists()
 
 
+def test_checks_find_mistakes_that_would_otherwise_show_late_or_never(tmp_path: Path) -> None:
+    options = {
+        "store": {"shema": "jobs"},
+        "defaults": {"rate": "10/fortnight"},
+        "worker": {"concurrency": "four", "lease": "soon", "poll": 2, "queues": ["mail"], "reload": True},
+    }
+    project = Project(tmp_path, database_of(f"sqlite:///{tmp_path / 'site.db'}"), options, ROTA_MAILER="shop.mailer")
+    project.settings["TASKS"]["default"] |= {"SCHEDULES": {}, "queues": [], "OF_A_SUBCLASS": 1}
+    output = project.manage("check", "--tag", "rota", status=1)
+    expected = [
+        "['store'] is invalid",
+        "['defaults'] is invalid",
+        "['worker']['concurrency'] is invalid: 'four'",
+        "['worker']['lease'] is invalid",
+        "(rota.E002) ROTA_MAILER names 'shop.mailer', which cannot be imported",
+        "'SCHEDULES', which Django ignores: move it into 'OPTIONS' as 'schedules'",
+        "'queues', which Django ignores: write 'QUEUES'",
+    ]
+    assert [each for each in expected if each not in output] == []
+    assert output.count("(rota.") == len(expected)
+    assert not (tmp_path / "site.db").exists()
+
+
 def test_other_databases_need_a_url(tmp_path: Path) -> None:
     output = Project(tmp_path, {"ENGINE": "django.db.backends.dummy"}, {"keep_failed": "long"}).manage("check", status=1)
     assert "(rota.E001) TASKS['default']['OPTIONS'] is invalid: keep_failed" in output

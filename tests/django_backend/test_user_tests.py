@@ -95,7 +95,7 @@ def test_database_store_refuses_the_real_database(project: Project) -> None:
     assert "Ran 1 test" in project.run(*TEST, "bakery.django_cases.OnlyClassOfItsRun.check_the_real_store_is_not_emptied")
 
 
-@pytest.mark.skipif(find_spec("pytest_django") is None, reason="runs in the Django 6 environments, which have pytest-django")
+@pytest.mark.skipif(find_spec("pytest_django") is None, reason="runs in the environments of acceptance/test_versions.py")
 @_kinds(others=("sqlite-memory", "postgres", "redis-app"))
 def test_pytest_django(project: Project) -> None:
     (project.folder / "pytest.ini").write_text("[pytest]\n")

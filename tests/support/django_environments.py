@@ -32,7 +32,11 @@ TEST_TOOLS = (
     "trustme",
     "uvicorn",
 )
+_EXTRAS = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]["optional-dependencies"]
+LOWEST = tuple(requirement.replace(">=", "==") for requirement in _EXTRAS["django"])
+"""The `django` extra at its lower bounds."""
 ENVIRONMENTS = {
+    "django-lowest": (*LOWEST, "psycopg-pool", *TEST_TOOLS),
     "django-6.1": ("django~=6.1.0", "django-tasks", "psycopg-pool", *TEST_TOOLS),
     # Without the backport, which Django 6 does not need.
     "django-6.0": ("django~=6.0.0", "psycopg-pool", *TEST_TOOLS),
@@ -72,9 +76,8 @@ def upstream_tests(name: str) -> Path:
 
 def _make(folder: Path, base: Path, name: str) -> Path:
     _run(*UV, "venv", "--relocatable", "--python", base, folder)
-    extras = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]["optional-dependencies"]
     # The `django` extra would add the backport to every environment.
-    rota = f"{ROOT}[{','.join(extra for extra in extras if extra != 'django')}]"
+    rota = f"{ROOT}[{','.join(extra for extra in _EXTRAS if extra != 'django')}]"
     install = (*UV, "pip", "install", "--python", folder / "bin" / "python", "--compile-bytecode")
     _run(*install, "--editable", rota, *ENVIRONMENTS[name])
     return folder

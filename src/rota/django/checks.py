@@ -7,17 +7,19 @@ from contextlib import suppress
 from functools import partial
 from typing import Any
 
+from django.conf import settings
 from django.core import checks
 from django.db import connections
 
 from rota.app import Rota
 from rota.django.aliases import get_alias, rota_aliases
-from rota.django.config import DASHBOARD_OPTIONS, TASK_OPTIONS, Config, unknown_options
-from rota.django.database import why_no_store
-from rota.django.discovery import add_schedule, configured_task, import_listed, import_task
+from rota.django.config import DASHBOARD_OPTIONS, TASK_OPTIONS, Config, misplaced_options, unknown_options
+from rota.django.database import database_url, why_no_store
+from rota.django.discovery import add_schedule, configured_task, import_listed, import_mailer, import_task, mailer_paths
 from rota.django.execution import Executor
 from rota.django.task import declared_options
 from rota.errors import ConfigError, DriverMissing
+from rota.rules.limits import limits_of
 from rota.stores import open_store
 from rota.tasks.task import Task
 
@@ -43,15 +45,17 @@ def check_backends(**_: Any) -> list[Any]:
 
 def check_options(config: Config) -> Iterator[Any]:
     """Report unknown options, invalid values, and paths that lead to no task."""
-    for problem in (*config.problems(), *unknown_options(config.where("worker"), config.worker, _WORKER_OPTIONS)):
+    misplaced = misplaced_options(config.alias, settings.TASKS[config.alias])
+    for problem in (*misplaced, *config.problems(), *_worker_problems(config)):
         yield checks.Error(problem, id="rota.E001")
-    defaults = {name: value for name, value in config.defaults.items() if name in TASK_OPTIONS}
     yield from _errors("rota.E001", lambda: Rota("", **config.app_options), config.where())
-    yield from _errors("rota.E001", lambda: Rota("").task(**defaults), config.where("defaults"))
+    yield from _errors("rota.E001", partial(_trial_defaults, config), config.where("defaults"))
     if config.dashboard:
         yield from _errors("rota.E001", partial(_trial_dashboard, config), config.where("dashboard"))
     for name in config.imports:
         yield from _errors("rota.E002", partial(import_listed, config, name))
+    for where, mailer in mailer_paths():
+        yield from _errors("rota.E002", partial(import_mailer, where, mailer))
     for path in config.tasks:
         yield from _errors("rota.E002", partial(configured_task, config, path)) or _errors(
             "rota.E001", partial(_trial_task, config, path), config.where("tasks", path)
@@ -77,11 +81,32 @@ def check_pools(concurrency: int) -> Iterator[Any]:
                 )
 
 
+def _worker_problems(config: Config) -> Iterator[str]:
+    """Yield a message for each entry of the `worker` option that `rota worker` would reject."""
+    if not config.worker:
+        return
+    import click  # most projects have no such entry, and every management command runs the checks
+
+    from rota.cli.commands.worker import worker
+
+    yield from unknown_options(config.where("worker"), config.worker, _WORKER_OPTIONS)
+    for option in worker.params:
+        # The command joins a list of queues, and a directory may exist only where workers run.
+        if option.name in config.worker and option.name in _WORKER_OPTIONS and option.name not in ("queues", "reload_dirs"):
+            try:
+                option.type_cast_value(click.Context(worker), config.worker[option.name])
+            except (click.BadParameter, TypeError, AttributeError) as error:
+                yield f"{config.where('worker', option.name)} is invalid: {str(error).rstrip('.')}."
+
+
 def _check_store(config: Config) -> Iterator[Any]:
     if config.app is not None:
         yield from _errors("rota.E002", lambda: get_alias(config.alias).app)
     elif config.url is not None:
         yield from _errors("rota.E001", lambda: open_store(str(config.url), **config.store).close(), config.where("url"))
+    elif config.store and config.in_database and why_no_store(config.database) is None:
+        url = database_url(config.database)
+        yield from _errors("rota.E001", lambda: open_store(url, **config.store).close(), config.where("store"))
     if "database" in config.options and config.database not in connections:
         yield checks.Error(f"{config.where('database')} is {config.database!r}, which is not in DATABASES.", id="rota.E001")
     elif config.in_database and (reason := why_no_store(config.database)) and not _is_memory(config.database):
@@ -124,6 +149,12 @@ def _trial_dashboard(config: Config) -> None:
         from rota.dashboard import Dashboard
 
         Dashboard(Rota(""), authorize=lambda _: None, **options)
+
+
+def _trial_defaults(config: Config) -> None:
+    defaults = {name: value for name, value in config.defaults.items() if name in TASK_OPTIONS}
+    Rota("").task(**defaults)
+    limits_of("a task", defaults.get("concurrency"), defaults.get("rate"))
 
 
 def _trial_task(config: Config, path: str) -> None:

@@ -72,6 +72,15 @@ class Config:
                     yield f"{self.where(section, name)} is invalid: use a string as the key and a dict of options as the value."
 
 
+def misplaced_options(alias: str, params: Mapping[str, Any]) -> Iterator[str]:
+    """Yield a message for each key of an alias that Django would ignore although it is meant for Rota."""
+    for name in params:
+        if name in ("options", "queues"):
+            yield f"TASKS[{alias!r}] has the key {name!r}, which Django ignores: write {name.upper()!r}."
+        elif (option := str(name).lower()) in (*_TYPES, *APP_OPTIONS):
+            yield f"TASKS[{alias!r}] has the key {name!r}, which Django ignores: move it into 'OPTIONS' as {option!r}."
+
+
 def unknown_options(where: str, given: Collection[str], known: Collection[str]) -> Iterator[str]:
     """Yield a message for each given name that is not known."""
     for name in given:

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import AsyncIterator, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext, suppress
 from typing import Any
 
 from asgiref.sync import SyncToAsync, ThreadSensitiveContext, sync_to_async
 from django.db import connections
 
 from rota.app import Rota
+from rota.django import sandbox
 from rota.django.transactions import in_transaction
 from rota.tasks.current_job import CurrentJob
 from rota.tasks.hooks import Hook, When
@@ -31,7 +32,7 @@ def _around_function() -> Iterator[None]:
         if in_transaction(connection):
             callers.append(connection)
         elif connection.connection is not None:
-            connection.close_if_unusable_or_obsolete()
+            _close_if_obsolete(connection)
             connection.health_check_enabled = True  # it may have been idle for hours; the check runs on first use
     try:
         yield
@@ -60,6 +61,12 @@ def _release(connection: Any) -> None:
         del connections[connection.alias]
         connection.close()
     else:
+        _close_if_obsolete(connection)
+
+
+def _close_if_obsolete(connection: Any) -> None:
+    # In a test without a database, pytest-django forbids even this check of a connection that an earlier test left open.
+    with suppress(RuntimeError) if sandbox.active() else nullcontext():
         connection.close_if_unusable_or_obsolete()
 
 

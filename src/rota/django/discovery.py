@@ -57,8 +57,8 @@ def import_tasks(config: Config) -> None:
                 declare(value)
     for path in config.tasks:
         configured_task(config, path)
-    for path in _mailer_paths():
-        import_string(path)
+    for where, path in mailer_paths():
+        import_mailer(where, path)
 
 
 def import_listed(config: Config, name: str) -> Any:
@@ -125,10 +125,23 @@ def _scheduled_task(alias: Alias, name: str, entry: Mapping[str, Any]) -> Task[.
     return task
 
 
-def _mailer_paths() -> Iterator[str]:
+def import_mailer(where: str, path: object) -> None:
+    """Import a mailer, which declares its task. Raises `ConfigError` if the path leads to no `Mailer`."""
+    from rota.mail.django import load_mailer  # needs the `mail` extra
+
+    if not isinstance(path, str):
+        raise ConfigError(f"{where} names no mailer: set it to a Mailer's import path, such as 'shop.tasks.mailer'")
+    try:
+        load_mailer(path)
+    except ImportError as error:
+        raise ConfigError(f"{where} names {path!r}, which cannot be imported ({error}): correct the path") from error
+
+
+def mailer_paths() -> Iterator[tuple[str, object]]:
+    """Yield each setting that names a mailer, and its value."""
     default = getattr(settings, "ROTA_MAILER", None)
     if default:
-        yield default
-    for params in (getattr(settings, "MAILERS", None) or {}).values():
+        yield "ROTA_MAILER", default
+    for name, params in (getattr(settings, "MAILERS", None) or {}).items():
         if params.get("BACKEND") == _MAIL_BACKEND and (path := params.get("OPTIONS", {}).get("mailer")):
-            yield path
+            yield f"MAILERS[{name!r}]['OPTIONS']['mailer']", path

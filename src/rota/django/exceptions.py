@@ -6,7 +6,7 @@ class TaskCancelled(Exception):
 
 
 class WorkerLost(Exception):
-    """The worker died or lost its lease while it ran the job."""
+    """The worker died or lost its lease while it ran the job, or the job's isolated process died."""
 
 
 class UnknownTask(Exception):

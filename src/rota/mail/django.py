@@ -118,7 +118,7 @@ class _SilentHandover(DeferredInsert):
 
     def __call__(self) -> None:
         with _silenced():
-            super().__call__()
+            self.insert()
 
 
 def render_django_message(mailer: Mailer, message: Any) -> RenderedMessage:

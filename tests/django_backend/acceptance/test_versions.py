@@ -1,4 +1,4 @@
-"""The backend's tests pass on Django 6.1 and 6.0 too. The project's own environment may only be able to install 5.2."""
+"""The backend's tests pass on Django 6.1 and 6.0, and with the lowest versions that the `django` extra allows."""
 
 from __future__ import annotations
 
@@ -19,7 +19,31 @@ HERE = Path(__file__).parent
 def test_the_backends_tests_pass(version: str) -> None:
     python = django_environments.python(f"django-{version}")
     assert subprocess.check_output([python, "-m", "django", "version"], text=True).startswith(version)
-    command = [python, "-m", "pytest", "-q", "-p", "no:django", "-p", "no:cacheprovider", "--ignore", HERE, HERE.parent]
+    _run_tests(python)
+
+
+def test_the_quick_tests_and_pytest_django_pass_with_the_lowest_versions() -> None:
+    python = django_environments.python("django-lowest")
+    assert subprocess.check_output([python, "-m", "django", "version"], text=True).strip() == "5.2"
+    _run_tests(python, "-k", "not slow or test_pytest_django")
+
+
+def _run_tests(python: Path, *options: str) -> None:
+    command: list[str | Path] = [
+        python,
+        "-m",
+        "pytest",
+        "-q",
+        "-p",
+        "no:django",
+        "-p",
+        "no:cacheprovider",
+        "--ignore",
+        HERE,
+        HERE.parent,
+    ]
     environment = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_XDIST")}
-    done = subprocess.run(command, cwd=django_environments.ROOT, env=environment, capture_output=True, text=True, check=False)
+    done = subprocess.run(
+        [*command, *options], cwd=django_environments.ROOT, env=environment, capture_output=True, text=True, check=False
+    )
     assert done.returncode == 0, done.stdout + done.stderr

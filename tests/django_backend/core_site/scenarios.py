@@ -3,11 +3,15 @@
 # ruff: noqa: E402
 
 import asyncio
+import logging
+import sqlite3
+import subprocess
 import sys
-from contextlib import suppress
+from contextlib import closing, suppress
 from datetime import UTC, datetime, timedelta
 from http import HTTPMethod
 from io import StringIO
+from logging.handlers import BufferingHandler
 from pathlib import Path
 from uuid import uuid4
 
@@ -23,7 +27,7 @@ from django.utils import timezone
 from shop import api, tasks
 from shop.models import Order
 
-from rota import Transition
+from rota import Rota, StoreError, Transition
 from rota.django import RotaBackend, exceptions, get_app, load_app
 from rota.django.database import database_url
 
@@ -95,6 +99,57 @@ def failures():
     app.drain(now=timezone.now() + timedelta(seconds=2))
     result.refresh()
     assert (result.return_value, [error.exception_class.__name__ for error in result.errors]) == (2, ["Retry"])
+
+
+def unknown_task():
+    result = tasks.echo.using(max_attempts=1).enqueue()
+    with Rota(app.url) as older_release:
+        older_release.drain()
+    result.refresh()
+    assert (result.status, result.attempts) == ("FAILED", 1)
+    assert [error.exception_class for error in result.errors] == [exceptions.UnknownTask]
+    assert "shop.tasks.echo" in result.errors[0].traceback
+
+
+def lost_worker():
+    crashed = drained(tasks.crash.enqueue())
+    assert (crashed.status, [error.exception_class for error in crashed.errors]) == ("FAILED", [exceptions.WorkerLost])
+
+    result = tasks.kill_worker.using(max_attempts=1).enqueue()
+    manage = Path(__file__).with_name("manage.py")
+    subprocess.run([sys.executable, manage, "rota", "worker", "--lease", "2s", "--name", "doomed"], check=True, timeout=90)
+    signalled = []
+
+    def receiver(task_result, **_):
+        signalled.append((task_result.id, task_result.status, task_result.errors[0].exception_class))
+
+    api.signal_modules[0].task_finished.connect(receiver)
+    with app.beside(lease=2):
+        finished(result)
+    assert (result.status, result.attempts) == ("FAILED", 1)
+    assert [error.exception_class for error in result.errors] == [exceptions.WorkerLost]
+    assert result.enqueued_at <= result.started_at <= result.finished_at
+    assert signalled == [(result.id, "FAILED", exceptions.WorkerLost)]
+
+
+def store_fails_at_commit():
+    """Needs a SQLite store in another file than the database."""
+    logging.getLogger("rota").addHandler(handler := BufferingHandler(100))
+    results = []
+
+    def order():
+        with transaction.atomic():
+            Order.objects.create(item="lamp")
+            results.append(tasks.echo.enqueue("a secret"))
+            blocker.execute("begin immediate")
+
+    with closing(sqlite3.connect(app.url.removeprefix("sqlite:///"))) as blocker:
+        raises(StoreError, order)
+    [record] = [each for each in handler.buffer if each.levelno == logging.ERROR]
+    assert "the transaction committed" in record.getMessage()
+    assert f"shop.tasks.echo {results[0].id}" in record.getMessage()
+    assert "a secret" not in record.getMessage()
+    assert (Order.objects.count(), app.jobs()) == (1, [])
 
 
 def signals():

@@ -2,16 +2,21 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Awaitable, Callable, Iterable
 from typing import Any
 
 from rota._utils.clock import Micros
+from rota.codec.failures import kind_and_message
 from rota.errors import NotSupported
 from rota.model import Inserted, NewJob
 from rota.stores.base import Store
 from rota.stores.sql.insert import insert_steps
 from rota.stores.transactions import WrongDatabase, arun_steps, async_adapter, run_steps, sync_adapter
 from rota.stores.transactions.locks import aconnection_lock, connection_lock
+
+log = logging.getLogger("rota")
+_MAX_LOGGED_JOBS = 20
 
 
 def insert(
@@ -46,6 +51,23 @@ class DeferredInsert:
         self._now = now
 
     def __call__(self) -> None:
+        """Insert the jobs. A failure is also logged, because a caller that catches it may assume a rollback."""
+        try:
+            self.insert()
+        except Exception as error:
+            names = [f"{job.task} {job.id}" for job in self.jobs[:_MAX_LOGGED_JOBS]]
+            if len(self.jobs) > len(names):
+                names.append(f"{len(self.jobs) - len(names)} more")
+            log.error(
+                "the transaction committed, but storing its jobs failed (%s): enqueue %s again, and any later jobs of that "
+                "transaction, whose on_commit callbacks Django skips",
+                kind_and_message(error),
+                ", ".join(names),
+            )
+            raise
+
+    def insert(self) -> None:
+        """Insert the jobs, unless that is already done."""
         if not self.done:  # a test can call it more than once
             self.store.insert(self.jobs, self._now())
             self.done = True

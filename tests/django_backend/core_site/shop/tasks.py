@@ -65,6 +65,11 @@ def leave_transaction_open():
 
 
 @task
+def kill_worker():
+    os._exit(0)
+
+
+@task
 def unstorable():
     return {1, 2}
 
@@ -95,6 +100,11 @@ async def too_slow():
 @task_with_options(isolated=True)
 def isolated():
     return [os.getpid(), Order.objects.count()]
+
+
+@task_with_options(isolated=True, max_attempts=1)
+def crash():
+    os._exit(3)
 
 
 @task_with_options(takes_context=True, rate=Limit("1/h", key=lambda customer: customer))

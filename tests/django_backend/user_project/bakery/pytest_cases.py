@@ -22,8 +22,9 @@ def test_with_a_database(number):
 
 
 @pytest.mark.parametrize("number", range(2))
-def test_without_a_database(number):
+def test_without_a_database(number, caplog):
     assert enqueued() == []
     tasks.add.enqueue(number, 2)
     drain()
     assert [each.return_value for each in enqueued()] == [number + 2]
+    assert caplog.get_records("call") == []

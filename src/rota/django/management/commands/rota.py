@@ -28,6 +28,7 @@ log = logging.getLogger("rota")
 class Command(BaseCommand):  # type: ignore[misc]
     help = "Run Rota's workers, and inspect and manage jobs. See `rota --help` for the subcommands."
     requires_system_checks = ()
+    suppressed_base_arguments = frozenset({"--verbosity", "--no-color", "--force-color"})  # the subcommands reject them
 
     def add_arguments(self, parser: Any) -> None:
         parser.add_argument("args", nargs=argparse.REMAINDER, help="A subcommand and its options.")
