@@ -45,6 +45,11 @@ def test_the_result_of_a_job_whose_process_died(tmp_path: Path) -> None:
     Project(tmp_path, sqlite(tmp_path)).scenario("lost_worker")
 
 
+def test_an_enqueue_in_a_transaction_before_migrate_names_the_command(tmp_path: Path) -> None:
+    code = "from django.db.transaction import atomic; from shop.tasks import echo; atomic(echo.enqueue)()"
+    assert "run `manage.py migrate` first" in Project(tmp_path, sqlite(tmp_path)).manage("shell", "-c", code, status=1)
+
+
 def test_app_option_uses_an_existing_app(tmp_path: Path) -> None:
     project = Project(
         tmp_path, sqlite(tmp_path), {"app": "shop.own_app.app"}, databases={"other": sqlite(tmp_path, "other.db")}

@@ -57,8 +57,8 @@ def import_tasks(config: Config) -> None:
                 declare(value)
     for path in config.tasks:
         configured_task(config, path)
-    for where, path in mailer_paths():
-        import_mailer(where, path)
+    for where, mailer in mailer_paths():
+        import_mailer(where, mailer)
 
 
 def import_listed(config: Config, name: str) -> Any:

@@ -6,7 +6,7 @@ from contextlib import AbstractContextManager
 
 from rota.django.config import Config
 from rota.django.database import database_url
-from rota.errors import ConfigError
+from rota.errors import ConfigError, StoreUnavailable
 from rota.stores.base import Store
 from rota.stores.lazy import LazyStore
 from rota.stores.shared.url import normalize_url
@@ -56,7 +56,15 @@ class ProjectStore(LazyStore):
 
     def open_for_transaction(self) -> Store:
         self._follow_settings()
-        return super().open_for_transaction()
+        try:
+            return super().open_for_transaction()
+        except StoreUnavailable as error:
+            if not (self.is_derived and self.url.startswith("sqlite:")):
+                raise
+            raise StoreUnavailable(
+                f"Rota's tables in the database {self.config.database!r} cannot be created or upgraded during a transaction: "
+                f"run `manage.py migrate` first ({error.__cause__ or error})"
+            ) from error
 
     def borrow(self) -> AbstractContextManager[Store]:  # type: ignore[override]
         self._follow_settings()
