@@ -29,6 +29,22 @@ class NewJob(Struct, frozen=True, gc=False):
     """Whether the unique key is released when the job is first claimed, rather than when it finishes."""
     context: str | None = None
     """The context variables to propagate to the task function, as a JSON object by name."""
+    expires: Micros | None = None
+    """Cancel the job if it has not started this long after it is due. Needs `Feature.EXPIRY`, as does `expires_at`."""
+    expires_at: Micros | None = None
+    """Cancel the job if it has not started by this time. It takes precedence over `expires`."""
+    replace: bool = False
+    """Debounce: overwrite the waiting job that has the key, which must be `key_waiting`. Needs `Feature.DEBOUNCE`."""
+    max_delay: Micros | None = None
+    """With `replace`: how long after it was created the waiting job is due at the latest. At least `delay`."""
+
+    @property
+    def expiring(self) -> bool:
+        return self.expires is not None or self.expires_at is not None
+
+
+EXPIRED = "expired"
+"""The reason of a job that was cancelled because it did not start in time."""
 
 
 class Inserted(Struct, frozen=True, gc=False):
@@ -45,6 +61,7 @@ class TaskRow(Struct, frozen=True):
     queue: str
     priority: int
     max_attempts: int
+    expires: Micros | None = None
 
 
 class ScheduleRow(Struct, frozen=True):
@@ -116,6 +133,12 @@ class JobRow(Struct, frozen=True):
     """Whether the unique key is released at the first claim. A job that has been claimed no longer has such a key."""
     context: str | None = None
     """The context variables captured at enqueue time, as a JSON object by name."""
+    expires_at: Micros | None = None
+    """When the job is cancelled unless it has started. Cleared when an attempt that started ends, and when the job finishes."""
+    replaced: int | None = None
+    """For an unfinished debounced job: how many later calls have replaced its arguments."""
+    max_due: Micros | None = None
+    """For an unfinished debounced job: the latest time to which further calls can postpone it."""
 
     @property
     def attempt(self) -> int:

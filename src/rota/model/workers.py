@@ -95,6 +95,10 @@ class Claimed(Struct, frozen=True, gc=False):
     """How many times in a row it was released because the worker did not know its task."""
     context: str | None = None
     """The context variables captured at enqueue time, as a JSON object by name."""
+    created_at: Micros | None = None
+    """When the job was enqueued, if the store reports it."""
+    expires_in: Micros | None = None
+    """How long after the claim the job may still start, by the store's clock. Not positive if it has expired."""
 
     @property
     def attempt(self) -> int:
@@ -184,3 +188,6 @@ class Promoted(Struct, frozen=True):
 
     count: int
     next_in: Micros | None
+    """With `Feature.EXPIRY`, the time until the next job expires if that is sooner."""
+    expired: int = 0
+    """The number of waiting jobs that were cancelled because they expired."""

@@ -31,6 +31,10 @@ class Feature(Enum):
     """Listing the jobs that hold a limit's permits, and the jobs that it holds."""
     GATES = ("require",)
     """Shutting out the workers that are too old for a feature, when it is first used."""
+    EXPIRY = ("cancel_expired", "require")
+    """Honouring `NewJob.expires` and `NewJob.expires_at`."""
+    DEBOUNCE = ("debounce",)
+    """Honouring `NewJob.replace` and `NewJob.max_delay`."""
 
 
 def supports(store: object, feature: Feature) -> bool:

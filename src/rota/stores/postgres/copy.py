@@ -22,8 +22,13 @@ _SPECIAL = re.compile(r"[\\\t\n\r]")
 _ESCAPED = {"\\": "\\\\", "\t": "\\t", "\n": "\\n", "\r": "\\r"}
 
 
+def can_copy(job: NewJob) -> bool:
+    """Return whether COPY can insert the job: it has no unique key and does not expire."""
+    return job.key is None and job.expires is None and job.expires_at is None
+
+
 def copy(session: Session, jobs: Peekable, now: Micros) -> list[NewJob]:
-    """Add the next jobs that have no key, except those that are stored already, and return all that were read.
+    """Add the next jobs that COPY can insert, except those that are stored already, and return all that were read.
 
     Runs in a transaction, which must be rolled back if this raises `IdCollision`.
     """
@@ -51,7 +56,7 @@ def _stream(session: Session, jobs: Peekable, taken: list[NewJob], now: Micros) 
     lines: list[str] = []
     job = jobs.head
     with session.driver().cursor() as cursor, cursor.copy(session.queries["copy"].text) as stream:
-        while job is not None and job.key is None and len(taken) < _MAX_COPY_JOBS and size < MAX_CHARACTERS:
+        while job is not None and can_copy(job) and len(taken) < _MAX_COPY_JOBS and size < MAX_CHARACTERS:
             taken.append(job)
             size += len(job.args)
             context = "\\N" if job.context is None else _escape(job.context)

@@ -15,7 +15,7 @@ from rota.model import Inserted, Lost, Migration, NewJob, StoreHealth, TransferL
 from rota.stores.base.dialect import Call, Dialect, Params, Row
 from rota.stores.postgres import health
 from rota.stores.postgres.channel import PostgresChannel
-from rota.stores.postgres.copy import copy
+from rota.stores.postgres.copy import can_copy, copy
 from rota.stores.postgres.dialect import PostgresDialect
 from rota.stores.postgres.migrate import Migrator, schema_params
 from rota.stores.postgres.pool import PlanMode, Pool
@@ -25,7 +25,7 @@ from rota.stores.postgres.stalled import idle_timeout_call, terminate_stalled
 from rota.stores.postgres.transfer_lock import TransferLocker, under_transfer_lock
 from rota.stores.postgres.url import read_url
 from rota.stores.shared import transfer_lock
-from rota.stores.shared.batches import Peekable
+from rota.stores.shared.batches import Peekable, has_options
 from rota.stores.shared.lifecycle import Once
 from rota.stores.shared.options import flag, integer, text
 from rota.stores.sql import rows
@@ -253,6 +253,8 @@ class PostgresDatabase:
 
     def _insert_one(self, job: NewJob, now: Micros | None) -> list[Inserted]:
         """Insert in one statement and one round trip. Only a skipped job needs a lookup."""
+        if has_options(job):
+            return self._insert_few([job], now)
         [added] = self.send([("insert_one", rows.job_params(job, now))])
         return [Inserted(job.id)] if added else self.transaction(lambda run: resolve_skipped(run, [job], now))
 
@@ -288,7 +290,7 @@ class PostgresDatabase:
             results: list[Inserted] = []
             remaining = Peekable(jobs)
             while (head := remaining.head) is not None:
-                if head.key is None:
+                if can_copy(head):
                     results += all_inserted(copy(session, remaining, current_time))
                 else:
                     chunk = remaining.chunk()

@@ -28,7 +28,7 @@ _TYPES = {
     **dict.fromkeys(("job_id", "before"), "uuid"),
     **dict.fromkeys(("names", "queues", "states", "workers"), "text[]"),
     **dict.fromkeys(("entries", "ranges"), "jsonb"),
-    "position": "bigint",
+    **dict.fromkeys(("position", "expires", "expires_at", "max_due"), "bigint"),
     "ids": "uuid[]",
 }
 """The types of parameters that are not text. Every parameter is cast, so that a null has a type too."""

@@ -9,11 +9,14 @@
 -- Insert jobs, skipping those whose id or key is taken, and wake idle workers. Returns how many were added and, if some were
 -- not, the ids of the added ones for `undo_insert`.
 with added as (
-    insert into rota_jobs (id, task, queue, args, priority, due, state, max_attempts, key, key_waiting, created_at, context)
+    insert into rota_jobs (id, task, queue, args, priority, due, state, max_attempts, key, key_waiting, created_at, context,
+                           expires_at, replaced, max_due)
     select (job ->> 0)::uuid, job ->> 1, job ->> 2, job ->> 3, (job ->> 4)::integer,
            coalesce((job ->> 5)::bigint, :now + (job ->> 6)::bigint),
            case when coalesce((job ->> 5)::bigint - :now, (job ->> 6)::bigint) > 0 then 'scheduled' else 'queued' end,
-           (job ->> 7)::integer, job ->> 8, (job ->> 9)::boolean, :now, job ->> 10
+           (job ->> 7)::integer, job ->> 8, (job ->> 9)::boolean, :now, job ->> 10,
+           coalesce((job ->> 12)::bigint, (job ->> 11)::bigint + coalesce((job ->> 5)::bigint, :now + (job ->> 6)::bigint)),
+           case when (job ->> 13)::boolean then 0 end, :now + (job ->> 14)::bigint
     from jsonb_array_elements(:jobs) as job
     where (select true from rota_history where id = (job ->> 0)::uuid) is null
     on conflict do nothing
@@ -164,7 +167,8 @@ where id = any(array(
     limit :limit
 ))
 and (select case when :durable then '' else set_config('synchronous_commit', 'off', true) end) is not null
-returning id, task, queue, args, claim, excused, max_attempts, priority, due, key, looks, context
+returning id, task, queue, args, claim, excused, max_attempts, priority, due, key, looks, context, created_at,
+          expires_at - (select :now)
 
 -- name: claim_after
 -- Like `claim`, but resume where the last claim of each queue stopped: [queue, priority, due, id]. While any transaction holds
@@ -214,7 +218,8 @@ where id = any(array(
     limit :limit
 ))
 and (select case when :durable then '' else set_config('synchronous_commit', 'off', true) end) is not null
-returning id, task, queue, args, claim, excused, max_attempts, priority, due, key, looks, context
+returning id, task, queue, args, claim, excused, max_attempts, priority, due, key, looks, context, created_at,
+          expires_at - (select :now)
 
 -- name: lock_completed
 -- Lock the jobs whose claim is current, in id order like every transaction that locks several: the claim by id.
@@ -287,6 +292,7 @@ with owned as materialized (
         reason = (:ends -> (id::text)) ->> 3,
         excused = excused + ((:ends -> (id::text)) ->> 8)::integer,
         looks = ((:ends -> (id::text)) ->> 9)::integer,
+        expires_at = case when (:ends -> (id::text)) ->> 4 = 'released' and (:ends -> (id::text)) ->> 1 = '0' then expires_at end,
         worker = null,
         claimed_at = null
     where id = any(array(select id from owned where not cancelling))
@@ -375,6 +381,10 @@ with gone as (
     group by u.name, u.key
 )
 select id from gone
+
+-- name: lock_expired
+-- The waiting jobs whose expiry time has come, except those that another transaction is changing.
+select id from rota_jobs where expires_at <= :now and worker is null order by expires_at limit :limit for update skip locked
 
 -- name: lock_worker
 -- Keep a worker from claiming until the transaction ends.
@@ -581,7 +591,7 @@ select first.*
 from unnest(:queues) as q (name)
 cross join lateral (
     select id, task, queue, args, claim + 1, excused, max_attempts, priority, due, case when key_waiting then null else key end, looks,
-           context, held_limit, held_key
+           context, created_at, expires_at - (select :now), held_limit, held_key
     from rota_jobs
     where queue = q.name and state = 'queued' and worker is null
     order by priority desc, due, id
@@ -872,11 +882,13 @@ where jobs ?| :ids::text[] and permit.job::uuid in :ids
 -- name: load_unfinished
 -- Import unfinished jobs: the fields of `JobRow` in order, and how often each was released because its task was unknown.
 insert into rota_jobs (id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, args, key, worker,
-                       claimed_at, reason, progress, cancelling, held_limit, held_key, key_waiting, context, looks)
+                       claimed_at, reason, progress, cancelling, held_limit, held_key, key_waiting, context, expires_at,
+                       replaced, max_due, looks)
 select (job ->> 0)::uuid, job ->> 1, job ->> 2, case job ->> 3 when 'running' then 'queued' else job ->> 3 end,
        (job ->> 4)::integer, (job ->> 5)::bigint, (job ->> 6)::bigint, (job ->> 7)::integer, (job ->> 8)::integer,
        (job ->> 9)::integer, job ->> 10, job ->> 11, job ->> 12, (job ->> 13)::bigint, job ->> 17, job ->> 18,
-       (job ->> 19)::boolean, job -> 20 ->> 0, job -> 20 ->> 1, (job ->> 21)::boolean, job ->> 22, (job ->> 23)::integer
+       (job ->> 19)::boolean, job -> 20 ->> 0, job -> 20 ->> 1, (job ->> 21)::boolean, job ->> 22, (job ->> 23)::bigint,
+       (job ->> 24)::integer, (job ->> 25)::bigint, (job ->> 26)::integer
 from jsonb_array_elements(:jobs) as job
 
 -- name: load_finished

@@ -61,6 +61,9 @@ class Fields(Struct, array_like=True, frozen=True, gc=False):
     partition: tuple[str, str] | None = None
     permits: list[tuple[str, str]] | None = None
     exact: str | None = None
+    expires_at: Micros | None = None
+    replaced: int | None = None
+    max_due: Micros | None = None
 
 
 Texts = list[str] | None
@@ -97,13 +100,13 @@ _heartbeat = msgpack.Decoder(tuple[bool, list[str], list[str], int | None]).deco
 _Rescued = tuple[str, str, str, int, str, State, str]
 """[id, task, queue, attempt, worker, state, worker's name]"""
 _rescued = msgpack.Decoder(tuple[list[_Rescued], Micros | None]).decode
-_promoted = msgpack.Decoder(tuple[int, Micros | None]).decode
+_promoted = msgpack.Decoder(tuple[int, Micros | None, int]).decode
 _pauses = msgpack.Decoder(tuple[Micros, list[tuple[str, tuple[Micros, Micros | None, str]]]]).decode
 _key_holders = msgpack.Decoder(list[int | str]).decode
 _attempt = msgpack.Decoder(Attempt).decode
 _Task = tuple[str, int, int]
 """[queue, priority, max attempts]"""
-_tasks = msgpack.Decoder(list[tuple[str, _Task]]).decode
+_tasks = msgpack.Decoder(list[tuple[str, _Task, Micros | None]]).decode
 _encode = msgpack.Encoder().encode
 
 _MAX_EXACT = 2**53
@@ -123,8 +126,9 @@ def canonical_id(id: str) -> str:
 
 
 def is_plain(job: NewJob) -> bool:
-    """Return whether a job can take the fast path: no unique key, and no text that may be stored out of line."""
-    return job.key is None and job.context is None and len(job.args) <= _MAX_PLAIN_ARGS and exact_digits(job.run_at) is None
+    """Return whether a job can take the fast path: no unique key, no expiry, and no text that may be stored out of line."""
+    simple = job.key is None and job.context is None and job.expires is None and job.expires_at is None
+    return simple and len(job.args) <= _MAX_PLAIN_ARGS and exact_digits(job.run_at) is None
 
 
 def plain_header(job: NewJob) -> bytes:
@@ -154,7 +158,8 @@ def encode_jobs(jobs: Sequence[NewJob]) -> tuple[bytes, list[tuple[object, ...]]
 def encode_job(job: NewJob) -> tuple[object, ...]:
     """Encode one new job as a script argument."""
     head = (compact_id(job.id), job.task, job.queue, job.args, job.priority, job.run_at, job.delay, job.max_attempts)
-    return (*head, job.key, job.key_waiting, job.context, exact_digits(job.run_at))
+    options = (job.expires, job.expires_at, job.replace, job.max_delay)
+    return (*head, job.key, job.key_waiting, job.context, exact_digits(job.run_at), *options)
 
 
 def encode_completions(completions: Sequence[Completion]) -> tuple[object, list[tuple[object, ...]]]:
@@ -273,6 +278,8 @@ def claimed(reply: JobReply) -> Claimed:
         job.key,
         job.looks or 0,
         context,  # type: ignore[arg-type]
+        job.created_at,
+        None if job.expires_at is None else job.expires_at - (job.claimed_at or 0),
     )
 
 
@@ -308,6 +315,9 @@ def row(reply: JobReply) -> JobRow:
         held_by=job.partition if job.state is State.HELD else None,
         key_waiting=bool(job.key_waiting),
         context=_text(job.context, _CONTEXT, texts),
+        expires_at=job.expires_at,
+        replaced=job.replaced,
+        max_due=job.max_due,
     )
     if reply.claim is None:
         return row
@@ -365,7 +375,7 @@ def rescued(reply: bytes) -> Reaped:
 
 
 def promoted(reply: bytes) -> Promoted:
-    """Decode the number of promoted jobs and the time until the next is due."""
+    """Decode the reply of `promote.lua`."""
     return Promoted(*_promoted(reply))
 
 
@@ -383,4 +393,4 @@ def key_holders(reply: bytes) -> Iterable[tuple[int, str]]:
 
 def tasks(reply: bytes) -> list[TaskRow]:
     """Decode the declared defaults of tasks, sorted by name."""
-    return [TaskRow(name, *defaults) for name, defaults in sorted(_tasks(reply))]
+    return [TaskRow(name, *defaults, expires) for name, defaults, expires in sorted(_tasks(reply))]

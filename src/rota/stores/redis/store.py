@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Generator, Iterable, Mapping, Sequence
 
 from msgspec import msgpack
-from msgspec.structs import astuple
+from msgspec.structs import astuple, replace
 
 from rota._utils.clock import Micros
 from rota.errors import ConfigError, NotSupported, StoreError
@@ -142,6 +142,12 @@ class RedisStore(RedisReads, RedisHistory):
 
     def insert(self, jobs: Iterable[NewJob], now: Micros | None = None) -> list[Inserted]:
         return insert(self._ready(), jobs, now)
+
+    def debounce(self, job: NewJob, now: Micros | None = None) -> Inserted:
+        return self.insert([replace(job, replace=True, key_waiting=True)], now)[0]
+
+    def cancel_expired(self, limit: int, now: Micros | None = None) -> int:
+        return msgpack.decode(self._ready().run("cancel_expired", min(limit, MAX_PER_SCRIPT), now=now), type=int)
 
     def declare(self, tasks: Sequence[TaskRow]) -> None:
         if tasks:

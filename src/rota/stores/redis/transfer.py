@@ -85,7 +85,7 @@ def _encode_job(exported: ExportedJob) -> tuple[object, ...]:
             *(job.task, job.queue, job.claim, job.excused, False, job.args, job.priority, job.max_attempts, job.created_at),
             *(job.state, job.due, job.worker, job.claimed_at, job.finished_at, job.took, job.key, job.key_waiting or None),
             *(exported.looks or None, job.context, job.result, job.reason, job.progress, job.cancelling or None, job.held_by),
-            *(exported.places or None, records.exact_digits(job.due)),
+            *(exported.places or None, records.exact_digits(job.due), job.expires_at, job.replaced, job.max_due),
         ),
         [_attempt(each) for each in exported.attempts],
     )

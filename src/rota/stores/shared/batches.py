@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from itertools import chain
 
 from rota.model import NewJob
 
@@ -50,3 +51,17 @@ def chunked(jobs: Iterable[NewJob], max_jobs: int = MAX_JOBS) -> Iterator[list[N
     remaining = Peekable(jobs)
     while remaining.head is not None:
         yield remaining.chunk(max_jobs)
+
+
+def peek(jobs: Iterable[NewJob]) -> tuple[NewJob | None, Iterable[NewJob]]:
+    """Return the first job, if any, and all the jobs. A list stays a list."""
+    if isinstance(jobs, list):
+        return (jobs[0] if jobs else None), jobs
+    rest = iter(jobs)
+    first = next(rest, None)
+    return first, rest if first is None else chain([first], rest)
+
+
+def has_options(job: NewJob) -> bool:
+    """Return whether the job expires or is debounced, which the fastest ways to insert do not support."""
+    return job.expires is not None or job.expires_at is not None or job.replace

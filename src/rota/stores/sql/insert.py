@@ -3,20 +3,23 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from itertools import chain
+from itertools import chain, groupby
 
 from rota._utils.clock import Micros
 from rota.model import Inserted, NewJob
 from rota.stores.base.dialect import Steps
-from rota.stores.shared.batches import MAX_CHARACTERS, MAX_JOBS, chunked
+from rota.stores.base.gates import EXPIRY
+from rota.stores.shared.batches import MAX_CHARACTERS, MAX_JOBS, chunked, has_options
 from rota.stores.shared.collisions import IdCollision, check_repeats, identity
 from rota.stores.sql import rows
 from rota.stores.sql.database import Run, run_steps
+from rota.stores.sql.debounce import replace_steps
+from rota.stores.sql.gate import require_steps
 
 
 def fits_one_statement(jobs: Sequence[NewJob], max_jobs: int = MAX_JOBS) -> bool:
-    """Return whether one statement can insert these jobs with no lookup: they are few, small and have no unique keys."""
-    sizes = [len(job.args) for job in jobs[:max_jobs] if job.key is None]
+    """Return whether one statement can insert these jobs with no lookup: they are few, small and have no key or expiry."""
+    sizes = [len(job.args) for job in jobs[:max_jobs] if job.key is None and not has_options(job)]
     return 0 < len(sizes) == len(jobs) and sum(sizes) <= MAX_CHARACTERS
 
 
@@ -27,7 +30,7 @@ def all_inserted(jobs: Iterable[NewJob]) -> list[Inserted]:
 
 def add(run: Run, jobs: Sequence[NewJob], now: Micros | None) -> list[Inserted]:
     """Insert jobs in one statement. Only skipped jobs need a lookup."""
-    return run_steps(run, add_steps(jobs, now))
+    return run_steps(run, _add_with_options(jobs, now, lock=False, gate=True))
 
 
 def resolve_skipped(run: Run, jobs: Sequence[NewJob], now: Micros | None) -> list[Inserted]:
@@ -35,22 +38,22 @@ def resolve_skipped(run: Run, jobs: Sequence[NewJob], now: Micros | None) -> lis
     return run_steps(run, resolve_skipped_steps(jobs, now))
 
 
-def insert_steps(jobs: Iterable[NewJob], now: Micros | None) -> Steps[list[Inserted]]:
+def insert_steps(jobs: Iterable[NewJob], now: Micros | None, *, gate: bool = True) -> Steps[list[Inserted]]:
     """Insert all jobs or none inside the caller's transaction, which may commit even if this raises.
 
     A waiting job that is joined through a `key_waiting` key cannot be claimed until that transaction ends, so it sees the
-    transaction's changes.
+    transaction's changes. `gate` is false if the caller has already raised the gates that the jobs need.
     """
     chunks = chunked(jobs)
     first = next(chunks, [])
     second = next(chunks, None)
     if second is None:
-        return (yield from _insert_chunk_steps(first, now))
+        return (yield from _insert_chunk_steps(first, now, gate))
     yield "mark", {}
     try:
         results: list[Inserted] = []
         for chunk in chain([first, second], chunks):
-            results += yield from _insert_chunk_steps(chunk, now)
+            results += yield from _insert_chunk_steps(chunk, now, gate)
     except Exception:
         yield "back_to_mark", {}
         raise
@@ -58,12 +61,39 @@ def insert_steps(jobs: Iterable[NewJob], now: Micros | None) -> Steps[list[Inser
     return results
 
 
-def _insert_chunk_steps(jobs: Sequence[NewJob], now: Micros | None) -> Steps[list[Inserted]]:
-    if len(jobs) == 1:
+def _insert_chunk_steps(jobs: Sequence[NewJob], now: Micros | None, gate: bool) -> Steps[list[Inserted]]:
+    if len(jobs) == 1 and not has_options(jobs[0]):
         added = yield "insert_one", rows.job_params(jobs[0], now)
         return [Inserted(jobs[0].id)] if added else (yield from resolve_skipped_steps(jobs, now, lock=True))
     ordered = sorted(jobs, key=key_order)
-    return restore_order(jobs, ordered, (yield from add_steps(ordered, now, lock=True))) if jobs else []
+    return restore_order(jobs, ordered, (yield from _add_with_options(ordered, now, lock=True, gate=gate))) if jobs else []
+
+
+def _add_with_options(jobs: Sequence[NewJob], now: Micros | None, *, lock: bool, gate: bool) -> Steps[list[Inserted]]:
+    if not any(map(has_options, jobs)):
+        return (yield from add_steps(jobs, now, lock=lock))
+    results: list[Inserted] = []
+    for debounced, group in groupby(jobs, lambda job: job.replace and (job.task, job.key)):
+        first, *rest = group
+        if not debounced:
+            results += yield from add_steps([first, *rest], now, lock=lock)
+            continue
+        results.append((yield from _debounce(first, 1, now, lock)))
+        if rest:  # only the last of consecutive calls leaves a trace
+            last = yield from _debounce(rest[-1], len(rest), now, lock)
+            results += [Inserted(last.id, existed=True)] * len(rest)
+    # Last, because on SQLite a transaction that reads before it writes fails if another has written in between.
+    if gate and any(job.expiring for job in jobs):
+        yield from require_steps(EXPIRY)
+    return results
+
+
+def _debounce(job: NewJob, calls: int, now: Micros | None, lock: bool) -> Steps[Inserted]:
+    while (holder := (yield from replace_steps(job, calls, now, callers=lock))) is None:
+        [inserted] = yield from add_steps([job], now)
+        if not inserted.existed:  # otherwise a concurrent call took the key first
+            return inserted
+    return Inserted(holder, existed=True)
 
 
 def add_steps(jobs: Sequence[NewJob], now: Micros | None, *, lock: bool = False) -> Steps[list[Inserted]]:

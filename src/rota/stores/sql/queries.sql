@@ -45,16 +45,17 @@ insert into rota_migrations (version, name, applied_at) values (:number, :name, 
 
 -- name: declare
 -- Store a task's defaults. Writes nothing if they are unchanged.
-insert into rota_tasks (name, queue, priority, max_attempts) values (:name, :queue, :priority, :max_attempts)
+insert into rota_tasks (name, queue, priority, max_attempts, expires) values (:name, :queue, :priority, :max_attempts, :expires)
 on conflict (name) do update
-set queue = excluded.queue, priority = excluded.priority, max_attempts = excluded.max_attempts
+set queue = excluded.queue, priority = excluded.priority, max_attempts = excluded.max_attempts, expires = excluded.expires
 where rota_tasks.queue <> excluded.queue
    or rota_tasks.priority <> excluded.priority
    or rota_tasks.max_attempts <> excluded.max_attempts
+   or coalesce(rota_tasks.expires, 0) <> coalesce(excluded.expires, 0)
 
 -- name: declared
 -- A task's defaults.
-select name, queue, priority, max_attempts from rota_tasks where name = :name
+select name, queue, priority, max_attempts, expires from rota_tasks where name = :name
 
 -- name: join
 -- Register a worker. Adds nothing if its id exists.
@@ -138,8 +139,33 @@ set state = 'queued', worker = null, claimed_at = null, excused = excused + :exc
 where id in :ids
 
 -- name: next_due
--- When the next scheduled job is due.
-select min(due), :now from rota_jobs where state = 'scheduled'
+-- When the next scheduled job is due, and when the next waiting job expires.
+select (select min(due) from rota_jobs where state = 'scheduled'),
+       (select min(expires_at) from rota_jobs where expires_at is not null and worker is null),
+       :now
+
+-- name: lock_expired
+-- The waiting jobs whose expiry time has come.
+select id from rota_jobs where expires_at <= :now and worker is null order by expires_at limit :limit
+
+-- name: lock_debounced
+-- Lock the other job that has this unique key, and return it with the partition that released it, if any.
+update rota_jobs
+set key_waiting = true
+where key = :key and task = :task and id <> :job_id
+returning id || '', worker is not null, created_at + 0, due + 0, case when state = 'queued' then held_limit end, held_key || '', :now
+
+-- name: release_key
+-- Take the unique keys away from these jobs.
+update rota_jobs set key = null where id in :ids
+
+-- name: replace_waiting
+-- Overwrite a waiting job with a later call, and reset its attempts. A held job is requeued, as its limits may differ now.
+update rota_jobs
+set args = :args, context = :context, queue = :queue, priority = :priority, max_attempts = :max_attempts, due = :run_at,
+    state = case when :run_at > :now then 'scheduled' else 'queued' end, expires_at = :expires_at, max_due = :max_due,
+    replaced = coalesce(replaced, 0) + :number, excused = claim, looks = 0, reason = null, held_limit = null, held_key = null
+where id = :job_id
 
 -- name: queues
 -- The queues that have queued jobs, found with a skip scan of the index.
@@ -155,13 +181,13 @@ select name from hop where name is not null
 select id, task, queue, case when worker is null then state else 'running' end, priority, due, created_at, claim, excused,
        max_attempts, args, key, worker, claimed_at, cast(null as bigint), cast(null as bigint), cast(null as text), reason,
        progress, cancelling, case when state = 'held' then held_limit end, case when state = 'held' then held_key end,
-       key_waiting, context
+       key_waiting, context, expires_at, replaced, max_due
 from rota_jobs
 where id in :ids
 union all
 select id, task, queue, state, priority, due, created_at, claim, excused,
        max_attempts, args, key, worker, claimed_at, finished_at, took, result, reason,
-       progress, false, null, null, key_waiting, context
+       progress, false, null, null, key_waiting, context, null, null, null
 from rota_history
 where id in :ids
 
@@ -180,7 +206,7 @@ select * from (
                claim, excused, max_attempts, args, key, worker, claimed_at, cast(null as bigint) as finished_at,
                cast(null as bigint) as took, cast(null as text) as result, reason, progress, cancelling,
                case when state = 'held' then held_limit end, case when state = 'held' then held_key end, key_waiting,
-               context
+               context, expires_at, replaced, max_due
         from rota_jobs
         where :among_live
           and case when worker is null then state else 'running' end in :states
@@ -196,7 +222,8 @@ select * from (
     select * from (
         select id, task, queue, state, priority, due, created_at,
                claim, excused, max_attempts, args, key, worker, claimed_at, finished_at,
-               took, result, reason, progress, false as cancelling, null, null, key_waiting, context
+               took, result, reason, progress, false as cancelling, null, null, key_waiting, context,
+               cast(null as bigint), cast(null as integer), cast(null as bigint)
         from rota_history
         where :among_finished
           and state in :states
@@ -234,13 +261,13 @@ select * from (
            claim, excused, max_attempts, args, key, worker, claimed_at, cast(null as bigint) as finished_at,
            cast(null as bigint) as took, cast(null as text) as result, reason, progress, cancelling,
            case when state = 'held' then held_limit end, case when state = 'held' then held_key end, key_waiting,
-           context
+           context, expires_at, replaced, max_due
     from rota_jobs
     where key = :key
     union all
     select id, task, queue, state, priority, due, created_at,
            claim, excused, max_attempts, args, key, worker, claimed_at, finished_at,
-           took, result, reason, progress, false, null, null, key_waiting, context
+           took, result, reason, progress, false, null, null, key_waiting, context, null, null, null
     from rota_history
     where key = :key
 ) as either
@@ -452,13 +479,13 @@ where id in :ids
 select id, task, queue, case when worker is null then state else 'running' end, priority, due, created_at, claim, excused,
        max_attempts, args, key, worker, claimed_at, cast(null as bigint), cast(null as bigint), cast(null as text), reason,
        progress, cancelling, case when state = 'held' then held_limit end, case when state = 'held' then held_key end,
-       key_waiting, context, looks
+       key_waiting, context, expires_at, replaced, max_due, looks
 from rota_jobs
 where id in :ids
 union all
 select id, task, queue, state, priority, due, created_at, claim, excused,
        max_attempts, args, key, worker, claimed_at, finished_at, took, result, reason,
-       progress, false, null, null, key_waiting, context, 0
+       progress, false, null, null, key_waiting, context, null, null, null, 0
 from rota_history
 where id in :ids
 
@@ -479,7 +506,7 @@ limit :limit
 
 -- name: declarations
 -- The defaults of every task.
-select name, queue, priority, max_attempts from rota_tasks order by name
+select name, queue, priority, max_attempts, expires from rota_tasks order by name
 
 -- name: unfinished_counts
 -- The number of unfinished jobs, their earliest due time and the number of overdue scheduled jobs, by queue, task and state.

@@ -39,12 +39,14 @@ COMPLETION_QUERIES = frozenset({"succeed", "fail", "drop", "put_back"})
 """The queries that record outcomes."""
 _ABOVE_MAX_PRIORITY = 2**32
 """Greater than any priority, so that the whole queue sorts after it."""
+_COMMON_COLUMNS = 24
+"""The columns of a job that both tables have. Queries that read only finished jobs return no more."""
 _NO_ID = "00000000-0000-0000-0000-000000000000"
 
 
 def insert_call(jobs: Sequence[NewJob], now: Micros | None) -> Call:
     """Return the query that inserts jobs as arrays of `NewJob`'s fields. Options that all jobs share are sent once."""
-    if len(set(map(_options, jobs))) == 1 and jobs[0].key is None:
+    if len(set(map(_options, jobs))) == 1 and jobs[0].key is None and not jobs[0].expiring:
         args = {job.id: job.args for job in jobs}
         if len(args) == len(jobs):  # with a repeated id the first job must win, and the dict keeps the last
             return "insert_alike", {**job_params(jobs[0], now), "jobs": as_json(args)}
@@ -206,9 +208,9 @@ def find_params(where: Filter, limit: int, before: str | None) -> Params:
 
 
 def job(row: Row) -> JobRow:
-    *fields, cancelling, limit, key, key_waiting, context = row
+    *fields, cancelling, limit, key, key_waiting, context = row[:_COMMON_COLUMNS]
     fields[3] = State(row[3])
-    fields += [bool(cancelling), None if limit is None else (limit, key), bool(key_waiting), context]
+    fields += [bool(cancelling), None if limit is None else (limit, key), bool(key_waiting), context, *row[_COMMON_COLUMNS:]]
     return JobRow(*fields)
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from functools import partial
 
-from msgspec.structs import replace
+from msgspec.structs import asdict, replace
 
 from rota._utils.clock import Micros
 from rota.errors import StoreError
@@ -101,9 +101,15 @@ class SqlStore(SqlReads, SqlHistory):
     def insert(self, jobs: Iterable[NewJob], now: Micros | None = None) -> list[Inserted]:
         return self._database.insert(jobs, now)
 
+    def debounce(self, job: NewJob, now: Micros | None = None) -> Inserted:
+        return self.insert([replace(job, replace=True, key_waiting=True)], now)[0]
+
+    def cancel_expired(self, limit: int, now: Micros | None = None) -> int:
+        return self._database.transaction(lambda run: transitions.cancel_expired(run, limit, now))
+
     def declare(self, tasks: Sequence[TaskRow]) -> None:
         calls: list[Call] = [
-            ("declare", {"name": task.name, "queue": task.queue, "priority": task.priority, "max_attempts": task.max_attempts})
+            ("declare", asdict(task))
             for task in sorted(tasks, key=lambda task: task.name)  # sorted, so that concurrent calls cannot deadlock
         ]
         if calls:
@@ -217,12 +223,16 @@ class SqlStore(SqlReads, SqlHistory):
         return [PauseRow(*row) for row in self._database.read("pauses", {})]
 
     def promote(self, limit: int, now: Micros | None = None) -> Promoted:
-        count = 0
-        due, current_time = self._database.read("next_due", {"now": now})[0]
+        count = expired = 0
+        due, expiry, current_time = self._database.read("next_due", {"now": now})[0]
+        if expiry is not None and expiry <= current_time:
+            expired = self.cancel_expired(limit, now)
+            due, expiry, current_time = self._database.read("next_due", {"now": now})[0]
         if due is not None and due <= current_time:
             [[[count, *_]]] = self._database.send([("promote", {"limit": limit, "now": now})])
-            due, current_time = self._database.read("next_due", {"now": now})[0]
-        return Promoted(count, None if due is None else max(0, due - current_time))
+            due, expiry, current_time = self._database.read("next_due", {"now": now})[0]
+        waits = [max(0, at - current_time) for at in (due, expiry) if at is not None]
+        return Promoted(count, min(waits, default=None), expired)
 
     def schedules(self, now: Micros | None = None) -> tuple[Micros, list[ScheduleRow]]:
         return sql_schedules.schedules(self._database, now)

@@ -9,8 +9,10 @@ from msgspec.structs import astuple
 from rota._utils.clock import Micros
 from rota.model import FINAL, AttemptRow, ExportedJob, Failure, LimitState, Permits, State
 from rota.stores.base.dialect import Params, Row
+from rota.stores.base.gates import EXPIRY
 from rota.stores.sql import rows
-from rota.stores.sql.database import Run
+from rota.stores.sql.database import Run, run_steps
+from rota.stores.sql.gate import require_steps
 from rota.stores.sql.rows import as_json, insert_permits_call
 
 Read = Callable[[str, Params], list[Row]]
@@ -53,6 +55,8 @@ def load(run: Run, jobs: Sequence[ExportedJob], now: Micros | None) -> int:
         if parts:
             run(query, {"jobs": as_json(parts)})
     _restore_partitions(run, unfinished, now)
+    if any(exported.job.expires_at is not None for exported in unfinished):
+        run_steps(run, require_steps(EXPIRY))
     return len(new)
 
 

@@ -6,6 +6,7 @@ from collections.abc import Collection, Mapping, Sequence
 
 from rota._utils.clock import SECOND, Micros
 from rota.model import FINAL, TRANSITIONS, Adopted, Changed, Completion, Edit, JobRow, Lost, Settled, State, Transition
+from rota.model.jobs import EXPIRED
 from rota.stores.base.dialect import Params, Row
 from rota.stores.shared.completion import visible_state, was_requeued
 from rota.stores.sql import rows
@@ -143,6 +144,15 @@ def edit(run: Run, wanted: Edit, ids: Sequence[str], now: Micros | None, only: C
         run("notify", {})
         after |= _lock_states(run, waiting)
     return {job: Changed(job, before.get(job), after.get(job)) for job in ids}
+
+
+def cancel_expired(run: Run, limit: int, now: Micros | None) -> int:
+    """Cancel up to `limit` waiting jobs that have expired, and return how many."""
+    ids = [row[0] for row in run("lock_expired", {"limit": limit, "now": now})]
+    if ids:
+        _recheck_last_holders(run, ids, now)
+        run("finalize", {"ids": ids, "state": "cancelled", "reason": EXPIRED, "now": now})
+    return len(ids)
 
 
 def adopt(run: Run, jobs: Sequence[Adopted], now: Micros | None) -> None:

@@ -11,7 +11,7 @@ from rota._utils.clock import Duration, Micros, machine_now
 from rota.errors import ConfigError, NotSupported
 from rota.model import Inserted, Lost, Migration, NewJob, StoreHealth, StoreWarning, TransferLock
 from rota.stores.base.dialect import Call, Dialect, Params, Row
-from rota.stores.shared.batches import chunked
+from rota.stores.shared.batches import chunked, has_options
 from rota.stores.shared.options import flag, seconds
 from rota.stores.sql import migrate as sql_migrate
 from rota.stores.sql import rows
@@ -152,7 +152,7 @@ class SqliteDatabase:
 
     def insert(self, jobs: Iterable[NewJob], now: Micros | None) -> list[Inserted]:
         current_time = machine_now() if now is None else now
-        if isinstance(jobs, list) and len(jobs) == 1:
+        if isinstance(jobs, list) and len(jobs) == 1 and not has_options(jobs[0]):
             return self._insert_one(jobs[0], current_time)
         chunks = chunked(jobs)
         first = next(chunks, None)

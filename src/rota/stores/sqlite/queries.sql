@@ -7,11 +7,14 @@
 -- name: insert
 -- Insert jobs, skipping those whose id or key is taken, and return how many were added. The second column is for Postgres,
 -- whose `undo_insert` needs ids.
-insert into rota_jobs (id, task, queue, args, priority, due, state, max_attempts, key, key_waiting, created_at, context)
+insert into rota_jobs (id, task, queue, args, priority, due, state, max_attempts, key, key_waiting, created_at, context,
+                       expires_at, replaced, max_due)
 select json_extract(value, '$[0]'), json_extract(value, '$[1]'), json_extract(value, '$[2]'), json_extract(value, '$[3]'),
        json_extract(value, '$[4]'), coalesce(json_extract(value, '$[5]'), :now + json_extract(value, '$[6]')),
        case when coalesce(json_extract(value, '$[5]') - :now, json_extract(value, '$[6]')) > 0 then 'scheduled' else 'queued' end,
-       json_extract(value, '$[7]'), json_extract(value, '$[8]'), json_extract(value, '$[9]'), :now, json_extract(value, '$[10]')
+       json_extract(value, '$[7]'), json_extract(value, '$[8]'), json_extract(value, '$[9]'), :now, json_extract(value, '$[10]'),
+       coalesce(json_extract(value, '$[12]'), json_extract(value, '$[11]') + coalesce(json_extract(value, '$[5]'), :now + json_extract(value, '$[6]'))),
+       case when json_extract(value, '$[13]') then 0 end, :now + json_extract(value, '$[14]')
 from json_each(:jobs)
 where not exists (select 1 from rota_history where id = json_extract(value, '$[0]'))
 on conflict do nothing;
@@ -84,7 +87,7 @@ limit 1
 -- Claim the first queued jobs of these queues for a registered worker. Large arguments are left to `large_args`.
 select json_group_array(json_array(
            id, task, queue, case when length(args) < 65536 then args end, claim + 1, excused, max_attempts, priority, due,
-           case when key_waiting then null else key end, looks, context
+           case when key_waiting then null else key end, looks, context, created_at, expires_at - :now
        )) as packed
 from rota_jobs
 where rowid in (
@@ -120,7 +123,7 @@ and exists (select 1 from rota_workers where id = :worker)
 -- Like `claim`, for one queue, whose index already has the right order.
 select json_group_array(json_array(
            id, task, queue, case when length(args) < 65536 then args end, claim + 1, excused, max_attempts, priority, due,
-           case when key_waiting then null else key end, looks, context
+           case when key_waiting then null else key end, looks, context, created_at, expires_at - :now
        )) as packed
 from rota_jobs
 where rowid in (
@@ -236,10 +239,12 @@ where rowid in (
 );
 update rota_jobs
 set state = case when requeued.wait > 0 then 'scheduled' else 'queued' end, due = :now + requeued.wait, reason = requeued.reason,
-    excused = excused + requeued.excuse, looks = requeued.looks, worker = null, claimed_at = null
+    excused = excused + requeued.excuse, looks = requeued.looks, worker = null, claimed_at = null,
+    expires_at = case when requeued.unstarted then expires_at end
 from (
     select key as id, json_extract(value, '$[0]') as claim, json_extract(value, '$[2]') as wait,
-           json_extract(value, '$[3]') as reason, json_extract(value, '$[8]') as excuse, json_extract(value, '$[9]') as looks
+           json_extract(value, '$[3]') as reason, json_extract(value, '$[8]') as excuse, json_extract(value, '$[9]') as looks,
+           json_extract(value, '$[4]') = 'released' and json_extract(value, '$[1]') = 0 as unstarted
     from json_each(:ends)
 ) as requeued
 where rota_jobs.id = requeued.id and worker = :worker and rota_jobs.claim = requeued.claim
@@ -377,7 +382,7 @@ limit :limit
 -- The first queued jobs of these queues, and the partition that last held each.
 select json_group_array(json_array(
            id, task, queue, case when length(args) < 65536 then args end, claim + 1, excused, max_attempts, priority, due,
-           case when key_waiting then null else key end, looks, context, held_limit, held_key
+           case when key_waiting then null else key end, looks, context, created_at, expires_at - :now, held_limit, held_key
        )) as packed
 from rota_jobs
 where rowid in (
@@ -397,7 +402,7 @@ where rowid in (
 -- Like `candidates`, for one queue, whose index already has the right order.
 select json_group_array(json_array(
            id, task, queue, case when length(args) < 65536 then args end, claim + 1, excused, max_attempts, priority, due,
-           case when key_waiting then null else key end, looks, context, held_limit, held_key
+           case when key_waiting then null else key end, looks, context, created_at, expires_at - :now, held_limit, held_key
        )) as packed
 from rota_jobs
 where rowid in (
@@ -636,14 +641,16 @@ where permit.key in :ids
 -- name: load_unfinished
 -- Import unfinished jobs: the fields of `JobRow` in order, and how often each was released because its task was unknown.
 insert into rota_jobs (id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, args, key, worker,
-                       claimed_at, reason, progress, cancelling, held_limit, held_key, key_waiting, context, looks)
+                       claimed_at, reason, progress, cancelling, held_limit, held_key, key_waiting, context, expires_at,
+                       replaced, max_due, looks)
 select json_extract(value, '$[0]'), json_extract(value, '$[1]'), json_extract(value, '$[2]'),
        case json_extract(value, '$[3]') when 'running' then 'queued' else json_extract(value, '$[3]') end,
        json_extract(value, '$[4]'), json_extract(value, '$[5]'), json_extract(value, '$[6]'), json_extract(value, '$[7]'),
        json_extract(value, '$[8]'), json_extract(value, '$[9]'), json_extract(value, '$[10]'), json_extract(value, '$[11]'),
        json_extract(value, '$[12]'), json_extract(value, '$[13]'), json_extract(value, '$[17]'), json_extract(value, '$[18]'),
        json_extract(value, '$[19]'), json_extract(value, '$[20][0]'), json_extract(value, '$[20][1]'),
-       json_extract(value, '$[21]'), json_extract(value, '$[22]'), json_extract(value, '$[23]')
+       json_extract(value, '$[21]'), json_extract(value, '$[22]'), json_extract(value, '$[23]'), json_extract(value, '$[24]'),
+       json_extract(value, '$[25]'), json_extract(value, '$[26]')
 from json_each(:jobs)
 
 -- name: load_finished

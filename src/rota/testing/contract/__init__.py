@@ -23,7 +23,9 @@ from rota.testing.contract.changes import Changing
 from rota.testing.contract.channels import Channels
 from rota.testing.contract.claims import Claiming
 from rota.testing.contract.context import ContextPropagation
+from rota.testing.contract.debounce import Debounce
 from rota.testing.contract.edits import Editing, EditingHeld
+from rota.testing.contract.expiry import Expiry
 from rota.testing.contract.extremes import Extremes
 from rota.testing.contract.held_jobs import HeldJobs
 from rota.testing.contract.history import History
@@ -60,6 +62,8 @@ class StoreContract(
     Inserting,
     IdCollisions,
     Keys,
+    Debounce,
+    Expiry,
     Claiming,
     Outcomes,
     TransactionalCompletion,

@@ -1,5 +1,8 @@
--- Store the declared defaults of tasks: [now, tasks], each [name, queue, priority, max attempts].
+-- Store the declared defaults of tasks: [now, tasks], each [name, queue, priority, max attempts, expires].
 
 local key = tasks_key()
-for _, task in ipairs(input[2]) do call('HSET', key, task[1], record(unpack(task, 2, 4))) end
+for _, task in ipairs(input[2]) do
+  call('HSET', key, task[1], record(unpack(task, 2, 4)))
+  if task[5] then call('HSET', TASK_EXPIRY, task[1], pack(task[5])) else call('HDEL', TASK_EXPIRY, task[1]) end
+end
 return done(pack(nil))

@@ -24,6 +24,7 @@ local function finish(id, job, outcome, took, keep, wait, excuse, looks, reason,
   else
     job[EXCUSED] = job[EXCUSED] + excuse
     job[LOOKS] = looks > 0 and looks or nil
+    if outcome ~= 'released' or took > 0 then job[EXPIRES] = nil end -- it has started
     requeue(id, job, reason, wait)
   end
 end

@@ -2,7 +2,7 @@
 -- is not added. If an id belongs to a different job, nothing is added and the result is that id. A dry run only checks for
 -- that.
 --
--- Each of `jobs` has the fields of `NewJob`, then EXACT. `batches` has plain jobs grouped by their common fields, as [task,
+-- Each of `jobs` is from `records.encode_job`. `batches` has plain jobs grouped by their common fields, as [task,
 -- queue, priority, run_at, delay, ids, lengths], with no repeated id. ARGV[2] is the concatenation of their headers (the packed
 -- fields before CREATED), which have the given lengths. Returns a flat list of indexes into `jobs` and the ids that hold those
 -- jobs' keys. Allocates memory.

@@ -1,7 +1,7 @@
--- Queue up to `limit` scheduled jobs that are due, earliest first: [now, limit]. Returns how many, and the time until the next
--- is due.
+-- Cancel up to `limit` expired jobs, and queue up to `limit` scheduled jobs that are due, earliest first: [now, limit]. Returns
+-- the fields of `Promoted`.
 
-local promoted = 0
+local promoted, expired = 0, cancel_expired(input[2])
 local due = call('ZRANGEBYSCORE', SCHEDULED, '-inf', now, 'LIMIT', 0, input[2])
 fetch(due)
 for _, id in ipairs(due) do
@@ -19,5 +19,6 @@ for _, id in ipairs(due) do
 end
 
 flush()
-local next_due = call('ZRANGE', SCHEDULED, 0, 0, 'WITHSCORES')[2]
-return done(record(promoted, next_due and math.max(0, next_due - now) or nil))
+local function first(key) return tonumber(call('ZRANGE', key, 0, 0, 'WITHSCORES')[2]) or math.huge end
+local next_at = math.min(first(SCHEDULED), first(EXPIRING))
+return done(record(promoted, next_at < math.huge and math.max(0, next_at - now) or nil, expired))

@@ -60,7 +60,7 @@ def claim(
     batch = CANDIDATE_BATCH if limited and slots else slots or left
     calls: list[Call] = [("worker_exists", {"worker": request.worker}), context.any_partition_due]
     if batch > 0 and request.queues:
-        calls.append(("candidates", {"queues": list(dict.fromkeys(request.queues)), "limit": batch}))
+        calls.append(("candidates", {"queues": list(dict.fromkeys(request.queues)), "limit": batch, "now": context.now}))
     registered, due, *found = send(calls)
     if not registered:
         return ClaimStep(exhausted=True)
@@ -100,7 +100,7 @@ def claim(
 
 def _candidates(rows: Sequence[Row]) -> tuple[list[Claimed], dict[str, Partition]]:
     """Return the jobs in claim order, as they will be once claimed, and the partition that last held each."""
-    return claimed(row[:12] for row in rows), {row[0]: Partition(row[12], row[13]) for row in rows if row[12] is not None}
+    return claimed(row[:-2] for row in rows), {row[0]: Partition(*row[-2:]) for row in rows if row[-2] is not None}
 
 
 def _required_partitions(context: AdmissionContext, jobs: Iterable[Claimed]) -> dict[str, tuple[Partition, ...]]:

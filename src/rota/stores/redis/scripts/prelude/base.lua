@@ -32,8 +32,8 @@ local oom_bypass = call('DEL', base .. ':nothing')
 -- A job is a MessagePack array stored under its id, ending at the last field that is set. `true` in a text field means that the
 -- text is long and stored out of line, so that state changes need not copy it.
 --
--- PLAIN marks a waiting job with no unique key, no out-of-line text and no partition. Its usual transitions are appended after
--- the array without decoding it: CLAIM, WORKER and CLAIMED on a claim, then FINISHED, TOOK and RESULT on success. While it runs
+-- PLAIN marks a waiting job with no unique key, partition, out-of-line text or field after EXACT. Its usual transitions are
+-- appended after the array without decoding it: CLAIM, WORKER and CLAIMED on a claim, then FINISHED, TOOK and RESULT on success. While it runs
 -- with permits, CLAIMED is followed by three nils, PERMITS, and the length of everything from WORKER on, encoded with
 -- PERMITS_MARK. `load` merges the appended values into the job.
 --
@@ -41,7 +41,8 @@ local oom_bypass = call('DEL', base .. ':nothing')
 local TASK, QUEUE, CLAIM, EXCUSED, PLAIN, ARGS, PRIORITY, MAX_ATTEMPTS, CREATED, STATE, DUE = 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11
 local WORKER, CLAIMED, FINISHED, TOOK, KEY, KEY_WAITING, LOOKS, CONTEXT = 12, 13, 14, 15, 16, 17, 18, 19
 local RESULT, REASON, PROGRESS, CANCELLING, PARTITION, PERMITS, EXACT = 20, 21, 22, 23, 24, 25, 26
-local FIELDS = 26
+local EXPIRES, REPLACED, MAX_DUE = 27, 28, 29
+local FIELDS = 29
 
 local MAX_INLINE = 1000
 
@@ -106,6 +107,9 @@ local DAMAGE = base .. ':damage'
 local function mark_damaged() call('HSET', DAMAGE, 'since', now) end
 
 local SCHEDULED = base .. ':scheduled'
+
+-- The waiting jobs that have an expiry time, by that time.
+local EXPIRING = base .. ':expiring'
 
 local IDLE_WORKERS = base .. ':sleepers'
 

@@ -31,6 +31,7 @@ local function claim_job(worker, id, job, template)
   end
   job[STATE], job[WORKER], job[CLAIMED], job[CLAIM], job[PARTITION] = 'running', worker, now, job[CLAIM] + 1, nil
   job[PERMITS] = template.permits
+  if job[EXPIRES] then remove(EXPIRING, id) end
   if job[KEY_WAITING] then drop_key(id, job) end
   index_job(id, job)
   return job_reply(id, job, save(id, job))

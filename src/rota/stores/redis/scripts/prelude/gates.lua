@@ -6,6 +6,9 @@ local function required_version() return tonumber(call('HGET', VERSION, 'needs')
 -- does write to TASKS before it registers, so from version 2 on that key is a string, which makes the write fail.
 local MOVED_TASKS = base .. ':declared'
 
+-- The declared `expires` of tasks. It is kept outside their defaults, whose format older processes depend on.
+local TASK_EXPIRY = base .. ':task_expiry'
+
 local function tasks_key() return required_version() < 2 and TASKS or MOVED_TASKS end
 
 -- Raise the required version, and unregister older workers so that they cannot claim. Those that have jobs keep their leases.

@@ -21,6 +21,7 @@ end
 local function save(id, job)
   local state = job[STATE]
   job[PLAIN] = (state == 'queued' or state == 'scheduled') and not (job[KEY] or job[PARTITION] or job[PERMITS])
+    and not (job[EXPIRES] or job[REPLACED])
     and job[ARGS] ~= true and job[CONTEXT] ~= true and job[REASON] ~= true and job[PROGRESS] ~= true
   job.parts = nil
   local last = FIELDS
@@ -78,6 +79,7 @@ local function unindex_job(id, job)
   if indexed[id] then flush() end
   local state = job[STATE]
   count(job, -1)
+  if job[EXPIRES] then remove(EXPIRING, id) end
   if state == 'queued' then
     waitlist_remove('queued', job[QUEUE], job[PRIORITY], id)
     if job[PARTITION] then request_recheck(partition_name(job[PARTITION])) end -- jobs may be held behind it
@@ -101,6 +103,7 @@ local function index_job(id, job)
   indexed[id] = true
   local state = job[STATE]
   count(job, 1)
+  if job[EXPIRES] and state ~= 'running' then add(EXPIRING, job[EXPIRES], id) end
   if state == 'queued' then
     waitlist_add('queued', job[QUEUE], job[PRIORITY], job[DUE], id)
     notify()
@@ -137,25 +140,6 @@ local function collides(id, task, args, key, context)
   local function stored(field) return job[field] == true and call('HGET', texts_key(id), field) or job[field] end
   local same_key = job[KEY] == key or (not job[KEY] and job[KEY_WAITING] and job[CLAIM] > 0)
   return not (job[TASK] == task and same_key and stored(ARGS) == args and stored(CONTEXT) == context)
-end
-
--- Insert a job given as the fields of `NewJob`, then EXACT, unless its id exists or its key is held. Returns the key's holder.
-local function add_one(new)
-  local id, task, queue, args, priority, run_at, delay, max_attempts, key, key_waiting, context, exact = unpack(new, 1, 12)
-  if load(id) then return nil end
-  local job = {}
-  job[TASK], job[QUEUE], job[CLAIM], job[EXCUSED], job[PRIORITY], job[MAX_ATTEMPTS] = task, queue, 0, 0, priority, max_attempts
-  job[CREATED], job[DUE], job[EXACT], job[KEY], job[KEY_WAITING] = now, run_at or now + delay, exact, key, key_waiting or nil
-  local taken = key_holder(job)
-  if taken then return taken end
-  set_text(id, job, ARGS, args)
-  set_text(id, job, CONTEXT, context)
-  job[STATE] = job[DUE] > now and 'scheduled' or 'queued'
-  acquire_key(id, job)
-  if key then add(KEY_INDEX, 0, key_member(key, id)) end
-  add(ALL, 0, id)
-  index_job(id, job)
-  save(id, job)
 end
 
 -- Release a job's unique key. The job can still be found by it.
@@ -199,7 +183,7 @@ local function finish_job(id, job, state, reason, took)
   release_key(job)
   set_text(id, job, REASON, reason)
   job[STATE], job[FINISHED], job[TOOK] = state, now, took
-  job[CANCELLING], job[LOOKS], job[PARTITION] = nil, nil, nil
+  job[CANCELLING], job[LOOKS], job[PARTITION], job[EXPIRES], job[REPLACED], job[MAX_DUE] = nil, nil, nil, nil, nil, nil
   index_job(id, job)
   save(id, job)
 end

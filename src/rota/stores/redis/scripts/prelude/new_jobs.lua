@@ -1,0 +1,53 @@
+-- Adding new jobs, and debouncing them.
+
+local EXPIRY_VERSION = 2
+
+-- Overwrite the waiting job `id` with a new one and return its id. A running job gives up its key instead, and the result is
+-- nil. The due time is that of `rota.rules.debounce`.
+local function replace_holder(id, new, args, context, expires, max_delay)
+  local job = load(id)
+  job[KEY_WAITING] = true
+  if job[STATE] == 'running' then
+    drop_key(id, job)
+    save(id, job)
+    return nil
+  end
+  unindex_job(id, job)
+  job[MAX_DUE] = max_delay and job[CREATED] + max_delay
+  local due = math.min(new[DUE], job[MAX_DUE] or new[DUE])
+  job[DUE], job[EXACT] = due > now and due or math.min(due, job[DUE]), new[EXACT]
+  job[STATE] = due > now and 'scheduled' or 'queued'
+  job[EXPIRES] = expires and math.max(due, now) + expires or new[EXPIRES]
+  job[QUEUE], job[PRIORITY], job[MAX_ATTEMPTS] = new[QUEUE], new[PRIORITY], new[MAX_ATTEMPTS]
+  job[REPLACED], job[EXCUSED], job[LOOKS], job[PARTITION] = (job[REPLACED] or 0) + 1, job[CLAIM], nil, nil
+  set_text(id, job, ARGS, args)
+  set_text(id, job, CONTEXT, context)
+  set_text(id, job, REASON, nil)
+  index_job(id, job)
+  save(id, job)
+  return id
+end
+
+-- Insert a job given as `records.encode_job` returns it, unless its id exists or its key is held. Returns the key's holder.
+local function add_one(new)
+  local id, task, queue, args, priority, run_at, delay, max_attempts, key, key_waiting, context, exact = unpack(new, 1, 12)
+  local expires, expires_at, replace, max_delay = unpack(new, 13, 16)
+  if load(id) then return nil end
+  if expires or expires_at then require_version(EXPIRY_VERSION) end
+  local job = {}
+  job[TASK], job[QUEUE], job[CLAIM], job[EXCUSED], job[PRIORITY], job[MAX_ATTEMPTS] = task, queue, 0, 0, priority, max_attempts
+  job[CREATED], job[DUE], job[EXACT], job[KEY], job[KEY_WAITING] = now, run_at or now + delay, exact, key, key_waiting or nil
+  job[EXPIRES] = expires_at or expires and job[DUE] + expires
+  job[REPLACED], job[MAX_DUE] = replace and 0 or nil, max_delay and now + max_delay
+  local taken = key_holder(job)
+  if taken and replace then taken = replace_holder(taken, job, args, context, not expires_at and expires, max_delay) end
+  if taken then return taken end
+  set_text(id, job, ARGS, args)
+  set_text(id, job, CONTEXT, context)
+  job[STATE] = job[DUE] > now and 'scheduled' or 'queued'
+  acquire_key(id, job)
+  if key then add(KEY_INDEX, 0, key_member(key, id)) end
+  add(ALL, 0, id)
+  index_job(id, job)
+  save(id, job)
+end

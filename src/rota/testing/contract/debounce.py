@@ -1,0 +1,105 @@
+"""Tests of `Feature.DEBOUNCE`."""
+
+from __future__ import annotations
+
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+
+import pytest
+
+from rota._utils.clock import SECOND, Micros
+from rota.model import Inserted, NewJob, State
+from rota.stores.base import Feature, Store, supports
+from rota.testing.contract.helpers import NOW, OUTCOMES, claim, everything, finish, join, new, put, row, running
+
+
+def _job(store: Store, number: int, **options: Any) -> NewJob:
+    if not supports(store, Feature.DEBOUNCE):
+        pytest.skip("the store does not support debounce")
+    return new(args=f'{{"n":{number}}}', **{"key": "k", "key_waiting": True, "replace": True} | options)
+
+
+def _call(store: Store, number: int, now: Micros = NOW, **options: Any) -> Inserted:
+    return store.insert([_job(store, number, **options)], now)[0]
+
+
+class Debounce:
+    def test_the_last_call_wins_and_restarts_the_delay(self, store: Store) -> None:
+        first = _call(store, 1, delay=5 * SECOND, context='{"a":1}')
+        second = _call(store, 2, NOW + SECOND, delay=5 * SECOND, queue="other", priority=3, max_attempts=9)
+        assert (first.existed, second) == (False, Inserted(first.id, existed=True))
+        [job] = everything(store)
+        assert (job.args, job.context, job.queue, job.priority, job.max_attempts) == ('{"n":2}', None, "other", 3, 9)
+        assert (job.created_at, job.due, job.replaced) == (NOW, NOW + 6 * SECOND, 1)
+        assert [store.promote(10, NOW + seconds * SECOND).count for seconds in (5, 6)] == [0, 1]
+
+    def test_calls_that_never_stop_run_by_the_maximum_delay(self, store: Store) -> None:
+        seen = []
+        for second in range(6):
+            job = row(store, _call(store, second, NOW + second * SECOND, delay=2 * SECOND, max_delay=4 * SECOND).id)
+            seen.append(((job.due - NOW) // SECOND, job.state.value))
+            assert job.max_due == NOW + 4 * SECOND
+        assert seen == [(2, "scheduled"), (3, "scheduled"), (4, "scheduled"), (4, "scheduled"), (4, "queued"), (4, "queued")]
+        assert [job.args for job in claim(store, join(store))] == ['{"n":5}']
+
+    def test_a_queued_job_is_postponed_by_a_delay_and_otherwise_keeps_its_position(self, store: Store) -> None:
+        id = _call(store, 1).id
+        _call(store, 2, NOW + SECOND)
+        assert row(store, id).due == NOW
+        _call(store, 3, NOW + SECOND, delay=SECOND)
+        assert claim(store, join(store)) == []
+
+    @pytest.mark.parametrize("key_waiting", [True, False])
+    def test_calls_during_the_run_give_one_more_run(self, store: Store, key_waiting: bool) -> None:
+        _job(store, 0)
+        worker = join(store)
+        first = running(store, worker, key="k", key_waiting=key_waiting)
+        second, third = _call(store, 2), _call(store, 3)
+        assert (second.existed, third) == (False, Inserted(second.id, existed=True))
+        assert finish(store, worker, first, OUTCOMES["again"])
+        assert (row(store, first.id).args, row(store, first.id).state) == (first.args, State.SCHEDULED)
+        assert _call(store, 4).id == second.id
+        assert [job.args for job in claim(store, worker)] == ['{"n":4}']
+
+    def test_a_job_that_waits_for_a_retry_starts_afresh_with_the_new_arguments(self, store: Store) -> None:
+        _job(store, 0)
+        worker = join(store)
+        finish(store, worker, running(store, worker, key="k"), OUTCOMES["again"])
+        assert _call(store, 2).existed
+        assert [(job.args, job.attempt, job.key) for job in claim(store, worker)] == [('{"n":2}', 1, None)]
+
+    @pytest.mark.parametrize("many", [2, 2_500])
+    def test_the_last_call_of_a_batch_wins(self, store: Store, many: int) -> None:
+        jobs = [new(), *(_job(store, number) for number in range(many)), _job(store, 7, key="other")]
+        results = put(store, *jobs)
+        assert results[1:-1] == [Inserted(jobs[1].id)] + [Inserted(jobs[1].id, existed=True)] * (many - 1)
+        assert [(job.args, job.replaced) for job in everything(store)][1:] == [(jobs[-2].args, many - 1), ('{"n":7}', 0)]
+
+    def test_long_and_short_arguments_replace_each_other(self, store: Store) -> None:
+        for number in (10**2000, 1, 10**3000):
+            assert row(store, _call(store, number).id).args == f'{{"n":{number}}}'
+
+    def test_a_call_that_is_sent_twice_counts_once(self, store: Store) -> None:
+        job = _job(store, 1)
+        assert put(store, job) == put(store, job) == [Inserted(job.id)]
+        assert row(store, job.id).replaced == 0
+
+    def test_each_call_moves_the_expiry_time(self, store: Store) -> None:
+        if not supports(store, Feature.EXPIRY):
+            pytest.skip("the store does not support expiry")
+        for second in (0, 1):
+            _call(store, second, NOW + second * SECOND, delay=2 * SECOND, expires=SECOND)
+        assert [store.promote(10, NOW + seconds * SECOND).expired for seconds in (3, 4)] == [0, 1]
+
+    def test_no_call_is_lost_between_concurrent_calls_and_claims(self, store: Store) -> None:
+        _job(store, 0)
+        worker = join(store)
+
+        def call_or_claim(number: int) -> object:
+            return _call(store, number) if number % 5 else claim(store, worker)
+
+        with ThreadPoolExecutor(4) as pool:
+            list(pool.map(call_or_claim, range(100)))
+        jobs = everything(store)
+        assert sum(1 + (job.replaced or 0) for job in jobs) == 80
+        assert sum(job.state is State.QUEUED for job in jobs) <= 1

@@ -1,0 +1,110 @@
+"""Tests of `Feature.EXPIRY`."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from rota._utils.clock import SECOND
+from rota.model import NewJob, Released, State, TaskRow, Transition
+from rota.stores.base import Feature, Store, supports
+from rota.testing.contract.helpers import (
+    MINUTE,
+    NOW,
+    OUTCOMES,
+    change,
+    claim,
+    finish,
+    join,
+    new,
+    put,
+    queued,
+    row,
+    running,
+    state,
+)
+
+
+def _needs_expiry(store: Store) -> None:
+    if not supports(store, Feature.EXPIRY):
+        pytest.skip("the store does not support expiry")
+
+
+class Expiry:
+    @pytest.mark.parametrize("many", [1, 2, 300])
+    def test_each_job_of_a_batch_has_its_own_expiry_time(self, store: Store, many: int) -> None:
+        _needs_expiry(store)
+        kinds: list[tuple[dict[str, Any], int | None]] = [
+            ({"expires": SECOND}, NOW + SECOND),
+            ({}, None),
+            ({"expires": SECOND, "delay": MINUTE}, NOW + MINUTE + SECOND),
+            ({"expires": SECOND, "run_at": NOW + MINUTE}, NOW + MINUTE + SECOND),
+            ({"expires_at": NOW + 7, "delay": MINUTE}, NOW + 7),
+        ]
+        jobs: list[tuple[NewJob, int | None]] = [(new(**options), at) for options, at in (kinds * many)[:many]][::-1]
+        store.insert((job for job, _ in jobs), NOW)
+        assert {each.id: each.expires_at for each in store.get([job.id for job, _ in jobs])} == {job.id: at for job, at in jobs}
+
+    def test_promote_cancels_waiting_jobs_at_their_expiry_time_and_frees_their_keys(self, store: Store) -> None:
+        _needs_expiry(store)
+        doomed = [queued(store, expires=SECOND, key="k"), queued(store, expires_at=NOW + SECOND, delay=MINUTE)]
+        later = queued(store, expires=3 * SECOND)
+        early = store.promote(10, NOW + SECOND - 1)
+        assert (early.expired, early.next_in) == (0, 1)
+        on_time = store.promote(10, NOW + SECOND)
+        assert (on_time.count, on_time.expired, on_time.next_in) == (0, 2, 2 * SECOND)
+        assert {(each.state, each.reason, each.claim) for each in store.get(doomed)} == {(State.CANCELLED, "expired", 0)}
+        assert state(store, later) is State.QUEUED
+        assert not put(store, new(key="k"))[0].existed
+
+    def test_promote_cancels_no_more_than_its_limit(self, store: Store) -> None:
+        _needs_expiry(store)
+        put(store, *(new(expires=SECOND) for _ in range(3)))
+        steps = [store.promote(2, NOW + MINUTE) for _ in range(2)]
+        assert [(step.expired, step.next_in) for step in steps] == [(2, 0), (1, None)]
+
+    def test_a_claim_reports_the_time_that_is_left_and_the_job_is_then_the_workers(self, store: Store) -> None:
+        _needs_expiry(store)
+        ids = [queued(store, expires=SECOND), queued(store, expires=5 * SECOND), queued(store)]
+        claimed = claim(store, join(store), now=NOW + 2 * SECOND)
+        assert [(job.expires_in, job.created_at) for job in claimed] == [(-SECOND, NOW), (3 * SECOND, NOW), (None, NOW)]
+        promoted = store.promote(10, NOW + MINUTE)
+        assert (promoted.expired, promoted.next_in) == (0, None)
+        assert {state(store, id) for id in ids} == {State.RUNNING}
+
+    @pytest.mark.parametrize("outcome", ["again", "snoozed", "released"])
+    def test_a_job_that_has_started_no_longer_expires(self, store: Store, outcome: str) -> None:
+        _needs_expiry(store)
+        worker = join(store)
+        finish(store, worker, running(store, worker, expires=SECOND), OUTCOMES[outcome], took=5)
+        assert store.promote(10, NOW + MINUTE).expired == 0
+        assert [job.expires_in for job in claim(store, worker, now=NOW + MINUTE)] == [None]
+
+    @pytest.mark.parametrize("how", ["released", "left", "lost"])
+    def test_a_job_that_comes_back_and_may_not_have_started_still_expires(self, store: Store, how: str) -> None:
+        _needs_expiry(store)
+        worker = join(store)
+        job = running(store, worker, expires=SECOND)
+        if how == "released":
+            finish(store, worker, job, Released("prefetched"))
+        elif how == "left":
+            store.leave(worker, NOW)
+        else:
+            store.lost(10, NOW + MINUTE)
+        assert store.promote(10, NOW + MINUTE).expired == 1
+
+    def test_an_expired_job_runs_when_it_is_retried_manually(self, store: Store) -> None:
+        _needs_expiry(store)
+        id = queued(store, expires=SECOND)
+        store.promote(10, NOW + MINUTE)
+        change(store, Transition.RETRY, id, NOW + MINUTE)
+        assert store.promote(10, NOW + 2 * MINUTE).expired == 0
+        assert (row(store, id).state, row(store, id).expires_at) == (State.QUEUED, None)
+
+    def test_declared_defaults_include_expires_and_outlive_the_first_use(self, store: Store) -> None:
+        _needs_expiry(store)
+        for expires in (MINUTE, None):
+            store.declare([TaskRow("t", "q", 1, 2, expires)])
+            queued(store, expires=SECOND)
+            assert store.declared("t") == TaskRow("t", "q", 1, 2, expires)
