@@ -24,6 +24,30 @@ def test_permissions_decide_who_can_see_and_retry_a_failed_task(interface: str, 
     assert output.startswith("SUCCESSFUL\n")
 
 
+TEST_CLIENT = """
+import django
+django.setup()
+from django.contrib.auth.models import User
+from django.core.management import call_command
+from django.test import Client
+from bakery.tasks import add
+
+call_command("migrate", verbosity=0)
+client = Client(headers={"host": "bakery.example.com", "origin": "http://bakery.example.com"})
+client.force_login(User.objects.create_superuser("admin"))
+result = add.enqueue(1, 2)
+response = client.post("/öps/rota/jobs/change", {"action": "cancel", "id": result.id})
+result.refresh()
+print(response.status_code, result.status)
+"""
+
+
+def test_an_action_works_through_djangos_test_client(tmp_path: Path) -> None:
+    output = python(tmp_path, "-c", TEST_CLIENT, DATABASES={"default": sqlite(tmp_path)}, **WITH_ADMIN)
+    assert output.startswith("303 FAILED\n")
+    assert "user 'admin'" in output
+
+
 WITHOUT_EXTRA = """
 import sys
 sys.modules.update(werkzeug=None, jinja2=None, a2wsgi=None)

@@ -97,6 +97,7 @@ def _environ(request: Any, page: str) -> dict[str, Any]:
     """Describe the request to a WSGI application that is mounted at the view's prefix. Works under ASGI too."""
     meta, body = request.META, request.body
     query = meta.get("QUERY_STRING", "")
+    errors = meta.get("wsgi.errors", sys.stderr)
     return {
         **{name: value for name, value in meta.items() if name.startswith("HTTP_") and name != "HTTP_TRANSFER_ENCODING"},
         **{name: str(meta.get(name, "")) for name in ("CONTENT_TYPE", "REMOTE_ADDR", "SERVER_NAME", "SERVER_PORT")},
@@ -106,7 +107,7 @@ def _environ(request: Any, page: str) -> dict[str, Any]:
         "QUERY_STRING": _latin1(query) if hasattr(request, "scope") else query,
         "CONTENT_LENGTH": str(len(body)),
         "wsgi.input": io.BytesIO(body),
-        "wsgi.errors": meta.get("wsgi.errors", sys.stderr),
+        "wsgi.errors": sys.stderr if isinstance(errors, io.BytesIO) else errors,  # the test client's stream rejects text
         "wsgi.url_scheme": request.scheme,
     }
 
