@@ -105,6 +105,14 @@ HOT_ON_POSTGRES: Mapping[str, Mapping[str, object]] = {
     "insert_strict": HOT["insert"],
     "insert_alike_strict": HOT["insert_alike"],
     "undo_insert": {"jobs": f'["{IDS[0]}"]'},
+    "hand_over": {
+        "worker": "w",
+        "partitions": '[["mail","",8,["t"]],["post","7",1,["u"]]]',
+        "names": ["mail", "post"],
+        "queues": ["q1", "q2"],
+        "limit": 8,
+        "now": None,
+    },
     "claim_after": {
         "worker": "w",
         "positions": _BEHIND,

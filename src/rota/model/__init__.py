@@ -20,7 +20,7 @@ from rota.model.admin import (
 from rota.model.histogram import Histogram
 from rota.model.history import Activity, Depth, HistoryRange, HistoryRow
 from rota.model.jobs import AttemptRow, Inserted, JobRow, NewJob, Progress, ScheduleRow, TaskRow
-from rota.model.limits import Adopted, FastClaim, LimitRow, LimitState, Permits, Tally
+from rota.model.limits import Adopted, FastClaim, Handover, LimitRow, LimitState, Permits, Reserved, Tally
 from rota.model.outcomes import SUCCEEDED, Again, Cancelled, Cooldown, Failed, Failure, Outcome, Released, Snoozed, Succeeded
 from rota.model.states import FINAL, TRANSITIONS, UNFINISHED, State, Transition
 from rota.model.workers import (
@@ -63,6 +63,7 @@ __all__ = [
     "FastClaim",
     "Filter",
     "FinishResult",
+    "Handover",
     "HeartbeatResult",
     "Histogram",
     "HistoryRange",
@@ -85,6 +86,7 @@ __all__ = [
     "RepairPhase",
     "RepairProgress",
     "Report",
+    "Reserved",
     "ScheduleRow",
     "Settled",
     "Snoozed",

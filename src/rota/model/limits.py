@@ -12,6 +12,26 @@ Permits = tuple[tuple[str, str], ...]
 """One permit in each of these limit partitions, by limit name and partition key."""
 
 
+class Handover(Struct, frozen=True):
+    """What a store must know to pass freed permits to held jobs by itself. See `ClaimRequest.handover`."""
+
+    names: tuple[str, ...]
+    """The names of all limits that the worker knows."""
+    limits: Mapping[str, tuple[int, tuple[str, ...]]]
+    """By name of a concurrency limit: its declared size, and the tasks that have no other limit."""
+
+
+class Reserved(Struct, frozen=True):
+    """Start times that were reserved under rate limits, by the store's clock."""
+
+    starts: Mapping[str, Micros]
+    """The start time by job id."""
+    now: Micros
+    """When they were reserved."""
+    intervals: Mapping[str, Micros]
+    """The interval of each rate limit by name, with overrides applied."""
+
+
 class FastClaim(Struct, frozen=True):
     """The terms of `ClaimRequest.ample`. Workers do not send it; custom stores may still import it."""
 

@@ -71,6 +71,8 @@ class Released(Struct, frozen=True):
     wait: Micros = 0
     looks: int = 0
     """How many times in a row, including this one, it was released because the worker did not know its task."""
+    keeps_position: bool = False
+    """Whether it keeps its due time, and so its position in the queue. `wait` must then be 0. A store may ignore this."""
 
 
 class Cancelled(Struct, frozen=True):

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from msgspec import Struct
 
 from rota._utils.clock import Micros
-from rota.model.limits import FastClaim, Permits
+from rota.model.limits import FastClaim, Handover, Permits, Reserved
 from rota.model.outcomes import Outcome
 from rota.model.states import State
 
@@ -26,6 +26,8 @@ class AdmissionResult(Struct, frozen=True):
     """Whether more jobs were waiting than one call examines."""
     next_in: Micros | None
     """The time until a held job can start, or `None` if that depends on a running job ending."""
+    starts: Reserved | None = None
+    """The start times of the claimed jobs under a rate, if `ClaimRequest.starts` asked for them."""
 
 
 class WorkerRow(Struct, frozen=True):
@@ -74,6 +76,16 @@ class ClaimRequest(Struct, frozen=True):
     """
     ample: FastClaim | None = None
     """Workers never set this. The built-in stores claim nothing if it is set."""
+    handover: Handover | None = None
+    """Claim only held jobs, which take the permits that this request's completions free. See `rota.rules.handover`.
+
+    Sent only on a channel whose `hands_over` is true.
+    """
+    starts: int = 0
+    """For `admit`: if positive, reserve start times for jobs under a rate, and claim such jobs beyond `slots` up to this total.
+
+    A store may ignore this. Its jobs then start when they are claimed.
+    """
 
 
 class Claimed(Struct, frozen=True, gc=False):
@@ -127,6 +139,8 @@ class FinishResult(Struct, frozen=True):
 
     counted: frozenset[str]
     claimed: list[Claimed]
+    places: Mapping[str, Permits] = {}
+    """The permits that the jobs of a handover took, by job id."""
 
 
 class Settled(Struct, frozen=True):

@@ -7,6 +7,7 @@ A claim calls `admit` once, holding a lock on the partitions involved, and write
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from operator import attrgetter
 from typing import assert_never
 
 from msgspec import Struct
@@ -17,6 +18,15 @@ from rota.rules.limit_sizes import Concurrency, Rate, Size
 
 MIN_POLL_INTERVAL: Micros = SECOND // 20
 """No rate limit makes an idle worker poll more often than this."""
+
+HORIZON: Micros = SECOND // 10
+"""How far ahead a claim reserves start times under a rate limit."""
+
+LEAD: Micros = HORIZON // 2
+"""How long before a rate's next free start time its held jobs are claimed, so that the round trips delay no start."""
+
+RETRY_HORIZON: Micros = SECOND
+"""How far ahead a job that missed its start time may reserve another."""
 
 _RESERVED_PERMITS = 100
 """Permits per partition (at most half of them) that prefetching leaves free. Enough for many workers to start jobs."""
@@ -34,7 +44,7 @@ class Usage(Struct, frozen=True):
     running: int = 0
     """The number of running jobs."""
     started_at: Micros | None = None
-    """When the last job started. The current interval is applied to it, so a change of rate takes effect immediately."""
+    """The last start, which may be a reserved one. The current interval is added to it, so a new rate applies immediately."""
     closed_until: Micros | None = None
     """The end of a cooldown that a job requested after hitting an external limit."""
 
@@ -47,9 +57,11 @@ class Candidate(Struct, frozen=True):
 
 
 class Admitted(Struct, frozen=True):
-    """The job starts now."""
+    """The job is claimed."""
 
     id: str
+    at: Micros | None = None
+    """Its reserved start time, if it has one."""
 
 
 class Held(Struct, frozen=True):
@@ -83,6 +95,11 @@ class Admission(Struct, frozen=True):
         return [decision.id for decision in self.decisions if isinstance(decision, Admitted)]
 
     @property
+    def starts(self) -> dict[str, Micros]:
+        """The reserved start times by job id."""
+        return {each.id: each.at for each in self.decisions if isinstance(each, Admitted) and each.at is not None}
+
+    @property
     def held(self) -> list[Held]:
         return [decision for decision in self.decisions if isinstance(decision, Held)]
 
@@ -94,6 +111,8 @@ def admit(
     now: Micros,
     slots: int,
     at_once: int | None = None,
+    starts: int = 0,
+    horizon: Micros = HORIZON,
 ) -> Admission:
     """Admit or hold each candidate in turn, until `slots` jobs are admitted.
 
@@ -105,31 +124,39 @@ def admit(
     limit by name; a limit that is missing no longer exists and holds no jobs. A job takes a permit in all its partitions or in
     none. A held job reserves nothing: jobs that need fewer partitions may overtake it, but jobs that need the same ones cannot.
 
+    If `starts` is positive, each job under a rate reserves the next free start time within `horizon`, and such jobs are
+    admitted beyond `slots`, up to a total of `starts`.
+
     Runs in time linear in the number of candidates and their partitions.
 
     >>> jobs = [Candidate(id, (Partition("partner"),)) for id in "abc"]
     >>> admission = admit(jobs, {"partner": Concurrency(2)}, {Partition("partner"): Usage(running=1)}, now=0, slots=8)
     >>> admission.admitted, [held.id for held in admission.held]
     (['a'], ['b', 'c'])
+    >>> admit(jobs, {"partner": Rate(10, 1_000_000)}, {}, now=0, slots=1, starts=8).starts
+    {'a': 0, 'b': 100000}
     """
     decisions: list[Decision] = []
     openings: set[Micros | None] = set()
     budgets: dict[Partition, _PartitionBudget] = {}
     partitions: tuple[Partition, ...] | None = None
     needed: list[_PartitionBudget] = []
+    rates: list[_PartitionBudget] = []
     prefetch_from = slots if at_once is None else at_once
+    until = now + horizon if starts else None
     taken = 0
     for candidate in candidates:
-        if taken >= slots:
-            break
         if candidate.instances is not partitions:  # most jobs need the same partitions as the previous one
             partitions = candidate.instances
             needed = [
-                budgets.get(partition)
-                or budgets.setdefault(partition, _PartitionBudget(partition, sizes[partition.limit], usage.get(partition), now))
-                for partition in partitions
-                if partition.limit in sizes
+                budgets.get(each)
+                or budgets.setdefault(each, _PartitionBudget(each, sizes[each.limit], usage.get(each), now, until))
+                for each in partitions
+                if each.limit in sizes
             ]
+            rates = sorted((budget for budget in needed if budget.interval), key=attrgetter("interval"))
+        if taken >= slots and (taken >= starts or not rates):
+            break
         full: _PartitionBudget | None = None
         no_prefetch = False
         for budget in needed:  # a plain loop, because this runs for every job
@@ -137,6 +164,10 @@ def admit(
                 full = budget
                 break
             no_prefetch |= budget.free_for_prefetch <= 0
+        start = rates[0].next_start if rates else None
+        if full is None and start is not None:
+            # Waiting for a slower rate would waste the fastest one's start times, which other jobs could use.
+            full = next((budget for budget in rates if budget.next_start > start), None)
         if full is not None:
             opening = opens_at(full.size, full.usage, now)
             decisions.append(Held(candidate.id, full.partition, opening))
@@ -145,44 +176,65 @@ def admit(
         if no_prefetch and taken >= prefetch_from:
             break
         taken += 1
-        decisions.append(Admitted(candidate.id))
+        decisions.append(Admitted(candidate.id, start))
         for budget in needed:
-            budget.take()
+            budget.take(now if start is None else start)
     after = {partition: budget.usage for partition, budget in budgets.items() if budget.admitted}
     openings |= {opens_at(sizes[partition.limit], used, now) for partition, used in after.items()}
     return Admission(tuple(decisions), after, min((at for at in openings if at is not None and at > now), default=None))
 
 
 class _PartitionBudget:
-    """The remaining capacity of a partition during one call of `admit`."""
+    """The remaining capacity of a partition during one call of `admit`, which may reserve start times up to `until`."""
 
-    def __init__(self, partition: Partition, size: Size, usage: Usage | None, now: Micros) -> None:
+    def __init__(self, partition: Partition, size: Size, usage: Usage | None, now: Micros, until: Micros | None) -> None:
         self.partition = partition
         self.size = size
         self.admitted = 0
         """The number of jobs admitted so far."""
         self._before = usage or _UNUSED
-        self._now = now
-        opens_now = opens_at(size, self._before, now) == now
+        self._last_start = now
+        opening = opens_at(size, self._before, now)
+        self.interval = 0
+        """The time between reserved starts, or 0 if the partition reserves none."""
+        self.next_start = now if opening is None else opening
+        self._until = now if until is None else until
         match size:
             case Concurrency(most):
-                self.free = most - self._before.running if opens_now else 0
+                self.free = most - self._before.running if opening == now else 0
                 self.free_for_prefetch = max_prefetched(most) - self._before.running
-            case Rate():  # never prefetched: a job must start when it is admitted
-                self.free = 1 if opens_now else 0
+            case Rate() if until is None:  # never prefetched: a job must start when it is admitted
+                self.free = 1 if opening == now else 0
                 self.free_for_prefetch = 0
+            case Rate():
+                self.interval = size.interval
+                self.free = self.free_for_prefetch = starts_until(size, self.next_start, self._until)
             case _:
                 assert_never(size)
 
     @property
     def usage(self) -> Usage:
         before = self._before
-        return Usage(before.running + self.admitted, self._now, before.closed_until) if self.admitted else before
+        return Usage(before.running + self.admitted, self._last_start, before.closed_until) if self.admitted else before
 
-    def take(self) -> None:
+    def take(self, start: Micros) -> None:
         self.admitted += 1
         self.free -= 1
         self.free_for_prefetch -= 1
+        if self.interval:
+            self._last_start, self.next_start = start, start + self.interval
+            if self.next_start > self._until:
+                self.free = 0
+
+
+def intervals(sizes: Mapping[str, Size]) -> dict[str, Micros]:
+    """Return the interval of each rate limit among these sizes."""
+    return {name: size.interval for name, size in sizes.items() if isinstance(size, Rate)}
+
+
+def starts_until(rate: Rate, first: Micros, until: Micros) -> int:
+    """Return how many starts fit between `first` and `until`, both included."""
+    return max(0, (until - first) // rate.interval + 1)
 
 
 def opens_at(size: Size, usage: Usage, now: Micros) -> Micros | None:

@@ -16,6 +16,9 @@ FOLDER = Path(str(files(rota.stores)))
 ONLY_SQLITE = {
     "candidates_one_queue",
     "claim_one_queue",
+    "claim_waiting",
+    "first_waiting",
+    "holding_partitions",
     "files",
     "large_args",
     "insert_one_no_returning",
@@ -27,6 +30,7 @@ ONLY_POSTGRES = {
     "begin",
     "idle_timeout",
     "claim_after",
+    "hand_over",
     "clock",
     "commit",
     "copy",

@@ -13,6 +13,8 @@ from rota.model import ClaimRequest, Completion, FinishResult, Tally
 class WorkerChannel(Protocol):
     """A worker's dedicated connection to the store, on which it sends requests and waits for notifications.
 
+    A channel that implements `ClaimRequest.handover` has the attribute `hands_over = True`.
+
     One thread owns the channel. After the connection is lost, every operation raises `StoreUnavailable` and the worker needs a
     new channel. A request without a reply may or may not have taken effect.
     """

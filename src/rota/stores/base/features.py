@@ -11,6 +11,8 @@ class Feature(Enum):
 
     LIMITS = ("admit", "adopt")
     """Enforcing concurrency and rate limits."""
+    RESERVED_STARTS = ("reserve_starts",)
+    """Reserving start times under rate limits, so that round trips delay no start."""
     LIMIT_STATUS = ("rooms",)
     """Listing limit partitions with their running and held jobs."""
     TRANSACTIONAL_ENQUEUE = ("dialect",)

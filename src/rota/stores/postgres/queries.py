@@ -20,8 +20,8 @@ _UUID = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12
 
 _TYPES = {
     **dict.fromkeys(("ends", "held", "jobs", "reports", "positions"), "jsonb"),
-    **dict.fromkeys(("cooldowns", "counts", "partitions", "permit_ids", "permits"), "jsonb"),
-    **dict.fromkeys(("adopted", "asleep", "durable", "absolute", "among_live", "among_finished", "key_waiting"), "boolean"),
+    **dict.fromkeys(("cooldowns", "partitions", "permit_ids", "permits"), "jsonb"),
+    **dict.fromkeys(("adopted", "asleep", "durable", "among_live", "among_finished", "key_waiting"), "boolean"),
     **dict.fromkeys(("age", "delay", "lease", "limit", "many", "pid", "run_at", "span", "until", "now", "wait"), "bigint"),
     **dict.fromkeys(("settled_at", "next_at", "read_next_at", "keep_until", "last_at", "missed"), "bigint"),
     **dict.fromkeys(("priority", "max_attempts", "concurrency", "excuse", "needs", "number", "supports"), "integer"),

@@ -279,7 +279,7 @@ returning id
 -- name: put_back
 -- Requeue or schedule jobs and record the attempt, if their claim is current. A job whose cancellation was requested is
 -- cancelled instead. The rows are locked first, so that all parts of the query agree about a concurrent cancellation.
--- [claim, took, wait, reason, outcome, type, message, trace, excuse, looks] by id.
+-- [claim, took, wait, reason, outcome, type, message, trace, excuse, looks] by id. A job without a wait keeps its due time.
 with owned as materialized (
     select id, claim, excused, cancelling, :ends -> (id::text) as entry
     from rota_jobs
@@ -288,7 +288,7 @@ with owned as materialized (
 ), requeued as (
     update rota_jobs
     set state = case when ((:ends -> (id::text)) ->> 2)::bigint > 0 then 'scheduled' else 'queued' end,
-        due = :now + ((:ends -> (id::text)) ->> 2)::bigint,
+        due = coalesce(:now + ((:ends -> (id::text)) ->> 2)::bigint, due),
         reason = (:ends -> (id::text)) ->> 3,
         excused = excused + ((:ends -> (id::text)) ->> 8)::integer,
         looks = ((:ends -> (id::text)) ->> 9)::integer,

@@ -7,11 +7,11 @@ from collections.abc import Sequence
 from time import monotonic
 
 import redis
-from msgspec import Struct
+from msgspec import Struct, msgpack
 
 from rota._utils.clock import Micros
 from rota._utils.wakeup import Wakeup
-from rota.model import Claimed, ClaimRequest, Completion, FinishResult, Released
+from rota.model import Claimed, ClaimRequest, Completion, FinishResult, Permits, Released
 from rota.stores.redis import records
 from rota.stores.redis.client import Client
 from rota.stores.redis.script_loader import command, load_command, script
@@ -31,6 +31,17 @@ class PendingRequest(Struct, frozen=True):
     """`None` for a claim that was not sent because a job had already been delivered."""
 
 
+class FinishReply(Struct, array_like=True, frozen=True):
+    """The reply of `scripts/finish_and_claim.lua`."""
+
+    stale: list[str]
+    claimed: list[records.JobReply]
+    partitions: list[tuple[str, str]] = []
+
+
+_decode_reply = msgpack.Decoder(FinishReply).decode
+
+
 class RedisChannel:
     """A `WorkerChannel` for Redis. Notifications need a second connection, since a subscribed one cannot run commands.
 
@@ -40,6 +51,7 @@ class RedisChannel:
 
     ahead = 2
     ample = False
+    hands_over = True
 
     def __init__(self, client: Client) -> None:
         self._client = client
@@ -95,8 +107,8 @@ class RedisChannel:
                 reply = self._requests.read()
             except redis.exceptions.NoScriptError:  # the server's script cache was flushed
                 reply = self._resend(request)
-        counted, claimed = finish_result(request.ends, reply)
-        return FinishResult(counted, [*self._take_delivered(request.worker), *claimed])
+        counted, claimed, permits = finish_result(request.ends, reply)
+        return FinishResult(counted, [*self._take_delivered(request.worker), *claimed], permits)
 
     def wait(self, timeout: float, bell: Wakeup, when_rung: ClaimRequest | None = None) -> bool:
         with self._client.connections.errors:
@@ -180,12 +192,15 @@ def finish_arguments(worker: str, ends: Sequence[Completion], ask: ClaimRequest 
     cooldowns = [(*partition, end.closes_for) for end in ends for partition in end.closes]
     if ask is None or ask.limit <= 0 or not ask.queues or ask.ample is not None:
         return worker, *records.encode_completions(ends), (), 0, cooldowns
-    return worker, *records.encode_completions(ends), list(dict.fromkeys(ask.queues)), ask.limit, cooldowns
+    handover = () if ask.handover is None else ((ask.handover.names, ask.handover.limits),)
+    return worker, *records.encode_completions(ends), list(dict.fromkeys(ask.queues)), ask.limit, cooldowns, *handover
 
 
-def finish_result(ends: Sequence[Completion], reply: object) -> tuple[frozenset[str], list[Claimed]]:
-    """Decode the reply of `finish_and_claim.lua` into the ids of accepted completions and the claimed jobs."""
+def finish_result(ends: Sequence[Completion], reply: object) -> tuple[frozenset[str], list[Claimed], dict[str, Permits]]:
+    """Decode the reply of `finish_and_claim.lua` into the fields of a `FinishResult`."""
     assert isinstance(reply, bytes)
-    stale, claimed = records.finish_reply(reply)
+    found = _decode_reply(reply)
     counted = frozenset(end.id for end in ends)
-    return counted.difference(stale) if stale else counted, claimed
+    claimed = [records.claimed(each) for each in found.claimed]
+    permits: dict[str, Permits] = {job.id: (partition,) for job, partition in zip(claimed, found.partitions, strict=False)}
+    return counted.difference(map(records.canonical_id, found.stale)) if found.stale else counted, claimed, permits

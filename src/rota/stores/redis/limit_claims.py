@@ -11,14 +11,15 @@ rechecked, since other jobs may be held behind it.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from msgspec import Struct, msgpack
 
 from rota._utils.clock import Micros
-from rota.model import AdmissionResult, Claimed, ClaimRequest, Permits
+from rota.model import AdmissionResult, Claimed, ClaimRequest, Permits, Reserved
+from rota.rules.admission import RETRY_HORIZON, intervals
 from rota.rules.limit_partitions import Partition
 from rota.rules.limit_sizes import Concurrency, Size, read_size
 from rota.stores.base import Limits
@@ -56,7 +57,10 @@ class Admission(Struct, array_like=True, frozen=True):
     diverted: list[tuple[str, str]]
     """[name, key] of partitions with capacity whose requeued jobs were not admitted to them."""
     next_in: Micros | None
-    """The time until a partition has capacity; 0 if one of the diverted partitions needs a recheck."""
+    """The time until a partition has capacity; 0 if one needs a recheck now."""
+    starts: list[Micros | bool]
+    """The reserved start time of each claimed job, or `False`."""
+    now: Micros
 
 
 class LimitSnapshot(NamedTuple):
@@ -79,10 +83,13 @@ class Bounds(NamedTuple):
     """How many of those may be jobs with limits."""
     at_once: int
     """How many of the jobs with limits can start immediately."""
+    starts: int
+    """How many jobs it may take if they reserve start times."""
 
 
 _candidates = msgpack.Decoder(tuple[list[str] | None, Candidates | None] | None).decode
 _decided = msgpack.Decoder(Admission | bool | None).decode
+_reserved = msgpack.Decoder(tuple[list[str] | None, list[Micros | bool], Micros]).decode
 
 
 class Admitter:
@@ -97,12 +104,26 @@ class Admitter:
         """`Store.admit`. An error can follow a script that claimed jobs; the worker reconciles, as after any error."""
         claims = _ClaimProgress()
         for _ in range(MAX_STEPS):
-            overrides = self._overrides
-            sizes = limits.sizes({name: read_size(text) for name, text in overrides.items()})
-            snapshot = LimitSnapshot(overrides, sizes, {name: _encode_size(size) for name, size in sizes.items()})
-            if not self._step(request, limits, snapshot, claims, now):
-                break
+            if not self._step(request, limits, self._snapshot(limits), claims, now) or claims.starts is not None:
+                break  # after a reservation, another step would make those jobs late
         return claims.result()
+
+    def reserve_starts(self, jobs: Mapping[str, Sequence[Partition]], limits: Limits, now: Micros | None) -> Reserved:
+        """`ReservationStore.reserve_starts`."""
+        needs = [[(partition.limit, partition.key) for partition in needed] for needed in jobs.values()]
+        while True:
+            snapshot = self._snapshot(limits)
+            reply = self._client.run("reserve_starts", needs, snapshot.encoded, snapshot.overrides, RETRY_HORIZON, now=now)
+            present, times, reserved_at = _reserved(reply)
+            if present is None:
+                starts = {id: at for id, at in zip(jobs, times, strict=True) if at is not False}
+                return Reserved(starts, reserved_at, intervals(snapshot.sizes))
+            self._overrides = pairs_to_dict(present)
+
+    def _snapshot(self, limits: Limits) -> LimitSnapshot:
+        overrides = self._overrides
+        sizes = limits.sizes({name: read_size(text) for name, text in overrides.items()})
+        return LimitSnapshot(overrides, sizes, {name: _encode_size(size) for name, size in sizes.items()})
 
     def _step(
         self, request: ClaimRequest, limits: Limits, snapshot: LimitSnapshot, claims: _ClaimProgress, now: Micros | None
@@ -134,7 +155,7 @@ class Admitter:
         if found.next_in == 0:  # partitions are still due for a recheck
             claims.next_in = 0
         admitted = len(decided.claimed)
-        full = admitted == bounds.left or (claims.limited and admitted == bounds.slots)
+        full = admitted >= bounds.left or (claims.limited and admitted >= bounds.slots)
         if (full or decided.examined < decided.still_queued or len(found.jobs) < batch) and not (
             decided.diverted and claims.may_recheck
         ):
@@ -156,6 +177,7 @@ class Admitter:
             MAX_RECHECKS - claims.rechecks,
             min(request.slots, request.limit),
             boosts,
+            request.starts,
         )
         return _candidates(self._client.run("candidates", *arguments, now=now))
 
@@ -173,7 +195,7 @@ class Admitter:
         partitions = [[(partition.limit, partition.key) for partition in needed] for needed in numbers]
         known = (snapshot.encoded, snapshot.overrides, list(snapshot.sizes))
         arguments = (request.worker, list(needs), kinds, partitions, *known, bounds.slots, bounds.at_once, bounds.left)
-        decided: Admission | bool | None = _decided(self._client.run("admit", *arguments, now=now))
+        decided: Admission | bool | None = _decided(self._client.run("admit", *arguments, bounds.starts, now=now))
         return decided
 
 
@@ -196,6 +218,7 @@ class _ClaimProgress:
     """Partitions that should requeue more jobs than they have capacity for, with the factor."""
     more: bool = True
     next_in: Micros | None = None
+    starts: Reserved | None = None
 
     @property
     def may_recheck(self) -> bool:
@@ -204,11 +227,15 @@ class _ClaimProgress:
     def bounds(self, request: ClaimRequest) -> Bounds:
         so_far = len(self.jobs)
         slots = max(0, min(request.slots, request.limit) - so_far)
-        return Bounds(request.limit - so_far, slots, slots if request.at_once is None else max(0, request.at_once - so_far))
+        at_once = slots if request.at_once is None else max(0, request.at_once - so_far)
+        return Bounds(
+            request.limit - so_far, slots, at_once, max(1, request.starts - so_far) if request.starts and slots else 0
+        )
 
     def batch(self, bounds: Bounds) -> int:
         """Return how many candidates to fetch: one per slot, or more once limits are involved or if only prefetch is left."""
-        return min(CANDIDATE_BATCH if self.limited and bounds.slots else bounds.slots or bounds.left, MAX_PER_SCRIPT)
+        first = max(bounds.slots, min(bounds.starts, CANDIDATE_BATCH)) or bounds.left
+        return min(CANDIDATE_BATCH if self.limited and bounds.slots else first, MAX_PER_SCRIPT)
 
     def add(
         self, decided: Admission, needs: Mapping[str, tuple[Partition, ...]], sizes: Mapping[str, Size], bounds: Bounds
@@ -222,6 +249,9 @@ class _ClaimProgress:
             ):
                 self.permits[job.id] = permits
             self.limited |= bool(needed)
+        times = zip(decided.claimed, decided.starts, strict=True)
+        if starts := {records.canonical_id(reply.id): at for reply, at in times if at is not False}:
+            self.starts = Reserved(starts, decided.now, intervals(sizes))
         self.held += decided.held
         self.limited |= decided.held > 0
         self.reserved |= decided.examined < decided.still_queued and len(decided.claimed) < bounds.slots
@@ -239,7 +269,7 @@ class _ClaimProgress:
     def result(self) -> AdmissionResult:
         # A recheck between steps may have admitted jobs of higher priority.
         jobs = sorted(self.jobs, key=lambda job: (-job.priority, job.due, job.id))
-        return AdmissionResult(jobs, self.permits, self.held, self.reserved, self.more, self.next_in)
+        return AdmissionResult(jobs, self.permits, self.held, self.reserved, self.more, self.next_in, self.starts)
 
 
 def _encode_size(size: Size) -> tuple[int | None, Micros | None]:

@@ -90,7 +90,6 @@ Attempt = tuple[int, int, str | None, Micros, str, Micros, str | None, str | Non
 
 _ARGS, _CONTEXT, _RESULT, _REASON, _PROGRESS = "6", "19", "20", "21", "22"
 """The numbers of the fields whose text may be stored out of line."""
-_finish_reply = msgpack.Decoder(tuple[list[str], list[JobReply]]).decode
 _job_reply = msgpack.Decoder(JobReply).decode
 _jobs = msgpack.Decoder(list[JobReply]).decode
 _Worker = tuple[str, str, int, list[str] | None, list[str], int, Micros, str, Micros, str | None]
@@ -204,9 +203,9 @@ def _encode_completion(end: Completion) -> tuple[object, ...]:
             return (*head, "again", end.took, True, wait, 0, 0, storable(failure.reason), None, *_failure_fields(failure))
         case Snoozed(wait):
             return (*head, "snoozed", end.took, True, wait, 1, 0)
-        case Released(reason, wait, looks):
+        case Released(reason, wait, looks, keeps_position):
             text = storable(reason)
-            return (*head, "released", end.took, True, wait, 1, looks, text, None, None, text)
+            return (*head, "released", end.took, True, None if keeps_position else wait, 1, looks, text, None, None, text)
         case never:
             assert_never(never)
 
@@ -239,12 +238,6 @@ def storable(text: str) -> str:
 
 def _failure_fields(failure: Failure) -> tuple[str, str, str]:
     return storable(failure.type), storable(failure.message), storable(failure.trace)
-
-
-def finish_reply(reply: bytes) -> tuple[list[str], list[Claimed]]:
-    """Return the ids of stale completions and the claimed jobs."""
-    stale, replies = _finish_reply(reply)
-    return [canonical_id(id) for id in stale], [claimed(each) for each in replies]
 
 
 def pubsub_message(reply: object) -> tuple[bytes, bytes, object]:

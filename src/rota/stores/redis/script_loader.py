@@ -13,7 +13,7 @@ _FOLDER = Path(__file__).with_name("scripts")
 
 _PRELUDE = (
     *("base", "write_buffer", "waitlists", "counters", "partitions", "finalize", "jobs"),
-    *("claims", "workers", "gates", "new_jobs", "expiry", "limits", "search", "repair", "schedules", "history"),
+    *("claims", "workers", "gates", "new_jobs", "expiry", "limits", "handover", "search", "repair", "schedules", "history"),
 )
 """The prelude files in dependency order."""
 

@@ -35,6 +35,7 @@ from rota.model import (
     Reaped,
     RepairProgress,
     Report,
+    Reserved,
     ScheduleRow,
     Settled,
     State,
@@ -46,6 +47,7 @@ from rota.model import (
     Unfinished,
     WorkerRow,
 )
+from rota.rules.limit_partitions import Partition
 from rota.rules.limit_sizes import Size
 from rota.stores.base import Limits
 from rota.stores.base.dialect import Dialect
@@ -217,6 +219,10 @@ class RedisStore(RedisReads, RedisHistory):
         client = self._ready()
         self._admitter = self._admitter or Admitter(client)
         return self._admitter.admit(ask, limits, now)
+
+    def reserve_starts(self, jobs: Mapping[str, Sequence[Partition]], limits: Limits, now: Micros | None = None) -> Reserved:
+        self._admitter = self._admitter or Admitter(self._ready())
+        return self._admitter.reserve_starts(jobs, limits, now)
 
     def adopt(self, jobs: Sequence[Adopted], now: Micros | None = None) -> None:
         limit_state.backfill_permits(self._ready(), jobs, now)

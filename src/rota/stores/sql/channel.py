@@ -7,10 +7,11 @@ from collections.abc import Sequence
 
 from rota._utils.clock import Micros
 from rota._utils.wakeup import Wakeup
-from rota.model import Claimed, ClaimRequest, Completion, FinishResult, Tally
+from rota.model import Claimed, ClaimRequest, Completion, FinishResult, Permits, Tally
 from rota.stores.base.dialect import Call, Row
 from rota.stores.sql import rows
 from rota.stores.sql.database import Database
+from rota.stores.sql.limits.handover import handover_calls
 
 _CLAIMS = frozenset({"claim", "claim_after"})
 
@@ -19,6 +20,7 @@ class SqlChannel:
     """A `WorkerChannel` over a database `Connection`."""
 
     ample = False
+    hands_over = True
 
     def __init__(self, database: Database) -> None:
         self._database = database
@@ -83,7 +85,11 @@ def round_trip_calls(
     To avoid deadlocks, every transaction locks the worker first and then the partitions, in sorted order.
     """
     calls = rows.locked_completion_calls(worker, completions, now)
-    calls += rows.release_permits_calls(completions, now)
+    if request is not None and request.handover is not None:
+        calls = [("worker_exists", {"worker": worker}), *calls, *handover_calls(completions, request, request.handover, now)]
+        request = None
+    else:
+        calls += rows.release_permits_calls(completions, now)
     if any(query == "put_back" for query, _ in calls):
         calls.append(("notify", {}))
     if request is not None and request.limit > 0 and request.queues and request.ample is None:
@@ -99,9 +105,13 @@ def finish_result(calls: Sequence[Call], results: Sequence[list[Row]]) -> Finish
     """Build the result of a round trip from the rows of its queries."""
     counted: list[str] = []
     claimed: list[Claimed] = []
+    permits: dict[str, Permits] = {}
     for (query, _), result in zip(calls, results, strict=True):
         if query in _CLAIMS:
             claimed = rows.claimed(result)
+        elif query == "hand_over":
+            claimed = rows.claimed(row[:-2] for row in result)
+            permits = {row[0]: ((row[-2], row[-1]),) for row in result}
         elif query in rows.COMPLETION_QUERIES:
             counted += [row[0] for row in result]
-    return FinishResult(frozenset(counted), claimed)
+    return FinishResult(frozenset(counted), claimed, permits)

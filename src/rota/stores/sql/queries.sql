@@ -2,8 +2,8 @@
 --
 -- `:name` is a parameter. `:now` is the store's clock, or the time given instead. `in :names` tests against a list that is
 -- passed as one parameter. An unfinished job is a row of rota_jobs, and is running if it has a worker. A finished job is a row
--- of rota_history. rota_rooms has the limit partitions, rota_places their permits, and rota_tallies (Postgres only) the permit
--- counts of fast-path claims. A partition is rechecked for held jobs that can be released at its `look_at`.
+-- of rota_history. rota_rooms has the limit partitions, rota_places their permits, and rota_tallies (Postgres only) the permits
+-- that workers of earlier releases count. A partition is rechecked for held jobs that can be released at its `look_at`.
 --
 -- Queries that run on the caller's connection are passed by name to the public `Dialect` protocol, so their names and
 -- parameters must not change: see insert.py and transactional.py, and `find`.
@@ -128,7 +128,7 @@ select id, claim from rota_jobs where id in :ids and worker = :worker
 -- name: record_attempts
 -- Record the outcome of these jobs' current attempts.
 insert into rota_attempts (job, claim, attempt, worker, ended_at, outcome, took, error_type, error_message, error_trace)
-select id, claim, claim - excused, worker, :now, :outcome, :now - claimed_at, :type, :message, ''
+select id, claim, claim - excused, worker, :now, :outcome, case when claimed_at > :now then 0 else :now - claimed_at end, :type, :message, ''
 from rota_jobs
 where id in :ids
 

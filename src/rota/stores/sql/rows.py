@@ -149,9 +149,21 @@ def completion_calls(worker: str, completions: Sequence[Completion], now: Micros
                 )
             case Snoozed(wait):
                 requeue[completion.id] = (completion.claim, completion.took, wait, None, "snoozed", None, None, None, 1, 0)
-            case Released(reason, wait, looks):
+            case Released(reason, delay, looks, keeps_position):
+                due_in = None if keeps_position else delay
                 text = _storable(reason)
-                requeue[completion.id] = (completion.claim, completion.took, wait, text, "released", None, text, None, 1, looks)
+                requeue[completion.id] = (
+                    completion.claim,
+                    completion.took,
+                    due_in,
+                    text,
+                    "released",
+                    None,
+                    text,
+                    None,
+                    1,
+                    looks,
+                )
             case never:
                 assert_never(never)
     written = (("succeed", succeed), ("fail", fail), ("drop", drop), ("put_back", requeue))

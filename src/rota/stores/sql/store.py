@@ -35,6 +35,7 @@ from rota.model import (
     Promoted,
     Reaped,
     Report,
+    Reserved,
     ScheduleRow,
     Settled,
     State,
@@ -46,6 +47,7 @@ from rota.model import (
     Unfinished,
     WorkerRow,
 )
+from rota.rules.limit_partitions import Partition
 from rota.rules.limit_sizes import Size, read_size
 from rota.stores.base import Limits
 from rota.stores.base.dialect import Call, Dialect
@@ -56,7 +58,7 @@ from rota.stores.sql.channel import SqlChannel, finish_result, round_trip_calls
 from rota.stores.sql.database import Database, run_steps
 from rota.stores.sql.gate import require_steps
 from rota.stores.sql.history import SqlHistory
-from rota.stores.sql.limits.admit import admit_jobs
+from rota.stores.sql.limits.admit import admit_jobs, reserve_starts
 from rota.stores.sql.reads import SqlReads
 
 _PARTITIONS_PER_JOB = 20
@@ -188,6 +190,9 @@ class SqlStore(SqlReads, SqlHistory):
 
     def admit(self, ask: ClaimRequest, limits: Limits, now: Micros | None = None) -> AdmissionResult:
         return admit_jobs(self._database, ask, limits, now)
+
+    def reserve_starts(self, jobs: Mapping[str, Sequence[Partition]], limits: Limits, now: Micros | None = None) -> Reserved:
+        return reserve_starts(self._database, jobs, limits, now)
 
     def adopt(self, jobs: Sequence[Adopted], now: Micros | None = None) -> None:
         self._database.transaction(lambda run: transitions.adopt(run, jobs, now))

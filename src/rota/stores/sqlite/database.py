@@ -22,6 +22,7 @@ from rota.stores.sqlite import filesystem, transfer_lock
 from rota.stores.sqlite.channel import CommitWatch, DirectChannel, MemoryWatch
 from rota.stores.sqlite.dialect import SqliteDialect
 from rota.stores.sqlite.engine import Engine, FileEngine
+from rota.stores.sqlite.handover import run_handover
 from rota.stores.sqlite.memory import MemoryEngine
 from rota.stores.sqlite.queries import Cursor
 
@@ -216,6 +217,8 @@ _SINGLE_QUEUE = {"claim": "claim_one_queue", "candidates": "candidates_one_queue
 
 
 def _run(cursor: Cursor, query: str, params: Params) -> list[Row]:
+    if query == "hand_over":
+        return run_handover(cursor.run, params)
     return _first_queued(cursor, query, params) if query in _SINGLE_QUEUE else cursor.run(query, params)
 
 

@@ -215,7 +215,7 @@ where rowid in (
 -- name: put_back
 -- Requeue or schedule jobs and record the attempt, if their claim is current. A job whose cancellation was requested is
 -- cancelled instead.
--- [claim, took, wait, reason, outcome, type, message, trace, excuse, looks] by id.
+-- [claim, took, wait, reason, outcome, type, message, trace, excuse, looks] by id. A job without a wait keeps its due time.
 select json_group_array(json_array(j.id)) as packed
 from json_each(:ends) as e cross join rota_jobs as j
 where j.id = e.key and j.worker = :worker and j.claim = json_extract(e.value, '$[0]');
@@ -238,7 +238,8 @@ where rowid in (
     where j.id = e.key and j.worker = :worker and j.claim = json_extract(e.value, '$[0]') and j.cancelling
 );
 update rota_jobs
-set state = case when requeued.wait > 0 then 'scheduled' else 'queued' end, due = :now + requeued.wait, reason = requeued.reason,
+set state = case when requeued.wait > 0 then 'scheduled' else 'queued' end,
+    due = coalesce(:now + requeued.wait, due), reason = requeued.reason,
     excused = excused + requeued.excuse, looks = requeued.looks, worker = null, claimed_at = null,
     expires_at = case when requeued.unstarted then expires_at end
 from (

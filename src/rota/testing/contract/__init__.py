@@ -34,6 +34,7 @@ from rota.testing.contract.inserts import Inserting
 from rota.testing.contract.leases import Leases
 from rota.testing.contract.lifetime import Lifetime
 from rota.testing.contract.limit_claims import LimitClaims
+from rota.testing.contract.limit_handover import Handovers, ReservedStarts
 from rota.testing.contract.limit_permits import LimitPermits
 from rota.testing.contract.limit_races import LimitRaces
 from rota.testing.contract.limit_sizes import LimitSizes
@@ -87,6 +88,8 @@ class StoreContract(
     HeldJobs,
     LimitSizes,
     LimitClaims,
+    Handovers,
+    ReservedStarts,
     Wakeups,
     Channels,
     Races,

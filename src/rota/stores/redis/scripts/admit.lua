@@ -1,5 +1,5 @@
 -- Claim the candidates that may start, and hold those that meet a full partition: [now, worker, ids, kinds, needs, sizes,
--- overrides, names, slots, immediate, limit].
+-- overrides, names, slots, immediate, limit, starts].
 --
 -- The ids are in claim order, as `candidates` returned them; a job that has changed state since is skipped. For each job,
 -- `kinds` has an index into `needs`, or 0 for no limits. An entry of `needs` lists partitions as [name, key]. `names`, `sizes`
@@ -7,11 +7,10 @@
 --
 -- Returns nil if the worker is not registered, and false, with no changes, if the overrides differ. Otherwise returns the
 -- claimed jobs; the numbers of jobs held, examined and still queued; the partitions [name, key] with capacity whose requeued
--- jobs were not admitted to them; and the time until a partition has capacity, or 0 if one of those needs a recheck now.
+-- jobs were not admitted to them; and the time until a partition has capacity, or 0 if one needs a recheck now; the
+-- reserved start time of each claimed job, or false; and the time.
 
-local worker, ids, kinds, needs, sizes, overrides, names, slots, immediate, limit = unpack(input, 2, 11)
-
-local KEEP = 3600000000 -- a rate's last start is kept this long beyond its interval, in case the rate is lowered
+local worker, ids, kinds, needs, sizes, overrides, names, slots, immediate, limit, starts = unpack(input, 2, 12)
 
 if call('HEXISTS', WORKERS, worker) == 0 then return done(pack(nil)) end
 if changed_overrides(overrides) then return done(pack(false)) end
@@ -29,6 +28,10 @@ local function get_partition(permit)
       if capacity then
         status.left = open and capacity - status.running or 0
         status.prefetch_left = prefetch_capacity(capacity) - status.running
+      elseif starts > 0 then
+        status.next_start = available_at(status.size, status, status.running, status.started)
+        status.left = starts_until(status.size[2], status.next_start, now + HORIZON)
+        status.prefetch_left = status.left
       else
         status.left, status.prefetch_left = open and 1 or 0, 0
       end
@@ -40,16 +43,18 @@ end
 
 -- Return the partitions that jobs of one kind need, and their claim template.
 local function kind_of(needed)
-  local kind, permits = {partitions = {}}, {}
+  local kind, permits = {partitions = {}, rates = {}}, {}
   for _, permit in ipairs(needed) do
-    kind.partitions[#kind.partitions + 1] = get_partition(permit)
+    local status = get_partition(permit)
+    kind.partitions[#kind.partitions + 1] = status
+    if status.next_start then kind.rates[#kind.rates + 1] = status end
     if sizes[permit[1]][1] then permits[#permits + 1] = permit end
   end
   kind.template = claim_template(worker, permits)
   return kind
 end
 
-local none = {partitions = {}, template = claim_template(worker)}
+local none = {partitions = {}, rates = {}, template = claim_template(worker)}
 local kind_cache = {}
 local function kind(number)
   if number == 0 then return none end
@@ -78,8 +83,10 @@ end
 
 local admitted, held, scanned_count = {}, {}, 0
 for _, candidate in ipairs(candidates) do
-  if #admitted >= slots then break end
+  local rates = candidate.kind.rates
+  if #admitted >= slots and (#admitted >= starts or #rates == 0) then break end
   local full, no_prefetch = first_full(candidate.kind.partitions)
+  if not full and #rates > 0 then candidate.start, full = common_start(rates) end
   if full then
     candidate.by = full
     held[#held + 1] = candidate
@@ -89,6 +96,10 @@ for _, candidate in ipairs(candidates) do
     admitted[#admitted + 1] = candidate
     for _, status in ipairs(candidate.kind.partitions) do
       status.admitted, status.left, status.prefetch_left = status.admitted + 1, status.left - 1, status.prefetch_left - 1
+    end
+    for _, status in ipairs(rates) do
+      status.reserved, status.next_start = candidate.start, candidate.start + status.size[2]
+      if status.next_start > now + HORIZON then status.left = 0 end
     end
   end
   scanned_count = scanned_count + 1
@@ -117,12 +128,12 @@ local function claim()
     waitlist_remove('queued', job[QUEUE], job[PRIORITY], id)
     local template, packed = candidate.kind.template, job_cache[id]
     local head, claims = plain_header(packed)
-    if head then
+    if head and not candidate.start then
       claimed[number] = claim_plain(running_key(worker), id, packed, claims, template)
       moved[head] = (moved[head] or 0) + 1
       if template.permits then template.total = template.total + 1 end
     else
-      claimed[number] = claim_job(worker, id, job, template)
+      claimed[number] = claim_job(worker, id, job, template, candidate.start)
     end
   end
   count_plain(moved, 'queued', 'running')
@@ -150,11 +161,16 @@ local function update_partitions()
   for name, status in pairs(partitions) do
     local started = status.started
     if status.admitted > 0 and not status.size[1] then
-      started = now
-      retain_partition(name, now + status.size[2] + KEEP, 'started', now, 'keep', now + status.size[2] + KEEP)
+      started = status.reserved or now
+      record_start(name, status.size[2], started)
     end
     local available, recheck_at =
       available_at(status.size, status, status.running + status.admitted, started), status.recheck_at
+    if status.next_start and available - LEAD > now then
+      available = available - LEAD
+    elseif status.reserved and not status.holding then -- more start times are free
+      available, recheck_at, recheck_now = now, recheck_at and now, recheck_now or recheck_at ~= nil
+    end
     if diverted[name] and available == now then
       recheck_at, recheck_now = now, true
     elseif status.holding then
@@ -176,5 +192,7 @@ update_partitions()
 local diverted_list = {}
 for _, held_by in pairs(diverted) do diverted_list[#diverted_list + 1] = held_by end
 should_notify = scanned_count < #candidates or #diverted_list > 0 -- another worker may claim the remaining or requeued jobs
-return done(array(6) .. list(claimed)
-  .. pack(#held, scanned_count, #candidates, diverted_list, recheck_now and 0 or until_available(names)))
+local times = {}
+for number, candidate in ipairs(admitted) do times[number] = candidate.start or false end
+return done(array(8) .. list(claimed)
+  .. pack(#held, scanned_count, #candidates, diverted_list, recheck_now and 0 or until_available(names), times, now))

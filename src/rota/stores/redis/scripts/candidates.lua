@@ -1,17 +1,17 @@
 -- Requeue held jobs that may be able to start, and return the first queued jobs: [now, worker, queues, limit, names, sizes,
--- overrides, max_passes, slots, boosts].
+-- overrides, max_passes, slots, boosts, starts].
 --
 -- `names` lists the limits that the worker knows. `sizes` maps each to its concurrency or its interval between starts, with
 -- `overrides` (text by name) applied. At most `max_passes` recheck passes run. Other workers are notified if more jobs are
 -- requeued than `slots`. `boosts` has [name, key, factor] for partitions that should requeue more jobs than they have capacity
--- for.
+-- for. `starts` is the most start times to reserve.
 --
 -- Returns nil if the worker is not registered, and the current overrides, with no changes, if they differ. Otherwise returns
 -- nil and: the number of passes; whether jobs of other queues were requeued; 0 if partitions are still due, or else, if there
 -- are no jobs, the time until a partition has capacity; whether the due partitions must be rechecked before jobs are returned;
 -- and the jobs as [id, task, args].
 
-local worker, queues, limit, names, sizes, overrides, max_passes, slots, boosts = unpack(input, 2, 10)
+local worker, queues, limit, names, sizes, overrides, max_passes, slots, boosts, starts = unpack(input, 2, 11)
 
 local MAX_PARTITIONS, MAX_PER_QUEUE, MAX_REQUEUED = 100, 200, 1000 -- per pass; per partition and queue; per call
 
@@ -77,10 +77,15 @@ local function recheck(partition)
   if status.held == 0 then mark_damaged() end -- a partition with no held jobs is never due
   local size = sizes[status.name]
   local available, recheck_at = available_at(size, status, status.running, status.started), now + RECHECK_INTERVAL
+  local free_starts = 1
+  if starts > 0 and size and not size[1] then
+    free_starts = math.min(starts_until(size[2], available, now + HORIZON), starts)
+    available = free_starts > 0 and now or available - LEAD
+  end
   if not size then
     quota, tasks, recheck_at = MAX_PER_QUEUE, tasks_of(worker), now
   elseif available == now then
-    local space = size[1] and size[1] - status.running or 1
+    local space = size[1] and size[1] - status.running or free_starts
     quota = math.min(space * (factors[partition] or 1), MAX_PER_QUEUE)
     if quota < space then recheck_at = now end
   elseif available then
@@ -126,7 +131,7 @@ end
 while #partitions > 0 and passes < max_passes and requeued < MAX_REQUEUED do
   partitions = recheck_partitions(partitions) and due_partitions(names, worker, MAX_PARTITIONS) or {}
 end
-should_notify = other_queues or requeued > slots
+should_notify = other_queues or requeued > math.max(slots, starts)
 if (#partitions > 0 and passes < max_passes) or limit == 0 then
   return done(build_reply(#partitions > 0, {}))
 end

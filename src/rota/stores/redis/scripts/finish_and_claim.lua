@@ -1,10 +1,11 @@
--- Record the outcomes of attempts and claim jobs: [now, worker, succeeded, ends, queues, limit, cooldowns].
+-- Record the outcomes of attempts and claim jobs: [now, worker, succeeded, ends, queues, limit, cooldowns, handover].
 --
 -- `succeeded` is [ids, claims, tooks, results] for successful attempts whose jobs are kept. Every other completion is in `ends`
 -- as [id, claim, outcome, took, keep, wait, excuse, looks, reason, result, kind, message, trace]. A cooldown is [name, key,
--- duration]. Returns the ids of stale completions and the claimed jobs.
+-- duration]. With `handover`, only jobs that take over the freed permits are claimed. Returns the ids of stale completions, the
+-- claimed jobs and, after a handover, the partition of each.
 
-local worker, succeeded, ends, queues, limit, cooldowns = unpack(input, 2, 7)
+local worker, succeeded, ends, queues, limit, cooldowns, handover = unpack(input, 2, 8)
 local running = running_key(worker)
 local stale, claimed = {}, {}
 call('HDEL', OFFERS, worker) -- the worker is awake and claims what it can run
@@ -116,6 +117,10 @@ end
 if #succeeded > 0 then finish_plain() end
 if #ends > 0 then finish_rest() end
 for _, each in ipairs(cooldowns or {}) do start_cooldown(partition_name(each), each[3]) end
+if handover then
+  local passed, permits = hand_over(worker, queues, limit, handover)
+  return done(array(3) .. pack(stale) .. list(passed) .. pack(permits))
+end
 if limit > 0 and call('HEXISTS', WORKERS, worker) == 1 then
   repeat
     local wanted = limit - #claimed

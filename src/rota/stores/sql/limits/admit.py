@@ -6,19 +6,20 @@ the partitions of its candidates in sorted order and waits for them.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from functools import partial
 
 from rota._utils.clock import Micros
-from rota.model import AdmissionResult, Claimed, ClaimRequest, Permits
+from rota.model import AdmissionResult, Claimed, ClaimRequest, Permits, Reserved
+from rota.rules.admission import HORIZON, LEAD, RETRY_HORIZON, Candidate, admit, intervals, starts_until
 from rota.rules.limit_partitions import Partition
-from rota.rules.limit_sizes import Concurrency
+from rota.rules.limit_sizes import Concurrency, Rate
 from rota.stores.base import Limits
 from rota.stores.base.dialect import Call
 from rota.stores.shared.batches import MAX_RECHECKS, MAX_STEPS, REQUEUE_FACTOR
 from rota.stores.sql.database import Database, Send
-from rota.stores.sql.limits.claim import claim, time_until_available
-from rota.stores.sql.limits.usage import RECHECK_INTERVAL, AdmissionContext, count_usage, partitions_json
+from rota.stores.sql.limits.claim import claim, partition_update_calls, time_until_available
+from rota.stores.sql.limits.usage import RECHECK_INTERVAL, AdmissionContext, count_usage, lock_partitions, partitions_json
 from rota.stores.sql.rows import as_json
 
 _PARTITION_BATCH = 100
@@ -39,6 +40,7 @@ def admit_jobs(database: Database, request: ClaimRequest, limits: Limits, now: M
     permits: dict[str, Permits] = {}
     held, releases, multipliers = 0, 0, dict[Partition, int]()
     more, limited, reserved, other_queues, next_in = True, False, False, False, None
+    starts = None
     for _ in range(MAX_STEPS):
         step = database.fast_transaction(partial(claim, context, len(claims), limited, releases < MAX_RECHECKS))
         if step.due:
@@ -55,10 +57,27 @@ def admit_jobs(database: Database, request: ClaimRequest, limits: Limits, now: M
             multipliers[partition] = multipliers.get(partition, 1) * REQUEUE_FACTOR
         if step.exhausted and not (step.skipped and releases < MAX_RECHECKS):
             more = other_queues
-            break
+        elif step.starts is None:  # otherwise another step would make these jobs late
+            continue
+        starts = step.starts
+        break
     # Jobs that were released between two claims may have a higher priority than those of the first.
     claims.sort(key=lambda job: (-job.priority, job.due, job.id))
-    return AdmissionResult(claims, permits, held, reserved, more, next_in)
+    return AdmissionResult(claims, permits, held, reserved, more, next_in, starts)
+
+
+def reserve_starts(database: Database, jobs: Mapping[str, Sequence[Partition]], limits: Limits, now: Micros | None) -> Reserved:
+    """Implement `ReservationStore.reserve_starts`."""
+    context = AdmissionContext(ClaimRequest("", (), 0), limits, list(limits.sizes({})), now)
+    candidates = [Candidate(id, tuple(partitions)) for id, partitions in jobs.items()]
+
+    def reserve(send: Send, commit: Send) -> Reserved:
+        sizes, locked = lock_partitions(context, {each for needed in jobs.values() for each in needed}, len(jobs), send)
+        admission = admit(candidates, sizes, locked.usage, locked.now, len(jobs), starts=len(jobs), horizon=RETRY_HORIZON)
+        commit(partition_update_calls(locked, sizes, admission.usage, (), (), reserves=True))
+        return Reserved(admission.starts, locked.now, intervals(sizes))
+
+    return database.fast_transaction(reserve)
 
 
 def _has_work(database: Database, context: AdmissionContext) -> bool:
@@ -92,11 +111,15 @@ def release_held_jobs(context: AdmissionContext, multipliers: Mapping[Partition,
         size = sizes.get(partition.limit)
         available_at = state.available_at(size, state.usage, locked.now)
         recheck_at = locked.now + RECHECK_INTERVAL
+        starts = 1
+        if context.request.starts and isinstance(size, Rate) and available_at is not None:
+            starts = min(starts_until(size, available_at, locked.now + HORIZON), context.request.starts)
+            available_at = locked.now if starts else available_at - LEAD
         if size is None:
             unknown.append(partition)
             recheck_at = locked.now
         elif available_at == locked.now:
-            free_permits = size.most - state.usage.running if isinstance(size, Concurrency) else 1
+            free_permits = size.most - state.usage.running if isinstance(size, Concurrency) else starts
             count = min(free_permits * multipliers.get(partition, 1), _RELEASE_BATCH)
             by_count.setdefault(count, []).append(partition)
             if count < free_permits:
@@ -119,6 +142,6 @@ def release_held_jobs(context: AdmissionContext, multipliers: Mapping[Partition,
     calls += [("delete_permits", {"permit_ids": permit_ids}) for permit_ids in locked.stale_permits]
     queues = [queue for result in send(calls)[:released] for (queue,) in result]
     other_queues = not set(context.request.queues).issuperset(queues)
-    if other_queues or len(queues) > min(context.request.slots, context.request.limit):
+    if other_queues or len(queues) > max(context.request.starts, min(context.request.slots, context.request.limit)):
         commit([("notify", {})])
     return other_queues

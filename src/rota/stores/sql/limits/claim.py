@@ -12,8 +12,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from msgspec import Struct
 
 from rota._utils.clock import SECOND, Micros
-from rota.model import Claimed, Permits
-from rota.rules.admission import Candidate, Usage, admit
+from rota.model import Claimed, Permits, Reserved
+from rota.rules.admission import LEAD, Admission, Candidate, Usage, admit, intervals
 from rota.rules.limit_partitions import Partition
 from rota.rules.limit_sizes import Concurrency, Rate, Size
 from rota.stores.base.dialect import Call, Row
@@ -44,6 +44,7 @@ class ClaimStep(Struct, frozen=True):
     skipped: Sequence[Partition] = ()
     """Partitions that released jobs which then did not start there, so they may still have capacity."""
     next_in: Micros | None = None
+    starts: Reserved | None = None
 
 
 def claim(
@@ -57,7 +58,8 @@ def claim(
     request = context.request
     slots, left = max(0, min(request.slots, request.limit) - claimed_so_far), request.limit - claimed_so_far
     at_once = slots if request.at_once is None else max(0, request.at_once - claimed_so_far)
-    batch = CANDIDATE_BATCH if limited and slots else slots or left
+    starts = max(1, request.starts - claimed_so_far) if request.starts and slots else 0
+    batch = CANDIDATE_BATCH if limited and slots else max(slots, min(starts, CANDIDATE_BATCH)) or left
     calls: list[Call] = [("worker_exists", {"worker": request.worker}), context.any_partition_due]
     if batch > 0 and request.queues:
         calls.append(("candidates", {"queues": list(dict.fromkeys(request.queues)), "limit": batch, "now": context.now}))
@@ -74,14 +76,17 @@ def claim(
     required = _required_partitions(context, jobs)
     involved = {*last_held_by.values(), *(partition for needed in set(required.values()) for partition in needed)}
     sizes, locked = lock_partitions(context, involved, len(jobs), send)
-    admitted, held, after = _decide(jobs, required, sizes, locked, slots, at_once, left)
+    admitted, held, admission = _decide(jobs, required, sizes, locked, slots, at_once, left, starts)
+    times = admission.starts
     skipped = _skipped_partitions(last_held_by, required, sizes, locked, admitted, held)
     examined = len(admitted) + len(held)
     limited = limited or bool(held) or any(map(required.get, admitted))
     claims = [job for job in jobs if job.id in admitted]
     permits = _permits(claims, required, sizes)
     calls = _write_calls(request.worker, claims, permits, locked, held, context.now)
-    calls += _partition_update_calls(locked, sizes, after, held.values(), skipped)
+    if times:
+        calls.append(("set_start_times", {"ids": list(times), "jobs": as_json(times)}))
+    calls += partition_update_calls(locked, sizes, admission.usage, held.values(), skipped, reserves=bool(request.starts))
     if examined < len(jobs) or skipped:
         # Another worker may take the jobs that were locked but left, or those that will be released.
         calls.append(("notify", {}))
@@ -92,9 +97,10 @@ def claim(
         held=len(held),
         limited=limited,
         reserved=examined < len(jobs) and len(admitted) < slots,
-        exhausted=examined < len(jobs) or len(jobs) < batch or len(admitted) == left or (limited and len(admitted) == slots),
+        exhausted=examined < len(jobs) or len(jobs) < batch or len(admitted) >= left or (limited and len(admitted) >= slots),
         skipped=skipped,
         next_in=time_until_available(available_at, due),
+        starts=Reserved(times, locked.now, intervals(sizes)) if times else None,
     )
 
 
@@ -123,20 +129,21 @@ def _decide(
     slots: int,
     at_once: int,
     limit: int,
-) -> tuple[dict[str, None], dict[str, Partition], Mapping[Partition, Usage]]:
-    """Return the admitted jobs in order, the partition that holds each held job, and the resulting usage.
+    starts: int,
+) -> tuple[dict[str, None], dict[str, Partition], Admission]:
+    """Return the admitted jobs in order, the partition that holds each held job, and the rule's result.
 
     Once the slots are full, jobs without limits are prefetched, up to the first job that has one.
     """
     candidates = [Candidate(job.id, required[job.id]) for job in jobs]
-    admission = admit(candidates, sizes, locked.usage, locked.now, slots, at_once)
+    admission = admit(candidates, sizes, locked.usage, locked.now, slots, at_once, starts)
     admitted = dict.fromkeys(admission.admitted)
     if len(admitted) == slots:
         for candidate in candidates[len(admission.decisions) :]:
             if candidate.instances or len(admitted) == limit:
                 break
             admitted[candidate.id] = None
-    return admitted, {held.id: held.by for held in admission.held}, admission.usage
+    return admitted, {held.id: held.by for held in admission.held}, admission
 
 
 def _skipped_partitions(
@@ -194,23 +201,28 @@ def _write_calls(
     return calls
 
 
-def _partition_update_calls(
+def partition_update_calls(
     locked: LockedPartitions,
     sizes: Mapping[str, Size],
     after: Mapping[Partition, Usage],
     holders: Iterable[Partition],
     skipped: Iterable[Partition],
+    reserves: bool,
 ) -> list[Call]:
-    """Return the query that updates the partitions, if any of them changed."""
+    """Return the query that updates the partitions, if any of them changed. `reserves`: claims reserve start times."""
     now, holders = locked.now, set(holders)
     updates = []
     for partition, before in locked.states.items():
         size = sizes.get(partition.limit)
         available_at = before.available_at(size, after.get(partition, before.usage), now)
-        opens_at = before.opens_at
+        opens_at, recheck_at = before.opens_at, before.recheck_at
+        if reserves and isinstance(size, Rate) and available_at is not None:
+            if available_at - LEAD > now:
+                available_at -= LEAD
+            elif partition in after and partition not in holders:  # more start times are free
+                available_at, recheck_at = now, None if recheck_at is None else now
         if partition in holders or partition in after:
             opens_at = available_at if available_at != now else None
-        recheck_at = before.recheck_at
         if partition in skipped and available_at == now:
             recheck_at = now
         elif partition in holders:
@@ -220,7 +232,8 @@ def _partition_update_calls(
         rate_started = isinstance(size, Rate) and partition in after
         if rate_started or (opens_at, recheck_at) != (before.opens_at, before.recheck_at):
             keep = now + size.interval + _RATE_RETENTION if isinstance(size, Rate) and rate_started else None
-            updates.append((partition.limit, partition.key, now if rate_started else None, keep, opens_at, recheck_at))
+            started_at = after[partition].started_at if rate_started else None
+            updates.append((partition.limit, partition.key, started_at, keep, opens_at, recheck_at))
     return [("update_partitions", {"partitions": as_json(updates)})] if updates else []
 
 

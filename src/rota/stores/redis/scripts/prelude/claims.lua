@@ -23,13 +23,13 @@ local function claim_plain(running, id, packed, claims, template)
   return '\147\217\32' .. id .. '\192' .. packed
 end
 
--- Claim any other job and return its reply.
-local function claim_job(worker, id, job, template)
+-- Claim any other job and return its reply. A reserved `start` is recorded as the time of the claim.
+local function claim_job(worker, id, job, template, start)
   count(job, -1)
   if job[PARTITION] and not has_permit(template.permits, job[PARTITION]) then -- jobs may be held behind it
     request_recheck(partition_name(job[PARTITION]))
   end
-  job[STATE], job[WORKER], job[CLAIMED], job[CLAIM], job[PARTITION] = 'running', worker, now, job[CLAIM] + 1, nil
+  job[STATE], job[WORKER], job[CLAIMED], job[CLAIM], job[PARTITION] = 'running', worker, start or now, job[CLAIM] + 1, nil
   job[PERMITS] = template.permits
   if job[EXPIRES] then remove(EXPIRING, id) end
   if job[KEY_WAITING] then drop_key(id, job) end

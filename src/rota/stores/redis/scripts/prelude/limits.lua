@@ -87,3 +87,28 @@ local function until_available(names)
   end
   return first and first - now
 end
+
+-- How far ahead a claim reserves start times, and how long before the next free one a rate's held jobs are claimed.
+local HORIZON, LEAD = 100000, 50000
+
+-- Return how many starts fit between `first` and `last`, both included.
+local function starts_until(interval, first, last) return math.max(0, math.floor((last - first) / interval) + 1) end
+
+-- Return the start time of a job under these rate partitions, or else nil and the partition that makes it wait. Each has its
+-- `size` and its `next_start`. Waiting for a slower rate would waste the fastest one's start times.
+local function common_start(rates)
+  local fastest = rates[1]
+  for _, status in ipairs(rates) do
+    if status.size[2] < fastest.size[2] then fastest = status end
+  end
+  for _, status in ipairs(rates) do
+    if status.next_start > fastest.next_start then return nil, status end
+  end
+  return fastest.next_start
+end
+
+-- Store a rate's last start. It is kept for an hour beyond its interval, in case the rate is lowered.
+local function record_start(partition, interval, started)
+  local keep = now + interval + 3600000000
+  retain_partition(partition, keep, 'started', started, 'keep', keep)
+end

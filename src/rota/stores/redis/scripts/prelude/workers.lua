@@ -36,7 +36,7 @@ end
 local function release_job(worker, id, reason)
   local job = owned(worker, id)
   if not job then return false end
-  local took = now - (job[CLAIMED] or now)
+  local took = math.max(0, now - (job[CLAIMED] or now))
   if job[CANCELLING] then
     record_attempt(id, job, 'cancelled', took, nil, 'cancelled while running', '')
     finish_job(id, job, 'cancelled', 'cancelled while running')

@@ -1,0 +1,144 @@
+-- Postgres's queries for passing on permits and reserving start times.
+
+-- name: hand_over
+-- Apply `rota.rules.handover` to locked partitions whose permits were just freed: [name, key, declared size, tasks]. Returns
+-- the claimed jobs, each with its partition. A partition that is left with capacity and held jobs is marked for a recheck.
+-- Only the chosen jobs are locked: a concurrent claim would skip any other locked job and might find the queue empty.
+with recursive freed as materialized (
+    select r.name, r.key, part -> 3 as tasks, r.closed, p.stale,
+           coalesce((select case when size ~ '^[0-9]+$' then size::bigint end from rota_limits where name = r.name),
+                    (part ->> 2)::bigint)
+           - coalesce(p.running, 0)
+           - (select coalesce(sum(taken), 0) from rota_tallies where name = r.name and key = r.key) as free
+    from jsonb_array_elements(:partitions) as o (part)
+    cross join lateral (
+        select name, key, coalesce(closed_until > :now, false) as closed
+        from rota_rooms
+        where name = part ->> 0 and key = part ->> 1 and look_at + 0 is not null
+        offset 0
+    ) as r
+    cross join lateral (
+        select sum(running)::bigint as running, array_agg(id) filter (where running = 0) as stale
+        from (
+            select id,
+                   (select count((select 1 from rota_jobs
+                                  where id = permit.job::uuid and claim = permit.claim::integer and worker is not null))
+                    from jsonb_each_text(jobs) as permit (job, claim)) as running
+            from rota_places
+            where name = r.name and key = r.key
+            offset 0
+        ) as recorded
+    ) as p
+), hop (name, key, tasks, closed, free, queue) as (
+    select name, key, tasks, closed, free,
+           (select min(queue) from rota_jobs where state = 'held' and held_limit = freed.name and held_key = freed.key)
+    from freed
+    union all
+    select name, key, tasks, closed, free,
+           (select min(queue)
+            from rota_jobs
+            where state = 'held' and held_limit = hop.name and held_key = hop.key and queue > hop.queue)
+    from hop
+    where queue is not null
+), waiting as materialized (
+    select *, row_number() over (partition by name, key order by priority desc, due, id) as position
+    from (
+        select j.id, j.priority, j.due, name, hop.key, free, true as held,
+               not closed and tasks ? j.task and hop.queue in :queues as eligible
+        from hop
+        cross join lateral (
+            select id, task, priority, due
+            from rota_jobs
+            where state = 'held' and held_limit = hop.name and held_key = hop.key and queue = hop.queue
+            order by priority desc, due, id
+            limit greatest(0, least(free, :limit)) + 1
+        ) as j
+        union all
+        select j.id, j.priority, j.due, f.name, f.key, f.free, false, coalesce(not f.closed and f.tasks ? j.task, false)
+        from unnest(:queues) as q (name)
+        cross join lateral (
+            select id, task, priority, due, held_limit, held_key
+            from rota_jobs
+            where queue = q.name and state = 'queued' and worker is null and exists (select 1 from freed)
+            order by priority desc, due, id
+            limit :limit
+        ) as j
+        left join lateral (
+            select * from freed where j.held_limit is not null and name = j.held_limit and key = j.held_key offset 0
+        ) as f on true
+    ) as either
+), chosen as materialized (
+    select id
+    from (
+        select id, priority, due, bool_and(eligible) over (order by priority desc, due, id) as reached
+        from waiting
+        where name is null or position <= free
+    ) as ordered
+    where reached
+      and exists (select 1 from rota_workers where id = :worker)
+      and (
+          select true
+          from rota_rooms as r
+          where look_at <= :now
+            and (name, key) not in (select name, key from freed)
+            and (
+                name in :names
+                or (
+                    select true
+                    from rota_jobs
+                    where state = 'held' and held_limit = r.name and held_key = r.key
+                      and task = any(array(select jsonb_array_elements_text(tasks::jsonb) from rota_workers where id = :worker))
+                    limit 1
+                )
+            )
+          limit 1
+      ) is null
+    order by priority desc, due, id
+    limit :limit
+), locked as materialized (
+    -- An edit may have changed a job since the snapshot. Its new row has another `ctid`, and is left alone.
+    select j.id, j.held_limit, j.held_key, j.state = 'held' as held
+    from chosen
+    cross join lateral (select ctid as seen from rota_jobs where id = chosen.id offset 0) as s
+    cross join lateral (
+        select id, ctid as latest, held_limit, held_key, state from rota_jobs where id = chosen.id for update skip locked
+    ) as j
+    where j.latest = s.seen
+), by_id as materialized (
+    select jsonb_object_agg(id, jsonb_build_array(held_limit, held_key)) as partitions from locked
+), taken as (
+    update rota_jobs
+    set state = 'queued', worker = :worker, claim = claim + 1, claimed_at = (select :now),
+        key = case when key_waiting then null else key end, held_limit = null, held_key = null
+    where id = any(array(select id from locked))
+    returning id, task, queue, args, claim, excused, max_attempts, priority, due, key, looks, context, created_at,
+              expires_at - (select :now),
+              (select partitions from by_id) -> (id::text) ->> 0 as limit_name,
+              (select partitions from by_id) -> (id::text) ->> 1 as limit_key
+), forgotten as (
+    delete from rota_places where id = any(array(select unnest(stale) from freed))
+), recorded as (
+    insert into rota_places (name, key, taken, jobs)
+    select limit_name, limit_key, count(*), jsonb_object_agg(id, claim) from taken group by 1, 2
+), rechecked as (
+    insert into rota_rooms (name, key, look_at)
+    select name, key, case when sum(held) > 0 then :now end
+    from (
+        select name, key, free, 0 as held from freed
+        union all
+        select name, key, 0, 1 from waiting where held
+        union all
+        select held_limit, held_key, -1, -held::integer from locked
+    ) as changes
+    group by 1, 2
+    having sum(held) = 0 or sum(free) > 0
+    on conflict (name, key) do update set look_at = excluded.look_at
+    where excluded.look_at is null or rota_rooms.look_at > excluded.look_at
+    returning case when look_at is not null
+                   then (select pg_notify(:channel, '') where exists (select 1 from rota_workers where asleep))::text end
+)
+select * from taken
+
+-- name: set_start_times
+-- Record reserved start times as the claim times of these jobs: the time by id.
+update rota_jobs set claimed_at = (:jobs ->> (id::text))::bigint where id in :ids

@@ -1,0 +1,29 @@
+"""The queries that pass freed permits to held jobs, in the transaction that records the completions."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from rota._utils.clock import Micros
+from rota.model import ClaimRequest, Completion, Handover
+from rota.stores.base.dialect import Call
+from rota.stores.sql.rows import as_json
+
+
+def handover_calls(completions: Sequence[Completion], request: ClaimRequest, terms: Handover, now: Micros | None) -> list[Call]:
+    """Return the queries to run after the completions, in place of `release_permits_calls`.
+
+    The partitions are locked by a query of their own, so that the handover's snapshot has every earlier claim in them.
+    """
+    freed = {partition for completion in completions for partition in completion.places}
+    cooldowns = [(*partition, completion.closes_for) for completion in completions for partition in completion.closes]
+    locked = freed.union((name, key) for name, key, _ in cooldowns)
+    calls: list[Call] = [("lock_partitions", {"partitions": as_json(sorted(locked))})]
+    if cooldowns:
+        calls.append(("start_cooldown", {"cooldowns": as_json(cooldowns), "now": now}))
+    if others := sorted(partition for partition in freed if partition[0] not in terms.limits):
+        calls.append(("recheck_partitions", {"partitions": as_json(others), "now": now}))
+    if passed := [(name, key, *terms.limits[name]) for name, key in freed if name in terms.limits]:
+        params = {"worker": request.worker, "queues": list(dict.fromkeys(request.queues)), "limit": request.limit, "now": now}
+        calls.append(("hand_over", params | {"partitions": as_json(passed), "names": list(terms.names)}))
+    return calls

@@ -1,0 +1,80 @@
+"""Passes freed permits to held jobs on SQLite. A query costs no round trip here, so the rule runs in Python."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Mapping
+from typing import cast
+
+import msgspec
+
+from rota._utils.clock import Micros
+from rota.rules.handover import Waiting, hand_over
+from rota.rules.limit_partitions import Partition
+from rota.rules.limit_sizes import Concurrency, read_size
+from rota.stores.base.dialect import Params, Row
+from rota.stores.sql.database import Run
+from rota.stores.sql.limits.usage import LockedPartitions, count_usage, partitions_json
+from rota.stores.sql.rows import as_json, insert_permits_call
+
+_decode = msgspec.json.Decoder(list[tuple[str, str, int, frozenset[str]]]).decode
+_ID, _ARGS, _CLAIM = 0, 3, 4
+"""Columns of a claimed job."""
+
+
+def run_handover(run: Run, params: Params) -> list[Row]:
+    """Do what the query `hand_over` does on Postgres, with the same parameters and result."""
+    holding = [Partition(*row) for row in run("holding_partitions", params)]
+    if not holding:
+        return []
+    terms = {name: (size, tasks) for name, _, size, tasks in _decode(cast(str, params["partitions"]))}
+    sizes = {name: size for name, (size, _) in terms.items()}
+    sizes |= {name: size.most for name, text in run("overrides", {}) if isinstance(size := read_size(text), Concurrency)}
+    locked = count_usage(holding, cast(Micros | None, params["now"]), lambda calls: [run(*call) for call in calls])
+    free = {partition: sizes[partition.limit] - state.usage.running for partition, state in locked.states.items()}
+    slots, queues = cast(int, params["limit"]), cast(list[str], params["queues"])
+    many = max(0, min(max(free.values()), slots)) + 1
+    found = run("first_waiting", {"partitions": partitions_json(holding), "many": many, "queues": queues, "limit": slots})
+    open_now = {partition for partition, state in locked.states.items() if (state.usage.closed_until or 0) <= locked.now}
+    waiting: list[Waiting] = []
+    held: dict[str, Partition] = {}
+    for _, _, id, task, queue, name, key, is_held in sorted(found, key=tuple):
+        partition = None if name is None else Partition(name, key)
+        waiting.append(Waiting(id, partition, partition in open_now and task in terms[name][1] and queue in queues))
+        if is_held and partition is not None:
+            held[id] = partition
+    due = run("due_partitions", {**params, "limit": len(holding) + 1})
+    blocked = any(Partition(*row) not in free for row in due) or not run("worker_exists", params)
+    taken = {} if blocked else hand_over(waiting, free, slots)
+    if stale := [id for ids in locked.stale_permits for id in msgspec.json.decode(ids)]:
+        run("delete_permits", {"permit_ids": as_json(stale)})
+    claimed = _claim(run, params, taken) if taken else []
+    still_holding = {partition for id, partition in held.items() if id not in taken}
+    _update_rechecks(run, locked, Counter(free) - Counter(taken.values()), still_holding)
+    return claimed
+
+
+def _claim(run: Run, params: Params, taken: Mapping[str, Partition]) -> list[Row]:
+    """Claim the jobs, store their permits, and return each job with its partition."""
+    jobs = [list(row) for row in run("claim_waiting", {"ids": list(taken), "worker": params["worker"], "now": params["now"]})]
+    if large := {job[_ID]: job for job in jobs if job[_ARGS] is None}:
+        for id, args in run("large_args", {"ids": list(large)}):
+            large[id][_ARGS] = args
+    by_partition: dict[tuple[str, str], dict[str, int]] = {}
+    for job in jobs:
+        partition = taken[job[_ID]]
+        by_partition.setdefault((partition.limit, partition.key), {})[job[_ID]] = job[_CLAIM]
+        job += [partition.limit, partition.key]
+    run(*insert_permits_call(by_partition))
+    return list(jobs)
+
+
+def _update_rechecks(run: Run, locked: LockedPartitions, spare: Counter[Partition], still_holding: set[Partition]) -> None:
+    """Mark the partitions that have spare permits and held jobs for a recheck, and unmark those without held jobs."""
+    updates = [
+        (partition.limit, partition.key, None, None, state.opens_at, locked.now)
+        for partition, state in locked.states.items()
+        if spare[partition] or partition not in still_holding
+    ]
+    if updates:
+        run("update_partitions", {"partitions": as_json(updates)})
