@@ -5,19 +5,9 @@ from __future__ import annotations
 import math
 from typing import Protocol
 
-from msgspec import Struct
+from rota._utils.health import STALL_TOLERANCE, Health
 
-STALL_TOLERANCE = 120.0
-"""Seconds that a thread may wait for the store. Killing the worker would not make the store available."""
-
-
-class Health(Struct, frozen=True):
-    """What a worker or supervisor reports to probes."""
-
-    live: bool = True
-    """False if only a restart can help."""
-    problem: str | None = None
-    """Why it is not ready to run jobs, or `None` if it is."""
+__all__ = ["STALL_TOLERANCE", "Health", "Liveness", "NullLiveness"]
 
 
 class Liveness(Protocol):

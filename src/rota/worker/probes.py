@@ -13,8 +13,8 @@ from socketserver import ThreadingTCPServer
 from typing import Self
 
 from rota._utils.fork import in_child
+from rota._utils.health import Health
 from rota.errors import ConfigError
-from rota.worker.liveness import Health
 
 
 class ProbeServer(ThreadingTCPServer):

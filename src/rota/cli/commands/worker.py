@@ -10,6 +10,7 @@ from pathlib import Path
 
 import click
 
+from rota._utils.health import Health
 from rota.cli.loader.monkey_patching import refusing_late_patch
 from rota.cli.loader.options import app_options, app_spec, host_loader, load_app, prepare_worker
 from rota.cli.output.log_writer import log_to_stderr
@@ -18,7 +19,6 @@ from rota.cli.repeats import Repeatable
 from rota.cli.signals import unblock_signals
 from rota.errors import RotaError
 from rota.worker import Worker
-from rota.worker.liveness import Health
 from rota.worker.shutdown import ensure_exit
 from rota.worker.supervisor import Supervisor, SupervisorConfig
 from rota.worker.supervisor.pipe import SupervisorPipe

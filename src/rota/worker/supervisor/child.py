@@ -13,7 +13,7 @@ from contextlib import suppress
 
 from msgspec import Struct
 
-from rota.worker.liveness import Health
+from rota._utils.health import Health
 from rota.worker.supervisor.config import STABLE_AFTER, restart_delay
 from rota.worker.supervisor.pipe import VARIABLE
 

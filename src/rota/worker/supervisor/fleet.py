@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from rota.worker.liveness import Health
+from rota._utils.health import Health
 from rota.worker.supervisor.child import Slot
 
 _UNRESPONSIVE_AFTER = 10.0

@@ -17,9 +17,8 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Protocol
 
+from rota._utils.health import Health
 from rota._utils.signals import install_handler
-from rota.worker.burst import Burst
-from rota.worker.liveness import Health
 
 log = logging.getLogger("rota")
 VARIABLE = "ROTA_SUPERVISED"
@@ -34,6 +33,13 @@ class Stoppable(Protocol):
     shutdown_timeout: float
 
     def request_stop(self, handback_in: float) -> None: ...
+
+
+class Burst(Protocol):
+    """The part of `rota.worker.burst.Burst` that a supervisor coordinates."""
+
+    may_exit: bool
+    report: Callable[[str], None]
 
 
 class SupervisorPipe:

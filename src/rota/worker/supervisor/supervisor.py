@@ -17,7 +17,7 @@ from types import FrameType
 
 from msgspec import Struct
 
-from rota.worker.liveness import STALL_TOLERANCE, Health
+from rota._utils.health import STALL_TOLERANCE, Health
 from rota.worker.supervisor.child import Child, Exited, Received, Slot
 from rota.worker.supervisor.config import FIRST_PROCESS_WAIT, STAGGER, START_TIMEOUT, SupervisorConfig, jittered
 from rota.worker.supervisor.fleet import finish_burst, health_of
