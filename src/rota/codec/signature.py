@@ -235,6 +235,7 @@ class Signature:
             for name, value in _arguments(schema, filled):
                 check_finite(value, f"{self._name}: {name}")
             raise self._mismatch_error(schema, payload, decode_error) from user_cause(decode_error)
+        assert decoded is not None
         got = astuple(decoded)
         if EXACT_TYPES.issuperset(kinds) and kinds == tuple(map(type, got)) and given == got:
             return

@@ -10,7 +10,7 @@ from typing import Any
 from uuid import UUID
 
 
-def as_builtin(value: object) -> object:
+def as_builtin(value: Any) -> object:
     """Return the value as an instance of the built-in type that it extends, or the value itself if there is none.
 
     Overridden methods such as `__str__` are not called. A named tuple is not reduced, because its fields would be lost.
