@@ -1,0 +1,272 @@
+"""Event loops on which blocking code runs coroutines. asyncio is imported only when one is needed."""
+
+from __future__ import annotations
+
+import atexit
+import logging
+import sys
+import threading
+from collections.abc import Callable, Coroutine
+from contextlib import suppress
+from contextvars import Context
+from typing import TYPE_CHECKING, Any, Generic, TypeVar
+
+from rota._utils.fork import ForkGuard
+
+if TYPE_CHECKING:
+    from asyncio import AbstractEventLoop, Runner, Task
+
+log = logging.getLogger("rota")
+
+T = TypeVar("T")
+_POLL_INTERVAL = 0.1
+"""Seconds between checks that a loop is still open. Waiting in steps also lets Ctrl+C through on Windows."""
+_CANCEL_GRACE = 0.5
+"""Seconds that leftover asyncio tasks have to end when their loop is closed."""
+
+
+def running_loop() -> AbstractEventLoop | None:
+    """Return the event loop that is running in this thread, if any."""
+    asyncio = sys.modules.get("asyncio")
+    # A module that another thread is still importing lacks the function, and no loop can be running then.
+    loop: AbstractEventLoop | None = getattr(asyncio, "_get_running_loop", _none)()
+    return loop
+
+
+def call_outside_loop(call: Callable[[], T]) -> T:
+    """Make the call in this thread, or in another if this one is running an event loop."""
+    if running_loop() is None:
+        return call()
+    from concurrent.futures import ThreadPoolExecutor
+
+    with ThreadPoolExecutor(1, thread_name_prefix="rota-inline") as pool:
+        return pool.submit(call).result()
+
+
+class Call(Generic[T]):
+    """A coroutine that was scheduled on a loop from any thread. Its exceptions, even `SystemExit`, never reach the loop."""
+
+    def __init__(self, loop: AbstractEventLoop, coroutine: Coroutine[Any, Any, T], context: Context) -> None:
+        """Raises `RuntimeError` if the loop is closed."""
+        self.loop = loop
+        self.done = threading.Event()
+        self.task: Task[None] | None = None
+        self._coroutine = coroutine
+        self._values: list[T] = []
+        self._error: BaseException | None = None
+        try:
+            loop.call_soon_threadsafe(self._start, context)
+        except RuntimeError:
+            coroutine.close()
+            raise
+
+    def cancel(self) -> None:
+        with suppress(RuntimeError):  # the loop is closed
+            self.loop.call_soon_threadsafe(lambda: self.task is None or self.task.cancel())
+
+    def result(self) -> T:
+        """Return or raise what the coroutine did. It must be done."""
+        if self._values:
+            return self._values[0]
+        from asyncio import CancelledError
+
+        raise self._error or CancelledError()
+
+    def _start(self, context: Context) -> None:
+        self.task = self.loop.create_task(self._run(), context=context)
+        self.task.add_done_callback(self._finish)
+
+    async def _run(self) -> None:
+        try:
+            self._values.append(await self._coroutine)
+        except BaseException as error:  # noqa: BLE001  # raised by `result`
+            self._error = error
+
+    def _finish(self, _task: object) -> None:
+        self._coroutine.close()  # it never started if the task was cancelled at once
+        self.done.set()
+
+
+class EventLoop:
+    """A loop that somebody else runs and closes, such as a web server's. Create it in that loop's thread."""
+
+    def __init__(self, loop: AbstractEventLoop | None) -> None:
+        self.loop = loop
+        """`None` until `get` has created it, in subclasses."""
+        self.thread = threading.current_thread()
+
+    def get(self) -> AbstractEventLoop:
+        assert self.loop is not None
+        return self.loop
+
+    def run(self, coroutine: Coroutine[Any, Any, T], context: Context) -> T:
+        """Run the coroutine to completion in this context. Ctrl+C cancels it and is raised once it has ended."""
+        call = Call(self.get(), coroutine, context)
+        try:
+            self._wait(call)
+        except BaseException:
+            call.cancel()
+            self._wait(call)
+            raise
+        return call.result()
+
+    def close(self, timeout: float) -> None:
+        """Close the loop if Rota created it, waiting at most `timeout` seconds."""
+
+    def _wait(self, call: Call[Any]) -> None:
+        while not call.done.wait(_POLL_INTERVAL):
+            if call.loop.is_closed() and not call.done.is_set():
+                raise RuntimeError("the event loop was closed while a job or hook was running on it")
+
+
+class ThreadLoop(EventLoop):
+    """A loop in a thread of its own, started on first use."""
+
+    def __init__(self, name: str) -> None:
+        super().__init__(None)
+        self._name = name
+        self._lock = threading.Lock()
+        self._closing = False
+        self._serving = True
+
+    def get(self) -> AbstractEventLoop:
+        """Raises `RuntimeError` or `OSError` if the system is out of threads or file descriptors."""
+        with self._lock:
+            if self.loop is None:
+                if self._closing:
+                    raise RuntimeError("the event loop is closed")
+                from asyncio import new_event_loop
+
+                loop = new_event_loop()
+                self.thread = threading.Thread(target=self._serve, args=(loop,), name=self._name, daemon=True)
+                try:
+                    self.thread.start()
+                except RuntimeError:
+                    loop.close()
+                    raise
+                self.loop = loop
+            return self.loop
+
+    def close(self, timeout: float) -> None:
+        with self._lock:
+            loop, closed, self._closing = self.loop, self._closing, True
+        if loop is None:
+            return
+        if not closed:
+            loop.call_soon_threadsafe(self._stop, loop)
+        if self.thread is not threading.current_thread():
+            self.thread.join(timeout)
+
+    def _stop(self, loop: AbstractEventLoop) -> None:
+        self._serving = False
+        loop.stop()
+
+    def _serve(self, loop: AbstractEventLoop) -> None:
+        from asyncio import set_event_loop
+
+        set_event_loop(loop)
+        while self._serving:
+            try:
+                loop.run_forever()
+            except BaseException:  # asyncio propagates SystemExit from a task that a job created
+                log.warning("something on the event loop tried to stop it; the loop keeps running", exc_info=True)
+        _close(loop)
+
+
+class CallerLoop(EventLoop):
+    """A loop that runs in the thread of whoever waits for it, so that coroutines see that thread's state.
+
+    Concurrent callers take turns: one runs the loop, for all of them, until its own coroutine has ended.
+    """
+
+    def __init__(self) -> None:
+        super().__init__(None)
+        self._inherited: list[object] = []
+        self._runner: Runner | None = None
+        self._reset()
+        self._fork = ForkGuard(self._reset)
+
+    def get(self) -> AbstractEventLoop:
+        self._fork.check()
+        with self._turn:
+            if self.loop is None:
+                from asyncio import Runner, new_event_loop
+
+                self._runner = Runner(loop_factory=new_event_loop)
+                self.loop = self._runner.get_loop()
+                atexit.unregister(self.close)
+                atexit.register(self.close)
+            return self.loop
+
+    def close(self, timeout: float = 0.0) -> None:
+        """Close the loop unless it is running. The next use creates another."""
+        self._fork.check()
+        with self._turn:
+            if self.loop is None or self._running:
+                return
+            loop, self.loop, self._runner = self.loop, None, None
+        call_outside_loop(lambda: _close(loop))
+
+    def _reset(self) -> None:
+        # A forked child shares its parent's selector, which garbage collection of the loop would damage.
+        self._inherited.append(self._runner)
+        self.loop = self._runner = None
+        self._turn = threading.Condition()
+        self._running = False
+
+    def _wait(self, call: Call[Any]) -> None:
+        from asyncio import CancelledError
+
+        with self._turn:
+            if self._running:
+                call.loop.call_soon_threadsafe(self._notify_when_done, call)
+            self._turn.wait_for(lambda: call.done.is_set() or not self._running)
+            if call.done.is_set():
+                return
+            self._running, runner = True, self._runner
+        try:
+            assert runner is not None
+            while not call.done.is_set():
+                with suppress(CancelledError):  # a job cancelled every task; Ctrl+C arrives as KeyboardInterrupt
+                    call_outside_loop(lambda: runner.run(_ended(call), context=Context()))
+        finally:
+            with self._turn:
+                self._running = False
+                self._turn.notify_all()
+
+    def _notify_when_done(self, call: Call[Any]) -> None:
+        def notify(_task: object) -> None:
+            with self._turn:
+                self._turn.notify_all()
+
+        assert call.task is not None
+        call.task.add_done_callback(notify)
+
+
+async def _ended(call: Call[Any]) -> None:
+    from asyncio import wait
+
+    assert call.task is not None
+    await wait([call.task])
+
+
+def _close(loop: AbstractEventLoop) -> None:
+    """Cancel what jobs left on a loop that is not running, and close it."""
+    from asyncio import all_tasks, wait
+
+    try:
+        if left := all_tasks(loop):
+            for task in left:
+                task.cancel()
+            loop.run_until_complete(wait(left, timeout=_CANCEL_GRACE))
+        loop.run_until_complete(loop.shutdown_asyncgens())
+    finally:
+        loop.close()
+
+
+def _none() -> None:
+    return None
+
+
+caller_loop = CallerLoop()
+"""The process's loop for jobs that run in the caller. It outlives apps, as the clients that modules keep do."""
