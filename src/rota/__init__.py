@@ -27,6 +27,7 @@ from rota.errors import (
     MoveRefused,
     NotSupported,
     PayloadTooLarge,
+    ResourceError,
     ResultError,
     ResultNotKept,
     RotaError,
@@ -44,6 +45,7 @@ from rota.tasks.current_job import CurrentJob, current_job
 from rota.tasks.events import Event, EventKind
 from rota.tasks.hooks import EnqueueCall, FailedAttempt
 from rota.tasks.job import Job
+from rota.tasks.resources import Resource
 from rota.tasks.task import BoundTask, NamedTask, Task
 
 __all__ = [
@@ -69,6 +71,8 @@ __all__ = [
     "NamedTask",
     "NotSupported",
     "PayloadTooLarge",
+    "Resource",
+    "ResourceError",
     "ResultError",
     "ResultNotKept",
     "Retry",

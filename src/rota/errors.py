@@ -95,3 +95,7 @@ class JobFailed(ResultError):
 
 class ResultNotKept(ResultError):
     """The job succeeded, but its task does not keep results or the result could not be stored."""
+
+
+class ResourceError(RotaError):
+    """A resource failed to start, or is not open in this process. The start-up hook's exception is the `__cause__`."""

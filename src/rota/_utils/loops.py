@@ -135,7 +135,7 @@ class ThreadLoop(EventLoop):
             if self.loop is None:
                 if self._closing:
                     raise RuntimeError("the event loop is closed")
-                from asyncio import new_event_loop
+                from rota._utils.event_loops import new_event_loop
 
                 loop = new_event_loop()
                 self.thread = threading.Thread(target=self._serve, args=(loop,), name=self._name, daemon=True)
@@ -190,7 +190,9 @@ class CallerLoop(EventLoop):
         self._fork.check()
         with self._turn:
             if self.loop is None:
-                from asyncio import Runner, new_event_loop
+                from asyncio import Runner
+
+                from rota._utils.event_loops import new_event_loop
 
                 self._runner = Runner(loop_factory=new_event_loop)
                 self.loop = self._runner.get_loop()

@@ -18,8 +18,7 @@ T = TypeVar("T")
 async def in_new_thread(call: Callable[[], T], name: str = "rota-inline") -> T:
     """Run a slow call in a new thread, in a copy of the caller's context. If the caller is cancelled, the call continues.
 
-    A pool would not do: the call may wait for coroutines that need the pool's threads. Raises `RuntimeError` if no thread can
-    be started.
+    A pool would not do: the call may wait for coroutines that need the pool's threads.
     """
     loop = running_loop()
     if loop is None:
@@ -37,7 +36,10 @@ async def in_new_thread(call: Callable[[], T], name: str = "rota-inline") -> T:
             loop.call_soon_threadsafe(lambda: ended.done() or ended.set_result(None))
 
     thread = threading.Thread(target=copy_context().run, args=(run,), name=name, daemon=False)
-    thread.start()
+    try:
+        thread.start()
+    except RuntimeError:  # the interpreter is exiting, or the system is out of threads
+        return call()
     await ended
     thread.join()  # it has nothing left to do
     if errors:

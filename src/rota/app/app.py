@@ -9,20 +9,21 @@ from typing import TYPE_CHECKING, Any, Self, Unpack
 
 from rota._utils.clock import Micros, to_timestamp
 from rota.app.admin import AdminMethods
-from rota.app.client import in_pool
 from rota.app.history import HistoryMethods
+from rota.app.resources import ResourceMethods
 from rota.errors import ConfigError
 from rota.execution import inline
 from rota.execution.inline import InlineConfig
 from rota.rules.options import check_flag, check_queues
 from rota.tasks.events import Event
+from rota.tasks.runtime import run_lending_loop
 
 if TYPE_CHECKING:  # imported on first use, to keep a worker process small
     from rota.worker.embedded.asgi import Lifespan
     from rota.worker.embedded.worker import EmbeddedWorker, EmbeddedWorkerOptions
 
 
-class Rota(AdminMethods, HistoryMethods):
+class Rota(AdminMethods, HistoryMethods, ResourceMethods):
     """A Rota application: declares tasks, enqueues jobs and manages them in one store.
 
     `url` selects the store: `sqlite:///jobs.db` (three slashes: relative to the current directory), `sqlite:////var/jobs.db`,
@@ -64,7 +65,8 @@ class Rota(AdminMethods, HistoryMethods):
         return inline.run_one(self._inline_config(queues, now))
 
     async def arun_one(self, queues: Sequence[str] | None = None, now: datetime | None = None) -> Event | None:
-        return await in_pool(lambda: self.run_one(queues, now))
+        """Async variant of `run_one`. An async task runs on the caller's event loop, and a synchronous one in a thread."""
+        return await run_lending_loop(lambda: self.run_one(queues, now))
 
     def drain(self, queues: Sequence[str] | None = None, now: datetime | None = None) -> list[Event]:
         """Run every due job of these queues in the caller, one at a time. Return an `Event` for each attempt.
@@ -75,7 +77,8 @@ class Rota(AdminMethods, HistoryMethods):
         return inline.drain(self._inline_config(queues, now))
 
     async def adrain(self, queues: Sequence[str] | None = None, now: datetime | None = None) -> list[Event]:
-        return await in_pool(lambda: self.drain(queues, now))
+        """Async variant of `drain`. Async tasks run on the caller's event loop, and synchronous ones in a thread."""
+        return await run_lending_loop(lambda: self.drain(queues, now))
 
     def _inline_config(self, queues: Sequence[str] | None, now: datetime | None) -> InlineConfig:
         clocks = inline.Clocks(self.now, _timestamp_or_none(now))
@@ -88,6 +91,7 @@ class Rota(AdminMethods, HistoryMethods):
             self.settings.kept,
             clocks,
             self.hooks,
+            self.runtime,
             self.limiting,
             restore,
             self.timetable,
@@ -118,9 +122,9 @@ class Rota(AdminMethods, HistoryMethods):
         """Return an ASGI lifespan for Starlette or FastAPI: `Starlette(lifespan=app.lifespan(worker=True))`.
 
         `inner` is an existing lifespan. It is entered first and exited last, and the value that it yields is passed on. With
-        `worker=True`, an embedded worker runs for the duration, as with `beside(**options)`. Otherwise the store is opened at
-        startup. In both cases the event loop is never blocked, and the app is closed at shutdown. For a plain ASGI application,
-        see `Lifespan.asgi`.
+        `worker=True`, an embedded worker runs for the duration, as with `async with beside(**options)`, so async tasks run on
+        the server's event loop. Otherwise the store is opened at startup. In both cases the app is closed at shutdown. For a
+        plain ASGI application, see `Lifespan.asgi`.
         """
         from rota.worker.embedded.asgi import Lifespan
 

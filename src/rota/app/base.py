@@ -9,8 +9,9 @@ from datetime import timedelta
 from typing import Any, ParamSpec, TypeVar, overload
 
 from rota._utils.clock import Clock, Micros, to_duration, to_timestamp
+from rota._utils.threads import in_new_thread
 from rota.app.async_methods import async_variant
-from rota.app.client import Client, in_pool
+from rota.app.client import Client
 from rota.codec.json_values import describe_type
 from rota.errors import ConfigError, NotSupported
 from rota.execution.isolated import check_isolated
@@ -36,6 +37,7 @@ from rota.tasks.job import Job
 from rota.tasks.limits import LimitRegistry, declared_limits
 from rota.tasks.names import is_second_import, name_conflict, name_of
 from rota.tasks.propagation import ContextPropagator
+from rota.tasks.runtime import Runtime
 from rota.tasks.schedules import ScheduleRegistry
 from rota.tasks.task import NamedTask, Task, TaskDecorator, check_function, declarations
 
@@ -75,6 +77,7 @@ class BaseApp:
         self.tasks: dict[str, Task[..., Any, Any]] = {}
         """The declared tasks by name."""
         self.hooks = Hooks()
+        self.runtime = Runtime()
         self.limiting: LimitRegistry | None = None
         """The registry of concurrency and rate limits; `None` while no task has a limit."""
         self.timetable: ScheduleRegistry | None = None
@@ -361,12 +364,13 @@ class BaseApp:
         return await self._client.in_thread(call)
 
     def close(self) -> None:
-        """Close the app's connections and stop its threads. The app can be used again afterwards."""
+        """Close the app's resources and connections, and stop its threads. The app can be used again afterwards."""
+        self.runtime.close()
         self._client.batcher.close()
         self.holding.close()
 
     async def aclose(self) -> None:
-        await in_pool(self.close)
+        await in_new_thread(self.close)
 
 
 def _limits(

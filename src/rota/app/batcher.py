@@ -7,14 +7,16 @@ costs 43 µs this way, against 245 µs through an async driver.
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from contextvars import copy_context
-from functools import cache, partial
+from functools import partial
 from queue import SimpleQueue
 from typing import TYPE_CHECKING, TypeVar
 
 from rota._utils.fork import ForkGuard
+from rota._utils.loops import running_loop
+from rota._utils.threads import without_asyncio
 from rota.errors import StoreUnavailable
 from rota.model import Inserted, NewJob
 
@@ -39,14 +41,19 @@ class AsyncBatcher:
         self._reset()
         self._fork = ForkGuard(self._reset)
 
-    def insert(self, job: NewJob) -> Future[Inserted]:
+    def insert(self, job: NewJob) -> Awaitable[Inserted]:
         """Insert the job, possibly in one transaction with other callers' jobs. Their errors do not fail this one."""
         self._fork.check()
-        future: Future[Inserted] = _loop_getter()().create_future()
+        if (loop := running_loop()) is None:
+            return self._insert_alone(job)
+        future: Future[Inserted] = loop.create_future()
         with self._lock:  # so that `close` cannot stop the thread before the job is queued
             if self._thread is None:
                 thread = threading.Thread(target=self._serve, args=(self._waiting,), name="rota-batcher", daemon=True)
-                thread.start()
+                try:
+                    thread.start()
+                except RuntimeError:
+                    return self._insert_alone(job)
                 self._thread = thread  # set last: if the thread failed to start, the next caller tries again
             self._waiting.put((job, future))
         return future
@@ -54,11 +61,22 @@ class AsyncBatcher:
     async def run(self, call: Callable[[], T]) -> T:
         """Run a blocking call in a small thread pool, in a copy of the caller's context. It must not wait for another call."""
         self._fork.check()
-        loop = _loop_getter()()
-        in_context = partial(copy_context().run, call)
-        with self._lock:
-            waiting = loop.run_in_executor(self._threads(), in_context)
-        return await waiting
+        if (loop := running_loop()) is None:
+            return await without_asyncio(call)
+        unclaimed = [call]  # a pool that failed to start a thread may still run the call later
+        in_context = partial(copy_context().run, lambda: unclaimed.pop()())
+        try:
+            with self._lock:
+                waiting = loop.run_in_executor(self._threads(), in_context)
+        except RuntimeError:  # the interpreter is exiting, or the system is out of threads
+            if not unclaimed:
+                raise
+        else:
+            return await waiting
+        return in_context()
+
+    async def _insert_alone(self, job: NewJob) -> Inserted:
+        return (await without_asyncio(lambda: self._insert([job])))[0]
 
     def close(self) -> None:
         """Insert the pending jobs and stop the threads. The batcher can be used again afterwards."""
@@ -121,10 +139,3 @@ def _resolve_futures(loop: AbstractEventLoop, batch: list[_Waiter], results: Seq
             future.set_result(result)
         else:
             future.set_exception(result)
-
-
-@cache
-def _loop_getter() -> Callable[[], AbstractEventLoop]:
-    from asyncio import get_running_loop  # not imported by programs that use no coroutines
-
-    return get_running_loop

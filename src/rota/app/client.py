@@ -31,6 +31,7 @@ from rota.tasks.app_protocol import App
 from rota.tasks.enqueue_hooks import HookedEnqueue
 from rota.tasks.enqueuer import Batch
 from rota.tasks.job import Job, not_found
+from rota.tasks.runtime import run_lending_loop
 from rota.tasks.schedules import ScheduleRegistry
 
 T = TypeVar("T")
@@ -103,7 +104,7 @@ class Client:
         if connection is not None:
             return (await self._aenqueue_on_connection([job], connection))[0]
         if self.app.eager:
-            return (await in_pool(partial(self._enqueue_eagerly, [job])))[0]
+            return (await run_lending_loop(partial(self._enqueue_eagerly, [job])))[0]
         inserted = await self.batcher.insert(job)
         return Job(self, inserted.id, None, inserted.existed)
 
@@ -112,6 +113,8 @@ class Client:
             connection = scope.connection
         if connection is not None:
             return await self._aenqueue_on_connection(jobs, connection)
+        if self.app.eager:
+            return await run_lending_loop(lambda: self._enqueue_eagerly(jobs))
         return await self.in_thread(lambda: self._enqueue(jobs, None))
 
     def schedule(self, when: str | Cron, job: NewJob) -> None:
@@ -201,7 +204,7 @@ class Client:
     async def _aenqueue_on_connection(self, jobs: Iterable[NewJob], connection: object) -> list[Job[Any]]:
         if self.app.eager:
             async_adapter(connection, "enqueue")
-            return await in_pool(lambda: self._enqueue_eagerly(jobs))
+            return await run_lending_loop(lambda: self._enqueue_eagerly(jobs))
         try:
             inserted = await ainsert(connection, _guard_iterator(jobs), self._aopen_store, self.app.now)
             return self._handles(inserted)
@@ -262,10 +265,3 @@ def _guard_iterator(jobs: Iterable[NewJob]) -> Iterable[NewJob]:
             raise _IteratorError(error) from None
 
     return each()
-
-
-async def in_pool(call: Callable[[], T]) -> T:
-    """Run a slow call, such as a task function, in asyncio's default executor. The batcher's threads are for the store."""
-    import asyncio
-
-    return await asyncio.to_thread(call)

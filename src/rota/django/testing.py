@@ -9,7 +9,7 @@ from dataclasses import replace
 from datetime import datetime
 from typing import Any
 
-from asgiref.sync import async_to_sync, sync_to_async
+from asgiref.sync import sync_to_async
 from django.db import DatabaseError, connections, transaction
 from django.utils import timezone
 
@@ -23,10 +23,12 @@ from rota.django.framework import is_task, task_backends
 from rota.errors import ConfigError
 from rota.execution import inline
 from rota.execution.attempt import Attempt
+from rota.execution.coroutines import perform_on_loop
 from rota.model import Outcome
 from rota.stores.transactions.django import pending_callbacks
 from rota.stores.transactions.enqueue import DeferredInsert
 from rota.tasks.events import Event
+from rota.tasks.runtime import lending_loop
 from rota.testing.assertions.queries import pending_jobs, rows_of
 from rota.testing.stores import emptied, fresh_store
 
@@ -57,8 +59,9 @@ def drain(alias: str = "default", *, queues: Sequence[str] | None = None, now: d
 
 
 async def adrain(alias: str = "default", *, queues: Sequence[str] | None = None, now: datetime | None = None) -> list[Event]:
-    """Async variant of `drain`."""
-    return await sync_to_async(drain)(alias, queues=queues, now=now)
+    """Async variant of `drain`. Async tasks run on the test's event loop."""
+    with lending_loop():
+        return await sync_to_async(drain)(alias, queues=queues, now=now)
 
 
 def enqueued(task: Any = None, *, alias: str | None = None) -> list[Any]:
@@ -117,8 +120,7 @@ def _perform(attempt: Attempt) -> Outcome:
             stack.enter_context(_savepoint(connection))
         if not attempt.task.is_coroutine:
             return inline.perform_in_process(attempt)
-        # Under `async_to_sync`, the task's ORM calls come back to this thread and its connections.
-        return async_to_sync(sync_to_async(inline.perform_in_process, thread_sensitive=False))(attempt)
+        return perform_on_loop(attempt, serve_thread=True)  # its ORM calls then use this thread's connections
 
 
 @contextmanager

@@ -216,15 +216,6 @@ async def aperform(attempt: Attempt) -> Outcome:
     return _succeeded(attempt, value)
 
 
-def perform_blocking(attempt: Attempt) -> Outcome:
-    """Run any task function to completion in this thread. An async one gets its own event loop."""
-    if not attempt.task.is_coroutine:
-        return perform(attempt)
-    import asyncio
-
-    return asyncio.run(aperform(attempt))
-
-
 def classify_error(attempt: Attempt, error: BaseException) -> End:
     """Classify a task's exception: the task's own failure, or the result of a stop request.
 

@@ -10,7 +10,9 @@ from contextlib import suppress
 from contextvars import Context, copy_context
 from typing import TYPE_CHECKING, Any, TypeVar
 
+from rota._utils.loops import call_outside_loop
 from rota.tasks.current_job import CurrentJob
+from rota.tasks.environment import current
 from rota.tasks.hooks import Hook, When
 
 if TYPE_CHECKING:  # asyncio is imported only for async hooks of synchronous tasks
@@ -67,26 +69,29 @@ def handle_hook_error(hook: Hook, job: CurrentJob, error: BaseException) -> None
 
 
 class HookLoop:
-    """An event loop for async hooks of synchronous code, created on first use. Owned by one thread."""
+    """Runs the async hooks of synchronous code on the tasks' loop, or on its own if that cannot run. Owned by one thread."""
 
     def __init__(self) -> None:
         self._runner: Runner | None = None
 
     def run(self, coroutine: Coroutine[Any, Any, T], context: Context) -> T:
         """Run the coroutine to completion in this context."""
+        environment = current.get()
+        if environment is not None and not (environment.blocked or environment.ended or environment.would_deadlock):
+            return environment.events.run(coroutine, context)
         from asyncio import Runner
 
         if self._runner is None:
             self._runner = Runner()
         runner = self._runner
-        return _call_outside_loop(lambda: runner.run(coroutine, context=context))
+        return call_outside_loop(lambda: runner.run(coroutine, context=context))
 
     def __enter__(self) -> HookLoop:
         return self
 
     def __exit__(self, *_: object) -> None:
         if self._runner is not None:
-            _call_outside_loop(self._runner.close)
+            call_outside_loop(self._runner.close)
 
 
 async def _run_with_hooks(
@@ -227,17 +232,6 @@ def _is_interruption(error: BaseException) -> bool:
         return False
     task = asyncio.current_task()
     return task is not None and task.cancelling() > 0
-
-
-def _call_outside_loop(call: Callable[[], T]) -> T:
-    """Make the call in this thread, or in another if this one is running an event loop."""
-    asyncio = sys.modules.get("asyncio")
-    if asyncio is None or asyncio._get_running_loop() is None:
-        return call()
-    from concurrent.futures import ThreadPoolExecutor
-
-    with ThreadPoolExecutor(1, thread_name_prefix="rota-hooks") as pool:
-        return pool.submit(call).result()
 
 
 def _call_with_shared_context(context: Context, call: Callable[[], T]) -> T:

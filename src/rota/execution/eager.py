@@ -72,6 +72,11 @@ class EagerJobClient:
 
 def run_eagerly(app: EagerApp, new: NewJob, task: Task[..., Any, Any], now: Micros) -> Job[Any]:
     """Run a job once and return it finished. Delays are ignored and there are no retries."""
+    with task.client.app.runtime.inline(needs_loop=task.is_coroutine):
+        return _run(app, new, task, now)
+
+
+def _run(app: EagerApp, new: NewJob, task: Task[..., Any, Any], now: Micros) -> Job[Any]:
     claimed = Claimed(new.id, new.task, new.queue, new.args, 1, 0, new.max_attempts, new.priority, now, new.key, 0, new.context)
     attempt = Attempt(claimed, task)
     outcome = perform_inline(attempt)

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import os
 import socket
-import sys
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import Any
 
@@ -17,7 +16,8 @@ from rota._utils.clock import SECOND, Micros
 from rota._utils.ids import new_id
 from rota._utils.version import __version__
 from rota.execution.after_hooks import AfterHooks, RestoreContext
-from rota.execution.attempt import TIMED_OUT, Attempt, aperform, fail_before_start, perform
+from rota.execution.attempt import Attempt, fail_before_start, perform
+from rota.execution.coroutines import perform_on_loop
 from rota.execution.history import FLUSH_INTERVAL, HistoryRecorder
 from rota.execution.isolated import Child
 from rota.execution.limit_changes import PermitBackfill, requeue_held
@@ -44,6 +44,7 @@ from rota.stores.transactions.scope import ConnectionScope
 from rota.tasks.events import Event, ended, log_event, log_ignored_outcome, lost
 from rota.tasks.hooks import Hooks
 from rota.tasks.limits import LimitRegistry
+from rota.tasks.runtime import Runtime, caller_left
 from rota.tasks.schedules import ScheduleRegistry
 from rota.tasks.task import Task
 
@@ -82,6 +83,7 @@ class InlineConfig:
     """The final states whose jobs are retained."""
     clocks: Clocks
     hooks: Hooks
+    runtime: Runtime
     limits: LimitRegistry | None = None
     restore: RestoreContext = None
     schedules: ScheduleRegistry | None = None
@@ -99,6 +101,7 @@ def run_one(config: InlineConfig) -> Event | None:
     # As in a worker, jobs run outside the caller's transaction scope.
     with (
         ConnectionScope.none(),
+        config.runtime.inline(),
         _registered_worker(config) as worker,
         _recording(config) as history,
         AfterHooks(config.hooks, config.restore) as after,
@@ -111,12 +114,13 @@ def drain(config: InlineConfig) -> list[Event]:
     events = []
     with (
         ConnectionScope.none(),
+        config.runtime.inline(),
         _registered_worker(config) as worker,
         _recording(config) as history,
         AfterHooks(config.hooks, config.restore) as after,
     ):
         flush_at = time.monotonic() + FLUSH_INTERVAL
-        while (event := _run_next(config, worker, after, history)) is not None:
+        while not caller_left() and (event := _run_next(config, worker, after, history)) is not None:
             events.append(event)
             config.store.beat(worker, [], config.clocks.now())
             if history is not None and time.monotonic() >= flush_at:
@@ -295,7 +299,7 @@ def perform_in_process(attempt: Attempt) -> Outcome:
         if isinstance(outcome, Failed | Again) and outcome.failure.type == "KeyboardInterrupt":
             raise KeyboardInterrupt
         return outcome
-    return _run_coroutine(attempt)
+    return perform_on_loop(attempt)
 
 
 def _run_isolated(attempt: Attempt) -> Outcome:
@@ -307,37 +311,6 @@ def _run_isolated(attempt: Attempt) -> Outcome:
         raise
     child.close()
     return outcome
-
-
-def _run_coroutine(attempt: Attempt) -> Outcome:
-    """Run an async task on a new event loop, in another thread if this one is already running a loop."""
-    asyncio = sys.modules.get("asyncio")
-    if asyncio is not None and asyncio._get_running_loop() is not None:
-        from concurrent.futures import ThreadPoolExecutor
-
-        with ThreadPoolExecutor(1, thread_name_prefix="rota-inline") as pool:
-            return pool.submit(_run_in_new_loop, attempt).result()
-    return _run_in_new_loop(attempt)
-
-
-def _run_in_new_loop(attempt: Attempt) -> Outcome:
-    import asyncio
-
-    outcomes: list[Outcome] = []
-
-    async def main() -> None:
-        task = asyncio.current_task()
-        assert task is not None
-        attempt.cancel = task.cancel
-        if attempt.task.timeout is not None:
-            asyncio.get_running_loop().call_later(attempt.task.timeout / SECOND, attempt.interrupt, TIMED_OUT)
-        outcomes.append(await aperform(attempt))
-        if attempt.stop is None and task.cancelling():
-            raise asyncio.CancelledError  # if Ctrl+C was the cause, `asyncio.run` turns this into KeyboardInterrupt
-
-    with suppress(asyncio.CancelledError):
-        asyncio.run(main())
-    return outcomes[0]
 
 
 def _worker_row(config: InlineConfig) -> WorkerRow:

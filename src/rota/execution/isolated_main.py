@@ -7,18 +7,22 @@ import os
 import signal
 import threading
 from collections.abc import Callable
+from contextlib import ExitStack
 from types import FrameType
 from typing import TYPE_CHECKING, Any
 
 from rota._utils.fork import exit_forked_child
+from rota._utils.loops import caller_loop
 from rota._utils.signals import install_handler
 from rota.codec import failure_of
 from rota.codec.remote_errors import describe_error
-from rota.execution.attempt import Attempt, perform_blocking
+from rota.execution.attempt import Attempt, perform
+from rota.execution.coroutines import perform_on_loop
 from rota.execution.log_relay import Forwarder
 from rota.execution.process_tree import lead_tree
 from rota.execution.task_loader import TaskSource, load_hooks, load_task
 from rota.model import Claimed, Succeeded
+from rota.tasks.runtime import Runtime
 from rota.tasks.task import Task
 
 if TYPE_CHECKING:  # multiprocessing is imported only for isolated tasks
@@ -32,6 +36,8 @@ JobRequest = tuple[TaskSource, Claimed, str, int]
 """What a process needs to run a job: the task's source, the job, the worker's id and the log level."""
 
 _FORWARDED = frozenset({"progress", "finishing", "result"})
+_runtimes: set[Runtime] = set()
+"""The runtimes of the apps whose jobs this process has run. `multiprocessing` skips their `atexit` functions."""
 
 
 class _ForwardingAttempt(Attempt):
@@ -77,7 +83,11 @@ def serve(pipe: Connection[Any, Any], start_method: str | None) -> None:
             break
         if request is None:
             break
-        _perform(request, send, forwarder, start_method)
+        with ExitStack() as stack:
+            _perform(request, send, forwarder, start_method, stack)
+    for runtime in _runtimes:
+        runtime.close()
+    caller_loop.close()
     _stop_executors()
 
 
@@ -87,7 +97,7 @@ def _stop_executors() -> None:
         shutdown()
 
 
-def _perform(request: JobRequest, send: SendMessage, forwarder: Forwarder, start_method: str | None) -> None:
+def _perform(request: JobRequest, send: SendMessage, forwarder: Forwarder, start_method: str | None, stack: ExitStack) -> None:
     import multiprocessing
 
     source, job, worker, level = request
@@ -96,16 +106,18 @@ def _perform(request: JobRequest, send: SendMessage, forwarder: Forwarder, start
         forwarder.set_job(job.id, level)
         if source.hooks:
             load_hooks(task, source.hooks)
+        if multiprocessing.get_start_method(allow_none=True) is None:
+            multiprocessing.set_start_method(start_method, force=True)
+        _runtimes.add(task.client.app.runtime)
+        stack.enter_context(task.client.app.runtime.inline())
     except BaseException as error:  # noqa: BLE001  # a module may raise anything, or exit
         send("raised", job.id, describe_error(error))
         send("load_failed", job.id, failure_of(error))
         return
-    if multiprocessing.get_start_method(allow_none=True) is None:
-        multiprocessing.set_start_method(start_method, force=True)
     send("started", job.id, None)
     pid = os.getpid()
     attempt = _ForwardingAttempt(job, task, worker, send)
-    outcome = perform_blocking(attempt)
+    outcome = perform_on_loop(attempt, timed=False) if task.is_coroutine else perform(attempt)
     if os.getpid() != pid:
         exit_forked_child(job.task, job.id, isinstance(outcome, Succeeded))
     if attempt.wrapped:

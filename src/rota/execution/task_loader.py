@@ -29,13 +29,17 @@ class TaskSource(Struct, frozen=True):
     loader: Callable[[], App] | None
     store: tuple[str, bytes | None]
     eager: bool
+    resources: Sequence[str] = ()
+    """The modules that declare the app's resources."""
 
 
 def source_of(task: Task[..., Any, Any]) -> TaskSource:
     """Describe the task and the current configuration of its app."""
     app = task.client.app
     hooks = [hook.location for hook in task.hooks.before_hooks(task.name)]
-    return TaskSource(task.__module__, task.__qualname__, task.name, hooks, app.holding.loader, app.holding.export(), app.eager)
+    resources = [resource.module for resource in app.runtime.resources]
+    store = app.holding.export()
+    return TaskSource(task.__module__, task.__qualname__, task.name, hooks, app.holding.loader, store, app.eager, resources)
 
 
 def load_task(source: TaskSource) -> Task[..., Any, Any]:
@@ -47,6 +51,8 @@ def load_task(source: TaskSource) -> Task[..., Any, Any]:
     task = _apps[0].tasks.get(source.name) if _apps else None
     if task is None:
         task = _find(source.module, source.qualname, source.name)
+    for module in source.resources:
+        importlib.import_module(module)
     app = task.client.app
     app.holding.adopt(*source.store)
     app.eager = source.eager

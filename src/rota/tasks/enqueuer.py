@@ -11,6 +11,7 @@ from rota.rules.options import Options
 from rota.stores.lazy import LazyStore
 from rota.tasks.hooks import Hooks
 from rota.tasks.job import Job
+from rota.tasks.runtime import Runtime
 
 R = TypeVar("R")
 Batch = tuple[str, Options]
@@ -24,6 +25,8 @@ class TaskApp(Protocol):
 
     @property
     def holding(self) -> LazyStore: ...
+    @property
+    def runtime(self) -> Runtime: ...
 
 
 class Enqueuer(Protocol):

@@ -11,6 +11,7 @@ import msgspec
 
 from rota._utils.clock import SECOND, Micros, to_datetime, to_duration
 from rota._utils.ids import is_id
+from rota._utils.threads import sleep
 from rota.codec.json_values import brief
 from rota.errors import JobFailed, JobNotFound, MoveRefused, ResultNotKept, WaitTimeout
 from rota.model import TRANSITIONS, AttemptRow, Changed, Edit, JobRow, Progress, State, Transition
@@ -142,12 +143,10 @@ class Job(Generic[R_co]):
 
     async def await_(self, timeout: float | timedelta | str | None = None) -> Self:
         """Async version of `wait`. The name ends in an underscore because `await` is a keyword."""
-        import asyncio
-
         for interval in self._poll_intervals(timeout):
             if (await self.arefresh()).row.state.final:
                 break
-            await asyncio.sleep(interval)
+            await sleep(interval)
         return self
 
     def result(self) -> R_co:

@@ -7,9 +7,9 @@ from datetime import timedelta
 
 from rota._utils.clock import Micros, to_datetime, to_timestamp
 from rota.app import Rota
-from rota.app.client import in_pool
 from rota.errors import ConfigError, NotSupported
 from rota.tasks.events import Event
+from rota.tasks.runtime import run_lending_loop
 from rota.testing.clock import Clock, time_after
 
 _BATCH_SIZE = 500
@@ -55,8 +55,8 @@ def drain_through(
 async def adrain_through(
     app: Rota, span: timedelta | float = 0.0, /, *, queues: Sequence[str] | None = None, **units: float
 ) -> list[Event]:
-    """Async variant of `drain_through`. Like `app.adrain`, it runs in another thread."""
-    return await in_pool(lambda: drain_through(app, span, queues=queues, **units))
+    """Async variant of `drain_through`. Like `app.adrain`, it runs async tasks on the caller's event loop."""
+    return await run_lending_loop(lambda: drain_through(app, span, queues=queues, **units))
 
 
 def _clock_of(app: Rota) -> Clock:

@@ -11,6 +11,7 @@ import threading
 import time
 from collections import deque
 from collections.abc import Callable
+from contextvars import Context
 from queue import SimpleQueue
 
 from rota.execution.after_hooks import AfterHooks, has_after_hooks
@@ -50,6 +51,8 @@ class HookThread:
         self._dropped = 0
         self._closed = False
         self._abandoned = False
+        self.context = Context()
+        """The thread runs in a copy of it."""
 
     @property
     def enabled(self) -> bool:
@@ -104,7 +107,7 @@ class HookThread:
     def _ensure_thread(self) -> bool:
         with self._starting:
             if self._thread is None and not self._closed:
-                thread = threading.Thread(target=self._serve, name="rota-hooks", daemon=True)
+                thread = threading.Thread(target=self.context.copy().run, args=(self._serve,), name="rota-hooks", daemon=True)
                 try:
                     thread.start()
                 except RuntimeError as error:

@@ -19,7 +19,7 @@ from rota._utils.signals import install_handler, reset_sigterm_in_forks
 from rota._utils.version import __version__
 from rota._utils.wakeup import Wakeup
 from rota.codec import kind_and_message, message_of
-from rota.errors import ConfigError, StoreSealed
+from rota.errors import ConfigError, ResourceError, StoreSealed
 from rota.execution.attempt import Attempt
 from rota.model import WorkerRow
 from rota.rules.options import MAX_INT32, check_queues
@@ -27,6 +27,7 @@ from rota.rules.settings import check_lease
 from rota.stores.base import Store
 from rota.tasks.app_protocol import App
 from rota.tasks.current_job import running_job
+from rota.tasks.environment import Environment
 from rota.worker.burst import CHECK_INTERVAL, Burst
 from rota.worker.dispatch.dispatcher import Dispatcher
 from rota.worker.dispatch.poller import Poller
@@ -113,6 +114,8 @@ class Worker(Generic[AppT]):
         self._threads = Threads(self._slots, self._start)
         self._coroutines: Coroutines | None = None  # created on demand, to avoid importing asyncio
         self._coroutines_lock = threading.Lock()
+        self._environment: Environment | None = None
+        self._owns_environment = False
         self._dispatcher: Dispatcher | None = None
         self._stopping = threading.Event()
         self._release_in: float | None = None
@@ -172,9 +175,22 @@ class Worker(Generic[AppT]):
         if self._started:
             raise ConfigError("this worker has already been started: create a new one")
         reset_sigterm_in_forks(running_job)
+        if self._environment is None:
+            self._environment, self._owns_environment = self.app.runtime.acquire(), True
+        self._threads.context = self._environment.context
         if not self._threads.submit(self._dispatch):
+            self._release_environment()
             raise RuntimeError("cannot start a thread for the worker: raise the system's limit on threads")
         self._started = True
+
+    def _use_environment(self, environment: Environment) -> None:
+        """Run jobs in an environment that outlives this worker, so that a restart keeps the loop and the resources."""
+        self._environment = environment
+
+    def _release_environment(self) -> None:
+        if self._owns_environment and self._environment is not None:
+            self._owns_environment = False
+            self.app.runtime.release(self._environment)
 
     def request_stop(self, handback_in: float) -> None:
         """Stop claiming, and release the jobs that are still running in `handback_in` seconds. Returns immediately."""
@@ -246,19 +262,26 @@ class Worker(Generic[AppT]):
             dispatcher = self._dispatcher or self._begin()
             if dispatcher is not None and (attempt := dispatcher.dispatch()) is not None:
                 return attempt
-        except BaseException as error:  # noqa: BLE001  # `run` raises it in the main thread
+        except BaseException as error:  # `run` raises it in the main thread
             self._error = error
             with suppress(BaseException):  # logging itself may be what failed
-                log.critical("the worker ends: %s", message_of(error))
+                cause = error.__cause__ if isinstance(error, ResourceError) else None
+                log.critical("the worker ends: %s", message_of(error), exc_info=cause)
         try:
-            self._close()
+            try:
+                self._close()
+            finally:
+                self._release_environment()
         finally:
             self._ended.set()
             self._main_wakeup.notify()
         return None
 
     def _begin(self) -> Dispatcher | None:
-        """Join the store and start the background threads. Return `None` if the worker is stopped first."""
+        """Open resources, join the store and start the background threads. Return `None` if the worker is stopped first."""
+        assert self._environment is not None
+        if not self._environment.open(self._stopping):
+            return None
         if (joined := join_store(self.app, self._registration, self._stopping)) is None:
             return None
         store, channel, limit_changes = joined
@@ -270,6 +293,7 @@ class Worker(Generic[AppT]):
         dispatcher = Dispatcher(self.app, store, self._slots, self._wakeup, self._registration, poller, sleep, self.signs)
         if (burst := self.burst) is not None:
             dispatcher.before_sleep = lambda: burst.step(store, self._idle(dispatcher), dispatcher.notify)
+        dispatcher.hooks.context = self._environment.context
         self._heartbeat = Heartbeat(
             self.app,
             store,
@@ -345,7 +369,8 @@ class Worker(Generic[AppT]):
             if self._coroutines is None:
                 from rota.worker.runners.coroutines import Coroutines
 
-                self._coroutines = Coroutines(self._slots, self._start)
+                assert self._environment is not None
+                self._coroutines = Coroutines(self._slots, self._start, self._environment)
             return self._coroutines
 
 

@@ -43,7 +43,9 @@ class Lifespan:
             stack.push_async_callback(run_in_thread, self._app.close, _noop)
             state = None if self._inner is None else await stack.enter_async_context(self._inner(application))
             if self._make is not None:
-                await stack.enter_async_context(self._make())
+                worker = self._make()
+                worker._serves_requests = True
+                await stack.enter_async_context(worker)
             elif not self._app.eager:
                 await run_in_thread(self._open, _noop)
             yield state

@@ -1,6 +1,6 @@
 """A worker embedded in another program, such as a web server, a script or a desktop application.
 
-It runs in background threads, and its errors never stop the program.
+It runs in background threads and, if a coroutine starts it, on that coroutine's event loop. Its errors never stop the program.
 """
 
 from __future__ import annotations
@@ -8,7 +8,6 @@ from __future__ import annotations
 import atexit
 import logging
 import os
-import signal
 import sys
 import threading
 from collections.abc import Callable, Iterable, Sequence
@@ -20,9 +19,14 @@ from typing import Any, Generic, Protocol, Self, TypedDict
 
 from rota._utils.clock import SECOND, to_duration
 from rota._utils.fork import in_child
+from rota._utils.loops import EventLoop, running_loop
+from rota._utils.threads import without_asyncio
 from rota.errors import ConfigError
+from rota.rules.options import check_flag
+from rota.tasks.environment import Environment
 from rota.worker.embedded.console import ConsoleReporter
 from rota.worker.embedded.restarter import Restarter
+from rota.worker.embedded.sigterm import SigtermHandler
 from rota.worker.worker import AppT, Worker
 
 log = logging.getLogger("rota")
@@ -44,6 +48,7 @@ class EmbeddedWorkerOptions(TypedDict, total=False):
     poll_minimum: float | timedelta | str
     shutdown_timeout: float | timedelta | str
     name: str | None
+    own_loop: bool
 
 
 class EmbeddedWorker(Generic[AppT]):
@@ -56,8 +61,10 @@ class EmbeddedWorker(Generic[AppT]):
     - `poll_minimum`: rate-limited tasks shorten `poll` to their interval, but not below this.
     - `shutdown_timeout`: how long a stop waits for running jobs. Unfinished jobs are requeued without using an attempt.
     - `name`: its display name. The default is the host name and process id.
+    - `own_loop`: run async tasks on a loop in a background thread. By default, `async with` and `astart` use the caller's.
 
-    Starting does not block: an unavailable store is retried and missing tables are created. Job outcomes go to standard error
+    Starting waits for the app's resources, and raises `ResourceError` if one fails. It does not wait for the store: an
+    unavailable store is retried and missing tables are created. Job outcomes go to standard error
     if the program has not configured logging. A crashed worker is restarted with exponential backoff, and `check` reports the
     crash. If it is started in the main thread and SIGTERM has its default handler, SIGTERM unwinds the program like Ctrl+C, so
     that its jobs are released. An eager app needs no worker, and none is started.
@@ -84,8 +91,14 @@ class EmbeddedWorker(Generic[AppT]):
         poll_minimum: float | timedelta | str = 0.05,
         shutdown_timeout: float | timedelta | str = 5.0,
         name: str | None = None,
+        own_loop: bool = False,
     ) -> None:
+        check_flag("own_loop", own_loop)
         self.app = app
+        self._own_loop = own_loop
+        self._serves_requests = False
+        self._environment: Environment | None = None
+        self._abort = threading.Event()
         self._make = partial(
             Worker,
             app,
@@ -137,8 +150,9 @@ class EmbeddedWorker(Generic[AppT]):
         self.stop()
 
     async def astart(self) -> None:
-        """Async variant of `start`. It does not block the event loop."""
-        await run_in_thread(self._begin, self._release_now)
+        """Async variant of `start`. Async tasks then run on the caller's event loop, unless `own_loop` is set."""
+        loop = None if self._own_loop else running_loop()
+        await run_in_thread(partial(self._begin, None if loop is None else EventLoop(loop)), self._release_now)
         self._install_sigterm()
 
     async def astop(self) -> None:
@@ -174,6 +188,7 @@ class EmbeddedWorker(Generic[AppT]):
         """Reset the state in a forked child: the worker and its threads belong to the parent."""
         parent, self._pid = self._pid, os.getpid()
         self._lock = threading.Lock()
+        self._environment = None
         had_one, self._restarter, self._stopping = self._restarter is not None, None, None
         if self._sigterm_handler is not None:
             self._sigterm_handler.uninstall()
@@ -186,49 +201,85 @@ class EmbeddedWorker(Generic[AppT]):
                 self._pid,
             )
 
-    def _begin(self) -> None:
+    def _begin(self, borrowed: EventLoop | None = None) -> None:
         with self._lock:
             if self._restarter is not None:
                 raise ConfigError("this worker is already running: create another with app.beside()")
-            self._start_restarter()
+            self._start_restarter(borrowed, wait=True)
 
     def _begin_once(self) -> None:
-        """Start the worker unless another thread already has."""
+        """Start the worker unless another thread already has. No request waits for resources or fails with them."""
         with self._lock:
             if self._restarter is None:
-                self._start_restarter()
+                self._start_restarter(None, wait=False)
 
-    def _start_restarter(self) -> None:
-        if self.app.eager:
+    def _start_restarter(self, borrowed: EventLoop | None, *, wait: bool) -> None:
+        if self.app.eager and (borrowed is None or self._environment is not None):
             return
-        if not self.app.holding.is_open:
-            # Validate the URL and import the driver in this thread: a fork during another thread's import would leave
-            # the child permanently without that module.
-            self.app.holding.unopened()
-        restarter = Restarter(self.app, self._make)
-        self._console.install()
+        self._abort.clear()
+        environment = self._environment = self.app.runtime.acquire(borrowed)
+        environment.serves_requests |= self._serves_requests
+        environment.on_end.append(self._loop_ends)
         try:
-            restarter.start()
+            restarter = None if self.app.eager else self._new_restarter(environment)
+            if (wait and not environment.open(self._abort, watch=True)) or restarter is None:
+                return
+            self._console.install()
+            try:
+                restarter.start()
+            except BaseException:
+                self._console.uninstall()
+                raise
         except BaseException:
-            self._console.uninstall()
+            self._release_environment()
             raise
         self._restarter = restarter
         atexit.register(self._end)
 
+    def _new_restarter(self, environment: Environment) -> Restarter:
+        def make() -> Worker:
+            worker = self._make()
+            worker._use_environment(environment)
+            return worker
+
+        if not self.app.holding.is_open:
+            # Validate the URL and import the driver in this thread: a fork during another thread's import would leave
+            # the child permanently without that module.
+            self.app.holding.unopened()
+        return Restarter(self.app, make)
+
     def _end(self) -> None:
+        self._abort.set()
         with self._lock:
             restarter, self._restarter = self._restarter, None
+            environment, self._environment = self._environment, None
             self._stopping = restarter
-        if restarter is None:
-            return
         try:
-            restarter.stop(self._shutdown_timeout)
+            if restarter is not None:
+                restarter.stop(self._shutdown_timeout)
         finally:
             self._stopping = None
-            self._console.uninstall()
-            atexit.unregister(self._end)
+            self._release(environment)
+            if restarter is not None:
+                self._console.uninstall()
+                atexit.unregister(self._end)
+
+    def _release_environment(self) -> None:
+        environment, self._environment = self._environment, None
+        self._release(environment)
+
+    def _release(self, environment: Environment | None) -> None:
+        if environment is not None:
+            environment.on_end.remove(self._loop_ends)
+            self.app.runtime.release(environment)
+
+    def _loop_ends(self) -> None:
+        """Stop claiming, because the resources are about to close with the program's loop."""
+        if (restarter := self._restarter) is not None:
+            restarter.request_stop(0.0)
 
     def _release_now(self) -> None:
+        self._abort.set()
         if (restarter := self._stopping) is not None:
             restarter.request_stop(0.0)
 
@@ -246,49 +297,15 @@ class EmbeddedWorker(Generic[AppT]):
             self._sigterm_handler = None
 
 
-class SigtermHandler:
-    """Unwinds the program on SIGTERM, with the exit status that a shell reports for that signal.
-
-    By default SIGTERM kills the process immediately. Its jobs would wait for the lease to expire and lose an attempt.
-    """
-
-    def __init__(self) -> None:
-        self._users = 1
-
-    @staticmethod
-    def acquire() -> SigtermHandler | None:
-        """Return the installed handler, or install one if SIGTERM has its default. Call it in the main thread."""
-        now = signal.getsignal(signal.SIGTERM)
-        if isinstance(now, SigtermHandler):
-            now._users += 1
-            return now
-        if now is not signal.SIG_DFL:
-            return None  # the program or its server has its own handler
-        handler = SigtermHandler()
-        signal.signal(signal.SIGTERM, handler)
-        return handler
-
-    def __call__(self, number: int, _frame: FrameType | None) -> None:
-        raise SystemExit(128 + number)
-
-    def release(self) -> None:
-        self._users -= 1
-        if not self._users:
-            self.uninstall()
-
-    def uninstall(self) -> None:
-        if signal.getsignal(signal.SIGTERM) is self:
-            signal.signal(signal.SIGTERM, signal.SIG_DFL)
-
-
 async def run_in_thread(call: Callable[[], None], on_cancel: Callable[[], None]) -> None:
     """Run a blocking call in a new thread, because hung calls may occupy all of the event loop's executor threads.
 
     If the caller is cancelled, this calls `on_cancel`, waits for the call to end and then raises the cancellation.
     """
+    if (loop := running_loop()) is None:
+        return await without_asyncio(call)
     import asyncio
 
-    loop = asyncio.get_running_loop()
     ended: asyncio.Future[None] = loop.create_future()
 
     def settle(error: BaseException | None) -> None:

@@ -14,6 +14,7 @@ from collections.abc import Callable, Sequence
 from rota._utils.clock import SECOND
 from rota.execution.attempt import SHUTDOWN, Attempt
 from rota.model import Released
+from rota.tasks.environment import Environment
 from rota.worker.runners.event_loop import Loop, find_blocking_task
 from rota.worker.slots import Slots
 
@@ -35,7 +36,9 @@ class Coroutines:
     A watchdog thread detects blocked loops by pinging each loop that has jobs.
     """
 
-    def __init__(self, slots: Slots, start_attempts: Callable[[Sequence[Attempt]], None]) -> None:
+    def __init__(self, slots: Slots, start_attempts: Callable[[Sequence[Attempt]], None], environment: Environment) -> None:
+        self._environment = environment
+        self._reported = False
         self._slots = slots
         self._start_attempts = start_attempts
         self._lock = threading.Lock()
@@ -63,20 +66,20 @@ class Coroutines:
         self._closing.set()
         self._busy.set()
         with self._lock:
-            threads = [loop.thread for loop in self._loops]
-            for loop in self._loops:
-                loop.close()
-            if self._watchdog is not None:
-                threads.append(self._watchdog)
+            loops = list(self._loops)
+        for loop in loops:
+            loop.close()
         end = time.monotonic() + _CLOSE_TIMEOUT
-        for thread in threads:
-            thread.join(max(0.0, end - time.monotonic()))
+        for loop in reversed(loops):
+            loop.join(max(0.1, end - time.monotonic()))
+        if self._watchdog is not None:
+            self._watchdog.join(max(0.0, end - time.monotonic()))
 
     def _available_loop(self) -> Loop | None:
         """Return the oldest loop that is not blocked, or a new one. Return `None` if no loop can be created."""
         with self._lock:
             for loop in self._loops:
-                if not loop.blocked:
+                if not (loop.blocked or loop.ended):
                     return loop
             if len(self._loops) == self._max_loops:
                 log.error("%d event loops are blocked, which is the maximum: the job is released", self._max_loops)
@@ -86,7 +89,7 @@ class Coroutines:
                     watchdog = threading.Thread(target=self._serve, name="rota-loop-watchdog", daemon=True)
                     watchdog.start()
                     self._watchdog = watchdog
-                loop = Loop(self._slots, self._start_attempts, len(self._loops) + 1)
+                loop = Loop(self._slots, self._start_attempts, self._environment, len(self._loops) + 1)
             except (RuntimeError, OSError) as error:
                 log.error("no event loop can be started (%s): the job is released", error)
                 return None
@@ -127,18 +130,33 @@ class Coroutines:
             any_running = True
             threshold = BLOCKED_AFTER_AT_SHUTDOWN if any(attempt.stop == SHUTDOWN for attempt in attempts) else BLOCKED_AFTER
             # Count pings, not seconds: no loop is at fault if the whole process was suspended.
-            if loop.ping() * _PING_INTERVAL >= threshold:
+            missed = loop.ping()
+            self._reported = self._reported and missed > 0
+            if missed * _PING_INTERVAL >= threshold or (missed and loop.ended):
                 self._replace(loop, attempts, threshold)
         return any_running
 
     def _replace(self, loop: Loop, attempts: Sequence[Attempt], threshold: float) -> None:
         """Mark a loop as blocked, move the jobs that can be moved and log the blocking job."""
         blocker, trace = find_blocking_task(loop.thread, attempts)
+        who = "something" if blocker is None else f"{blocker.job.task} (job {blocker.job.id})"
+        if loop.keeps_jobs(blocker):
+            if not self._reported:
+                self._reported = True
+                log.error(
+                    "%s has blocked the event loop for %g s; async jobs must wait, because they share clients on that loop. "
+                    "Put blocking or CPU-bound code in a synchronous task. Blocked at:\n%s",
+                    who,
+                    threshold,
+                    trace,
+                )
+            return
         moved = loop.mark_blocked(blocker)
         if moved is None:
             return
         self._start_attempts(moved)
-        who = "something" if blocker is None else f"{blocker.job.task} (job {blocker.job.id})"
+        if loop.ended:
+            return
         log.error(
             "%s has blocked the event loop for %g s; %d jobs move to another loop, and those already started must wait. "
             "Put blocking or CPU-bound code in a synchronous task. Blocked at:\n%s",

@@ -1,4 +1,4 @@
-"""An event loop in its own thread, with its coroutine jobs and the means to find a job that blocks it."""
+"""A worker's coroutine jobs on one event loop, and the means to find a job that blocks it."""
 
 from __future__ import annotations
 
@@ -9,13 +9,16 @@ import threading
 import traceback
 from asyncio import Handle
 from collections.abc import Callable, Sequence
-from contextvars import Context
+from contextlib import suppress
 from functools import partial
 from types import CodeType, FrameType
 
-from rota._utils.event_loops import new_event_loop
+from rota._utils.loops import ThreadLoop
 from rota.execution.attempt import Attempt, aperform, failed_to_run
+from rota.model import Again, Failed, Released
 from rota.tasks.current_job import entered
+from rota.tasks.environment import Environment
+from rota.tasks.job import Job
 from rota.worker.slots import Slots
 
 log = logging.getLogger("rota")
@@ -36,8 +39,9 @@ class Loop:
     Public methods are for other threads. Jobs run entirely in the loop's thread.
     """
 
-    def __init__(self, slots: Slots, start_attempts: StartAttempts, number: int) -> None:
-        """Start the thread. Raises `RuntimeError` or `OSError` if the system is out of threads or file descriptors."""
+    def __init__(self, slots: Slots, start_attempts: StartAttempts, environment: Environment, number: int) -> None:
+        """The first loop is the environment's. Raises `RuntimeError` or `OSError` if no thread or loop can be created."""
+        self._environment = environment
         self._slots = slots
         self._start_attempts = start_attempts
         self._is_first = number == 1
@@ -45,25 +49,26 @@ class Loop:
         self._queued: set[Attempt] = set()
         self._started: set[Attempt] = set()
         self._tasks: set[asyncio.Task[None]] = set()
-        self._closing = False
+        self._closed = threading.Event()
         self._ping_pending = False
         self._missed_pings = 0
         self.blocked = False
         """Whether the loop was found unresponsive and has not responded since. A blocked loop accepts no jobs."""
-        self._loop = new_event_loop()
-        name = "rota-loop" if self._is_first else f"rota-loop-{number}"
-        self.thread = threading.Thread(target=self._serve, name=name, daemon=True)
-        try:
-            self.thread.start()
-        except RuntimeError:
-            self._loop.close()
-            raise
+        self._events = environment.events if self._is_first else ThreadLoop(f"rota-loop-{number}")
+        self._is_borrowed = self._is_first and environment.borrowed
+        self._loop = self._events.get()
+        self.thread = self._events.thread
+
+    @property
+    def ended(self) -> bool:
+        """Whether the loop is the program's, and the program has ended it."""
+        return self._is_borrowed and self._environment.ended
 
     def start(self, attempts: Sequence[Attempt]) -> bool:
-        """Schedule these attempts with a single wake-up of the loop. Return false if the loop is blocked."""
+        """Schedule these attempts with a single wake-up of the loop. Return false if the loop is blocked or has ended."""
         if not self._take(attempts):
             return False
-        self._loop.call_soon_threadsafe(self._launch, attempts)
+        self._call_soon(partial(self._launch, attempts))
         return True
 
     def attempts(self) -> list[Attempt]:
@@ -79,7 +84,7 @@ class Loop:
                 return self._missed_pings
             self._ping_pending = True
             self._missed_pings = 0
-        self._loop.call_soon_threadsafe(self._pong)
+        self._call_soon(self._pong)
         return 0
 
     def mark_blocked(self, blocker: Attempt | None) -> list[Attempt] | None:
@@ -92,29 +97,32 @@ class Loop:
             if not self._ping_pending:
                 return None
             self.blocked = True
+            if self._is_first:
+                self._environment.blocked = True
             moved = list(self._queued)
             self._queued.clear()
             # Under the lock, so that a late `_pong` finds the attempts suspended.
             return moved + self._slots.suspend([attempt for attempt in self._started if attempt is not blocker])
 
     def close(self) -> None:
-        """Cancel running jobs, wait briefly for them to end and stop the loop."""
-        self._loop.call_soon_threadsafe(self._end)
+        """Cancel running jobs. Returns immediately."""
+        self._call_soon(self._end)
 
-    def _serve(self) -> None:
-        loop = self._loop
-        asyncio.set_event_loop(loop)
-        while not self._closing:
-            try:
-                loop.run_forever()
-            except BaseException:  # asyncio propagates SystemExit from a task that a job created
-                log.warning("something on the event loop tried to stop it; the loop keeps running", exc_info=True)
-        loop.run_until_complete(loop.shutdown_asyncgens())
-        loop.close()
+    def join(self, timeout: float) -> None:
+        """Wait for `close` to take effect, and stop the loop unless it is the environment's."""
+        if not self._is_first:
+            self._events.close(timeout if self._closed.wait(timeout) else 0.0)
+        elif self._loop.is_running() and not self._closed.wait(timeout):
+            with self._lock:
+                self._environment.blocked = not self._closed.is_set()
+
+    def _call_soon(self, call: Callable[[], object]) -> None:
+        with suppress(RuntimeError):  # the program has closed its loop; the watchdog moves the jobs
+            self._loop.call_soon_threadsafe(call)
 
     def _take(self, attempts: Sequence[Attempt]) -> bool:
         with self._lock:
-            if self.blocked:
+            if self.blocked or self.ended:
                 return False
             self._queued.update(attempts)
             return True
@@ -122,9 +130,12 @@ class Loop:
     def _launch(self, attempts: Sequence[Attempt]) -> None:
         """Create a task for each attempt in a fresh context: this may be called from the context of an ended job."""
         for attempt in attempts:
-            task = self._loop.create_task(self._run(attempt), context=Context(), name=attempt.job.task)
+            task = self._loop.create_task(self._run(attempt), context=self._environment.context.copy(), name=attempt.job.task)
             self._tasks.add(task)
             task.add_done_callback(self._tasks.discard)
+            if self._is_borrowed:
+                self._environment.jobs.add(task)
+                task.add_done_callback(self._environment.jobs.discard)
 
     async def _run(self, attempt: Attempt) -> None:
         with self._lock:
@@ -149,7 +160,7 @@ class Loop:
         # Set this before checking whether the job should stop, so that a later stop request can cancel it.
         task = asyncio.current_task()
         assert task is not None
-        attempt.cancel = partial(self._loop.call_soon_threadsafe, task.cancel)
+        attempt.cancel = partial(self._call_soon, task.cancel)
         try:
             self._slots.check_lease(attempt)
             self._slots.start_timer(attempt)
@@ -157,6 +168,8 @@ class Loop:
         except Exception as error:  # noqa: BLE001  # an escaping error would leak the slot and the job
             outcome = failed_to_run(attempt, error)
         attempt.cancel = None
+        if self._is_borrowed and isinstance(outcome, Failed | Again) and not attempt.interrupted and self.ended:
+            outcome = Released("the program ended its event loop")
         return self._slots.end(attempt, outcome)
 
     def _pong(self) -> None:
@@ -165,14 +178,38 @@ class Loop:
             if not self.blocked:
                 return
             self.blocked = False
+            if self._is_first:
+                self._environment.blocked = False
             self._slots.resume(list(self._started))
         log.warning("the event loop of thread %s answers again: its jobs resume", self.thread.name)
 
     def _end(self) -> None:
-        self._closing = True
         for task in self._tasks:
             task.cancel()
-        self._loop.call_later(0.1 if self._tasks else 0, self._loop.stop)
+        self._loop.call_later(0.1 if self._tasks else 0, self._ended)
+
+    def _ended(self) -> None:
+        with self._lock:
+            self._closed.set()
+            if self._is_first:
+                self._environment.blocked = False
+
+    def keeps_jobs(self, blocker: Attempt | None) -> bool:
+        """Return whether jobs must wait for this blocked loop, because they share clients that work on no other."""
+        if not self._is_first or self.ended:
+            return False
+        if self._environment.has_async_resources:
+            return True
+        if not self._is_borrowed or _waits_for_job(self.thread):
+            return False
+        return blocker is not None or self._environment.serves_requests  # a script may be polling for its jobs
+
+
+def _waits_for_job(thread: threading.Thread) -> bool:
+    frame = sys._current_frames().get(thread.ident or 0)
+    while frame is not None and frame.f_code is not Job.wait.__code__:
+        frame = frame.f_back
+    return frame is not None
 
 
 def find_blocking_task(thread: threading.Thread, attempts: Sequence[Attempt]) -> tuple[Attempt | None, str]:

@@ -7,6 +7,7 @@ import threading
 import time
 from collections import deque
 from collections.abc import Callable, Sequence
+from contextvars import Context
 from queue import SimpleQueue
 
 from rota._utils.clock import SECOND
@@ -34,6 +35,8 @@ class Threads:
         self._threads: list[threading.Thread] = []
         self._starting = threading.Lock()
         self._children = ChildPool()
+        self.context = Context()
+        """Each thread runs in a copy of it."""
 
     def start(self, attempts: Sequence[Attempt]) -> None:
         """Run these attempts, which have slots."""
@@ -70,7 +73,8 @@ class Threads:
         with self._starting:
             self._threads = [thread for thread in self._threads if thread.is_alive()]
             # A daemon, so that a hung job cannot keep the process alive.
-            thread = threading.Thread(target=self._work, name=f"rota-runner-{len(self._threads) + 1}", daemon=True)
+            name = f"rota-runner-{len(self._threads) + 1}"
+            thread = threading.Thread(target=self.context.copy().run, args=(self._work,), name=name, daemon=True)
             try:
                 thread.start()
             except RuntimeError as error:

@@ -1,0 +1,59 @@
+"""Runs an async task for blocking code, on the loop of the current environment."""
+
+from __future__ import annotations
+
+import sys
+from contextvars import copy_context
+
+from rota._utils.clock import SECOND
+from rota._utils.loops import running_loop
+from rota.execution.attempt import TIMED_OUT, Attempt, aperform, conclude, not_started
+from rota.model import Outcome
+from rota.tasks.environment import current
+
+
+def perform_on_loop(attempt: Attempt, *, timed: bool = True, serve_thread: bool = False) -> Outcome:
+    """Run an async task to completion, inside `Runtime.inline`. If `timed`, it is cancelled at its timeout.
+
+    With `serve_thread`, and always under `sync_to_async`, the task's own `sync_to_async` calls run in this thread.
+    """
+    if not serve_thread and not _called_by_asgiref():
+        return _perform(attempt, timed)
+    from asgiref.sync import async_to_sync, sync_to_async
+
+    return async_to_sync(sync_to_async(_perform, thread_sensitive=False))(attempt, timed)
+
+
+def _perform(attempt: Attempt, timed: bool) -> Outcome:
+    import asyncio
+
+    async def main() -> Outcome:
+        task, loop = asyncio.current_task(), asyncio.get_running_loop()
+        assert task is not None
+        attempt.cancel = task.cancel
+        limit = attempt.task.timeout if timed else None
+        timer = None if limit is None else loop.call_later(limit / SECOND, attempt.interrupt, TIMED_OUT)
+        try:
+            return await aperform(attempt)
+        finally:
+            attempt.cancel = None
+            if timer is not None:
+                timer.cancel()
+
+    environment = current.get()
+    assert environment is not None
+    try:
+        return environment.events.run(main(), copy_context())
+    except asyncio.CancelledError:  # the loop ended before the task started
+        return conclude(attempt, not_started(attempt))
+
+
+def _called_by_asgiref() -> bool:
+    """Return whether `sync_to_async` is running this thread."""
+    asgiref = sys.modules.get("asgiref.sync")
+    if asgiref is None or running_loop() is not None:
+        return False
+    frame = sys._getframe().f_back
+    while frame is not None and frame.f_globals is not vars(asgiref):
+        frame = frame.f_back
+    return frame is not None
