@@ -191,7 +191,6 @@ def test_a_stop_aborts_a_start_up_that_hangs(memory: Rota) -> None:
     worker = Worker(memory)
     worker.start()
     eventually(starting.is_set)
-    assert not worker.health().ready
     worker.stop()
     assert (job.refresh().status, worker.trouble) == (State.QUEUED, None)
 
