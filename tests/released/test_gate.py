@@ -71,7 +71,7 @@ def old_worker(app: Rota, store_url: str, release: Path) -> Iterator[Start]:
 
 
 def shut_out(app: Rota) -> None:
-    app.store.require(EXPIRY)  # type: ignore[attr-defined]
+    app.named("quick").using(expires=3600, queue="elsewhere", delay=3600).enqueue()
 
 
 @SERVED
@@ -79,7 +79,8 @@ def shut_out(app: Rota) -> None:
 @pytest.mark.parametrize("kind", ["plain", "limits"])
 def test_an_idle_worker_claims_nothing_before_its_heartbeat_notices(app: Rota, old_worker: Start, kind: str) -> None:
     old_worker(kind)
-    assert app.send("quick").wait(60).status is State.SUCCEEDED
+    debounced = app.named("quick").using(key="k", delay=0.1, replace=True).enqueue_many([(), ()])  # which it honours
+    assert debounced[0].wait(60).status is State.SUCCEEDED
     shut_out(app)
     jobs = [app.send("quick"), app.send("limited")]
     with pytest.raises(TimeoutError):

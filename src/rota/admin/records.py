@@ -39,6 +39,8 @@ def job_record(row: JobRow) -> Record:
         "run_at": iso_timestamp(row.due),
         "started_at": iso_timestamp(row.claimed_at),
         "finished_at": iso_timestamp(row.finished_at),
+        "expires_at": iso_timestamp(row.expires_at),
+        "debounce": None if row.replaced is None else {"replaced": row.replaced, "max_run_at": iso_timestamp(row.max_due)},
         "took": to_seconds(row.took),
         "reason": row.reason,
         "result": decode_payload(row.result),

@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterator, Mapping
 from difflib import get_close_matches
 from typing import Any
 
-TASK_OPTIONS = ("concurrency", "rate", "max_attempts", "retry", "timeout", "isolated")
+TASK_OPTIONS = ("concurrency", "rate", "max_attempts", "retry", "timeout", "isolated", "expires")
 APP_OPTIONS = ("keep_succeeded", "keep_failed", "keep_cancelled", "max_payload", "history")
 DASHBOARD_OPTIONS = ("trusted_origins", "redact", "title", "links", "refresh", "max_wait", "max_pause", "ignore")
 SCHEDULE_OPTIONS = ("task", "cron", "args", "kwargs", "zone", "catch_up", "queue_name", "priority", "key")

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import dataclasses
 from collections.abc import Mapping
-from dataclasses import dataclass, field, fields, replace
+from dataclasses import dataclass, field, fields
 from datetime import datetime, timedelta
 from typing import Any, Literal, Self
 
@@ -24,6 +25,7 @@ class RotaTask(Task):  # type: ignore[misc]
     retry: Any = UNSET
     timeout: Any = UNSET
     isolated: Any = UNSET
+    expires: Any = UNSET
     job_options: Mapping[str, Any] = field(default_factory=dict)
     """Rota's options from `using`."""
 
@@ -37,12 +39,17 @@ class RotaTask(Task):  # type: ignore[misc]
         key: str | None = None,
         key_until: Literal["finished", "started"] | None = None,
         max_attempts: int | None = None,
+        expires: float | timedelta | str | datetime | None = None,
+        replace: bool | None = None,
+        max_delay: float | timedelta | str | None = None,
     ) -> Self:
-        """Return this task with other options for its jobs. `key`, `key_until` and `max_attempts` are as in `Task.using`."""
-        changed(Options(), None, None, None, None, key, key_until, max_attempts)  # validate now, not at enqueue time
-        job_options = {**self.job_options, **_given(key=key, key_until=key_until, max_attempts=max_attempts)}
+        """Return this task with other options for its jobs. Those from `key` on are as in `Task.using`."""
+        given = _given(key=key, key_until=key_until, max_attempts=max_attempts, expires=expires, replace=replace)
+        job_options = {**self.job_options, **given, **_given(max_delay=max_delay)}
+        unset = dict.fromkeys(("key", "key_until", "max_attempts"))
+        changed(Options(), None, None, None, None, **unset | job_options)  # validate now, not at enqueue time
         changes = _given(priority=priority, queue_name=queue_name, run_after=run_after, backend=backend)
-        return replace(self, job_options=job_options, **changes)
+        return dataclasses.replace(self, job_options=job_options, **changes)
 
 
 def declared_options(task: Any) -> dict[str, Any]:

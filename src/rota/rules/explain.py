@@ -10,6 +10,7 @@ from msgspec import Struct
 
 from rota._utils.clock import SECOND, Micros, to_datetime
 from rota.model import JobRow, PauseRow, State, TransferLock, WorkerRow
+from rota.model.jobs import EXPIRED
 from rota.rules.limit_status import LimitStatus
 
 _MAX_LISTED = 10
@@ -57,7 +58,7 @@ def explain(
     store's transfer lock. Under a transfer lock, the explanation suggests no action that the store would refuse.
     """
     if seal is None:
-        text = _sentences(job, now, workers, room, holders, ahead, pause)
+        text = [*_sentences(job, now, workers, room, holders, ahead, pause), _debounce(job), _expiry(job, now)]
     else:
         text = _locked_sentences(seal, job, now, workers, pause)
     sentences = [each for each in text if each]
@@ -93,6 +94,8 @@ def _sentences(
             return [_running(job, now, workers), "Its cancellation was requested." if job.cancelling else ""]
         case State.FAILED:
             return [_finished(job, now), f"Fix the cause, then run it again with rota jobs retry {job.id}."]
+        case State.CANCELLED if job.reason == EXPIRED:
+            return [_finished(job, now), f"It did not start in time. To run it anyway, use rota jobs retry {job.id}."]
         case State.SUCCEEDED | State.CANCELLED:
             return [_finished(job, now)]
         case _:
@@ -132,6 +135,24 @@ def _due(job: JobRow, now: Micros) -> str:
 
 def _waiting(job: JobRow, now: Micros) -> str:
     return f"It has been due for {_format_duration(max(0, now - job.due))}, since {_format_time(job.due)}."
+
+
+def _expiry(job: JobRow, now: Micros) -> str:
+    if job.expires_at is None or job.state is State.RUNNING:
+        return ""
+    at = _format_time(job.expires_at)
+    if job.expires_at <= now:
+        return f"It expired {_format_duration(now - job.expires_at)} ago, at {at}: the next worker to poll cancels it."
+    if job.expires_at <= job.due:
+        return f"It expires at {at}, before it is due, so it will not run."
+    return f"It expires at {at}, in {_format_duration(job.expires_at - now)}, unless it has started."
+
+
+def _debounce(job: JobRow) -> str:
+    if job.replaced is None or job.key is None:  # a job that has been claimed no longer has its key
+        return ""
+    cap = "" if job.max_due is None else f", until {_format_time(job.max_due)} at the latest"
+    return f"It is debounced: each call with its key replaces its arguments and can postpone it{cap} (so far: {job.replaced})."
 
 
 def _last_attempt(job: JobRow) -> str:
@@ -240,8 +261,9 @@ def _finished(job: JobRow, now: Micros) -> str:
         if job.finished_at is None
         else f" {_format_duration(max(0, now - job.finished_at))} ago, at {_format_time(job.finished_at)}"
     )
-    attempt = f", on attempt {job.attempt} of {job.max_attempts}" if job.attempt else ""
-    ran = "" if job.took is None else f", after {_format_runtime(job.took)}"
+    started = not (job.state is State.CANCELLED and job.reason == EXPIRED)
+    attempt = f", on attempt {job.attempt} of {job.max_attempts}" if job.attempt and started else ""
+    ran = "" if job.took is None or not started else f", after {_format_runtime(job.took)}"
     reason = "" if job.reason is None else f"{', but' if job.state is State.SUCCEEDED else ':'} {job.reason}"
     verb = "was cancelled" if job.state is State.CANCELLED else str(job.state)
     return f"It {verb}{when}{attempt}{ran}{reason}."

@@ -7,18 +7,19 @@ from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import Any, Literal, Protocol
 
-from msgspec import Struct
-from msgspec.structs import replace
+from msgspec import Struct, structs
 
-from rota._utils.clock import Micros, to_duration, to_timestamp
+from rota._utils.clock import SECOND, Duration, Micros, to_duration, to_timestamp
 from rota.codec.json_values import brief
 from rota.errors import ConfigError
-from rota.model import Edit
+from rota.model import Edit, NewJob
 
 NAME_LIMIT = 200
 MAX_INT32 = 2_147_483_647
 """The largest priority and number of attempts that every store can hold."""
 
+_LATEST_EXPIRY: Micros = 2**53
+"""The latest time that every store holds exactly, in the year 2255."""
 _INVALID_CHARACTERS = "[\0-\x1f\x7f-\x9f\ud800-\udfff]"
 """Control characters and lone surrogates: the Unicode categories Cc and Cs, which never change."""
 
@@ -49,6 +50,10 @@ class Options(Struct, frozen=True, kw_only=True):
     delay: Micros = 0
     key: str | None = None
     key_waiting: bool = False
+    expires: Micros | None = None
+    expires_at: Micros | None = None
+    replace: bool = False
+    max_delay: Micros | None = None
 
 
 def changed(
@@ -60,6 +65,9 @@ def changed(
     key: str | None,
     key_until: Literal["finished", "started"] | None,
     max_attempts: int | None,
+    expires: Duration | datetime | None = None,
+    replace: bool | None = None,
+    max_delay: Duration | None = None,
 ) -> Options:
     """Return `base` with the options that are not `None` replaced. Raises `ConfigError` for an invalid option."""
     changes: dict[str, Any] = {}
@@ -81,7 +89,56 @@ def changed(
         changes["key_waiting"] = key_until == "started"
     if max_attempts is not None:
         changes["max_attempts"] = check_attempts(max_attempts)
-    return replace(base, **changes)
+    if isinstance(expires, datetime):
+        changes |= {"expires": None, "expires_at": max(0, min(to_timestamp(expires, "expires"), _LATEST_EXPIRY))}
+    elif expires is not None:
+        changes |= {"expires": check_expires(expires), "expires_at": None}
+    if replace is not None:
+        changes["replace"] = check_flag("replace", replace)
+    if replace is False:
+        changes["max_delay"] = None
+    if max_delay is not None:
+        changes["max_delay"] = to_duration(max_delay, "max_delay")
+    options = structs.replace(base, **changes)
+    if options.replace or options.max_delay is not None:
+        _check_debounce(options, key_until)
+    return options
+
+
+def _check_debounce(options: Options, key_until: str | None) -> None:
+    if not options.replace:
+        raise ConfigError("max_delay limits how long replace=True postpones a job: pass replace=True, or omit max_delay")
+    if options.key is None:
+        raise ConfigError("replace=True replaces the waiting job that has the same key: pass a key with it")
+    if key_until == "finished":
+        raise ConfigError("with replace=True the key is released when the job starts: omit key_until='finished'")
+    if options.max_delay is not None and options.run_at is not None:
+        raise ConfigError("max_delay and run_at are both given: pass delay instead of run_at, or omit max_delay")
+    if options.max_delay is not None and options.max_delay < options.delay:
+        raise ConfigError(
+            f"max_delay ({options.max_delay / SECOND:g} s) is shorter than delay ({options.delay / SECOND:g} s): pass a "
+            "max_delay of at least the delay"
+        )
+
+
+def check_expires(expires: Duration) -> Micros:
+    """Validate and return how long a job may wait once it is due."""
+    if isinstance(expires, datetime):
+        raise ConfigError(f"expires={expires!r}: a task takes a duration; pass a time to using(expires=…)")
+    if not (span := to_duration(expires, "expires")):
+        raise ConfigError(f"expires={expires!r}: a job could never start; pass a longer duration")
+    return span
+
+
+def new_job(id: str, task: str, args: str, context: str | None, options: Options) -> NewJob:
+    """Return the job to insert for one call with these options."""
+    expires_at = options.expires_at
+    if options.expires is not None and options.run_at is not None and options.run_at + options.expires > _LATEST_EXPIRY:
+        expires_at = _LATEST_EXPIRY
+    return NewJob(
+        id, task, options.queue, args, options.priority, options.run_at, options.delay, options.max_attempts, options.key,
+        options.key_waiting or options.replace, context, options.expires, expires_at, options.replace, options.max_delay,
+    )  # fmt: skip
 
 
 def explicit_options(before: frozenset[str], requested: Mapping[str, object]) -> frozenset[str]:

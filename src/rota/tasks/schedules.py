@@ -16,6 +16,7 @@ from rota.rules.cron_syntax import oversized_step
 from rota.rules.schedules import Advance, advance, differs
 from rota.rules.settings import MAX_PAYLOAD
 from rota.stores.base import Store
+from rota.stores.base.options import check_options
 from rota.tasks.enqueue_hooks import HookedEnqueue
 from rota.tasks.hooks import Hooks
 
@@ -86,6 +87,7 @@ class ScheduleRegistry:
         return min(waits, default=None)
 
     def _enqueue_run(self, store: Store, job: NewJob, row: ScheduleRow, step: Advance, now: Micros | None) -> None:
+        check_options(store, job)
         with HookedEnqueue(self._hooks, self._max_payload, job.task, job, schedule=row.name) as hooked:
             inserted = store.fire(row, step.row, hooked.stamp(replace(job, id=new_id(), run_at=step.run_at)), now)
             if inserted is None:

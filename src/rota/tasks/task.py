@@ -15,7 +15,7 @@ from rota.errors import ArgumentsError, ConfigError
 from rota.model import NewJob, TaskRow
 from rota.rules.cron import Cron
 from rota.rules.limits import Declared
-from rota.rules.options import Options, UserConnection, changed, check_name, explicit_options
+from rota.rules.options import Options, UserConnection, changed, check_name, explicit_options, new_job
 from rota.rules.retry import RetryPolicy
 from rota.stores.transactions import check_known
 from rota.tasks.decorators import as_called, entry_point
@@ -27,7 +27,7 @@ from rota.tasks.names import named_function
 P = ParamSpec("P")
 R = TypeVar("R")
 C_co = TypeVar("C_co", covariant=True)
-_CALL_OPTIONS = ("queue", "priority", "delay", "run_at", "key", "key_until", "max_attempts")
+_CALL_OPTIONS = ("queue", "priority", "delay", "run_at", "key", "key_until", "max_attempts", "expires", "replace", "max_delay")
 """The options of `using`, in the parameter order of `rota.rules.options.changed`."""
 
 
@@ -58,6 +58,9 @@ class BoundTask(Generic[P, R]):
         key_until: Literal["finished", "started"] | None = None,
         max_attempts: int | None = None,
         connection: UserConnection | None = None,
+        expires: float | timedelta | str | datetime | None = None,
+        replace: bool | None = None,
+        max_delay: float | timedelta | str | None = None,
     ) -> BoundTask[P, R]:
         """Return this task with different options for the jobs that it enqueues. Omitted options keep their values.
 
@@ -66,6 +69,12 @@ class BoundTask(Generic[P, R]):
 
         `key` makes the job unique: a task has at most one unfinished job per key. Enqueueing a duplicate returns the existing
         job, with `existed` set. With `key_until="started"`, the key is freed as soon as the job is claimed.
+
+        `replace=True` debounces: the duplicate gives the waiting job its arguments and options, and restarts its `delay`, up to
+        `max_delay` after the first call. A call while the job is running adds another job.
+
+        `expires` is how long the job may wait once it is due, or an aware `datetime`. If it has not started by then, it is
+        cancelled with the reason `expired`.
 
         `connection` is your own connection to the store's database. The job joins the transaction that is open on it, and
         exists only if that commits. It may be a psycopg, asyncpg, sqlite3, aiosqlite or Django connection, or a SQLAlchemy
@@ -84,7 +93,7 @@ class BoundTask(Generic[P, R]):
         >>> connection.close()
         >>> app.close()
         """
-        values = (queue, priority, delay, run_at, key, key_until, max_attempts)
+        values = (queue, priority, delay, run_at, key, key_until, max_attempts, expires, replace, max_delay)
         options = changed(self._options, *values)
         given = explicit_options(self._given, dict(zip(_CALL_OPTIONS, values, strict=True)))
         return BoundTask(
@@ -131,43 +140,20 @@ class BoundTask(Generic[P, R]):
         task, options = self._task, self._options
         if self._connection is not None or self._given & {"delay", "run_at"}:
             raise ConfigError(f"workers enqueue {task.name} on its schedule: omit delay, run_at and connection")
+        if options.expires_at is not None:
+            raise ConfigError(f"every scheduled run of {task.name} would expire at the same time: pass a duration as expires")
         timetable = task.client.app.timetable
         if task.second_import and timetable is not None and timetable.has(task.name, when):
             return
         text = task.signature.encode(args, kwargs, task.client.max_payload)
-        task.client.schedule(
-            when,
-            NewJob(
-                "",
-                task.name,
-                options.queue,
-                text,
-                options.priority,
-                max_attempts=options.max_attempts,
-                key=options.key,
-                key_waiting=options.key_waiting,
-            ),
-        )
+        task.client.schedule(when, new_job("", task.name, text, None, options))
 
     def _new_jobs(self, calls: Iterable[Sequence[Any]]) -> Iterator[NewJob]:
         return each_call(calls, lambda args: self._new_job(args, {}))
 
     def _new_job(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> NewJob:
-        options = self._options
         text = self._task.signature.encode(args, kwargs, self._task.client.max_payload)
-        return NewJob(
-            new_id(),
-            self._task.name,
-            options.queue,
-            text,
-            options.priority,
-            options.run_at,
-            options.delay,
-            options.max_attempts,
-            options.key,
-            options.key_waiting,
-            self._task.client.capture_context(text),
-        )
+        return new_job(new_id(), self._task.name, text, self._task.client.capture_context(text), self._options)
 
 
 class Task(BoundTask[P, R], Generic[P, R, C_co]):
@@ -269,20 +255,16 @@ class NamedTask:
         key_until: Literal["finished", "started"] | None = None,
         max_attempts: int | None = None,
         connection: UserConnection | None = None,
+        expires: float | timedelta | str | datetime | None = None,
+        replace: bool | None = None,
+        max_delay: float | timedelta | str | None = None,
     ) -> NamedTask:
         """Return this task with different options for the jobs that it enqueues; see `BoundTask.using`."""
-        given = {
-            "queue": queue,
-            "priority": priority,
-            "delay": delay,
-            "run_at": run_at,
-            "key": key,
-            "key_until": key_until,
-            "max_attempts": max_attempts,
-        }
-        changed(Options(), **given)  # type: ignore[arg-type]  # validate now, not at enqueue time
+        values = (queue, priority, delay, run_at, key, key_until, max_attempts, expires, replace, max_delay)
+        changes = (*self._changes, dict(zip(_CALL_OPTIONS, values, strict=True)))
+        _applied(Options(), changes)  # validate now, not at enqueue time
         chosen = self._connection if connection is None else _checked_connection(connection)
-        return NamedTask(self._client, self.name, (*self._changes, given), chosen)
+        return NamedTask(self._client, self.name, changes, chosen)
 
     def enqueue(self, /, *args: Any, **kwargs: Any) -> Job[Any]:
         """Store a job and return it. Its arguments are validated later, by the worker that runs it."""
@@ -305,27 +287,11 @@ class NamedTask:
         return each_call(calls, lambda args: self._new_job(args, {}, options))
 
     def _options(self) -> Options:
-        options = self._client.defaults(self.name, self._connection)
-        for given in self._changes:
-            options = changed(options, **given)
-        return options
+        return _applied(self._client.defaults(self.name, self._connection), self._changes)
 
     def _new_job(self, args: tuple[Any, ...], kwargs: dict[str, Any], options: Options) -> NewJob:
         text = encode_untyped(args, kwargs, self._client.max_payload)
-        context = self._client.capture_context(text)
-        return NewJob(
-            new_id(),
-            self.name,
-            options.queue,
-            text,
-            options.priority,
-            options.run_at,
-            options.delay,
-            options.max_attempts,
-            options.key,
-            options.key_waiting,
-            context,
-        )
+        return new_job(new_id(), self.name, text, self._client.capture_context(text), options)
 
 
 class TaskDecorator(Protocol):
@@ -352,6 +318,12 @@ def each_call(calls: Iterable[Sequence[Any]], new: Callable[[tuple[Any, ...]], N
             raise type(error)(f"call {number}: {error}") from error.__cause__
 
 
+def _applied(options: Options, changes: Iterable[dict[str, Any]]) -> Options:
+    for given in changes:
+        options = changed(options, **given)
+    return options
+
+
 def _checked_connection(connection: UserConnection) -> UserConnection:
     check_known(connection)
     return connection
@@ -359,7 +331,8 @@ def _checked_connection(connection: UserConnection) -> UserConnection:
 
 def declarations(tasks: Iterable[Task[..., Any, Any]]) -> list[TaskRow]:
     """Return the defaults of these tasks as store records."""
-    return [TaskRow(task.name, task.options.queue, task.options.priority, task.options.max_attempts) for task in tasks]
+    named = [(task.name, task.options) for task in tasks]
+    return [TaskRow(name, each.queue, each.priority, each.max_attempts, each.expires) for name, each in named]
 
 
 def check_function(function: object) -> None:

@@ -34,6 +34,9 @@ from rota.tasks.job import Job
 @click.option("--delay", type=duration, help="Run the job after this delay, such as 90s or 1h30m.")
 @click.option("--run-at", type=timestamp, metavar="TIMESTAMP", help="Run the job at this time, such as 2030-01-31T09:00+01:00.")
 @click.option("--key", help="Unique key: enqueue nothing if an unfinished job of this task has it.")
+@click.option("--replace", is_flag=True, help="Debounce: replace the waiting job that has the key, and restart its delay.")
+@click.option("--max-delay", type=duration, help="With --replace: the longest delay after the first call.")
+@click.option("--expires", type=duration, help="Cancel the job if it has not started this long after it is due.")
 @click.option("--max-attempts", type=click.IntRange(min=1), help="Maximum attempts, including the first. Default: the task's.")
 @click.option("--json", "as_json", is_flag=True, help="Print the job as JSON.")
 @app_or_url_options
@@ -49,6 +52,9 @@ def send(
     delay: float | None,
     run_at: datetime | None,
     key: str | None,
+    replace: bool,
+    max_delay: float | None,
+    expires: float | None,
     max_attempts: int | None,
     as_json: bool,
 ) -> None:
@@ -78,6 +84,9 @@ def send(
         "run_at": run_at,
         "key": key,
         "max_attempts": max_attempts,
+        "expires": expires,
+        "replace": replace,
+        "max_delay": max_delay,
     }
     app = open_app(ctx)
     if app.url.startswith("memory:"):
@@ -87,7 +96,8 @@ def send(
         positional = [_as_annotated(signature, index, arg, positional[index]) for index, arg in enumerate(args)]
     job = _enqueue(app, name, positional, named, options)
     if job.existed:
-        echo(f"rota: an unfinished job of {name} has the key {key!r}, so none was added", err=True)
+        effect = "it was replaced" if replace else "none was added"
+        echo(f"rota: an unfinished job of {name} has the key {key!r}, so {effect}", err=True)
     if as_json:
         write_json(job_record(job.row) | {"existed": job.existed})
     else:

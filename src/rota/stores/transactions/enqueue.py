@@ -4,13 +4,16 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Awaitable, Callable, Iterable
-from typing import Any
+from typing import Any, cast
 
 from rota._utils.clock import Micros
 from rota.codec.failures import kind_and_message
 from rota.errors import NotSupported
 from rota.model import Inserted, NewJob
 from rota.stores.base import Store
+from rota.stores.base.gates import EXPIRY, GatedStore
+from rota.stores.base.options import check_options
+from rota.stores.shared.batches import peek
 from rota.stores.sql.insert import insert_steps
 from rota.stores.transactions import WrongDatabase, arun_steps, async_adapter, run_steps, sync_adapter
 from rota.stores.transactions.locks import aconnection_lock, connection_lock
@@ -29,9 +32,12 @@ def insert(
     """
     adapter = sync_adapter(connection, _method_name(jobs))
     opened = store()
+    first, jobs = peek(jobs)
+    if gated := _prepare(opened, first, adapter.system):
+        gated.require(EXPIRY)
     try:
         with connection_lock(adapter.native):
-            return run_steps(opened, adapter, insert_steps(jobs, now()))
+            return run_steps(opened, adapter, insert_steps(jobs, now(), gate=gated is None))
     except (WrongDatabase, NotSupported):
         after_commit: Callable[[Callable[[], Any]], None] | None = getattr(adapter, "after_commit", None)
         if after_commit is None:
@@ -78,8 +84,25 @@ async def ainsert(
 ) -> list[Inserted]:
     adapter = async_adapter(connection, _method_name(jobs))
     opened = await store()
+    first, jobs = peek(jobs)
+    if gated := _prepare(opened, first, adapter.system):
+        from asyncio import to_thread
+
+        await to_thread(gated.require, EXPIRY)
     async with aconnection_lock(adapter.native):
-        return await arun_steps(opened, adapter, insert_steps(jobs, now()))
+        return await arun_steps(opened, adapter, insert_steps(jobs, now(), gate=gated is None))
+
+
+def _prepare(store: Store, first: NewJob | None, system: str) -> GatedStore | None:
+    """Check the options that the jobs of one call share. Return the store if it must raise their gate on its own connection.
+
+    On Postgres the caller's transaction would keep the gate's locks until it ends. On SQLite it may already hold the only
+    write lock, so there it raises the gate itself.
+    """
+    if first is None:
+        return None
+    check_options(store, first)
+    return cast(GatedStore, store) if first.expiring and system == "postgresql" else None
 
 
 def _method_name(jobs: Iterable[NewJob]) -> str:

@@ -21,8 +21,9 @@ from rota.rules.options import Options, changed, explicit_options
 from rota.tasks.task import BoundTask, NamedTask, Task
 from rota.testing.assertions.values import diff_lines, encode_arguments, encode_value, equivalent, format_arguments, short_repr
 
-_COMPARED = ("queue", "priority", "delay", "run_at", "key", "key_until", "max_attempts")
+_COMPARED = ("queue", "priority", "delay", "run_at", "key", "key_until", "max_attempts", "expires", "replace", "max_delay")
 _REQUEUED = "no longer known, because the job was requeued"
+_REPLACED = "no longer known, because a later call replaced the job"
 _CLAIMED = "no longer known, because the job was claimed"
 
 
@@ -106,7 +107,7 @@ class Expected:
         )
         for name in _COMPARED:
             if name in self.given:
-                known, actual = _enqueued_option(name, row)
+                known, actual = _enqueued_option(self._stored_as(name), row)
                 expected = self._expected_option(name)
                 if not known or actual != expected:
                     found.append(Difference(name, actual, expected, known))
@@ -121,14 +122,21 @@ class Expected:
             if not equivalent(actual, expected, self.encoded.get(name))
         ]
 
+    def _stored_as(self, name: str) -> str:
+        return "expires_at" if name == "expires" and self.options.expires_at is not None else name
+
     def _expected_option(self, name: str) -> object:
-        match name:
+        match self._stored_as(name):
+            case "expires_at":
+                return _timestamp(self.options.expires_at)
+            case "expires" | "max_delay":
+                return _seconds(getattr(self.options, name))
             case "delay":
                 return self.options.delay / SECOND
             case "run_at":
-                return None if self.options.run_at is None else to_datetime(self.options.run_at).isoformat()
+                return _timestamp(self.options.run_at)
             case "key_until":
-                return _until(self.options.key_waiting)
+                return _until(self.options.key_waiting or self.options.replace)
             case _:
                 return getattr(self.options, name)
 
@@ -149,6 +157,18 @@ def _enqueued_option(name: str, row: JobRow) -> tuple[bool, object]:
             return False, _REQUEUED
         case "key" if row.key is None and row.key_waiting and row.claim > 0:
             return False, _CLAIMED
+        case "expires" | "expires_at" | "replace" | "max_delay" if row.claim > 0 or row.state.final:
+            return False, _CLAIMED if row.claim else "no longer known, because the job was cancelled"
+        case "delay" if row.replaced:
+            return False, _REPLACED
+        case "expires":
+            return True, _seconds(row.expires_at, row.due)
+        case "expires_at":
+            return True, _timestamp(row.expires_at)
+        case "replace":
+            return True, row.replaced is not None
+        case "max_delay":
+            return True, _seconds(row.max_due, row.created_at)
         case "delay":
             return True, (row.due - row.created_at) / SECOND
         case "run_at":
@@ -157,6 +177,14 @@ def _enqueued_option(name: str, row: JobRow) -> tuple[bool, object]:
             return True, _until(row.key_waiting)
         case _:
             return True, getattr(row, name)
+
+
+def _seconds(micros: int | None, since: int = 0) -> float | None:
+    return None if micros is None else (micros - since) / SECOND
+
+
+def _timestamp(micros: int | None) -> str | None:
+    return None if micros is None else to_datetime(micros).isoformat()
 
 
 def _in_first_claim(row: JobRow) -> bool:

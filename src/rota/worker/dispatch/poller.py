@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 
@@ -10,6 +11,7 @@ from rota.model import AdmissionResult, Claimed, ClaimRequest
 from rota.stores.base import Store
 from rota.worker.registration import Registration
 
+log = logging.getLogger("rota")
 _RECHECK_DELAYS = (0.02, 0.2, 1.0)
 """Seconds after going idle at which to poll again: an insert that began before that sends no notification."""
 _REFRESH_INTERVAL = 1.0
@@ -160,6 +162,8 @@ class Poller:
         if now < self._promote_at:
             return
         promoted = self._store.promote(_PROMOTE_BATCH, self._now())
+        if promoted.expired:
+            log.warning("jobs expired before they started and were cancelled: %d", promoted.expired)
         # A due job that was not promoted is locked by someone else, so do not retry in a tight loop.
         wait = (
             self._poll if promoted.next_in is None else max(promoted.next_in / SECOND, 0.0 if promoted.count else _LOCKED_RETRY)

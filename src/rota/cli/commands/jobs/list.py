@@ -142,10 +142,19 @@ def _print_job(row: JobRow, names: Mapping[str, str], now: int, target: str) -> 
     _print_field("queue", f"{row.queue}, priority {row.priority}")
     if row.key is not None:
         _print_field("key", row.key)
+    if row.replaced is not None:
+        _print_field("debounced", f"arguments replaced {row.replaced} {'time' if row.replaced == 1 else 'times'}")
     if row.held_by is not None:
         _print_field("held by", f"{row.held_by[0]}{f', key {row.held_by[1]}' if row.held_by[1] else ''}")
     _print_field("attempts", f"{row.attempt} of {row.max_attempts}")
-    timestamps = {"enqueued": row.created_at, "due": row.due, "started": row.claimed_at, "finished": row.finished_at}
+    timestamps = {
+        "enqueued": row.created_at,
+        "due": row.due,
+        "due by": row.max_due,
+        "expires": row.expires_at,
+        "started": row.claimed_at,
+        "finished": row.finished_at,
+    }
     for name, at in timestamps.items():
         if at is not None:
             _print_field(
