@@ -11,6 +11,7 @@ from rota.rules.options import Options
 from rota.stores.lazy import LazyStore
 from rota.tasks.hooks import Hooks
 from rota.tasks.job import Job
+from rota.tasks.schedules import ScheduleRegistry
 from rota.tasks.runtime import Runtime
 
 R = TypeVar("R")
@@ -19,12 +20,14 @@ Batch = tuple[str, Options]
 
 
 class TaskApp(Protocol):
-    """The settings of a task's app that an isolated process copies from its worker."""
+    """The settings of a task's app that the task reads, or that an isolated process copies from its worker."""
 
     eager: bool
 
     @property
     def holding(self) -> LazyStore: ...
+    @property
+    def timetable(self) -> ScheduleRegistry | None: ...
     @property
     def runtime(self) -> Runtime: ...
 
