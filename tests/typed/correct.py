@@ -165,3 +165,24 @@ def is_task(task: Task[[int], None, None]) -> None:
 def scheduling() -> None:
     plain.schedule("@daily", 42, note="nightly")
     build.using(priority=1).schedule(Cron("0 3 * * *", zone="Europe/Berlin", catch_up=timedelta(days=1)), 7)
+
+
+@app.resource
+def sync_resource() -> Iterator[int]:
+    yield 1
+
+
+@app.resource
+async def async_resource() -> AsyncIterator[str]:
+    yield ""
+
+
+@app.resource
+def managed_resource() -> sqlite3.Connection:
+    return sqlite3.connect(":memory:")
+
+
+def resources() -> None:
+    assert_type(sync_resource.get(), int)
+    assert_type(async_resource.get(), str)
+    assert_type(managed_resource.get(), sqlite3.Connection)

@@ -33,7 +33,7 @@ async def in_new_thread(call: Callable[[], T], name: str = "rota-inline") -> T:
         except BaseException as error:  # noqa: BLE001  # raised again in the awaiting coroutine
             errors.append(error)
         with suppress(RuntimeError):  # the loop is closed, so nothing awaits the result
-            loop.call_soon_threadsafe(lambda: ended.done() or ended.set_result(None))
+            loop.call_soon_threadsafe(lambda: None if ended.done() else ended.set_result(None))
 
     thread = threading.Thread(target=copy_context().run, args=(run,), name=name, daemon=False)
     try:
@@ -58,10 +58,12 @@ async def without_asyncio(call: Callable[[], T]) -> T:
 
 async def sleep(seconds: float) -> None:
     """Sleep under asyncio or Trio."""
-    library = _running_trio() if running_loop() is None else None
-    if library is None:
-        import asyncio as library
-    await library.sleep(seconds)
+    if running_loop() is None and (trio := _running_trio()) is not None:
+        await trio.sleep(seconds)
+    else:
+        import asyncio
+
+        await asyncio.sleep(seconds)
 
 
 def _running_trio() -> Any:

@@ -10,7 +10,6 @@ import threading
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from contextvars import copy_context
-from functools import partial
 from queue import SimpleQueue
 from typing import TYPE_CHECKING, TypeVar
 
@@ -64,7 +63,11 @@ class AsyncBatcher:
         if (loop := running_loop()) is None:
             return await without_asyncio(call)
         unclaimed = [call]  # a pool that failed to start a thread may still run the call later
-        in_context = partial(copy_context().run, lambda: unclaimed.pop()())
+        context = copy_context()
+
+        def in_context() -> T:
+            return context.run(unclaimed.pop())
+
         try:
             with self._lock:
                 waiting = loop.run_in_executor(self._threads(), in_context)

@@ -58,6 +58,9 @@ def caller_left() -> bool:
 class Runtime:
     """An app's resources and environments: one for each loop of the program that runs jobs, and one with Rota's own loop."""
 
+    _kept: list[Environment]
+    _lock: threading.RLock
+
     def __init__(self) -> None:
         self.resources: list[Resource[Any]] = []
         self._inherited: list[Environment] = []
@@ -124,7 +127,7 @@ class Runtime:
     def _reset(self) -> None:
         self._inherited += self._environments  # a forked child must not finalize what its parent still uses
         self._environments = []
-        self._kept: list[Environment] = []
+        self._kept = []
         self._without_resources = Environment(caller_loop, ())
         self._lock = threading.RLock()
 
