@@ -53,7 +53,7 @@ def enqueue_silently(n: int) -> None:
     """The same enqueue, by an insert that has lost its notification."""
     texts = dict(queries.load("postgres"))
     name = "insert_one"
-    texts[name], found = re.subn(r"\(select pg_notify\(.*\)$", "null", texts[name], flags=re.MULTILINE)
+    texts[name], found = re.subn(r"^returning \(.*pg_notify.*", "returning null", texts[name], flags=re.MULTILINE | re.DOTALL)
     if found != 1:
         raise SystemExit(f"{name} does not notify as this expects: see rota/stores/postgres/queries.sql")
     queries.load = lambda dialect: texts

@@ -1,7 +1,7 @@
 """The heartbeat thread, which renews the worker's lease on its own connection so that a busy job cannot lose it.
 
 Each heartbeat reports job progress and learns which jobs to stop. The thread also rescues the jobs of workers whose lease
-expired, handles jobs held or started under other versions' limits, and prunes finished jobs.
+expired, and handles jobs held or started under other versions' limits.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ import time
 from collections import deque
 from collections.abc import Callable, Sequence
 
-from rota._utils.clock import SECOND, Micros
+from rota._utils.clock import SECOND
 from rota.codec import kind_and_message, message_of
 from rota.errors import SchemaMismatch, StoreUnavailable
 from rota.execution import limit_changes
@@ -35,11 +35,6 @@ from rota.worker.waiting import WaitingSlots
 log = logging.getLogger("rota")
 _BUSY_INTERVAL = 1.0
 """Seconds between heartbeats while jobs run. This is roughly the latency of cancellation and progress updates."""
-_PRUNE_INTERVAL = 60.0
-"""Seconds between prunes of finished jobs."""
-_PRUNE_BATCH = 1_000
-_MIN_RETENTION: Micros = 60 * SECOND
-"""Retention for states that are configured not to be kept: until well after their worker's next heartbeat."""
 _RESCUE_BATCH = 500
 """Maximum number of orphaned jobs to rescue in one call."""
 
@@ -79,7 +74,6 @@ class Heartbeat:
         self._last_heartbeat_at = time.monotonic()
         self._clock_offset = time.time() - self._last_heartbeat_at
         self._rescue_at = 0.0
-        self._prune_at = time.monotonic() + _PRUNE_INTERVAL
         self._waiting = WaitingSlots(slots)
         self.stepped_at = time.monotonic()
 
@@ -153,8 +147,6 @@ class Heartbeat:
         stalled = time.monotonic() - now > self._interval  # its own lease may have expired since the heartbeat
         if now >= self._rescue_at and not (stalled or self._clock_jumped()):
             self._rescue(now)
-        if now >= self._prune_at:
-            self._prune(now)
         self._stopping.wait(min(_BUSY_INTERVAL, self._interval, max(0.01, self._rescue_at - now)))
         if not self._stopping.is_set():
             for each in self._limit_changes:
@@ -244,10 +236,3 @@ class Heartbeat:
                 each.update_workers(workers)
         wait = self._interval if rescued.next_in is None else min(rescued.next_in / SECOND, self._interval)
         self._rescue_at = now if len(rescued.lost) == _RESCUE_BATCH else now + max(wait, 0.05)
-
-    def _prune(self, now: float) -> None:
-        """Delete one batch of jobs past their retention. A full batch is followed by another soon."""
-        # A job that finished in its own transaction is stored even with zero retention, because its worker must see it.
-        ages = {state: age or _MIN_RETENTION for state, age in self._app.settings.ages.items()}
-        pruned = self._store.prune(ages, _PRUNE_BATCH, self._app.now())
-        self._prune_at = now + (1.0 if sum(pruned.values()) >= _PRUNE_BATCH else _PRUNE_INTERVAL)

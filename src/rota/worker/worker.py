@@ -34,6 +34,7 @@ from rota.worker.dispatch.poller import Poller
 from rota.worker.heartbeat import Heartbeat
 from rota.worker.history import HistoryFlusher
 from rota.worker.liveness import STALL_TOLERANCE, Health, Liveness, NullLiveness
+from rota.worker.pruner import Pruner
 from rota.worker.registration import Registration
 from rota.worker.runners.threads import Threads
 from rota.worker.scheduler import Scheduler
@@ -125,6 +126,7 @@ class Worker(Generic[AppT]):
         self._heartbeat: Heartbeat | None = None
         self._scheduler: Scheduler | None = None
         self._history: HistoryFlusher | None = None
+        self._pruner: Pruner | None = None
         self._error: BaseException | None = None
         self._signals = 0
         self._signals_handled = 0
@@ -313,6 +315,8 @@ class Worker(Generic[AppT]):
             dispatcher.stop(self._release_in)
         self.signs.joined(self._registration.id)
         self._heartbeat.start()
+        self._pruner = Pruner(store, self.app.settings.ages, self.app.now)
+        self._pruner.start()
         if dispatcher.history is not None:
             self._history = HistoryFlusher(dispatcher.history)
             self._history.start()
@@ -333,6 +337,8 @@ class Worker(Generic[AppT]):
         """Stop every thread and leave the store, even if the store is failing."""
         if self._scheduler is not None:
             self._scheduler.stop()
+        if self._pruner is not None:
+            self._pruner.stop()
         if self._heartbeat is not None:
             self._heartbeat.stop()
         if self._history is not None:

@@ -56,7 +56,7 @@ def test_a_claim_from_postgres_reads_little_more_than_it_takes(postgres_server: 
             store.close()
             read = rows_read(postgres_server, schema) - before
             assert len(taken) == (TAKEN if "q0" in queues else 0), name
-            assert len(taken) <= read <= TAKEN * (len(queues) + len(ASKED)), name  # passing over what was taken before
+            assert len(taken) <= read <= 10 * TAKEN + 2 * len(queues), name
 
 
 def test_a_claim_under_limits_reads_little_more_than_it_takes(postgres_server: PostgresServer) -> None:
@@ -78,7 +78,7 @@ def test_a_claim_under_limits_reads_little_more_than_it_takes(postgres_server: P
             store.close()
             read = rows_read(postgres_server, schema) - before
             assert len(taken) == (TAKEN if "q0" in queues else 0), name
-            assert len(taken) <= read <= 2 * TAKEN * (len(queues) + len(ASKED)), name
+            assert len(taken) <= read <= 20 * TAKEN + 2 * len(queues), name
 
 
 def rows_read(server: PostgresServer, schema: str) -> int:
@@ -97,7 +97,7 @@ def test_a_claim_from_sqlite_takes_few_steps(tmp_path: Path) -> None:
     for name, queues in ASKED.items():
         taken, steps = counted(store, ClaimRequest(worker, tuple(queues), TAKEN))
         assert len(taken) == (TAKEN if "q0" in queues else 0), name
-        assert steps <= 100 * TAKEN * (len(queues) + 3), name
+        assert steps <= 800 * TAKEN + 100 * len(queues), name
     store.close()
 
 

@@ -3,29 +3,41 @@
 from __future__ import annotations
 
 import logging
+import random
+import time
 from collections.abc import Sequence
 
 from rota._utils.wakeup import Wakeup
 from rota.stores.base.dialect import Call, Row
-from rota.stores.postgres.pipeline import encode_calls
+from rota.stores.postgres.pipeline import STANDBY_SUFFIX, encode_calls
 from rota.stores.postgres.pool import Pool
-from rota.stores.postgres.queries import Queries
+from rota.stores.postgres.queries import Queries, Query
 
 log = logging.getLogger("rota")
+
+_STANDBY_SECONDS = (0.5, 1.5)
+"""The range of times after which a worker on standby claims. It is random, so that one of many workers claims soon."""
 
 
 class PostgresChannel:
     """Runs LISTEN on the connection that claims, so a notification finds both the backend and this thread awake.
 
+    It listens to three channels: one that wakes all workers, one that wakes only this worker, and the standby channel, which
+    reports that a job woke another worker. That worker may be dead, frozen or busy, so this one claims too, about a second
+    later. That claim covers all jobs until then, so it stops listening to the standby channel meanwhile.
+
     Notifications do not pass through a transaction pooler. Behind one, `wait` only sleeps.
     """
 
-    def __init__(self, pool: Pool, queries: Queries) -> None:
+    def __init__(self, pool: Pool, queries: Queries, wake_channel: str) -> None:
         self._pool = pool
         self._queries = queries
         self._pipeline = pool.connect("generic")
         # Some poolers release the server connection after the first transaction and drop the replies to a second one.
         self.ahead = 1 if self._pipeline.pooled else 2
+        self.wakes_one = not self._pipeline.pooled
+        self._standby_channel = queries.channel + STANDBY_SUFFIX
+        self._standby_until: float | None = None
         if pool.pooler_detected:
             pool.pooler_detected = False  # warn only once
             log.warning(
@@ -37,7 +49,7 @@ class PostgresChannel:
         if not self._pipeline.pooled:
             try:
                 with pool.errors:
-                    self._pipeline.driver().execute(f"listen {queries.channel}".encode())
+                    self._run("listen", queries.channel, wake_channel, self._standby_channel)
             except BaseException:
                 self.close()
                 raise
@@ -55,9 +67,13 @@ class PostgresChannel:
         with self._pool.errors:
             # Encoded before the wait, to cut the latency after it.
             encoded = encode_calls(self._queries, on_notify, durable=False)
+            self._update_standby()
             if not pipeline.notified:
+                if self._standby_until is not None and pipeline.idle:
+                    timeout = min(timeout, max(0.0, self._standby_until - time.monotonic()))
                 wakeup.wait(timeout, pipeline.socket)
                 pipeline.read()
+                self._update_standby()
             notified, pipeline.notified = pipeline.notified, False
             if notified and encoded:
                 pipeline.send_encoded(encoded)
@@ -65,3 +81,25 @@ class PostgresChannel:
 
     def close(self) -> None:
         self._pipeline.close()
+
+    def _update_standby(self) -> None:
+        """Begin or end the standby. Its end counts as a notification."""
+        pipeline = self._pipeline
+        if pipeline.notified:
+            pipeline.other_notified = False  # the claim that follows covers those jobs
+        elif not pipeline.idle:
+            return  # the pending replies would be mistaken for that of LISTEN or UNLISTEN
+        elif self._standby_until is None:
+            if pipeline.other_notified:
+                self._standby_until = time.monotonic() + random.uniform(*_STANDBY_SECONDS)  # noqa: S311  # not for security
+                self._run("unlisten", self._standby_channel)
+        elif time.monotonic() >= self._standby_until:
+            self._run("listen", self._standby_channel)
+            self._standby_until = None
+            pipeline.notified, pipeline.other_notified = True, False
+
+    def _run(self, command: str, *channels: str) -> None:
+        """Run LISTEN or UNLISTEN. psycopg's own `execute` would consume the notifications that arrive meanwhile."""
+        statements = {f"{command}_{channel}": f"{command} {channel}" for channel in channels}
+        self._pipeline.send_encoded([(name, Query(name, text, qualify=str), []) for name, text in statements.items()])
+        self._pipeline.results()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable, Iterable, Sequence
 from itertools import chain
 from typing import TypeVar
@@ -128,6 +129,8 @@ class PostgresDatabase:
         self._pool = pool
         self._auto_migrate = auto_migrate
         self._opened = Once()
+        self._wake_channel: str | None = None
+        """The notification channel that only this store's worker channels listen to, once one does."""
 
     def open(self) -> None:
         self._opened.do(self._ensure_schema)
@@ -236,14 +239,18 @@ class PostgresDatabase:
         return self._insert_few(first, now) if first else []
 
     def set_idle(self, worker: str, asleep: bool) -> None:
-        self.send([("set_idle", {"worker": worker, "asleep": asleep})], durable=False)
+        calls: list[Call] = [("set_idle", {"worker": worker, "asleep": asleep, "wake_channel": self._wake_channel})]
+        self.send(calls if asleep else [*calls, ("pass_on_wakeup", {"worker": worker})], durable=False)
 
     def idle_workers(self) -> frozenset[str]:
         return frozenset()
 
     def connect(self) -> Connection:
         self.open()
-        return PostgresChannel(self._pool, self._queries)
+        name = self._wake_channel or f"{self._queries.channel}_{os.urandom(8).hex()}"
+        channel = PostgresChannel(self._pool, self._queries, name)
+        self._wake_channel = name if channel.wakes_one else None
+        return channel
 
     def dialect(self) -> Dialect:
         return PostgresDialect(self._queries, self._pool.location, self.read)

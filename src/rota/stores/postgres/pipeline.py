@@ -29,7 +29,7 @@ _ROWS = pq.ExecStatus.TUPLES_OK
 _NO_ROWS = pq.ExecStatus.COMMAND_OK
 _SKIPPED = pq.ExecStatus.PIPELINE_ABORTED
 
-_ASYNC_COMMIT_QUERIES = frozenset({"claim", "claim_after"})
+_ASYNC_COMMIT_QUERIES = frozenset({"claim", "claim_after", "claim_merged"})
 """Queries that turn off `synchronous_commit` themselves."""
 _ASYNC_COMMIT: Call = ("async_commit", {})
 _SETTINGS = frozenset({"async_commit", "idle_timeout", "async_commit_idle_timeout", JIT_OFF})
@@ -38,6 +38,10 @@ _PIPELINES: WeakSet[Pipeline] = WeakSet()
 """This process's connections, which a forked child must disown."""
 _DISCARD = ""
 """Marks an expected result that is to be discarded."""
+
+STANDBY_SUFFIX = "_standby"
+"""Ends the name of the channel on which idle workers learn that one of them was woken."""
+_STANDBY = STANDBY_SUFFIX.encode()
 
 _PROBE_INTERVAL = 5
 """Seconds without data from the server after which a new connection checks whether it is hung."""
@@ -87,6 +91,8 @@ class Pipeline:
         _PIPELINES.add(self)
         self.notified = False
         """Whether a notification has arrived since this was last reset."""
+        self.other_notified = False
+        """The same for notifications that another worker was woken."""
 
     @property
     def socket(self) -> int:
@@ -186,9 +192,12 @@ class Pipeline:
         self._read_notifications()
 
     def _read_notifications(self) -> None:
-        """Consume all pending notifications and set `notified` if there were any."""
-        while self._libpq.notifies() is not None:
-            self.notified = True
+        """Consume all pending notifications and set `notified` or `other_notified`."""
+        while (notification := self._libpq.notifies()) is not None:
+            if notification.relname.endswith(_STANDBY):
+                self.other_notified = True
+            else:
+                self.notified = True
 
     def _store_result(self, result: pq.abc.PGresult) -> None:
         expected = self._expected[0]

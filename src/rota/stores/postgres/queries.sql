@@ -98,14 +98,32 @@ union all
 select id, '' from rota_jobs where key = :key and task = :task and worker is not null
 
 -- name: insert_one
--- Insert a job, unless its id or key is taken, and wake idle workers. Costs half as much as a batch of one.
+-- Insert a job, unless its id or key is taken. Costs half as much as a batch of one. It wakes a random idle worker of the queue,
+-- and puts the others on standby (see `channel.py`). It wakes all idle workers if the job is scheduled, since each keeps its own
+-- timer, or if one of them has no channel of its own.
 insert into rota_jobs (id, task, queue, args, priority, due, state, max_attempts, key, key_waiting, created_at, context)
 select :job_id, :task, :queue, :args, :priority, coalesce(:run_at, :now + :delay),
        case when coalesce(:run_at - :now, :delay) > 0 then 'scheduled' else 'queued' end, :max_attempts, :key, :key_waiting, :now,
        :context
 where not exists (select 1 from rota_history where id = :job_id)
 on conflict do nothing
-returning (select pg_notify(:channel, '') where exists (select 1 from rota_workers where asleep))
+returning (
+    select count(pg_notify(channel, ''))
+    from (
+        select count(*) as idle, count(wake_channel) as addressable,
+               array_agg(wake_channel) filter (where lease_until > :now and (queues is null or queues::jsonb ? :queue)) as serving
+        from rota_workers
+        where asleep
+    ) as w
+    cross join unnest(
+        case when idle = 0 then null
+             when state = 'scheduled' or addressable < idle then array[:channel]
+             else array[serving[1 + floor(random() * cardinality(serving))::integer],
+                        case when idle > 1 or serving is null then :channel || '_standby' end]
+        end
+    ) as channel
+    where channel is not null
+)
 
 -- name: copy
 -- Insert many jobs. The columns that differ between jobs come first, so that the rest of a line can be cached.
@@ -141,8 +159,30 @@ select set_config('synchronous_commit', 'off', true), set_config('idle_in_transa
 select pg_notify(:channel, '') where exists (select 1 from rota_workers where asleep)
 
 -- name: set_idle
--- Record whether a worker is idle.
-update rota_workers set asleep = :asleep where id = :worker and asleep <> :asleep
+-- Record whether a worker is idle, and the channel on which it alone can be woken.
+update rota_workers
+set asleep = :asleep, wake_channel = :wake_channel
+where id = :worker and (asleep <> :asleep or wake_channel is distinct from :wake_channel)
+
+-- name: pass_on_wakeup
+-- Wake the idle workers if jobs wait in the queues of this busy one, which may have been the only one woken for them.
+select pg_notify(:channel, '')
+from rota_workers as w
+where id = :worker
+  and exists (select 1 from rota_workers where asleep)
+  and case when w.queues is null
+           then (select true from rota_jobs where state = 'queued' and worker is null order by queue limit 1)
+           else (select true
+                 from jsonb_array_elements_text(w.queues::jsonb) as q (name)
+                 cross join lateral (
+                     select 1
+                     from rota_jobs
+                     where queue = q.name and state = 'queued' and worker is null
+                     order by priority desc, due, id
+                     limit 1
+                 ) as first
+                 limit 1)
+      end
 
 -- name: claim
 -- Claim the first queued jobs of these queues for a registered worker, with an index scan per queue. The worker's row is locked

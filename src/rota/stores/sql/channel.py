@@ -13,7 +13,7 @@ from rota.stores.sql import rows
 from rota.stores.sql.database import Database
 from rota.stores.sql.limits.handover import handover_calls
 
-_CLAIMS = frozenset({"claim", "claim_after"})
+_CLAIMS = frozenset({"claim", "claim_after", "claim_merged"})
 
 
 class SqlChannel:
@@ -26,6 +26,7 @@ class SqlChannel:
         self._database = database
         self._connection = database.connect()
         self.ahead = self._connection.ahead
+        self.wakes_one = self._connection.wakes_one
         self._pending: deque[list[Call]] = deque()
 
     def post(

@@ -36,6 +36,8 @@ class Connection(Protocol):
     """The database side of a `rota.stores.base.WorkerChannel`. Owned by one thread."""
 
     ahead: int
+    wakes_one: bool
+    """Whether a new job may wake only this one of the idle workers."""
 
     def send(self, calls: Sequence[Call], durable: bool) -> None:
         """Send the calls as one transaction. Results arrive later, in the order of the transactions."""

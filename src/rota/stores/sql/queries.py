@@ -1,7 +1,7 @@
 """Loads the named SQL queries and the migrations.
 
 `queries.sql` in this folder holds the queries that every database runs. The `.sql` files in a dialect's own package add
-queries, and override these by name.
+queries, and override these by name. A line `-- include: NAME` in a query stands for the text under `-- fragment: NAME`.
 """
 
 from __future__ import annotations
@@ -11,7 +11,8 @@ from collections.abc import Mapping, Sequence
 from functools import cache
 from pathlib import Path
 
-_NAMED = re.compile(r"^-- name: (\w+)\n", re.MULTILINE)
+_NAMED = re.compile(r"^-- (name|fragment): (\w+)\n", re.MULTILINE)
+_INCLUDE = re.compile(r"^ *-- include: (\w+)\n", re.MULTILINE)
 _COMMENT = re.compile(r"^\s*--.*\n", re.MULTILINE)
 _STATEMENT_END = re.compile(r";[ \t]*(?:\n(?![ \t]+\S|end\b)|\Z)")
 _STORES = Path(__file__).parents[1]
@@ -21,7 +22,13 @@ _STORES = Path(__file__).parents[1]
 def load(dialect: str) -> Mapping[str, str]:
     """Return the text of each query of a dialect, without comments."""
     files = [_STORES / "sql" / "queries.sql", *sorted((_STORES / dialect).glob("*.sql"))]
-    return {name: text for file in files for name, text in _split_queries(file.read_text("utf-8")).items()}
+    sections = [section for file in files for section in _sections(file.read_text("utf-8"))]
+    fragments = {name: text for kind, name, text in sections if kind == "fragment"}
+
+    def expand(text: str) -> str:
+        return _INCLUDE.sub(lambda found: expand(fragments[found[1]]), text)
+
+    return {name: _COMMENT.sub("", expand(text)).strip() for kind, name, text in sections if kind == "name"}
 
 
 @cache
@@ -40,6 +47,7 @@ def statements(text: str) -> list[str]:
     return [part for piece in _STATEMENT_END.split(_COMMENT.sub("", text)) if (part := piece.strip())]
 
 
-def _split_queries(text: str) -> dict[str, str]:
+def _sections(text: str) -> list[tuple[str, str, str]]:
+    """Return the kind, name and text of each query and fragment."""
     _, *pieces = _NAMED.split(text)
-    return {name: _COMMENT.sub("", sql).strip() for name, sql in zip(pieces[::2], pieces[1::2], strict=True)}
+    return list(zip(pieces[::3], pieces[1::3], pieces[2::3], strict=True))

@@ -37,6 +37,8 @@ _encode = msgspec.json.Encoder().encode
 _options = attrgetter(*(name for name in NewJob.__struct_fields__ if name not in {"id", "args"}))
 COMPLETION_QUERIES = frozenset({"succeed", "fail", "drop", "put_back"})
 """The queries that record outcomes."""
+_MERGE_FROM = 8
+"""The number of queues from which merging them costs less than reading a full batch from each."""
 _ABOVE_MAX_PRIORITY = 2**32
 """Greater than any priority, so that the whole queue sorts after it."""
 _COMMON_COLUMNS = 24
@@ -74,9 +76,21 @@ def job_params(job: NewJob, now: Micros | None) -> Params:
 def claim_call(request: ClaimRequest, now: Micros | None, scans_dead_rows: bool) -> Call:
     """Return the claim query. If claims scan dead rows, it resumes after the last claimed job when that is known."""
     params = {"worker": request.worker, "limit": request.limit, "now": now}
-    if not request.behind or not scans_dead_rows:
-        return "claim", params | {"queues": list(dict.fromkeys(request.queues))}
+    queues = list(dict.fromkeys(request.queues))
+    behind = request.behind if scans_dead_rows else {}
+    if len(queues) >= _MERGE_FROM:
+        positions = {queue: (last.priority, last.due, last.id) for queue, last in behind.items()}
+        return "claim_merged", params | {"queues": queues, "positions": as_json(positions)}
+    if not behind:
+        return "claim", params | {"queues": queues}
     return "claim_after", params | {"positions": _positions_json(request)}
+
+
+def candidates_call(request: ClaimRequest, limit: int, now: Micros | None) -> Call:
+    """Return the query for the first queued jobs, which a claim under limits then admits or holds."""
+    queues = list(dict.fromkeys(request.queues))
+    params = {"queues": queues, "limit": limit, "now": now}
+    return ("candidates_merged", params | {"positions": None}) if len(queues) >= _MERGE_FROM else ("candidates", params)
 
 
 def _positions_json(request: ClaimRequest) -> str:

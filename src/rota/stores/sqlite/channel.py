@@ -46,6 +46,7 @@ class DirectChannel:
     """Runs each transaction as it is sent, and waits on a `Watch`."""
 
     ahead = 1
+    wakes_one = False
 
     def __init__(self, send: Callable[[Sequence[Call], bool], list[list[Row]]], watch: Watch) -> None:
         self._send = send

@@ -214,17 +214,21 @@ class SqliteDatabase:
 
 _SINGLE_QUEUE = {"claim": "claim_one_queue", "candidates": "candidates_one_queue"}
 """The queries that read the head of several queues, and their variants for one queue."""
+_FIRST_QUEUED = frozenset({*_SINGLE_QUEUE, "claim_merged", "candidates_merged"})
 
 
 def _run(cursor: Cursor, query: str, params: Params) -> list[Row]:
     if query == "hand_over":
         return run_handover(cursor.run, params)
-    return _first_queued(cursor, query, params) if query in _SINGLE_QUEUE else cursor.run(query, params)
+    return _first_queued(cursor, query, params) if query in _FIRST_QUEUED else cursor.run(query, params)
 
 
 def _first_queued(cursor: Cursor, query: str, params: Params) -> list[Row]:
     """Run a query for the head of some queues, and fetch the large arguments that it leaves out."""
     match params["queues"]:
+        case _ if query not in _SINGLE_QUEUE:
+            [[rowids]] = cursor.run("merge_queues", params)
+            found = cursor.run(query, {**params, "rowids": rowids})
         case [queue]:
             found = cursor.run(_SINGLE_QUEUE[query], {**params, "queue": queue})
         case _:

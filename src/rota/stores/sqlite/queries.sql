@@ -289,7 +289,8 @@ delete from rota_history where id in :ids and id in (select id from rota_jobs)
 
 -- name: prunable_ids
 -- The oldest jobs in a final state that finished more than `age` ago.
-select id from rota_history where state || '' = :state and finished_at < :now - :age order by finished_at limit :limit
+select json_group_array(json_array(id)) as packed
+from (select id from rota_history where state || '' = :state and finished_at < :now - :age order by finished_at limit :limit)
 
 -- name: prunable
 -- How many jobs in a final state finished more than `age` ago.

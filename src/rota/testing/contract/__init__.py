@@ -39,6 +39,7 @@ from rota.testing.contract.limit_permits import LimitPermits
 from rota.testing.contract.limit_races import LimitRaces
 from rota.testing.contract.limit_sizes import LimitSizes
 from rota.testing.contract.limit_table import LimitTable
+from rota.testing.contract.many_queues import ManyQueues
 from rota.testing.contract.outcomes import Outcomes
 from rota.testing.contract.pausing import Pausing
 from rota.testing.contract.pruning import Pruning
@@ -66,6 +67,7 @@ class StoreContract(
     Debounce,
     Expiry,
     Claiming,
+    ManyQueues,
     Outcomes,
     TransactionalCompletion,
     ContextPropagation,

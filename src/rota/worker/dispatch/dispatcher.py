@@ -359,6 +359,8 @@ class Dispatcher:
 
     def _sleep(self, channel: WorkerChannel) -> None:
         """Sleep until a notification, a reply or the next deadline."""
+        if self._poller.asleep and not self._requests and getattr(channel, "wakes_one", False) and self._cannot_claim():
+            self._poller.step_aside()
         slots = self._slots
         now = time.monotonic()
         until = [now + self._poll]
@@ -379,6 +381,9 @@ class Dispatcher:
             if request is not None:
                 self._requests.append(PendingRequest([], [], request, request.worker, self._poller.notifications))
         self._receive(channel)  # immediately, so that an idle worker starts its next job without delay
+
+    def _cannot_claim(self) -> bool:
+        return self._shutdown.begun or (self._poller.should_claim and self._fetcher.claim_size() <= 0)
 
     def _request_on_notify(self) -> ClaimRequest | None:
         """Return the claim that the channel may send as soon as the store notifies this idle worker."""

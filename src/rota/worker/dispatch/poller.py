@@ -146,6 +146,10 @@ class Poller:
             self.after_claim(request, found.claimed)
         self._limit_opens_at = None if found.next_in is None else time.monotonic() + found.next_in / SECOND
 
+    def step_aside(self) -> None:
+        """Mark this worker awake because it cannot claim, so that the store wakes others instead."""
+        self._set_asleep(False)
+
     def check_pauses(self, jobs_wait: bool) -> None:
         """Refresh the paused queues if one may have been paused or resumed, or a pause is ending.
 
@@ -205,11 +209,11 @@ class Poller:
 
     def _anything_queued(self) -> bool:
         """Return whether a served queue has jobs. This only reads, so that an idle worker writes nothing."""
-        names = self._store.queues()
+        names = dict.fromkeys(self._store.queues())
         now = time.monotonic()
         self._queues_at = now + _REFRESH_INTERVAL
         if not self._serves_all:
-            return any(name in self._queues for name in names)
+            return any(name in names for name in self._queues)
         before = [(name, at) for name, at in self._seen.items() if name not in names and now - at < _QUEUE_MEMORY]
         self._seen = dict(before[-_MAX_REMEMBERED_QUEUES:]) | dict.fromkeys(names, now)
         self._select_queues()

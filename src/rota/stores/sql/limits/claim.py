@@ -20,7 +20,7 @@ from rota.stores.base.dialect import Call, Row
 from rota.stores.shared.batches import CANDIDATE_BATCH
 from rota.stores.sql.database import Send
 from rota.stores.sql.limits.usage import RECHECK_INTERVAL, AdmissionContext, LockedPartitions, lock_partitions
-from rota.stores.sql.rows import as_json, claimed, insert_permits_call
+from rota.stores.sql.rows import as_json, candidates_call, claimed, insert_permits_call
 
 _RATE_RETENTION: Micros = 3_600 * SECOND
 """How long a rate limit's last start is kept beyond its interval, in case the rate is lowered."""
@@ -62,7 +62,7 @@ def claim(
     batch = CANDIDATE_BATCH if limited and slots else max(slots, min(starts, CANDIDATE_BATCH)) or left
     calls: list[Call] = [("worker_exists", {"worker": request.worker}), context.any_partition_due]
     if batch > 0 and request.queues:
-        calls.append(("candidates", {"queues": list(dict.fromkeys(request.queues)), "limit": batch, "now": context.now}))
+        calls.append(candidates_call(request, batch, context.now))
     registered, due, *found = send(calls)
     if not registered:
         return ClaimStep(exhausted=True)

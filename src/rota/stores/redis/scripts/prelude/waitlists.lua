@@ -19,67 +19,83 @@ local function waitlist_remove(kind, name, priority, id)
   remove(key, id)
 end
 
--- Return a cursor that reads a waitlist a few ids at a time. `head` is its current id.
-local function new_cursor(key, step)
-  local cursor = {key = key, at = 0, ids = {}, read = 0}
-  function cursor.advance()
-    cursor.at = cursor.at + 2
-    if cursor.at > #cursor.ids then
-      cursor.ids = call('ZRANGE', key, cursor.read, cursor.read + step - 1, 'WITHSCORES')
-      cursor.read, cursor.at = cursor.read + step, 2
-    end
-    cursor.head, cursor.due = cursor.ids[cursor.at - 1], tonumber(cursor.ids[cursor.at])
-  end
-  cursor.advance()
-  return cursor
-end
-
 local function sorts_before(one, other)
   return one.due < other.due or (one.due == other.due and one.head < other.head)
 end
 
--- Merge waitlists of one priority in order, appending to `ids` until it has `limit` entries.
-local function merge(ids, taken, waitlist_keys, limit)
-  local cursors = {}
-  for _, key in ipairs(waitlist_keys) do
-    local cursor = new_cursor(key, math.min(1000, math.ceil(limit / #waitlist_keys) + 1))
-    if cursor.head then cursors[#cursors + 1] = cursor end
+-- Restore the order of a binary heap of cursors, in which only the cursor at `at` may be too high.
+local function sift_down(heap, at)
+  local cursor, size = heap[at], #heap
+  while 2 * at <= size do
+    local child = 2 * at
+    if child < size and sorts_before(heap[child + 1], heap[child]) then child = child + 1 end
+    if not sorts_before(heap[child], cursor) then break end
+    heap[at], at = heap[child], child
   end
-  while #cursors > 0 and #ids < limit do
-    local first = 1
-    for other = 2, #cursors do
-      if sorts_before(cursors[other], cursors[first]) then first = other end
+  heap[at] = cursor
+end
+
+-- Move a cursor to the next id of its waitlist, and return whether there is one. Each read is as long as all before it, so that
+-- a waitlist costs in proportion to what is taken from it.
+local function advance_cursor(cursor, wanted)
+  cursor.at, cursor.taken = cursor.at + 2, cursor.taken + 1
+  if cursor.at > #cursor.ids then
+    if #cursor.ids < 2 * cursor.step or wanted == 0 then return false end
+    cursor.step = math.min(math.max(cursor.taken, 8), wanted)
+    cursor.ids, cursor.at = call('ZRANGE', cursor.key, cursor.taken, cursor.taken + cursor.step - 1, 'WITHSCORES'), 2
+  end
+  cursor.head, cursor.due = cursor.ids[cursor.at - 1], tonumber(cursor.ids[cursor.at])
+  return cursor.head ~= nil
+end
+
+-- Merge the named waitlists of one priority in order, appending to `ids` until it has `limit` entries.
+local function merge_waitlists(ids, taken, kind, names, priority, limit)
+  local heap, prefix = {}, base .. ':' .. kind .. ':' .. priority .. ':'
+  for _, name in ipairs(names) do
+    local first = call('ZRANGE', prefix .. name, '0', '0', 'WITHSCORES')
+    if first[1] then heap[#heap + 1] = {head = first[1], due = tonumber(first[2]), name = name} end
+  end
+  for at = math.floor(#heap / 2), 1, -1 do sift_down(heap, at) end
+  while #heap > 0 and #ids < limit do
+    local cursor = heap[1]
+    if not cursor.key then
+      cursor.key = waitlist_key(kind, cursor.name, priority)
+      cursor.ids, cursor.at, cursor.step, cursor.taken = {}, 0, 0, 0
     end
-    local cursor = cursors[first]
     ids[#ids + 1] = cursor.head
-    taken[cursor.key] = (taken[cursor.key] or 0) + 1
-    cursor.advance()
-    if not cursor.head then table.remove(cursors, first) end
+    taken[cursor.key] = cursor.taken + 1
+    if not advance_cursor(cursor, limit - #ids) then
+      heap[1] = heap[#heap]
+      heap[#heap] = nil
+    end
+    if #heap > 1 then sift_down(heap, 1) end
   end
 end
 
 -- Return the first `limit` ids of the named waitlists in claim order, and how many came from each key. Removes nothing.
 local function peek_waitlists(kind, names, limit)
   flush()
-  local levels, priorities = {}, {}
+  local levels, priorities, prefix = {}, {}, base .. ':' .. kind .. ':priorities:'
   for _, name in ipairs(names) do
-    for _, priority in ipairs(call('ZRANGE', base .. ':' .. kind .. ':priorities:' .. name, 0, -1)) do
+    for _, priority in ipairs(call('ZRANGE', prefix .. name, '0', '-1')) do
       if not levels[priority] then
         levels[priority] = {}
         priorities[#priorities + 1] = tonumber(priority)
       end
-      table.insert(levels[priority], waitlist_key(kind, name, priority))
+      table.insert(levels[priority], name)
     end
   end
   table.sort(priorities)
   local ids, taken = {}, {}
   for at = #priorities, 1, -1 do
-    local waitlist_keys = levels[string.format('%d', priorities[at])]
-    if #waitlist_keys > 1 then
-      merge(ids, taken, waitlist_keys, limit)
+    local priority = string.format('%d', priorities[at])
+    local level = levels[priority]
+    if #level > 1 then
+      merge_waitlists(ids, taken, kind, level, priority, limit)
     else
-      local found = call('ZRANGE', waitlist_keys[1], 0, limit - #ids - 1)
-      if #found > 0 then taken[waitlist_keys[1]] = #found end
+      local key = waitlist_key(kind, level[1], priority)
+      local found = call('ZRANGE', key, 0, limit - #ids - 1)
+      if #found > 0 then taken[key] = #found end
       if #ids == 0 then
         ids = found
       else

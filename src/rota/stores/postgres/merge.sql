@@ -1,0 +1,159 @@
+-- Postgres's claims from many queues. `claim` reads and locks `limit` jobs of every queue. These queries read one job of every
+-- queue, and lock only the jobs that they return.
+
+-- fragment: merged_queues
+-- Defines `merged`: the ids of the first `limit` unlocked jobs of these queues, locked. `positions` has [priority, due, id] by
+-- queue, to resume from as in `claim_after`.
+heads as materialized (
+    select q.name as queue, head.*
+    from unnest(:queues) as q (name)
+    cross join lateral (select :positions -> q.name as last offset 0) as p
+    cross join lateral (
+        (select priority, due, id
+         from rota_jobs
+         where queue = q.name and state = 'queued' and worker is null and priority > coalesce((last ->> 0)::bigint, -4294967296)
+         order by priority desc, due, id
+         limit 1)
+        union all
+        (select priority, due, id
+         from rota_jobs
+         where last is not null and queue = q.name and state = 'queued' and worker is null
+           and priority = (last ->> 0)::bigint and (due, id) > ((last ->> 1)::bigint, (last ->> 2)::uuid)
+         order by due, id
+         limit 1)
+        union all
+        (select priority, due, id
+         from rota_jobs
+         where last is not null and queue = q.name and state = 'queued' and worker is null and priority < (last ->> 0)::bigint
+         order by priority desc, due, id
+         limit 1)
+        limit 1
+    ) as head
+    order by head.priority desc, head.due, head.id
+),
+-- Each round lists the first `wanted` jobs, of which earlier rounds listed `seen`. A round runs only if its rows are needed,
+-- which after the first means that other transactions have locked jobs.
+rounds (wanted, seen, ids, queues) as (
+    select 0::bigint, 0::bigint, '{}'::uuid[], '{}'::text[]
+    union all
+    select n.wanted, rounds.wanted, first.ids, first.queues
+    from rounds
+    cross join lateral (select greatest(:limit, 4 * rounds.wanted) as wanted offset 0) as n
+    cross join lateral (
+        with leading_queues as materialized (
+            select * from heads limit n.wanted
+        ), share as materialized (
+            select n.wanted / greatest(count(*), 1) + 1 as jobs from leading_queues
+        ), bound as materialized (
+            -- No job after the `wanted`th of a sample is needed. The first part of the sample suits queues that were filled one
+            -- after another, and the second suits queues that were filled in turns.
+            select *
+            from (
+                (select j.*
+                 from leading_queues as h
+                 cross join lateral (
+                     -- include: jobs_from_head
+                     limit n.wanted
+                 ) as j
+                 limit n.wanted)
+                union
+                select j.*
+                from leading_queues as h
+                cross join lateral (
+                    -- include: jobs_from_head
+                    limit (select jobs from share)
+                ) as j
+                order by priority desc, due, id
+                limit n.wanted
+            ) as sample
+            order by priority, due desc, id desc
+            limit 1
+        )
+        select array_agg(id) as ids, array_agg(queue) as queues
+        from (
+            select j.id, h.queue
+            from bound as b
+            join leading_queues as h on (b.priority, h.due, h.id) <= (h.priority, b.due, b.id)
+            cross join lateral (
+                -- The jobs from the head to the bound's due time, as three ranges of the index.
+                (select priority, due, id
+                 from rota_jobs
+                 where queue = h.queue and state = 'queued' and worker is null
+                   and priority = h.priority and (due, id) >= (h.due, h.id)
+                   and due <= case when h.priority = b.priority then b.due else 9223372036854775807 end
+                 order by due, id
+                 limit n.wanted)
+                union all
+                (select priority, due, id
+                 from rota_jobs
+                 where h.priority > b.priority and queue = h.queue and state = 'queued' and worker is null
+                   and priority < h.priority and priority > b.priority
+                 order by priority desc, due, id
+                 limit n.wanted)
+                union all
+                (select priority, due, id
+                 from rota_jobs
+                 where h.priority > b.priority and queue = h.queue and state = 'queued' and worker is null
+                   and priority = b.priority and due <= b.due
+                 order by due, id
+                 limit n.wanted)
+                limit n.wanted
+            ) as j
+            order by j.priority desc, j.due, j.id
+            limit n.wanted
+        ) as ordered
+    ) as first
+    where cardinality(rounds.ids) = rounds.wanted and rounds.wanted < n.wanted
+), merged as materialized (
+    select locked.*
+    from rounds
+    cross join lateral unnest(ids[seen + 1:], queues[seen + 1:]) as listed (id, queue)
+    cross join lateral (
+        -- The concatenation keeps the planner from choosing the index of queued jobs.
+        select id
+        from rota_jobs
+        where id = listed.id and queue = listed.queue and state || '' = 'queued' and worker is null
+        for update skip locked
+    ) as locked
+    limit :limit
+)
+
+-- name: claim_merged
+-- Like `claim` and `claim_after`, for many queues.
+with recursive
+-- include: merged_queues
+update rota_jobs
+set worker = :worker, claim = claim + 1, claimed_at = (select :now), key = case when key_waiting then null else key end
+where id = any(array(select id from merged where (select true from rota_workers where id = :worker for key share)))
+and (select case when :durable then '' else set_config('synchronous_commit', 'off', true) end) is not null
+returning id, task, queue, args, claim, excused, max_attempts, priority, due, key, looks, context, created_at,
+          expires_at - (select :now)
+
+-- name: candidates_merged
+-- Like `candidates`, for many queues. The jobs are locked again to read them as they are now, and not as in the snapshot.
+with recursive
+-- include: merged_queues
+select j.*
+from merged
+cross join lateral (
+    select id, task, queue, args, claim + 1, excused, max_attempts, priority, due, case when key_waiting then null else key end,
+           looks, context, created_at, expires_at - (select :now), held_limit, held_key
+    from rota_jobs
+    where id = merged.id
+    for update
+) as j
+order by j.priority desc, j.due, j.id
+
+-- fragment: jobs_from_head
+-- The jobs of a queue in claim order, from its head `h` on.
+(select priority, due, id
+ from rota_jobs
+ where queue = h.queue and state = 'queued' and worker is null and priority = h.priority and (due, id) >= (h.due, h.id)
+ order by due, id
+ limit n.wanted)
+union all
+(select priority, due, id
+ from rota_jobs
+ where queue = h.queue and state = 'queued' and worker is null and priority < h.priority
+ order by priority desc, due, id
+ limit n.wanted)

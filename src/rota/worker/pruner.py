@@ -1,0 +1,61 @@
+"""The pruner thread, which deletes finished jobs past their retention. It uses no slot and never delays a heartbeat."""
+
+from __future__ import annotations
+
+import logging
+import threading
+import time
+from collections.abc import Callable, Mapping
+
+from rota._utils.clock import Micros
+from rota.errors import SchemaMismatch, StoreUnavailable
+from rota.model import State
+from rota.rules import pruning
+from rota.stores.base import Store
+
+log = logging.getLogger("rota")
+_STOP_TIMEOUT = 3.0
+"""Seconds that a stop waits for the current batch."""
+
+
+class Pruner:
+    """Prunes on a timer, one batch after another until no job is past its retention."""
+
+    def __init__(self, store: Store, ages: Mapping[State, Micros], now: Callable[[], Micros | None]) -> None:
+        self._store = store
+        self._ages = ages
+        self._now = now
+        self._batch = pruning.MIN_BATCH
+        self._stopping = threading.Event()
+        self._thread = threading.Thread(target=self._serve, name="rota-pruner", daemon=True)
+
+    def start(self) -> None:
+        self._thread.start()
+
+    def stop(self) -> None:
+        self._stopping.set()
+        if self._thread.is_alive():
+            self._thread.join(_STOP_TIMEOUT)
+
+    def _serve(self) -> None:
+        wait = pruning.interval(self._ages)
+        while not self._stopping.wait(wait):
+            wait = pruning.interval(self._ages)
+            try:
+                wait = min(wait, self._prune())
+            except (StoreUnavailable, SchemaMismatch) as error:  # the heartbeat reports these
+                log.debug("finished jobs could not be pruned: %s", error)
+            except Exception:
+                log.exception("unexpected error while pruning finished jobs; retrying in %g s", pruning.MAX_INTERVAL)
+                wait = pruning.MAX_INTERVAL
+
+    def _prune(self) -> float:
+        """Delete one batch, and return the most seconds to wait before the next."""
+        began = time.monotonic()
+        deleted = self._store.prune(pruning.retention(self._ages), self._batch, self._now())
+        if sum(deleted.values()) < self._batch:
+            self._batch = pruning.MIN_BATCH
+            return pruning.MAX_INTERVAL
+        took = time.monotonic() - began
+        self._batch = pruning.next_batch(self._batch, took)
+        return pruning.pause(took)
