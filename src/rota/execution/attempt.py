@@ -11,7 +11,7 @@ from contextlib import suppress
 from contextvars import copy_context
 from typing import Any
 
-from msgspec import UNSET
+from msgspec import UNSET, Struct
 
 from rota._utils.clock import SECOND, Micros
 from rota.codec import failure_of
@@ -32,6 +32,18 @@ CANCELLED = "cancelled"
 TIMED_OUT = "timed out"
 LOST = "lost"
 SHUTDOWN = "shutdown"
+MISSED = "missed"
+
+
+class Reservation(Struct, frozen=True):
+    """A job's reserved start under rate limits."""
+
+    rates: Permits
+    """The partitions of those limits."""
+    start_by: float
+    """The latest time at which the job may start, from `time.monotonic`."""
+    misses: int
+    """How many start times it has missed since it was claimed."""
 
 
 class Attempt:
@@ -39,7 +51,6 @@ class Attempt:
 
     __slots__ = (
         "cancel",
-        "counted_locally",
         "deadline",
         "ended",
         "finished",
@@ -50,6 +61,7 @@ class Attempt:
         "progress",
         "raised",
         "remote_error",
+        "reservation",
         "result",
         "start_error",
         "started",
@@ -80,6 +92,7 @@ class Attempt:
         """Interrupts the task from another thread, if it can be interrupted."""
         self.permits: Permits = ()
         """The limit permits that the job holds."""
+        self.reservation: Reservation | None = None
         self.start_error: Exception | None = None
         """Why the task function cannot start, if that is known in advance."""
         self.raised: Raised | None = None
@@ -131,6 +144,10 @@ class Attempt:
         """Record that the task function ended or was abandoned, so later work is not timed. Only the first call counts."""
         if self.ended is None:
             self.ended = time.monotonic_ns()
+
+    def reset(self) -> None:
+        """Make an attempt that was stopped before its task function started ready to run."""
+        self.stop = self.started = self.ended = self.deadline = None
 
     def request_stop(self, reason: str) -> None:
         """Make `should_stop` true."""

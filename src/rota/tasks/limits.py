@@ -9,10 +9,10 @@ from typing import Any
 
 from rota._utils.clock import SECOND, Micros
 from rota.errors import NotSupported
-from rota.model import Again, Claimed, Cooldown, Failed, Outcome
+from rota.model import Again, Claimed, Cooldown, Failed, Handover, Outcome
 from rota.rules.admission import poll_interval
 from rota.rules.limit_partitions import BadKey, Partition, bind_arguments, partitions_of
-from rota.rules.limit_sizes import Concurrency, Size
+from rota.rules.limit_sizes import Concurrency, Rate, Size
 from rota.rules.limits import ConcurrencyOption, Declared, RateOption, check_consistent, effective_sizes, limits_of
 from rota.stores.base import Feature, Store, supports
 from rota.tasks.decorators import as_called
@@ -52,6 +52,9 @@ class LimitRegistry:
         """The first declaration of each limit."""
         self._sizes: tuple[dict[str, Size], Mapping[str, Size]] | None = None
         """The last argument and result of `sizes`, cached because overrides rarely change."""
+        self.handover = Handover((), {})
+        """The terms on which a store may pass freed permits to held jobs."""
+        self.has_rates = False
 
     def add(self, task: Task[..., Any, Any]) -> None:
         """Register a task's limits. Raises `ConfigError` if they conflict with another task's."""
@@ -62,6 +65,12 @@ class LimitRegistry:
         partitions = () if keyed else partitions_of(task.limits, {})
         self._tasks[task.name] = _LimitedTask(task, signature(as_called(task.function)) if keyed else None, partitions)
         self._sizes = None
+        self.has_rates |= any(isinstance(limit.size, Rate) for limit in task.limits)
+        passed = dict(self.handover.limits)
+        if len(task.limits) == 1 and isinstance((only := task.limits[0]).size, Concurrency):
+            _, tasks = passed.get(only.name, (0, ()))
+            passed[only.name] = (only.size.most, (*tasks, task.name))
+        self.handover = Handover(tuple(self._declared), passed)
 
     def sizes(self, overrides: Mapping[str, Size]) -> Mapping[str, Size]:
         cached = self._sizes

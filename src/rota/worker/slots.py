@@ -10,8 +10,8 @@ from collections.abc import Callable, Sequence
 
 from rota._utils.fork import exit_forked_child
 from rota._utils.wakeup import Wakeup
-from rota.execution.attempt import LOST, Attempt
-from rota.model import Again, Failed, Outcome, Released, Succeeded
+from rota.execution.attempt import LOST, MISSED, Attempt
+from rota.model import Again, Failed, Outcome, Permits, Released, Succeeded
 
 Start = Callable[[Sequence[Attempt]], None]
 Owns = Callable[[str], bool]
@@ -37,6 +37,11 @@ class Slots:
         """Every attempt that was added and has not ended."""
         self.timed: set[Attempt] = set()
         """Attempts with a deadline, which the dispatcher enforces."""
+        self.deferred_per_slot = 1
+        """How many jobs that wait for their start time count as one occupied slot."""
+        self._deferred: set[Attempt] = set()
+        self.outliving: set[Attempt] = set()
+        """Attempts that were ended by `cut_off` and whose task function has not returned."""
         self._owns = owns
         self._pid = os.getpid()
         self._lock = threading.Lock()
@@ -63,6 +68,27 @@ class Slots:
             ready = [self._waiting.popleft() for _ in range(min(self._free, len(self._waiting)))]
             self._free -= len(ready)
         return ready
+
+    def defer(self, attempts: Sequence[Attempt]) -> None:
+        """Add claimed jobs that must wait for their start time."""
+        with self._lock:
+            self.in_flight.update(attempts)
+            self._deferred.update(attempts)
+
+    def start_deferred(self, attempts: Sequence[Attempt]) -> None:
+        """Start deferred jobs, or put them first in line for a slot. Any thread may call this."""
+        with self._lock:
+            if not self._waiting:
+                self._moved_at = time.monotonic()
+            self._waiting.extendleft(attempt for attempt in reversed(attempts) if attempt in self._deferred)
+            self._deferred.difference_update(attempts)
+            ready = [self._waiting.popleft() for _ in range(min(self._free, len(self._waiting)))]
+            self._free -= len(ready)
+            no_slot = not ready and self._waiting
+        if ready:
+            self.start(ready)
+        elif no_slot:
+            self.wakeup.notify()  # the dispatcher releases jobs that wait too long
 
     def unrecorded(self) -> list[Attempt]:
         """Return the attempts that are in flight or whose outcome has not been taken."""
@@ -97,17 +123,14 @@ class Slots:
             return {attempt for attempt in self._waiting if attempt.permits}
 
     def release_waiting(self, partitions: set[tuple[str, str]]) -> None:
-        """Release the waiting jobs that hold a permit in one of these limit partitions. Any thread may call this."""
+        """Release the jobs under one of these limit partitions that have not started. Any thread may call this."""
         if not partitions:
             return
         with self._lock:
-            waiting, self._waiting = (
-                self._waiting,
-                deque(attempt for attempt in self._waiting if partitions.isdisjoint(attempt.permits)),
-            )
-            for attempt in waiting:
-                if not partitions.isdisjoint(attempt.permits):
-                    self._end(attempt, Released("its limit no longer admits it"))
+            released = [each for each in (*self._waiting, *self._deferred) if not partitions.isdisjoint(_partitions(each))]
+            for attempt in released:
+                self._end(attempt, Released("its limit no longer admits it", keeps_position=True))
+            self._waiting = deque(attempt for attempt in self._waiting if attempt in self.in_flight)
         self.wakeup.notify()
 
     def abandon(self, attempt: Attempt, outcome: Outcome) -> bool | None:
@@ -129,10 +152,18 @@ class Slots:
         self.wakeup.notify()
         return reassigned
 
+    def cut_off(self, attempt: Attempt, outcome: Outcome) -> None:
+        """End an attempt at a forced stop, and track it in `outliving` until its runner calls `end`."""
+        attempt.stop_clock()
+        with self._lock:
+            if self._end(attempt, outcome):
+                self.outliving.add(attempt)
+        self.wakeup.notify()
+
     @property
     def load(self) -> int:
-        """The number of jobs that have a slot or are waiting for one."""
-        return len(self.in_flight) - len(self.in_flight & self._stuck)
+        """The number of jobs that have a slot or are waiting for one. Deferred jobs count by the slots that they will need."""
+        return len(self.in_flight) - len(self.in_flight & self._stuck) - len(self._deferred) + self._promised()
 
     @property
     def ended(self) -> int:
@@ -146,8 +177,8 @@ class Slots:
 
     @property
     def free(self) -> int:
-        """The number of free slots."""
-        return self._free
+        """The number of free slots, less those that deferred jobs will need."""
+        return max(0, self._free - self._promised())
 
     def stalled_for(self) -> float:
         """Return roughly how many seconds jobs have waited without any getting a slot."""
@@ -169,12 +200,13 @@ class Slots:
                 self._stuck.discard(attempt)
                 self._resumed.discard(attempt)
             if not self._end(attempt, outcome):
+                self.outliving.discard(attempt)
                 kept = attempt in self._blocking
                 self._blocking.discard(attempt)
                 return kept
-        if attempt.permits and isinstance(outcome, (Again, Failed)) and outcome.closing is not None:
+        if (attempt.permits or attempt.reservation) and isinstance(outcome, (Again, Failed)) and outcome.closing is not None:
             self.release_waiting(
-                {partition for partition in attempt.permits if partition[0] in outcome.closing.limits}
+                {partition for partition in _partitions(attempt) if partition[0] in outcome.closing.limits}
             )  # before its slot is passed on
         if len(self._outcomes) >= self.wake_after:
             self.wakeup.notify()
@@ -212,9 +244,11 @@ class Slots:
                 self._free -= 1
 
     def check_lease(self, attempt: Attempt) -> None:
-        """Keep a job from starting if the lease has expired: the process stalled, and another worker may have run the job."""
+        """Keep a job from starting if the process stalled: its lease has expired, or its reserved start time is long past."""
         if not self._owns(attempt.worker):
             attempt.request_stop(LOST)
+        elif attempt.reservation is not None and time.monotonic() > attempt.reservation.start_by:
+            attempt.request_stop(MISSED)
 
     def start_timer(self, attempt: Attempt) -> None:
         """Start the attempt's clock, and track its deadline if the task has a timeout."""
@@ -222,6 +256,9 @@ class Slots:
         if attempt.deadline is not None:
             self.timed.add(attempt)
             self.wakeup.notify()
+
+    def _promised(self) -> int:
+        return -(-len(self._deferred) // self.deferred_per_slot)
 
     def _has_slot(self, attempt: Attempt) -> bool:
         return attempt not in self._stuck and attempt not in self._resumed
@@ -242,5 +279,12 @@ class Slots:
         if attempt not in self.in_flight:
             return False
         self.in_flight.remove(attempt)
+        if self._deferred:
+            self._deferred.discard(attempt)
         self._outcomes.append((attempt, outcome))
         return True
+
+
+def _partitions(attempt: Attempt) -> Permits:
+    """Return the limit partitions in which an attempt holds a permit or has reserved a start."""
+    return attempt.permits if attempt.reservation is None else (*attempt.permits, *attempt.reservation.rates)

@@ -1,0 +1,61 @@
+"""Pacing: when a worker starts a job that has a reserved start time, and how many such jobs it takes.
+
+Local times are seconds of `time.monotonic`.
+"""
+
+from __future__ import annotations
+
+from msgspec import Struct
+
+from rota._utils.clock import SECOND, Micros
+from rota.rules.admission import LEAD
+
+MIN_TOLERANCE = 0.02
+"""Seconds by which any job may start late. Waking two threads takes up to half of that while a third is computing."""
+_DRIFT = 0.001
+"""How fast two clocks may drift apart: twice what NTP allows itself."""
+_MAX_UNCERTAINTY = 0.5
+"""Seconds of uncertainty about the store's clock that are put down to the network. More may be a stall of this process."""
+_MAX_JOBS_PER_SLOT = 200
+
+
+class ClockOffset(Struct, frozen=True):
+    """Bounds of the local time minus the store's time, as known at the local time `at`."""
+
+    low: float = float("-inf")
+    high: float = float("inf")
+    at: float = 0.0
+
+    def after(self, sent: float, store_now: Micros, received: float) -> ClockOffset:
+        """Return the bounds after a request during which the store read its clock. They start over if that clock was set.
+
+        A slow reply does not widen them, so a worker that stalled while it waited knows that its jobs are late.
+        """
+        low, high = sent - store_now / SECOND, received - store_now / SECOND
+        drift = (received - self.at) * _DRIFT
+        narrowed = ClockOffset(max(low, self.low - drift), min(high, self.high + drift), received)
+        return narrowed if narrowed.low <= narrowed.high else ClockOffset(low, high, received)
+
+    def window(self, start: Micros, tolerance: float) -> tuple[float, float]:
+        """Return the local times between which a job may start. The first is never before `start` on the store's clock."""
+        return start / SECOND + self.high, start / SECOND + min(self.high, self.low + _MAX_UNCERTAINTY) + tolerance
+
+
+def tolerance(interval: Micros, misses: int) -> float:
+    """Return how many seconds late a job may start.
+
+    It doubles from the job's second miss on, so that a worker that is always late still makes progress.
+
+    >>> tolerance(10_000, 0), tolerance(10_000, 1), tolerance(10_000, 3), tolerance(6_000_000, 0)
+    (0.02, 0.02, 0.08, 0.6)
+    """
+    return max(MIN_TOLERANCE, interval / 10 / SECOND) * (1 << max(0, misses - 1))
+
+
+def jobs_per_slot(took: float) -> int:
+    """Return how many jobs that run for `took` microseconds may reserve a start time for each free slot.
+
+    >>> jobs_per_slot(5_000), jobs_per_slot(2_000_000)
+    (10, 1)
+    """
+    return max(1, min(int(LEAD / max(took, 1)), _MAX_JOBS_PER_SLOT))

@@ -1,0 +1,96 @@
+"""The pacer, which starts each job under a rate limit at the time that its claim reserved."""
+
+from __future__ import annotations
+
+import heapq
+import logging
+import threading
+import time
+from collections.abc import Iterable, Sequence
+from itertools import count
+
+from rota._utils.clock import SECOND
+from rota.execution.attempt import Attempt, Reservation
+from rota.model import Released, Reserved
+from rota.rules.pacing import ClockOffset, jobs_per_slot, tolerance
+from rota.tasks.limits import LimitRegistry
+from rota.worker.slots import Slots
+
+log = logging.getLogger("rota")
+
+_ESTIMATE_LIFETIME = 1.0
+"""Seconds for which the duration of past jobs predicts that of the next ones."""
+
+
+class Pacer:
+    """Its methods are for the dispatcher thread. A thread of its own runs while jobs wait, since the dispatcher may block."""
+
+    def __init__(self, slots: Slots, limits: LimitRegistry) -> None:
+        self._slots = slots
+        self._limits = limits
+        self._offset = ClockOffset()
+        self._changed = threading.Condition()
+        self._heap: list[tuple[float, int, Attempt]] = []
+        self._order = count()
+        self._running = False
+        self._took = 0.0
+        """The estimated duration of a job in microseconds. It rises immediately and falls gradually."""
+        self._took_at = float("-inf")
+
+    def observe(self, ended: Iterable[Attempt]) -> None:
+        """Update the estimate of how many waiting jobs one slot can serve."""
+        now = time.monotonic()
+        if durations := [attempt.took for attempt in ended if attempt.reservation is not None]:
+            self._took, self._took_at = max(*durations, (self._took + max(durations)) / 2), now
+        self._slots.deferred_per_slot = jobs_per_slot(self._took) if now - self._took_at < _ESTIMATE_LIFETIME else 1
+
+    def add(self, attempts: Sequence[Attempt], reserved: Reserved, sent: float) -> None:
+        """Start these attempts at their reserved times. `sent` is when the request for them began, from `time.monotonic`."""
+        self._offset = self._offset.after(sent, reserved.now, time.monotonic())
+        entries = [(self._reserve(attempt, reserved), next(self._order), attempt) for attempt in attempts]
+        self._slots.defer(attempts)
+        with self._changed:
+            for entry in entries:
+                heapq.heappush(self._heap, entry)
+            self._changed.notify()
+            if self._running:
+                return
+            self._running = True
+        try:
+            threading.Thread(target=self._serve, name="rota-pacer", daemon=True).start()
+        except RuntimeError as error:
+            log.error("no thread can be started: %s", error)
+            self._heap, self._running = [], False
+            for attempt in attempts:
+                self._slots.end(attempt, Released("no thread could be started for it", SECOND))
+
+    def _reserve(self, attempt: Attempt, reserved: Reserved) -> float:
+        """Give the attempt its reservation, and return its local start time."""
+        job, before = attempt.job, attempt.reservation
+        if before is None:
+            partitions = self._limits.instances(job.id, job.task, job.args)
+            rates, misses = tuple((each.limit, each.key) for each in partitions if each.limit in reserved.intervals), 0
+        else:
+            rates, misses = before.rates, before.misses + 1
+        interval = min((reserved.intervals[name] for name, _ in rates), default=0)
+        start_at, start_by = self._offset.window(reserved.starts[job.id], tolerance(interval, misses))
+        attempt.reservation = Reservation(rates, start_by, misses)
+        return start_at
+
+    def _serve(self) -> None:
+        while due := self._wait_for_due():
+            try:
+                self._slots.start_deferred(due)
+            except Exception:
+                log.exception("unexpected error while starting jobs under a rate limit")
+
+    def _wait_for_due(self) -> list[Attempt]:
+        """Return the next attempts once their time has come. If none is waiting, return none: the thread must then end."""
+        with self._changed:
+            while self._heap and (wait := self._heap[0][0] - time.monotonic()) > 0:
+                self._changed.wait(wait)
+            now, due = time.monotonic(), []
+            while self._heap and self._heap[0][0] <= now:
+                due.append(heapq.heappop(self._heap)[2])
+            self._running = bool(due)
+            return due
