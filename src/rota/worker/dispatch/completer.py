@@ -14,7 +14,6 @@ from rota.model import (
     Completion,
     Failed,
     Failure,
-    FinishResult,
     JobRow,
     Outcome,
     Released,
@@ -90,18 +89,6 @@ class Completer:
             cooldown_partitions,
             cooldown_duration,
         )
-
-    def write_batch(self, worker: str, completions: list[Completion]) -> FinishResult | None:
-        """Write the completions of a worker id's buffer in one call. Return `None` and keep the buffer if that fails."""
-        try:
-            result = self._store.finish(worker, completions, None, self._app.now())
-        except StoreUnavailable:
-            raise
-        except Exception:
-            log.exception("a batch of outcomes could not be stored; storing them one by one")
-            return None
-        del self.pending[worker]
-        return result
 
     def write_singly(self, worker: str) -> None:
         """Write a worker id's outcomes one at a time. If the store becomes unavailable, the rest stay buffered."""

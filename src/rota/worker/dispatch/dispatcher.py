@@ -9,7 +9,7 @@ import logging
 import threading
 import time
 from collections import deque
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from contextlib import suppress
 
 from rota._utils.wakeup import Wakeup
@@ -17,7 +17,7 @@ from rota.codec import message_of
 from rota.errors import SchemaMismatch, StoreUnavailable
 from rota.execution.attempt import LOST, Attempt
 from rota.execution.history import HistoryRecorder
-from rota.model import Claimed, ClaimRequest, FinishResult, Permits
+from rota.model import ClaimRequest, FinishResult
 from rota.rules.prefetch import STALE_SECONDS
 from rota.stores.base import Store, WorkerChannel
 from rota.tasks.app_protocol import App
@@ -77,19 +77,12 @@ class Dispatcher:
         self._shutdown = Shutdown(slots)
         self._requests: deque[PendingRequest] = deque()
         self._fetcher = Fetcher(app, slots, registration, poller, self._shutdown, self.hooks, self._requests)
-        self._prefetch_check = None
+        self._prefetch_check = self._limit_claims = None
         if app.limiting is not None:
             self._prefetch_check = PrefetchCheck(slots, store, app.limiting, app.now)
-        self._limit_claims = LimitClaims(
-            app,
-            store,
-            slots,
-            self._fetcher,
-            poller,
-            send=self._send,
-            write=self._write_batch,
-            begin=self._begin_admitted,
-        )
+            self._limit_claims = LimitClaims(
+                app, app.limiting, store, slots, self._fetcher, poller, self._completer, send=self._send, accept=self._accept
+            )
         self._reconciler = Reconciler(app, store, slots, registration, self._completer, self._transactional)
         self._backoff = Backoff(self._shutdown.interrupt_backoff)
         self._channel: WorkerChannel | None = None
@@ -282,8 +275,8 @@ class Dispatcher:
         for previous in [id for id in self._completer.pending if id != worker]:  # claimed under a lease that has been lost
             self._completer.write_singly(previous)
         outcomes = self._completer.pending.get(worker, [])
-        if self._app.limiting is not None:
-            self._limit_claims.exchange(channel, worker, outcomes, self._app.limiting)
+        if self._limit_claims is not None:
+            self._limit_claims.exchange(channel, worker)
         elif (request := self._fetcher.claim_request(worker, finishing=bool(outcomes))) is not None or outcomes:
             self._send(channel, worker, outcomes, request)
         self._fetcher.update_wake_threshold()
@@ -293,16 +286,6 @@ class Dispatcher:
         channel.post(worker, completions, request, self._app.now())
         self._completer.mark_sent(worker)
         self._requests.append(PendingRequest(outcomes, completions, request, worker, self._poller.notifications))
-
-    def _write_batch(self, worker: str, outcomes: list[EndedAttempt]) -> bool:
-        """Write these outcomes synchronously and return whether any of them freed a permit."""
-        completions = [self._completer.completion(attempt, outcome) for attempt, outcome in outcomes]
-        if (result := self._completer.write_batch(worker, completions)) is None:
-            self._reconciler.needed = True
-            self._completer.write_singly(worker)
-        else:
-            self._handle_reply(PendingRequest(outcomes, completions, None, worker, self._poller.notifications), result)
-        return any(end.places for end in completions)
 
     def _receive(self, channel: WorkerChannel) -> bool:
         """Process the replies that have arrived, and return whether the channel is still usable."""
@@ -335,27 +318,25 @@ class Dispatcher:
         """Start the claimed jobs, report the written outcomes and update the prefetch estimate."""
         self._note_reply()
         request = sent.claim
-        self._begin(result.claimed, sent.worker, {})
+        if self._limit_claims is not None:
+            self._limit_claims.handle_reply(sent, result)
+        else:
+            for unknown in self._fetcher.begin(result.claimed, sent.worker, {}):
+                self._completer.add(unknown)
         self._completer.report(sent.outcomes, sent.completions, result.counted)
         self._fetcher.observe_completions(len(sent.completions))
         if sent.completions:
             self._liveness.ended(len(sent.completions))
-        if request is not None:
+        if request is not None and request.handover is None:
             self._fetcher.observe_claim(request, result.claimed, sent.notifications)
 
     def _note_reply(self) -> None:
         self._got_reply = True
         self._backoff.reset()
 
-    def _begin(self, claimed: list[Claimed], worker: str, permits: Mapping[str, Permits]) -> None:
-        """Start claimed jobs. Jobs of unknown tasks are buffered for release."""
-        for unknown in self._fetcher.begin(claimed, worker, permits):
-            self._completer.add(unknown)
-
-    def _begin_admitted(self, claimed: list[Claimed], worker: str, permits: Mapping[str, Permits]) -> None:
+    def _accept(self) -> None:
         self._check_lease()
         self._note_reply()
-        self._begin(claimed, worker, permits)
 
     def _sleep(self, channel: WorkerChannel) -> None:
         """Sleep until a notification, a reply or the next deadline."""

@@ -8,7 +8,7 @@ from collections.abc import Collection, Mapping
 from msgspec import Struct
 
 from rota.execution.attempt import Attempt
-from rota.model import Claimed, ClaimRequest, Completion, Permits
+from rota.model import Claimed, ClaimRequest, Completion, Handover, Permits
 from rota.rules.outcomes import unknown_task_outcome
 from rota.rules.prefetch import Prefetch
 from rota.tasks.app_protocol import App
@@ -57,7 +57,7 @@ class Fetcher:
         self._requests = requests
         self.max_requests = 1
         """How many pending requests the channel allows."""
-        self.limit_prefetch = LimitPrefetch(slots)
+        self.limit_prefetch = LimitPrefetch()
         self.own_attempt: Attempt | None = None
         """A job that the dispatcher thread will run itself."""
         self._prefetch = Prefetch(slots.capacity)
@@ -69,6 +69,22 @@ class Fetcher:
         return (
             request if request is None or request.worker == worker else None
         )  # the worker may just have rejoined with a new id
+
+    def handover_request(self, worker: str, terms: Handover, ended: int) -> ClaimRequest | None:
+        """Return the claim that takes over the permits of `ended` jobs, if the worker can start more."""
+        size = min(ended, self.spare_slots(ended))
+        if size <= 0 or worker != self._registration.id or (self._hooks.enabled and self._hooks.backlogged):
+            return None
+        return ClaimRequest(worker, self._poller.served_queues(), size, handover=terms)
+
+    def free_slots(self) -> int:
+        """Return the number of free slots that no pending request has asked jobs for."""
+        return max(0, self._slots.free - self._requested())
+
+    def spare_slots(self, ended: int) -> int:
+        """Like `free_slots`, but none during shutdown. It includes the slots that `ended` jobs are just giving up."""
+        slots = self._slots
+        return 0 if self._shutdown.begun else max(0, min(slots.capacity - slots.load, slots.free + ended) - self._requested())
 
     def request_on_notify(self) -> ClaimRequest | None:
         """Return the claim to send on a notification. There is none with a custom clock, whose time the claim would need."""
@@ -82,9 +98,9 @@ class Fetcher:
 
     def claim_size(self) -> int:
         """Return how many jobs to claim now. Jobs in pending claim requests count as in flight."""
-        requested = sum(each.claim.limit for each in self._requests if each.claim is not None)
+        requested = self._requested()
         limits = self._app.limiting
-        if limits is not None and not self._slots.free and not self.limit_prefetch.may_prefetch(limits):
+        if limits is not None and not self.free_slots() and not self.limit_prefetch.may_prefetch(limits):
             return 0  # a limited job is claimed only when it can start
         if self._hooks.enabled and self._hooks.backlogged:
             return 0  # more outcomes would add to the hook backlog
@@ -101,7 +117,8 @@ class Fetcher:
         """Set how many outcomes wake the dispatcher. Those that arrive while nothing can be sent join the next batch."""
         at = self._prefetch.notify_after(self._slots.waiting)
         if self._requests:
-            at = max(at, _MIN_PIPELINED_BATCH) if len(self._requests) < self.max_requests else 1 << 30
+            scarce = any(each.claim is not None and each.claim.handover for each in self._requests)  # a permit must not wait
+            at = max(at, 1 if scarce else _MIN_PIPELINED_BATCH) if len(self._requests) < self.max_requests else 1 << 30
         self._slots.wake_after = at
 
     def begin(self, claimed: list[Claimed], worker: str, permits: Mapping[str, Permits]) -> list[EndedAttempt]:
@@ -110,6 +127,15 @@ class Fetcher:
         `permits` is keyed by job id.
         """
         tasks = self._app.tasks
+        known = self.attempts(claimed, worker, permits)
+        self._start(self._slots.add(known))
+        if len(known) == len(claimed):
+            return []
+        return [(Attempt.unknown(job, worker), unknown_task_outcome(job, tasks)) for job in claimed if job.task not in tasks]
+
+    def attempts(self, claimed: list[Claimed], worker: str, permits: Mapping[str, Permits]) -> list[Attempt]:
+        """Return an attempt for each claimed job whose task is known."""
+        tasks = self._app.tasks
         self._prefetch = self._prefetch.with_payloads(sum(len(job.args) for job in claimed), len(claimed))
         known = [Attempt(job, tasks[job.task], worker) for job in claimed if job.task in tasks]
         if (limits := self._app.limiting) is not None:
@@ -117,10 +143,7 @@ class Fetcher:
                 attempt.permits = permits.get(attempt.job.id, ())
                 if limits.key_errors:
                     attempt.start_error = limits.key_errors.pop(attempt.job.id, None)
-        self._start(self._slots.add(known))
-        if len(known) == len(claimed):
-            return []
-        return [(Attempt.unknown(job, worker), unknown_task_outcome(job, tasks)) for job in claimed if job.task not in tasks]
+        return known
 
     def observe_completions(self, ended: int) -> None:
         """Update the throughput estimate with the number of outcomes written since the last call."""
@@ -138,6 +161,9 @@ class Fetcher:
     def reset_prefetch(self) -> None:
         """Discard the throughput estimate, which no longer holds."""
         self._prefetch = Prefetch(self._slots.capacity, payload_size=self._prefetch.payload_size)
+
+    def _requested(self) -> int:
+        return sum(each.claim.limit for each in self._requests if each.claim is not None)
 
     def _start(self, ready: list[Attempt]) -> None:
         """Start these attempts. A single one runs in this thread: waking another adds a tenth to an idle worker's latency.

@@ -2,59 +2,145 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+import time
+from collections.abc import Callable, Collection, Mapping
+from typing import cast
 
-from rota.model import Claimed, ClaimRequest, Permits
-from rota.stores.base import Store, WorkerChannel
+from msgspec.structs import replace
+
+from rota.execution.attempt import MISSED, Attempt
+from rota.model import Claimed, ClaimRequest, FinishResult, Permits, Released
+from rota.rules.limit_partitions import Partition
+from rota.stores.base import Feature, Store, WorkerChannel, supports
+from rota.stores.base.limits import ReservationStore
 from rota.tasks.app_protocol import App
 from rota.tasks.limits import LimitRegistry
-from rota.worker.dispatch.completer import EndedAttempt
-from rota.worker.dispatch.fetcher import Fetcher
+from rota.worker.dispatch.completer import Completer, EndedAttempt
+from rota.worker.dispatch.fetcher import Fetcher, PendingRequest
+from rota.worker.dispatch.pacer import Pacer
 from rota.worker.dispatch.poller import Poller
 from rota.worker.slots import Slots
 
+_MISSED = Released("it missed its start time under a rate limit", keeps_position=True)
+_OTHER_KEY = Released("its limit's key has changed since it was held", keeps_position=True)
+
 
 class LimitClaims:
-    """Orders completions and claims so that a claim can use the permits that finished jobs return.
+    """Sends outcomes with a handover of their permits, and fills the remaining slots through `Store.admit`.
 
-    Used only by the dispatcher thread, which provides three operations. `send` posts outcomes and a claim request on the
-    channel. `write` stores outcomes synchronously and returns whether they freed a permit. `begin` starts admitted jobs.
+    Used only by the dispatcher thread. `send` posts outcomes and a claim request on the channel. `accept` is called before
+    admitted jobs start, and raises if they must not.
     """
 
     def __init__(
         self,
         app: App,
+        limits: LimitRegistry,
         store: Store,
         slots: Slots,
         fetcher: Fetcher,
         poller: Poller,
+        completer: Completer,
         *,
         send: Callable[[WorkerChannel, str, list[EndedAttempt], ClaimRequest | None], None],
-        write: Callable[[str, list[EndedAttempt]], bool],
-        begin: Callable[[list[Claimed], str, Mapping[str, Permits]], None],
+        accept: Callable[[], None],
     ) -> None:
         self._app = app
+        self._limits = limits
         self._store = store
         self._slots = slots
         self._fetcher = fetcher
         self._poller = poller
+        self._completer = completer
         self._send = send
-        self._write = write
-        self._begin = begin
+        self._accept = accept
+        self._pacer = Pacer(slots, limits)
+        self._reserves = app.clock is None and supports(store, Feature.RESERVED_STARTS)  # a test clock stands still
+        self._admit_postponed = False
 
-    def exchange(self, channel: WorkerChannel, worker: str, outcomes: list[EndedAttempt], limits: LimitRegistry) -> None:
-        """Write outcomes, which frees their permits, and then claim."""
-        finishing = bool(outcomes)
-        fetcher = self._fetcher
+    def exchange(self, channel: WorkerChannel, worker: str) -> None:
+        """Send the buffered outcomes, and claim."""
+        self._retry_missed(worker)
+        outcomes = self._completer.pending.get(worker, [])
+        self._pacer.observe(attempt for attempt, _ in outcomes)
         if outcomes:
-            if fetcher.limit_prefetch.may_prefetch(limits):
-                self._send(channel, worker, outcomes, None)
-            elif self._write(worker, outcomes):
-                self._poller.should_claim = True
-        if (request := fetcher.claim_request(worker, finishing)) is None:
-            return
-        request = fetcher.limit_prefetch.restrict(request, limits)
-        admission = self._store.admit(request, limits, self._app.now())
-        self._begin(admission.claimed, worker, admission.places)
+            freeing = [attempt for attempt, _ in outcomes if attempt.permits]
+            handover = self._handover_request(channel, worker, freeing)
+            self._send(channel, worker, outcomes, handover)
+            scarce = handover is not None or (freeing and not self._fetcher.limit_prefetch.may_prefetch(self._limits))
+            # The reply comes first, unless a steady stream of outcomes would keep other slots empty.
+            if scarce and not self._admit_postponed:
+                self._admit_postponed = self._poller.should_claim
+                return
+        self._admit_postponed = False
+        if (request := self._fetcher.claim_request(worker, finishing=bool(outcomes))) is not None:
+            self._admit(request)
+
+    def handle_reply(self, sent: PendingRequest, result: FinishResult) -> None:
+        """Start the jobs of a handover. If a freed permit was not passed on, a claim is due."""
+        stale = [job for job in result.claimed if not self._has_permits(job, result.places.get(job.id, ()))]
+        for job in stale:
+            attempt = Attempt.unknown(job, sent.worker)
+            attempt.permits = result.places.get(job.id, ())
+            self._completer.add((attempt, _OTHER_KEY))
+        self._begin([job for job in result.claimed if job not in stale], sent.worker, result.places)
+        if len(result.claimed) < sum(bool(completion.places) for completion in sent.completions):
+            self._poller.should_claim = True
+
+    def _handover_request(self, channel: WorkerChannel, worker: str, freeing: Collection[Attempt]) -> ClaimRequest | None:
+        """Return the request that passes on the permits of these ended attempts, if the store can and slots are free."""
+        terms = self._limits.handover
+        if not getattr(channel, "hands_over", False) or not any(each.permits[0][0] in terms.limits for each in freeing):
+            return None
+        return self._fetcher.handover_request(worker, terms, len(freeing))
+
+    def _has_permits(self, job: Claimed, permits: Permits) -> bool:
+        """Return whether these are the job's permits. Code with another key function may have held it."""
+        needed = self._limits.instances(job.id, job.task, job.args)
+        self._limits.key_errors.pop(job.id, None)
+        return permits == tuple((partition.limit, partition.key) for partition in needed)
+
+    def _admit(self, request: ClaimRequest) -> None:
+        fetcher = self._fetcher
+        request = fetcher.limit_prefetch.restrict(request, self._limits, fetcher.free_slots())
+        if self._reserves and self._limits.has_rates:
+            request = replace(request, starts=max(1, request.slots * self._slots.deferred_per_slot))
+        sent = time.monotonic()
+        admission = self._store.admit(request, self._limits, self._app.now())
+        self._accept()
+        claimed = admission.claimed
+        if (reserved := admission.starts) is not None:
+            paced = [job for job in claimed if job.id in reserved.starts]
+            self._pacer.add(fetcher.attempts(paced, request.worker, admission.places), reserved, sent)
+            claimed = [job for job in claimed if job.id not in reserved.starts]
+        self._begin(claimed, request.worker, admission.places)
         fetcher.limit_prefetch.observe_admission(admission, self._slots.load + fetcher.unrecorded())
         self._poller.after_admission(request, admission)
+
+    def _begin(self, claimed: list[Claimed], worker: str, permits: Mapping[str, Permits]) -> None:
+        for unknown in self._fetcher.begin(claimed, worker, permits):
+            self._completer.add(unknown)
+
+    def _retry_missed(self, worker: str) -> None:
+        """Reserve new start times for jobs that missed theirs. Those without a time or a free slot are released."""
+        outcomes = self._completer.pending.get(worker, [])
+        missed = [attempt for attempt, _ in outcomes if attempt.stop == MISSED]
+        if not missed:
+            return
+        outcomes[:] = [(attempt, _MISSED if attempt.stop == MISSED else outcome) for attempt, outcome in outcomes]
+        for attempt in missed:
+            attempt.reset()  # also keeps a release that was already sent from being retried
+        missed.sort(key=lambda attempt: (-attempt.job.priority, attempt.job.due, attempt.job.id))
+        wanted = {
+            attempt.job.id: [Partition(*rate) for rate in attempt.reservation.rates]
+            for attempt in missed[: self._fetcher.spare_slots(len(missed)) * self._slots.deferred_per_slot]
+            if attempt.reservation is not None and attempt.reservation.rates
+        }
+        if not wanted:
+            return
+        sent = time.monotonic()
+        reserved = cast(ReservationStore, self._store).reserve_starts(wanted, self._limits)
+        self._pacer.add([attempt for attempt in missed if attempt.job.id in reserved.starts], reserved, sent)
+        outcomes[:] = [ended for ended in outcomes if not (ended[1] is _MISSED and ended[0].job.id in reserved.starts)]
+        if not outcomes:
+            del self._completer.pending[worker]

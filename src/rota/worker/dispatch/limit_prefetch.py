@@ -34,8 +34,7 @@ _CHECK_COST_FACTOR = 10
 class LimitPrefetch:
     """Decides how many limited jobs to prefetch. Used only by the dispatcher thread. Times are from `time.monotonic`."""
 
-    def __init__(self, slots: Slots) -> None:
-        self._slots = slots
+    def __init__(self) -> None:
         self._no_prefetch_until = 0.0
         self._capped_until = 0.0
         self._cap = 0
@@ -49,9 +48,9 @@ class LimitPrefetch:
         """Return the maximum number of jobs in flight, or `None` if there is no bound."""
         return self._cap if time.monotonic() < self._capped_until else None
 
-    def restrict(self, request: ClaimRequest, limits: LimitRegistry) -> ClaimRequest:
+    def restrict(self, request: ClaimRequest, limits: LimitRegistry, free_slots: int) -> ClaimRequest:
         """Return the request, restricted to the slots that limited jobs may use now."""
-        free = min(request.limit, self._slots.free)
+        free = min(request.limit, free_slots)
         return replace(request, slots=request.limit if self.may_prefetch(limits) else free, at_once=free)
 
     def observe_admission(self, admission: AdmissionResult, taken: int) -> None:

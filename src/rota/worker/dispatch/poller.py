@@ -108,6 +108,15 @@ class Poller:
             self._refresh_pauses()
         return ClaimRequest(self._registration.id, self._queues, size, behind=self._claim_cursor())
 
+    def served_queues(self) -> tuple[str, ...]:
+        """Return the queues for a handover. Handovers may replace claims for long, so this also looks for new queues."""
+        now = time.monotonic()
+        if now - self._paused_as_of >= _REFRESH_INTERVAL:
+            self._refresh_pauses()
+        if self._serves_all and now >= self._queues_at and self._anything_queued():
+            self.should_claim = True
+        return self._queues
+
     def request_on_notify(self, size: int) -> ClaimRequest | None:
         """Return the claim to send as soon as the store notifies this worker."""
         return ClaimRequest(self._registration.id, self._queues, size) if size > 0 and self.asleep else None
