@@ -99,6 +99,13 @@ def test_a_search_reports_how_far_it_looked_and_continues(memory: Rota, monkeypa
     assert listed(follow(client, first, "Search older jobs")) == [needle.id]
 
 
+def test_a_job_page_shows_expiry_and_debounce(memory: Rota) -> None:
+    debounced = memory.named("a").using(key="k", delay=60, replace=True, max_delay=600, expires=3600)
+    page = text(client_of(memory).get(f"/jobs/{debounced.enqueue_many([(), (), ()])[0].id}"))
+    for fact in ("Debounced Arguments replaced 2 times", "Due by in ", "Expires in ", "It expires at"):
+        assert fact in page
+
+
 def test_a_job_page_shows_its_data_attempts_and_why_it_waits(shop: Shop, client: Client) -> None:
     succeeded, failed, held = (client.get(f"/jobs/{job.id}") for job in (shop.succeeded, shop.failed[0], shop.held))
     assert '"a": 20' in text(succeeded)

@@ -20,6 +20,7 @@ from rota.rules.options import (
     Options,
     UserConnection,
     check_attempts,
+    check_expires,
     check_flag,
     check_name,
     check_priority,
@@ -105,6 +106,7 @@ class BaseApp:
         isolated: bool = False,
         concurrency: ConcurrencyOption | None = None,
         rate: RateOption | None = None,
+        expires: float | timedelta | str | None = None,
     ) -> TaskDecorator: ...
     def task(
         self,
@@ -121,6 +123,7 @@ class BaseApp:
         isolated: bool = False,
         concurrency: ConcurrencyOption | None = None,
         rate: RateOption | None = None,
+        expires: float | timedelta | str | None = None,
     ) -> Any:
         """Declare a function as a task, with `@app.task` or `@app.task(queue="mail")`.
 
@@ -129,6 +132,7 @@ class BaseApp:
         - `retry`: the backoff between attempts: a policy from `rota.retries`, seconds, a list of seconds, a function of
           `(attempt, error)`, a dict keyed by exception class, or `None` for no retries. The default is attempt⁴ + 2 seconds.
         - `timeout`: the maximum duration of an attempt, in seconds.
+        - `expires`: how long a job may wait once it is due. If it has not started by then, it is cancelled.
         - `keep_result`: store the return value for `job.result()`.
         - `isolated`: run jobs in a separate process, which is killed on timeout or cancellation.
         - `concurrency`: the most jobs that run at once across all workers: a number, a `Limit` or a list of these.
@@ -138,7 +142,10 @@ class BaseApp:
         Raises `ConfigError` for an invalid option or a duplicate name.
         """
         options = Options(
-            queue=check_name("queue", queue), priority=check_priority(priority), max_attempts=check_attempts(max_attempts)
+            queue=check_name("queue", queue),
+            priority=check_priority(priority),
+            max_attempts=check_attempts(max_attempts),
+            expires=None if expires is None else check_expires(expires),
         )
         policy = DEFAULT if retry is DEFAULT else policy_of(retry)
         time_limit = None if timeout is None else to_duration(timeout, "timeout")

@@ -22,6 +22,8 @@ from rota.rules.cron import Cron
 from rota.rules.explain import Explanation
 from rota.rules.options import Options
 from rota.stores.base import Store
+from rota.stores.base.options import check_options
+from rota.stores.shared.batches import has_options, peek
 from rota.stores.sql.transactional import finish_steps
 from rota.stores.transactions import arun_steps, async_adapter, run_steps, sync_adapter
 from rota.stores.transactions.enqueue import ainsert, insert
@@ -50,7 +52,7 @@ class Client:
         self.app = app
         self.max_payload = app.max_payload
         self.hooks = app.hooks
-        self.batcher = AsyncBatcher(lambda jobs: app.store.insert(jobs, app.now()))
+        self.batcher = AsyncBatcher(self._insert_batch)
         self._inserting = threading.local()
         self._declared: dict[str, tuple[float, Options]] = {}
 
@@ -134,7 +136,7 @@ class Client:
             row = (self.app.store if no_connection else self.app.holding.open_for_transaction()).declared(name)
             if row is None:
                 return Options()
-            options = Options(queue=row.queue, priority=row.priority, max_attempts=row.max_attempts)
+            options = Options(queue=row.queue, priority=row.priority, max_attempts=row.max_attempts, expires=row.expires)
             self._declared[name] = (time.monotonic(), options)
         return options
 
@@ -197,9 +199,19 @@ class Client:
         return [Job(self, each.id, None, each.existed) for each in inserted]
 
     def _insert(self, jobs: Iterable[NewJob], connection: object) -> list[Inserted]:
-        if connection is None:
-            return self.app.store.insert(jobs, self.app.now())
-        return insert(connection, jobs, self.app.holding.open_for_transaction, self.app.now)
+        if connection is not None:
+            return insert(connection, jobs, self.app.holding.open_for_transaction, self.app.now)
+        store = self.app.store
+        first, jobs = peek(jobs)  # the jobs of one call share their options
+        if first is not None and has_options(first):
+            check_options(store, first)
+        return store.insert(jobs, self.app.now())
+
+    def _insert_batch(self, jobs: Sequence[NewJob]) -> list[Inserted]:
+        store = self.app.store
+        for job in filter(has_options, jobs):
+            check_options(store, job)
+        return store.insert(jobs, self.app.now())
 
     async def _aenqueue_on_connection(self, jobs: Iterable[NewJob], connection: object) -> list[Job[Any]]:
         if self.app.eager:

@@ -104,6 +104,7 @@ class _LostAttempt:
     stop: str | None = None
     stop_noticed = False
     progress: str | None = None
+    started_at: int | None = None
     worker = ""
 
 
@@ -117,5 +118,7 @@ def _claimed(job: Lost, row: JobRow | None) -> Claimed:
     """Reconstruct the job as the lost attempt had claimed it."""
     if row is None:
         return Claimed(job.id, job.task, job.queue, "{}", job.attempt, 0, job.attempt)
-    known = (row.max_attempts, row.priority, row.due, row.key)
-    return Claimed(job.id, job.task, job.queue, row.args, job.attempt, 0, *known, context=row.context)
+    known = (row.max_attempts, row.priority, row.due, row.key, 0, row.context, row.created_at)
+    return Claimed(
+        job.id, job.task, job.queue, row.args, job.attempt, 0, *known, context=row.context, created_at=row.created_at
+    )

@@ -13,14 +13,15 @@ from typing import Any
 
 from msgspec import UNSET, Struct
 
-from rota._utils.clock import SECOND, Micros
+from rota._utils.clock import SECOND, Micros, machine_now
 from rota.codec import failure_of
 from rota.codec.json_values import check_size
 from rota.codec.remote_errors import RemoteError, rebuild_error
 from rota.errors import ConfigError, LeaseLost
 from rota.execution.before_hooks import acall_wrapped, call_wrapped
-from rota.model import SUCCEEDED, Again, Claimed, Completion, Failed, Failure, Outcome, Permits, Succeeded
+from rota.model import SUCCEEDED, Again, Cancelled, Claimed, Completion, Failed, Failure, Outcome, Permits, Succeeded
 from rota.model.control import find_job_control
+from rota.model.jobs import EXPIRED
 from rota.rules.outcomes import End, Interrupted, Raised, Stopped, decide
 from rota.tasks.current_job import CurrentJob, enter
 from rota.tasks.events import Event, log_event, log_failed_attempt
@@ -63,8 +64,10 @@ class Attempt:
         "remote_error",
         "reservation",
         "result",
+        "start_by",
         "start_error",
         "started",
+        "started_at",
         "stop",
         "stop_noticed",
         "task",
@@ -86,6 +89,10 @@ class Attempt:
         self.progress: str | None = None
         self.started: int | None = None
         """When the task function started, from `time.monotonic_ns`."""
+        self.started_at: Micros | None = None
+        """The same as a timestamp."""
+        self.start_by = None if job.expires_in is None else time.monotonic() + job.expires_in / SECOND
+        """When the job expires unless it has started, from `time.monotonic`."""
         self.ended: int | None = None
         self.deadline: float | None = None
         self.cancel: Callable[[], object] | None = None
@@ -139,6 +146,15 @@ class Attempt:
         self.started = time.monotonic_ns()
         if self.task.timeout is not None:
             self.deadline = time.monotonic() + self.task.timeout / SECOND
+
+    def begin(self) -> bool:
+        """Record the time of the start and return true, or return false if the job has expired and must not start."""
+        if self.start_by is not None and time.monotonic() >= self.start_by:
+            self.stop_clock()
+            return False
+        if self.started_at is None:
+            self.started_at = self.task.client.app.now() or machine_now()
+        return True
 
     def stop_clock(self) -> None:
         """Record that the task function ended or was abandoned, so later work is not timed. Only the first call counts."""
@@ -200,6 +216,8 @@ def perform(attempt: Attempt) -> Outcome:
     """Run a synchronous task function to completion in this thread. Never raises, whatever the task does."""
     if attempt.stop is not None:
         return conclude(attempt, not_started(attempt))
+    if not attempt.begin():
+        return Cancelled(EXPIRED)
     if attempt.start_error is not None:
         return fail_before_start(attempt, attempt.start_error)
     try:
@@ -215,6 +233,8 @@ async def aperform(attempt: Attempt) -> Outcome:
     """Run an async task function to completion in its own context. Never raises, whatever the task does."""
     if attempt.stop is not None:
         return conclude(attempt, not_started(attempt))
+    if not attempt.begin():
+        return Cancelled(EXPIRED)
     if attempt.start_error is not None:
         return fail_before_start(attempt, attempt.start_error)
     try:

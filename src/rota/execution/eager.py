@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Any, Protocol, TypeVar
 
+from msgspec.structs import replace
+
 from rota._utils.clock import Micros
 from rota.errors import NotSupported
 from rota.execution.after_hooks import AfterHooks
@@ -13,6 +15,7 @@ from rota.execution.inline import perform_inline
 from rota.model import (
     Again,
     AttemptRow,
+    Cancelled,
     Changed,
     Claimed,
     Completion,
@@ -78,6 +81,7 @@ def run_eagerly(app: EagerApp, new: NewJob, task: Task[..., Any, Any], now: Micr
 
 def _run(app: EagerApp, new: NewJob, task: Task[..., Any, Any], now: Micros) -> Job[Any]:
     claimed = Claimed(new.id, new.task, new.queue, new.args, 1, 0, new.max_attempts, new.priority, now, new.key, 0, new.context)
+    claimed = replace(claimed, created_at=now, expires_in=None if new.expires_at is None else new.expires_at - now)
     attempt = Attempt(claimed, task)
     outcome = perform_inline(attempt)
     if attempt.finishing and isinstance(outcome, Succeeded):
@@ -97,7 +101,7 @@ def _row(new: NewJob, attempt: Attempt, outcome: Outcome, event: Event, now: Mic
         id=new.id,
         task=new.task,
         queue=new.queue,
-        state=State.SUCCEEDED if succeeded else State.FAILED,
+        state=State.SUCCEEDED if succeeded else State.CANCELLED if isinstance(outcome, Cancelled) else State.FAILED,
         priority=new.priority,
         due=now,
         created_at=now,

@@ -210,6 +210,7 @@ def _run_job(config: InlineConfig, worker: str, job: Claimed) -> tuple[Attempt, 
         end = Raised(LookupError(reason), Failure("UnknownTask", reason))
         return Attempt.unknown(job, worker), decide(end, job, Polynomial(), 0.0)
     attempt = Attempt(job, task, worker)
+    attempt.started_at = config.clocks.override
     key_error = None if config.limits is None else config.limits.key_errors.pop(job.id, None)
     if key_error is not None:
         return attempt, fail_before_start(attempt, key_error)

@@ -16,6 +16,8 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
+from msgspec.structs import replace
+
 from rota._utils.clock import SECOND
 from rota.codec import failure_of
 from rota.errors import ConfigError
@@ -24,7 +26,8 @@ from rota.execution.isolated_main import JobRequest, serve
 from rota.execution.log_relay import RecordData, log_forwarded, lowest_level
 from rota.execution.process_tree import kill_tree
 from rota.execution.task_loader import source_of
-from rota.model import Outcome, Released
+from rota.model import Cancelled, Claimed, Outcome, Released
+from rota.model.jobs import EXPIRED
 from rota.rules.outcomes import End, Raised
 from rota.tasks.current_job import CurrentJob
 from rota.tasks.task import Task
@@ -71,6 +74,8 @@ class Child:
         """
         if attempt.stop is not None:
             return conclude(attempt, not_started(attempt))
+        if not attempt.begin():
+            return Cancelled(EXPIRED)
         start_deadline = time.monotonic() + _start_limit(attempt.task)
         try:
             if (released := self._start_or_release(attempt)) is not None:
@@ -182,7 +187,7 @@ class Child:
         assert self._pipe is not None
         while (end := _reason_to_kill(attempt, start_deadline)) is None:
             if self._poll(_POLL_INTERVAL) and self._pipe.recv()[0] == "ready":
-                request: JobRequest = (source_of(attempt.task), attempt.job, attempt.worker, lowest_level())
+                request: JobRequest = (source_of(attempt.task), _as_of_now(attempt), attempt.worker, lowest_level())
                 self._pipe.send(request)
                 break
         return end
@@ -281,6 +286,13 @@ def _reason_to_kill(attempt: Attempt, start_deadline: float) -> End | None:
     if attempt.deadline is not None and now >= attempt.deadline:
         return timed_out(attempt)
     return None
+
+
+def _as_of_now(attempt: Attempt) -> Claimed:
+    """Return the job with the time that it has left to start, which the process checks again."""
+    if attempt.start_by is None:
+        return attempt.job
+    return replace(attempt.job, expires_in=round((attempt.start_by - time.monotonic()) * SECOND))
 
 
 def _start_limit(task: Task[..., Any, Any]) -> float:

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from contextvars import Context, ContextVar
+from datetime import datetime
 from typing import Any, Protocol, runtime_checkable
 
 import msgspec
 from msgspec import UNSET
 
+from rota._utils.clock import Micros, to_datetime
 from rota.codec import clean
 from rota.errors import LeaseLost
 from rota.model import Claimed, Progress
@@ -26,6 +28,7 @@ class Stoppable(Protocol):
     stop: str | None
     stop_noticed: bool
     progress: str | None
+    started_at: Micros | None
     worker: str
 
 
@@ -79,6 +82,21 @@ class CurrentJob:
     def excused(self) -> int:
         """How many runs did not count as an attempt, because the job was snoozed or released."""
         return self._claimed.excused
+
+    @property
+    def enqueued_at(self) -> datetime:
+        """When the job was enqueued, by the store's clock. For a debounced job, that is its first call."""
+        return self.run_at if self._claimed.created_at is None else to_datetime(self._claimed.created_at)
+
+    @property
+    def run_at(self) -> datetime:
+        """When this attempt was due, by the store's clock."""
+        return to_datetime(self._claimed.due)
+
+    @property
+    def started_at(self) -> datetime:
+        """When this attempt started, by the worker's clock. In the failure hook of a lost worker's job, it is `run_at`."""
+        return self.run_at if self._attempt.started_at is None else to_datetime(self._attempt.started_at)
 
     @property
     def arguments(self) -> dict[str, Any]:

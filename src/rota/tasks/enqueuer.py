@@ -5,14 +5,15 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import Any, Protocol, TypeVar
 
+from rota._utils.clock import Micros
 from rota.model import Completion, NewJob
 from rota.rules.cron import Cron
 from rota.rules.options import Options
 from rota.stores.lazy import LazyStore
 from rota.tasks.hooks import Hooks
 from rota.tasks.job import Job
-from rota.tasks.schedules import ScheduleRegistry
 from rota.tasks.runtime import Runtime
+from rota.tasks.schedules import ScheduleRegistry
 
 R = TypeVar("R")
 Batch = tuple[str, Options]
@@ -23,6 +24,8 @@ class TaskApp(Protocol):
     """The settings of a task's app that the task reads, or that an isolated process copies from its worker."""
 
     eager: bool
+
+    def now(self) -> Micros | None: ...
 
     @property
     def holding(self) -> LazyStore: ...
