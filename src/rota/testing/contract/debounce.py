@@ -16,7 +16,8 @@ from rota.testing.contract.helpers import NOW, OUTCOMES, claim, everything, fini
 def _job(store: Store, number: int, **options: Any) -> NewJob:
     if not supports(store, Feature.DEBOUNCE):
         pytest.skip("the store does not support debounce")
-    return new(args=f'{{"n":{number}}}', **{"key": "k", "key_waiting": True, "replace": True} | options)
+    usual: dict[str, Any] = {"key": "k", "key_waiting": True, "replace": True}
+    return new(args=f'{{"n":{number}}}', **usual | options)
 
 
 def _call(store: Store, number: int, now: Micros = NOW, **options: Any) -> Inserted:
