@@ -37,9 +37,12 @@ from rota.model.workers import (
     Settled,
     WorkerRow,
 )
+from rota.model.workflows import AFTER, NEVER, Dependency, Link, Waiting
 
 __all__ = [
+    "AFTER",
     "FINAL",
+    "NEVER",
     "SUCCEEDED",
     "TRANSITIONS",
     "UNFINISHED",
@@ -55,6 +58,7 @@ __all__ = [
     "Completion",
     "Cooldown",
     "Count",
+    "Dependency",
     "Depth",
     "Edit",
     "ExportedJob",
@@ -72,6 +76,7 @@ __all__ = [
     "JobRow",
     "LimitRow",
     "LimitState",
+    "Link",
     "Lost",
     "Migration",
     "NewJob",
@@ -100,5 +105,6 @@ __all__ = [
     "TransferLock",
     "Transition",
     "Unfinished",
+    "Waiting",
     "WorkerRow",
 ]

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from enum import StrEnum
 
 from msgspec import Struct
@@ -11,6 +11,7 @@ from rota._utils.clock import Micros, to_datetime
 from rota.model.jobs import AttemptRow, JobRow
 from rota.model.limits import Permits
 from rota.model.states import State
+from rota.model.workflows import Link
 
 
 class PauseRow(Struct, frozen=True):
@@ -71,6 +72,8 @@ class ExportedJob(Struct, frozen=True):
     """How many times in a row it was released because the worker did not know its task."""
     places: Permits = ()
     """The limit permits that it holds while running, by limit name and partition key."""
+    links: Sequence[Link] = ()
+    """Its dependencies and steps. The parent of a link without an outcome may be loaded before or after the job."""
 
 
 class TransferLock(Struct, frozen=True):

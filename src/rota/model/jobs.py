@@ -10,6 +10,7 @@ from msgspec import Struct
 from rota._utils.clock import Micros
 from rota.model.outcomes import Failure
 from rota.model.states import State
+from rota.model.workflows import Dependency
 
 
 class NewJob(Struct, frozen=True, gc=False):
@@ -37,6 +38,10 @@ class NewJob(Struct, frozen=True, gc=False):
     """Debounce: overwrite the waiting job that has the key, which must be `key_waiting`. Needs `Feature.DEBOUNCE`."""
     max_delay: Micros | None = None
     """With `replace`: how long after it was created the waiting job is due at the latest. At least `delay`."""
+    after: tuple[Dependency, ...] = ()
+    """The jobs that must finish before this one starts. Needs `Feature.WORKFLOWS`, as does `sequence`."""
+    sequence: str | None = None
+    """Jobs with the same sequence run one after another, in the order of their inserts."""
 
     @property
     def expiring(self) -> bool:
@@ -139,6 +144,11 @@ class JobRow(Struct, frozen=True):
     """For an unfinished debounced job: how many later calls have replaced its arguments."""
     max_due: Micros | None = None
     """For an unfinished debounced job: the latest time to which further calls can postpone it."""
+    waits: int | None = None
+    """For an unfinished job that has links: how many are not counted yet. It is due `NEVER` while it waits for them."""
+    not_before: Micros | None = None
+    """For a job that waits for other jobs: its own due time, which applies once they have finished."""
+    sequence: str | None = None
 
     @property
     def attempt(self) -> int:

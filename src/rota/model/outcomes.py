@@ -62,6 +62,8 @@ class Snoozed(Struct, frozen=True):
     """The task asked to run later. The attempt does not count."""
 
     wait: Micros
+    parked: bool = False
+    """Whether it waits for the jobs that its steps enqueued. If they have all been counted, it is queued immediately."""
 
 
 class Released(Struct, frozen=True):

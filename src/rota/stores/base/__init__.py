@@ -11,6 +11,7 @@ from rota.stores.base.schedules import ScheduleStore
 from rota.stores.base.store import Store
 from rota.stores.base.transfer import TransferStore
 from rota.stores.base.workers import WorkerRegistry
+from rota.stores.base.workflows import WorkflowStore
 
 __all__ = [
     "Feature",
@@ -25,5 +26,6 @@ __all__ = [
     "TransferStore",
     "WorkerChannel",
     "WorkerRegistry",
+    "WorkflowStore",
     "supports",
 ]

@@ -1,0 +1,56 @@
+"""Records of dependencies between jobs, and of the steps within a job."""
+
+from __future__ import annotations
+
+from msgspec import Struct
+
+from rota._utils.clock import SECOND, Micros
+from rota.model.states import State
+
+NEVER: Micros = 253_370_764_800 * SECOND
+"""The due time of a job that waits for other jobs: the first of January 9999."""
+
+AFTER = ""
+"""The name of the links that a job gets when it is enqueued. A step's name is never empty."""
+
+
+class Dependency(Struct, frozen=True, gc=False):
+    """A parent that a new job waits for."""
+
+    parent: str
+    strict: bool = True
+    """Whether the job is cancelled unless the parent succeeds."""
+    output: bool = False
+    """Whether the link keeps a copy of the parent's result."""
+
+
+class Link(Struct, frozen=True, gc=False):
+    """A stored dependency or step of a job, identified by `job`, `name` and `n`. It is deleted with the job.
+
+    - Under the name `AFTER`, links 1 and up are `NewJob.after` in order, and link 0 is the job's predecessor in its sequence.
+    - Under any other name, link 0 is a step, which has no parent, and links 1 and up are the jobs that the step enqueued.
+    """
+
+    job: str
+    name: str
+    n: int
+    parent: str | None = None
+    strict: bool = False
+    output: bool = False
+    outcome: State | None = None
+    """The parent's final state, or `None` until that is known. A deleted parent is `cancelled`, and a step is `succeeded`."""
+    result: str | None = None
+    """As JSON: a step's value, or with `output`, the parent's result."""
+    reason: str | None = None
+    """Why the parent did not succeed."""
+
+
+class Waiting(Struct, frozen=True):
+    """How many of the jobs that a job waits for have finished."""
+
+    total: int
+    succeeded: int
+    failed: int
+    """The number that failed or were cancelled."""
+    open: int
+    """The number that have not finished."""
