@@ -16,11 +16,13 @@ BATCH: Mapping[str, object] = {"worker": "w", "ids": IDS, "ends": ENDS, "now": N
 
 ROOMS = '[["mail",""],["post","7"]]'
 
+BOUNDS: Mapping[str, object] = {"max_bytes": 1_000_000, "max_inline": 10_000, "skip_paused": True}
+
 UNDER_LIMITS: Mapping[str, Mapping[str, object]] = {
     "worker_exists": {"worker": "w"},
     "any_partition_due": {"names": ["mail", "post"], "worker": "w", "now": None},
     "due_partitions": {"names": ["mail", "post"], "worker": "w", "limit": 100, "now": None},
-    "candidates": {"queues": ["q1", "q2", "q3"], "limit": 100, "now": None},
+    "candidates": {**BOUNDS, "queues": ["q1", "q2", "q3"], "limit": 100, "now": None},
     "lock_partitions": {"partitions": ROOMS},
     "partition_usage": {"partitions": '[["mail","",-1],["post","7",5]]', "now": None},
     "delete_permits": {"permit_ids": "[1,2]"},
@@ -42,7 +44,7 @@ HOT: Mapping[str, Mapping[str, object]] = {
     **UNDER_LIMITS,
     "insert": {"jobs": f'[["{IDS[0]}","t","q","[]",0,null,0,5,"k",false]]', "now": None},
     "insert_alike": insert_call([NewJob(id, "t", "q", "[]") for id in IDS], None)[1],
-    "claim": {"worker": "w", "queues": ["q1", "q2", "q3"], "limit": 100, "durable": True, "now": None},
+    "claim": {**BOUNDS, "worker": "w", "queues": ["q1", "q2", "q3"], "limit": 100, "durable": True, "now": None},
     "succeed": BATCH,
     "lock_completed": {**BATCH, "ends": f'{{"{IDS[0]}":1}}'},
     "fail": BATCH,
@@ -106,6 +108,7 @@ HOT_ON_POSTGRES: Mapping[str, Mapping[str, object]] = {
     "insert_alike_strict": HOT["insert_alike"],
     "undo_insert": {"jobs": f'["{IDS[0]}"]'},
     "hand_over": {
+        **BOUNDS,
         "worker": "w",
         "partitions": '[["mail","",8,["t"]],["post","7",1,["u"]]]',
         "names": ["mail", "post"],
@@ -114,6 +117,7 @@ HOT_ON_POSTGRES: Mapping[str, Mapping[str, object]] = {
         "now": None,
     },
     "claim_merged": {
+        **BOUNDS,
         "worker": "w",
         "queues": [f"q{n}" for n in range(20)],
         "positions": f'{{"q1":[1,1000,"{IDS[0]}"]}}',
@@ -121,9 +125,10 @@ HOT_ON_POSTGRES: Mapping[str, Mapping[str, object]] = {
         "durable": True,
         "now": None,
     },
-    "candidates_merged": {"queues": [f"q{n}" for n in range(20)], "positions": None, "limit": 100, "now": None},
+    "candidates_merged": {**BOUNDS, "queues": [f"q{n}" for n in range(20)], "positions": None, "limit": 100, "now": None},
     "pass_on_wakeup": {"worker": "w"},
     "claim_after": {
+        **BOUNDS,
         "worker": "w",
         "positions": _BEHIND,
         "limit": 100,

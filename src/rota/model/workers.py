@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 
 from msgspec import Struct
 
@@ -86,6 +86,14 @@ class ClaimRequest(Struct, frozen=True):
 
     A store may ignore this. Its jobs then start when they are claimed.
     """
+    max_bytes: int = 0
+    """If positive, claim no further job once the claimed jobs' arguments are about this large. A store may ignore this."""
+    skip_paused: bool = False
+    """Whether to leave out those of the queues that are paused now. A store may ignore this: workers also poll for pauses."""
+
+    def may_be_cut(self, args: Iterable[str]) -> bool:
+        """Return whether `max_bytes` may have ended a claim of jobs with these arguments. A character has up to four bytes."""
+        return 0 < self.max_bytes <= 4 * sum(map(len, args))
 
 
 class Claimed(Struct, frozen=True, gc=False):

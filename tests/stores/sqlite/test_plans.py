@@ -56,7 +56,7 @@ def test_the_silent_insert_is_the_other_without_its_answer() -> None:
 @pytest.mark.parametrize("query", ["claim_one_queue", "candidates_one_queue"])
 def test_the_first_jobs_of_one_queue_are_read_off_its_index(database: sqlite3.Connection, query: str) -> None:
     for statement in query_statements()[query]:
-        found = database.execute(f"explain query plan {statement}", {"queue": "q1", "worker": "w", "limit": 100, "now": 0})
+        found = database.execute(f"explain query plan {statement}", {**HOT["claim"], "queue": "q1"})
         plan = "\n".join(row[3] for row in found)
         assert "rota_jobs_ready (queue=?)" in plan
         assert "TEMP B-TREE" not in plan

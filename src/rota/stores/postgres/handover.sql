@@ -44,7 +44,9 @@ with recursive freed as materialized (
     select *, row_number() over (partition by name, key order by priority desc, due, id) as position
     from (
         select j.id, j.priority, j.due, name, hop.key, free, true as held,
-               not closed and tasks ? j.task and hop.queue in :queues as eligible
+               not closed and tasks ? j.task and hop.queue in :queues and hop.queue <> all(
+                   -- include: skipped_queues
+               ) as eligible
         from hop
         cross join lateral (
             select id, task, priority, due
@@ -66,6 +68,9 @@ with recursive freed as materialized (
         left join lateral (
             select * from freed where j.held_limit is not null and name = j.held_limit and key = j.held_key offset 0
         ) as f on true
+        where q.name <> all(
+            -- include: skipped_queues
+        )
     ) as either
 ), chosen as materialized (
     select id

@@ -2,7 +2,7 @@
 -- queue, and lock only the jobs that they return.
 
 -- fragment: merged_queues
--- Defines `merged`: the ids of the first `limit` unlocked jobs of these queues, locked. `positions` has [priority, due, id] by
+-- Defines `merged`: the first `limit` unlocked jobs of these queues, locked. `positions` has [priority, due, id] by
 -- queue, to resume from as in `claim_after`.
 heads as materialized (
     select q.name as queue, head.*
@@ -29,6 +29,9 @@ heads as materialized (
          limit 1)
         limit 1
     ) as head
+    where q.name <> all(
+        -- include: skipped_queues
+    )
     order by head.priority desc, head.due, head.id
 ),
 -- Each round lists the first `wanted` jobs, of which earlier rounds listed `seen`. A round runs only if its rows are needed,
@@ -110,7 +113,7 @@ rounds (wanted, seen, ids, queues) as (
     cross join lateral unnest(ids[seen + 1:], queues[seen + 1:]) as listed (id, queue)
     cross join lateral (
         -- The concatenation keeps the planner from choosing the index of queued jobs.
-        select id
+        select id, priority, due, octet_length(args) as size
         from rota_jobs
         where id = listed.id and queue = listed.queue and state || '' = 'queued' and worker is null
         for update skip locked
@@ -124,7 +127,10 @@ with recursive
 -- include: merged_queues
 update rota_jobs
 set worker = :worker, claim = claim + 1, claimed_at = (select :now), key = case when key_waiting then null else key end
-where id = any(array(select id from merged where (select true from rota_workers where id = :worker for key share)))
+where id = any(array(
+    with listed as (select * from merged where (select true from rota_workers where id = :worker for key share))
+    -- include: ids_within_max_bytes
+))
 and (select case when :durable then '' else set_config('synchronous_commit', 'off', true) end) is not null
 returning id, task, queue, args, claim, excused, max_attempts, priority, due, key, looks, context, created_at,
           expires_at - (select :now)
@@ -133,16 +139,19 @@ returning id, task, queue, args, claim, excused, max_attempts, priority, due, ke
 -- Like `candidates`, for many queues. The jobs are locked again to read them as they are now, and not as in the snapshot.
 with recursive
 -- include: merged_queues
-select j.*
-from merged
-cross join lateral (
-    select id, task, queue, args, claim + 1, excused, max_attempts, priority, due, case when key_waiting then null else key end,
-           looks, context, created_at, expires_at - (select :now), held_limit, held_key
-    from rota_jobs
-    where id = merged.id
-    for update
-) as j
-order by j.priority desc, j.due, j.id
+, listed as (
+    select j.*
+    from merged
+    cross join lateral (
+        select id, task, queue, args, claim + 1 as claim, excused, max_attempts, priority, due,
+               case when key_waiting then null else key end as key, looks, context, created_at,
+               expires_at - (select :now) as expires_in, held_limit, held_key
+        from rota_jobs
+        where id = merged.id
+        for update
+    ) as j
+)
+-- include: candidates_within_max_bytes
 
 -- fragment: jobs_from_head
 -- The jobs of a queue in claim order, from its head `h` on.

@@ -21,14 +21,14 @@ _UUID = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12
 _TYPES = {
     **dict.fromkeys(("ends", "held", "jobs", "reports", "positions"), "jsonb"),
     **dict.fromkeys(("cooldowns", "partitions", "permit_ids", "permits"), "jsonb"),
-    **dict.fromkeys(("adopted", "asleep", "durable", "among_live", "among_finished", "key_waiting"), "boolean"),
+    **dict.fromkeys(("adopted", "asleep", "durable", "among_live", "among_finished", "key_waiting", "skip_paused"), "boolean"),
     **dict.fromkeys(("age", "delay", "lease", "limit", "many", "pid", "run_at", "span", "until", "now", "wait"), "bigint"),
     **dict.fromkeys(("settled_at", "next_at", "read_next_at", "keep_until", "last_at", "missed"), "bigint"),
     **dict.fromkeys(("priority", "max_attempts", "concurrency", "excuse", "needs", "number", "supports"), "integer"),
     **dict.fromkeys(("job_id", "before"), "uuid"),
     **dict.fromkeys(("names", "queues", "states", "workers"), "text[]"),
     **dict.fromkeys(("entries", "ranges"), "jsonb"),
-    **dict.fromkeys(("position", "expires", "expires_at", "max_due"), "bigint"),
+    **dict.fromkeys(("position", "expires", "expires_at", "max_due", "max_bytes"), "bigint"),
     "ids": "uuid[]",
 }
 """The types of parameters that are not text. Every parameter is cast, so that a null has a type too."""

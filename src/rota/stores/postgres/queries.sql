@@ -184,6 +184,17 @@ where id = :worker
                  limit 1)
       end
 
+-- fragment: skipped_queues
+-- An array of the queues that are paused now, if the request skips them.
+array(select name from rota_queues where :skip_paused and (paused_until is null or paused_until > :now))
+
+-- fragment: ids_within_max_bytes
+-- The ids of `listed`, which is in claim order, up to the job whose arguments reach `max_bytes`. `octet_length` does not read a
+-- large value.
+select id
+from (select id, sum(size) over (rows unbounded preceding) - size as before from listed) as sized
+where before < :max_bytes
+
 -- name: claim
 -- Claim the first queued jobs of these queues for a registered worker, with an index scan per queue. The worker's row is locked
 -- first, so that the claim and a rescue cannot overlap. The commit need not wait for the disk: a claim that a crash undoes is
@@ -192,19 +203,25 @@ with this_worker as (select id from rota_workers where id = :worker for key shar
 update rota_jobs
 set worker = :worker, claim = claim + 1, claimed_at = (select :now), key = case when key_waiting then null else key end
 where id = any(array(
-    select first.id
-    from this_worker
-    cross join unnest(:queues) as q (name)
-    cross join lateral (
-        select id, priority, due
-        from rota_jobs
-        where queue = q.name and state = 'queued' and worker is null
-        order by priority desc, due, id
+    with listed as (
+        select first.*
+        from this_worker
+        cross join unnest(:queues) as q (name)
+        cross join lateral (
+            select id, priority, due, octet_length(args) as size
+            from rota_jobs
+            where queue = q.name and state = 'queued' and worker is null
+            order by priority desc, due, id
+            limit :limit
+            for update skip locked
+        ) as first
+        where q.name <> all(
+            -- include: skipped_queues
+        )
+        order by first.priority desc, first.due, first.id
         limit :limit
-        for update skip locked
-    ) as first
-    order by first.priority desc, first.due, first.id
-    limit :limit
+    )
+    -- include: ids_within_max_bytes
 ))
 and (select case when :durable then '' else set_config('synchronous_commit', 'off', true) end) is not null
 returning id, task, queue, args, claim, excused, max_attempts, priority, due, key, looks, context, created_at,
@@ -218,44 +235,51 @@ with this_worker as (select id from rota_workers where id = :worker for key shar
 update rota_jobs
 set worker = :worker, claim = claim + 1, claimed_at = (select :now), key = case when key_waiting then null else key end
 where id = any(array(
-    select first.id
-    from this_worker
-    cross join lateral (
-        select last ->> 0 as queue, (last ->> 1)::bigint as priority, (last ->> 2)::bigint as due, (last ->> 3)::uuid as id
-        from jsonb_array_elements(:positions) as last
-    ) as q
-    cross join lateral (
-        -- Three ranges of the index, in order. A later one is not read if the earlier ones fill the limit.
-        select * from (
-            select id, priority, due
-            from rota_jobs
-            where queue = q.queue and state = 'queued' and worker is null and priority > q.priority
-            order by priority desc, due, id
+    with listed as (
+        select first.*
+        from this_worker
+        cross join lateral (
+            select last ->> 0 as queue, (last ->> 1)::bigint as priority, (last ->> 2)::bigint as due, (last ->> 3)::uuid as id
+            from jsonb_array_elements(:positions) as last
+        ) as q
+        cross join lateral (
+            -- Three ranges of the index, in order. A later one is not read if the earlier ones fill the limit.
+            select * from (
+                select id, priority, due, octet_length(args) as size
+                from rota_jobs
+                where queue = q.queue and state = 'queued' and worker is null and priority > q.priority
+                order by priority desc, due, id
+                limit :limit
+                for update skip locked
+            ) as greater
+            union all
+            select * from (
+                select id, priority, due, octet_length(args) as size
+                from rota_jobs
+                where queue = q.queue and state = 'queued' and worker is null and priority = q.priority
+                  and (due, id) > (q.due, q.id)
+                order by due, id
+                limit :limit
+                for update skip locked
+            ) as equal
+            union all
+            select * from (
+                select id, priority, due, octet_length(args) as size
+                from rota_jobs
+                where queue = q.queue and state = 'queued' and worker is null and priority < q.priority
+                order by priority desc, due, id
+                limit :limit
+                for update skip locked
+            ) as less
             limit :limit
-            for update skip locked
-        ) as greater
-        union all
-        select * from (
-            select id, priority, due
-            from rota_jobs
-            where queue = q.queue and state = 'queued' and worker is null and priority = q.priority and (due, id) > (q.due, q.id)
-            order by due, id
-            limit :limit
-            for update skip locked
-        ) as equal
-        union all
-        select * from (
-            select id, priority, due
-            from rota_jobs
-            where queue = q.queue and state = 'queued' and worker is null and priority < q.priority
-            order by priority desc, due, id
-            limit :limit
-            for update skip locked
-        ) as less
+        ) as first
+        where q.queue <> all(
+            -- include: skipped_queues
+        )
+        order by first.priority desc, first.due, first.id
         limit :limit
-    ) as first
-    order by first.priority desc, first.due, first.id
-    limit :limit
+    )
+    -- include: ids_within_max_bytes
 ))
 and (select case when :durable then '' else set_config('synchronous_commit', 'off', true) end) is not null
 returning id, task, queue, args, claim, excused, max_attempts, priority, due, key, looks, context, created_at,
@@ -627,19 +651,36 @@ for update skip locked
 -- name: candidates
 -- The first queued jobs of these queues, as they will be once claimed, and the partition that last held each. The columns are
 -- read as the rows are locked: a second read would see the snapshot from the start of the query.
-select first.*
-from unnest(:queues) as q (name)
-cross join lateral (
-    select id, task, queue, args, claim + 1, excused, max_attempts, priority, due, case when key_waiting then null else key end, looks,
-           context, created_at, expires_at - (select :now), held_limit, held_key
-    from rota_jobs
-    where queue = q.name and state = 'queued' and worker is null
-    order by priority desc, due, id
+with listed as (
+    select first.*
+    from unnest(:queues) as q (name)
+    cross join lateral (
+        select id, task, queue, args, claim + 1 as claim, excused, max_attempts, priority, due,
+               case when key_waiting then null else key end as key, looks, context, created_at,
+               expires_at - (select :now) as expires_in, held_limit, held_key
+        from rota_jobs
+        where queue = q.name and state = 'queued' and worker is null
+        order by priority desc, due, id
+        limit :limit
+        for update skip locked
+    ) as first
+    where q.name <> all(
+        -- include: skipped_queues
+    )
+    order by first.priority desc, first.due, first.id
     limit :limit
-    for update skip locked
-) as first
-order by first.priority desc, first.due, first.id
-limit :limit
+)
+-- include: candidates_within_max_bytes
+
+-- fragment: candidates_within_max_bytes
+-- Like `ids_within_max_bytes`, with all columns.
+select id, task, queue, args, claim, excused, max_attempts, priority, due, key, looks, context, created_at, expires_in,
+       held_limit, held_key
+from (
+    select *, sum(octet_length(args)) over (rows unbounded preceding) - octet_length(args) as before
+    from listed
+) as sized
+where before < :max_bytes
 
 -- name: lock_partitions
 -- Lock these partitions in sorted order, creating missing ones: [name, key, …]. A conflicting row is locked although it is not

@@ -146,7 +146,7 @@ class RedisChannel:
         if self._subscribed_worker != ask.worker:
             self._subscriber.send(command(b"SUBSCRIBE", self._client.key(f"ring:{ask.worker}")))
             self._subscribed_worker = ask.worker
-        self._client.run("offer", ask.worker, ask.queues)
+        self._client.run("offer", ask.worker, ask.queues, ask.skip_paused)
         self._offered, self._offered_at = ask, monotonic()
 
     def _decline(self) -> None:
@@ -193,7 +193,8 @@ def finish_arguments(worker: str, ends: Sequence[Completion], ask: ClaimRequest 
     if ask is None or ask.limit <= 0 or not ask.queues or ask.ample is not None:
         return worker, *records.encode_completions(ends), (), 0, cooldowns
     handover = () if ask.handover is None else ((ask.handover.names, ask.handover.limits),)
-    return worker, *records.encode_completions(ends), list(dict.fromkeys(ask.queues)), ask.limit, cooldowns, *handover
+    claim = (list(dict.fromkeys(ask.queues)), ask.limit, cooldowns, ask.max_bytes, ask.skip_paused)
+    return worker, *records.encode_completions(ends), *claim, *handover
 
 
 def finish_result(ends: Sequence[Completion], reply: object) -> tuple[frozenset[str], list[Claimed], dict[str, Permits]]:

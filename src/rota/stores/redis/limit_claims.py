@@ -156,11 +156,10 @@ class Admitter:
             claims.next_in = 0
         admitted = len(decided.claimed)
         full = admitted >= bounds.left or (claims.limited and admitted >= bounds.slots)
-        if (full or decided.examined < decided.still_queued or len(found.jobs) < batch) and not (
-            decided.diverted and claims.may_recheck
-        ):
+        all_seen = len(found.jobs) < batch and not request.may_be_cut(args for _, _, args in found.jobs)
+        if (full or decided.examined < decided.still_queued or all_seen) and not (decided.diverted and claims.may_recheck):
             return claims.stop(claims.next_in)
-        return True
+        return not request.may_be_cut(job.args for job in claims.jobs)
 
     def _find_candidates(
         self, request: ClaimRequest, snapshot: LimitSnapshot, batch: int, claims: _ClaimProgress, now: Micros | None
@@ -178,6 +177,8 @@ class Admitter:
             min(request.slots, request.limit),
             boosts,
             request.starts,
+            request.max_bytes,
+            request.skip_paused,
         )
         return _candidates(self._client.run("candidates", *arguments, now=now))
 

@@ -39,6 +39,7 @@ COMPLETION_QUERIES = frozenset({"succeed", "fail", "drop", "put_back"})
 """The queries that record outcomes."""
 _MERGE_FROM = 8
 """The number of queues from which merging them costs less than reading a full batch from each."""
+_NO_MAX_BYTES = 2**62
 _ABOVE_MAX_PRIORITY = 2**32
 """Greater than any priority, so that the whole queue sorts after it."""
 _COMMON_COLUMNS = 24
@@ -75,7 +76,7 @@ def job_params(job: NewJob, now: Micros | None) -> Params:
 
 def claim_call(request: ClaimRequest, now: Micros | None, scans_dead_rows: bool) -> Call:
     """Return the claim query. If claims scan dead rows, it resumes after the last claimed job when that is known."""
-    params = {"worker": request.worker, "limit": request.limit, "now": now}
+    params = {"worker": request.worker, "limit": request.limit, "now": now} | claim_bounds(request)
     queues = list(dict.fromkeys(request.queues))
     behind = request.behind if scans_dead_rows else {}
     if len(queues) >= _MERGE_FROM:
@@ -89,8 +90,13 @@ def claim_call(request: ClaimRequest, now: Micros | None, scans_dead_rows: bool)
 def candidates_call(request: ClaimRequest, limit: int, now: Micros | None) -> Call:
     """Return the query for the first queued jobs, which a claim under limits then admits or holds."""
     queues = list(dict.fromkeys(request.queues))
-    params = {"queues": queues, "limit": limit, "now": now}
+    params = {"queues": queues, "limit": limit, "now": now} | claim_bounds(request)
     return ("candidates_merged", params | {"positions": None}) if len(queues) >= _MERGE_FROM else ("candidates", params)
+
+
+def claim_bounds(request: ClaimRequest) -> dict[str, object]:
+    """Return the parameters that every query for the first queued jobs takes."""
+    return {"max_bytes": request.max_bytes or _NO_MAX_BYTES, "skip_paused": request.skip_paused}
 
 
 def _positions_json(request: ClaimRequest) -> str:

@@ -20,6 +20,7 @@ from rota.stores.sql.insert import add, resolve_skipped
 from rota.stores.sql.store import SqlStore
 from rota.stores.sqlite import filesystem, transfer_lock
 from rota.stores.sqlite.channel import CommitWatch, DirectChannel, MemoryWatch
+from rota.stores.sqlite.claims import FIRST_QUEUED, first_queued, without_paused
 from rota.stores.sqlite.dialect import SqliteDialect
 from rota.stores.sqlite.engine import Engine, FileEngine
 from rota.stores.sqlite.handover import run_handover
@@ -212,31 +213,10 @@ class SqliteDatabase:
         return StoreHealth.named(machine_now(), self._warnings | warnings, facts | {"tables": tables})
 
 
-_SINGLE_QUEUE = {"claim": "claim_one_queue", "candidates": "candidates_one_queue"}
-"""The queries that read the head of several queues, and their variants for one queue."""
-_FIRST_QUEUED = frozenset({*_SINGLE_QUEUE, "claim_merged", "candidates_merged"})
-
-
 def _run(cursor: Cursor, query: str, params: Params) -> list[Row]:
     if query == "hand_over":
-        return run_handover(cursor.run, params)
-    return _first_queued(cursor, query, params) if query in _FIRST_QUEUED else cursor.run(query, params)
-
-
-def _first_queued(cursor: Cursor, query: str, params: Params) -> list[Row]:
-    """Run a query for the head of some queues, and fetch the large arguments that it leaves out."""
-    match params["queues"]:
-        case _ if query not in _SINGLE_QUEUE:
-            [[rowids]] = cursor.run("merge_queues", params)
-            found = cursor.run(query, {**params, "rowids": rowids})
-        case [queue]:
-            found = cursor.run(_SINGLE_QUEUE[query], {**params, "queue": queue})
-        case _:
-            found = cursor.run(query, params)
-    if missing := [row[0] for row in found if row[3] is None]:
-        large_args = {row[0]: row[1] for row in cursor.run("large_args", {"ids": missing})}
-        return [[*row[:3], large_args.get(row[0], row[3]), *row[4:]] for row in found]
-    return found
+        return run_handover(cursor.run, without_paused(cursor, params))
+    return first_queued(cursor, query, params) if query in FIRST_QUEUED else cursor.run(query, params)
 
 
 def _path(url: str) -> Path:

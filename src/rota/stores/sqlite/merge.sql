@@ -38,7 +38,7 @@ select json_group_array(job) from merged
 -- name: claim_merged
 -- Like `claim`, for the jobs that `merge_queues` found in this transaction.
 select json_group_array(json_array(
-           id, task, queue, case when length(args) < 65536 then args end, claim + 1, excused, max_attempts, priority, due,
+           id, task, queue, case when length(args) < :max_inline then args end, claim + 1, excused, max_attempts, priority, due,
            case when key_waiting then null else key end, looks, context, created_at, expires_at - :now
        )) as packed
 from rota_jobs
@@ -50,7 +50,7 @@ where rowid in :rowids and exists (select 1 from rota_workers where id = :worker
 -- name: candidates_merged
 -- Like `candidates`, for the jobs that `merge_queues` found in this transaction.
 select json_group_array(json_array(
-           id, task, queue, case when length(args) < 65536 then args end, claim + 1, excused, max_attempts, priority, due,
+           id, task, queue, case when length(args) < :max_inline then args end, claim + 1, excused, max_attempts, priority, due,
            case when key_waiting then null else key end, looks, context, created_at, expires_at - :now, held_limit, held_key
        )) as packed
 from rota_jobs

@@ -15,6 +15,7 @@ from rota.stores.sql import queries
 from rota.stores.sql.rows import as_json
 
 _LIST = re.compile(r"\bin :(\w+)")
+_ALL = slice(None)
 
 
 class Cursor:
@@ -23,10 +24,11 @@ class Cursor:
     def __init__(self, connection: sqlite3.Connection) -> None:
         self._connection = connection
 
-    def run(self, query: str, params: Params) -> list[Row]:
+    def run(self, query: str, params: Params, part: slice = _ALL) -> list[Row]:
+        """Run a query's statements, or a part of them, and return the rows of the first that has columns."""
         params = {name: bind(name, value) for name, value in params.items()}
         result: list[Row] | None = None
-        for statement in query_statements()[query]:
+        for statement in query_statements()[query][part]:
             cursor = self._connection.execute(statement, params)
             if result is None and cursor.description is not None:
                 result = cursor.fetchall()

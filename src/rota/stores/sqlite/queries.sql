@@ -86,7 +86,7 @@ limit 1
 -- name: claim
 -- Claim the first queued jobs of these queues for a registered worker. Large arguments are left to `large_args`.
 select json_group_array(json_array(
-           id, task, queue, case when length(args) < 65536 then args end, claim + 1, excused, max_attempts, priority, due,
+           id, task, queue, case when length(args) < :max_inline then args end, claim + 1, excused, max_attempts, priority, due,
            case when key_waiting then null else key end, looks, context, created_at, expires_at - :now
        )) as packed
 from rota_jobs
@@ -122,7 +122,7 @@ and exists (select 1 from rota_workers where id = :worker)
 -- name: claim_one_queue
 -- Like `claim`, for one queue, whose index already has the right order.
 select json_group_array(json_array(
-           id, task, queue, case when length(args) < 65536 then args end, claim + 1, excused, max_attempts, priority, due,
+           id, task, queue, case when length(args) < :max_inline then args end, claim + 1, excused, max_attempts, priority, due,
            case when key_waiting then null else key end, looks, context, created_at, expires_at - :now
        )) as packed
 from rota_jobs
@@ -383,7 +383,7 @@ limit :limit
 -- name: candidates
 -- The first queued jobs of these queues, and the partition that last held each.
 select json_group_array(json_array(
-           id, task, queue, case when length(args) < 65536 then args end, claim + 1, excused, max_attempts, priority, due,
+           id, task, queue, case when length(args) < :max_inline then args end, claim + 1, excused, max_attempts, priority, due,
            case when key_waiting then null else key end, looks, context, created_at, expires_at - :now, held_limit, held_key
        )) as packed
 from rota_jobs
@@ -403,7 +403,7 @@ where rowid in (
 -- name: candidates_one_queue
 -- Like `candidates`, for one queue, whose index already has the right order.
 select json_group_array(json_array(
-           id, task, queue, case when length(args) < 65536 then args end, claim + 1, excused, max_attempts, priority, due,
+           id, task, queue, case when length(args) < :max_inline then args end, claim + 1, excused, max_attempts, priority, due,
            case when key_waiting then null else key end, looks, context, created_at, expires_at - :now, held_limit, held_key
        )) as packed
 from rota_jobs

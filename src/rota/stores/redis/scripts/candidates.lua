@@ -1,5 +1,5 @@
 -- Requeue held jobs that may be able to start, and return the first queued jobs: [now, worker, queues, limit, names, sizes,
--- overrides, max_passes, slots, boosts, starts].
+-- overrides, max_passes, slots, boosts, starts, max_bytes, skip_paused].
 --
 -- `names` lists the limits that the worker knows. `sizes` maps each to its concurrency or its interval between starts, with
 -- `overrides` (text by name) applied. At most `max_passes` recheck passes run. Other workers are notified if more jobs are
@@ -12,6 +12,8 @@
 -- and the jobs as [id, task, args].
 
 local worker, queues, limit, names, sizes, overrides, max_passes, slots, boosts, starts = unpack(input, 2, 11)
+local max_bytes = input[12] > 0 and input[12] or math.huge
+if input[13] then queues = unpaused(queues) end
 
 local MAX_PARTITIONS, MAX_PER_QUEUE, MAX_REQUEUED = 100, 200, 1000 -- per pass; per partition and queue; per call
 
@@ -136,9 +138,10 @@ if (#partitions > 0 and passes < max_passes) or limit == 0 then
   return done(build_reply(#partitions > 0, {}))
 end
 
--- Return the first `quota` queued jobs, and whether any id had no job because its key was deleted. Such ids are removed.
+-- Return the first `quota` queued jobs, up to `max_bytes`, and whether any id had no job because its key was deleted. Such ids
+-- are removed.
 local function first_queued(quota)
-  local jobs, missing = {}, false
+  local jobs, missing, bytes = {}, false, 0
   local ids, taken = peek_waitlists('queued', queues, quota)
   fetch(ids)
   for _, id in ipairs(ids) do
@@ -147,6 +150,8 @@ local function first_queued(quota)
       local args = job[ARGS]
       if args == true then args = call('HGET', texts_key(id), ARGS) end
       jobs[#jobs + 1] = {id, job[TASK], args}
+      bytes = bytes + (args and #args or 0)
+      if bytes >= max_bytes then break end
     else
       for key in pairs(taken) do call('ZREM', key, id) end
       drop_missing(id)

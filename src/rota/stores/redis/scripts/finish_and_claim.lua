@@ -1,11 +1,14 @@
--- Record the outcomes of attempts and claim jobs: [now, worker, succeeded, ends, queues, limit, cooldowns, handover].
+-- Record the outcomes of attempts and claim jobs: [now, worker, succeeded, ends, queues, limit, cooldowns, max_bytes,
+-- skip_paused, handover].
 --
 -- `succeeded` is [ids, claims, tooks, results] for successful attempts whose jobs are kept. Every other completion is in `ends`
 -- as [id, claim, outcome, took, keep, wait, excuse, looks, reason, result, kind, message, trace]. A cooldown is [name, key,
 -- duration]. With `handover`, only jobs that take over the freed permits are claimed. Returns the ids of stale completions, the
 -- claimed jobs and, after a handover, the partition of each.
 
-local worker, succeeded, ends, queues, limit, cooldowns, handover = unpack(input, 2, 8)
+local worker, succeeded, ends, queues, limit, cooldowns, max_bytes, skip_paused, handover = unpack(input, 2, 10)
+if skip_paused then queues = unpaused(queues) end
+local bytes_left = max_bytes and max_bytes > 0 and max_bytes or math.huge
 local running = running_key(worker)
 local stale, claimed = {}, {}
 call('HDEL', OFFERS, worker) -- the worker is awake and claims what it can run
@@ -89,11 +92,12 @@ local function finish_rest()
   end
 end
 
--- Claim these jobs, which the caller removes from their waitlists.
+-- Claim these jobs, which the caller removes from their waitlists, and return how many fit `max_bytes`. Only arguments above
+-- MAX_INLINE count, so plain jobs cost nothing extra.
 local function claim(ids)
-  local moved, template = {}, claim_template(worker)
+  local moved, template, fitting = {}, claim_template(worker), #ids
   fetch(ids)
-  for _, id in ipairs(ids) do
+  for number, id in ipairs(ids) do
     local packed = job_cache[id]
     local head, claims
     if packed then head, claims = plain_header(packed) end
@@ -101,12 +105,19 @@ local function claim(ids)
       claimed[#claimed + 1] = claim_plain(running, id, packed, claims, template)
       moved[head] = (moved[head] or 0) + 1
     elseif packed then
-      claimed[#claimed + 1] = claim_job(worker, id, load(id), template)
+      local job = load(id)
+      claimed[#claimed + 1] = claim_job(worker, id, job, template)
+      if job[ARGS] == true then bytes_left = bytes_left - call('HSTRLEN', texts_key(id), ARGS) end
+      if bytes_left <= 0 then
+        fitting = number
+        break
+      end
     else
       drop_missing(id)
     end
   end
   count_plain(moved, 'queued', 'running')
+  return fitting
 end
 
 -- Admit no job to a partition for this duration.
@@ -125,8 +136,9 @@ if limit > 0 and call('HEXISTS', WORKERS, worker) == 1 then
   repeat
     local wanted = limit - #claimed
     local ids, taken = peek_waitlists('queued', queues, wanted)
-    claim(ids)
+    local fitting = claim(ids)
+    if fitting < #ids then taken = select(2, peek_waitlists('queued', queues, fitting)) end
     for key, first in pairs(taken) do call('ZREMRANGEBYRANK', key, 0, first - 1) end
-  until #ids < wanted or #claimed == limit
+  until #ids < wanted or #claimed == limit or bytes_left <= 0
 end
 return done(array(2) .. pack(stale) .. list(claimed))

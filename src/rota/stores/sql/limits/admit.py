@@ -57,8 +57,8 @@ def admit_jobs(database: Database, request: ClaimRequest, limits: Limits, now: M
             multipliers[partition] = multipliers.get(partition, 1) * REQUEUE_FACTOR
         if step.exhausted and not (step.skipped and releases < MAX_RECHECKS):
             more = other_queues
-        elif step.starts is None:  # otherwise another step would make these jobs late
-            continue
+        elif step.starts is None and not request.may_be_cut(job.args for job in claims):
+            continue  # not after a reservation: another step would make those jobs late
         starts = step.starts
         break
     # Jobs that were released between two claims may have a higher priority than those of the first.

@@ -91,13 +91,14 @@ def claim(
         # Another worker may take the jobs that were locked but left, or those that will be released.
         calls.append(("notify", {}))
     *_, available_at, due = commit([*calls, context.next_available, context.any_partition_due])
+    all_seen = len(jobs) < batch and not request.may_be_cut(job.args for job in jobs)
     return ClaimStep(
         claimed=claims,
         permits=permits,
         held=len(held),
         limited=limited,
         reserved=examined < len(jobs) and len(admitted) < slots,
-        exhausted=examined < len(jobs) or len(jobs) < batch or len(admitted) >= left or (limited and len(admitted) >= slots),
+        exhausted=examined < len(jobs) or all_seen or len(admitted) >= left or (limited and len(admitted) >= slots),
         skipped=skipped,
         next_in=time_until_available(available_at, due),
         starts=Reserved(times, locked.now, intervals(sizes)) if times else None,

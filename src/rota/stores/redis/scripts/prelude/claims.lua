@@ -1,5 +1,19 @@
 -- Claiming a queued job for a worker.
 
+-- Return those of these queues that are not paused.
+local function unpaused(queues)
+  local pauses, paused, rest = call('HGETALL', PAUSES), {}, {}
+  if #pauses == 0 then return queues end
+  for at = 1, #pauses, 2 do
+    local ends_at = cmsgpack.unpack(pauses[at + 1])[2]
+    paused[pauses[at]] = not ends_at or ends_at > now
+  end
+  for _, queue in ipairs(queues) do
+    if not paused[queue] then rest[#rest + 1] = queue end
+  end
+  return rest
+end
+
 -- Return the data shared by all jobs that a worker claims with these permits, or with none.
 local function claim_template(worker, permits)
   if not permits or #permits == 0 then return {tail = pack(worker, now)} end
