@@ -102,7 +102,9 @@ class LimitClaims:
 
     def _admit(self, request: ClaimRequest) -> None:
         fetcher = self._fetcher
-        request = fetcher.limit_prefetch.restrict(request, self._limits, fetcher.free_slots())
+        # The slots of jobs that have just ended are kept for the successors to their permits.
+        kept = self._slots.ended if self._limits.handover.limits else 0
+        request = fetcher.limit_prefetch.restrict(request, self._limits, max(0, fetcher.free_slots() - kept))
         if self._reserves and self._limits.has_rates:
             request = replace(request, starts=max(1, request.slots * self._slots.deferred_per_slot))
         sent = time.monotonic()
