@@ -27,7 +27,7 @@ def report(client: Client) -> StoreHealth:
         "jobs": int(jobs) if isinstance(jobs, int) else 0,
         "memory_bytes": int(info.get("used_memory", 0)),
         "most_memory_bytes": int(info.get("maxmemory", 0)),
-        "layout": migrate.VERSION,
+        "layout": migrate.NEEDS,  # later versions only add to it, without a migration
     }
     now = int(time[0]) * 1_000_000 + int(time[1])
     lock = transfer.current_lock(client)
