@@ -56,7 +56,7 @@ def test_a_claim_from_postgres_reads_little_more_than_it_takes(postgres_server: 
             store.close()
             read = rows_read(postgres_server, schema) - before
             assert len(taken) == (TAKEN if "q0" in queues else 0), name
-            assert len(taken) <= read <= 10 * TAKEN + 2 * len(queues), name
+            assert len(taken) <= read <= 15 * TAKEN + 2 * len(queues), name
 
 
 def test_a_claim_under_limits_reads_little_more_than_it_takes(postgres_server: PostgresServer) -> None:

@@ -43,28 +43,30 @@ rounds (wanted, seen, ids, queues) as (
     from rounds
     cross join lateral (select greatest(:limit, 4 * rounds.wanted) as wanted offset 0) as n
     cross join lateral (
-        with leading_queues as materialized (
-            select * from heads limit n.wanted
-        ), share as materialized (
-            select n.wanted / greatest(count(*), 1) + 1 as jobs from leading_queues
+        -- No job after the `wanted`th of any sample is needed. The first sample suits queues that were filled one after another.
+        -- The second takes a share of each queue that may still have an earlier job, which suits queues that were filled in turns.
+        with first_sample as materialized (
+            select j.*
+            from heads as h
+            cross join lateral (
+                -- include: jobs_from_head
+                limit n.wanted
+            ) as j
+            limit n.wanted
+        ), leading_queues as materialized (
+            select h.*
+            from (select * from first_sample order by priority, due desc, id desc limit 1) as b
+            join (select * from heads limit n.wanted) as h on (b.priority, h.due, h.id) <= (h.priority, b.due, b.id)
         ), bound as materialized (
-            -- No job after the `wanted`th of a sample is needed. The first part of the sample suits queues that were filled one
-            -- after another, and the second suits queues that were filled in turns.
             select *
             from (
-                (select j.*
-                 from leading_queues as h
-                 cross join lateral (
-                     -- include: jobs_from_head
-                     limit n.wanted
-                 ) as j
-                 limit n.wanted)
+                select * from first_sample
                 union
                 select j.*
                 from leading_queues as h
                 cross join lateral (
                     -- include: jobs_from_head
-                    limit (select jobs from share)
+                    limit (select case when count(*) > 1 then n.wanted / count(*) + 1 else 0 end from leading_queues)
                 ) as j
                 order by priority desc, due, id
                 limit n.wanted
