@@ -3,8 +3,16 @@
 from __future__ import annotations
 
 import pytest
+from msgspec.structs import replace
 
-from rota.rules.prefetch import MAX_PREFETCH, MAX_PREFETCH_SIZE, PREFETCH_SECONDS, Prefetch
+from rota.rules.prefetch import (
+    MAX_PREFETCH,
+    MAX_PREFETCH_SIZE,
+    PREFETCH_SECONDS,
+    MeanDuration,
+    Prefetch,
+    count_starting_in_time,
+)
 
 
 def settled(slots: int, rate: float) -> Prefetch:
@@ -81,3 +89,26 @@ def test_heavy_jobs_are_noticed_at_once_and_forgotten_by_and_by() -> None:
 def test_jobs_of_usual_weight_make_no_difference() -> None:
     pace = settled(8, rate=10_000)
     assert pace.with_payloads(100 * 500, jobs=500).claim_size(0) == pace.claim_size(0)
+
+
+def test_a_worker_that_has_just_claimed_slow_jobs_does_not_prefetch_whatever_its_rate() -> None:
+    assert replace(settled(8, rate=50_000), job_seconds=0.5).claim_size(in_flight=5) == 3
+
+
+def test_one_long_job_does_not_make_a_quick_task_slow() -> None:
+    assert MeanDuration().after(0.001, jobs=1000).after(3600, jobs=1).seconds < 0.02
+
+
+@pytest.mark.parametrize(
+    ("running", "waiting", "count"),
+    [
+        ([0.5, 0.5], [0.001] * 10, 0),
+        ([60.0, 0.0], [0.001] * 10, 10),
+        ([-60.0, 0.0], [0.25] * 10, 4),
+        ([0.0, 0.0], [0.0, 0.0, 9.0, 0.0, 9.0, 0.0], 5),
+    ],
+)
+def test_a_job_starts_in_time_unless_the_jobs_before_it_fill_every_slot(
+    running: list[float], waiting: list[float], count: int
+) -> None:
+    assert count_starting_in_time(2, running, waiting) == count

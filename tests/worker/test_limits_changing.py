@@ -13,7 +13,7 @@ import pytest
 from rota import Limit, Retry, Rota
 from rota.model import State
 from rota.rules.prefetch import Prefetch
-from rota.worker.dispatch import dispatcher
+from rota.worker.dispatch import fetcher
 from support.stores import ready_url
 from support.workers import eventually, working
 
@@ -49,7 +49,7 @@ class Partner:
 def partner(app: Rota, monkeypatch: pytest.MonkeyPatch) -> Partner:
     """For workers that claim ahead as after many quick jobs, however slow the computer, and keep what waits."""
     monkeypatch.setattr(Prefetch, "claim_size", lambda _, in_hand, *__: max(0, 10 - in_hand))
-    monkeypatch.setattr(dispatcher, "STALE_SECONDS", 10 * PATIENCE)
+    monkeypatch.setattr(fetcher, "MAX_WAIT_SECONDS", 10 * PATIENCE)
     return Partner(app)
 
 

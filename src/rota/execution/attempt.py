@@ -72,6 +72,7 @@ class Attempt:
         "stop_noticed",
         "task",
         "waited_at",
+        "waiting_since",
         "worker",
         "wrapped",
     )  # fmt: skip
@@ -112,6 +113,8 @@ class Attempt:
         """Whether the store has confirmed that completion."""
         self.result: str | None = None
         """The JSON result passed to `finish_within`, if any."""
+        self.waiting_since = 0.0
+        """When the job began to wait for a slot, from `time.monotonic`."""
         self.waited_at = -math.inf
         """When the task last polled for another job in `Job.wait`, from `time.monotonic`."""
         self.wrapped = False

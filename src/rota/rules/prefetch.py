@@ -6,15 +6,26 @@ other worker can run a job that it has claimed.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from msgspec import Struct
+from msgspec.structs import replace
+
+from rota._utils.clock import SECOND, Micros
 
 PREFETCH_SECONDS = 0.02
 """A worker prefetches as many jobs as it finishes in this time, so a claimed job waits about this long for a slot."""
 MAX_PREFETCH = 1_000
 MAX_PREFETCH_SIZE = 16 * 1024 * 1024
 """The approximate maximum of prefetched arguments, in characters, so that large jobs cannot fill a worker's memory."""
-STALE_SECONDS = 1.0
-"""If no prefetched job has started for this long, the running jobs have become slower, so all prefetched jobs are released."""
+MAX_CLAIM_BYTES = MAX_PREFETCH_SIZE // 4
+"""The size of arguments at which the store ends a claim. A worker cannot know the size of jobs that it has not seen."""
+MAX_WAIT_SECONDS = 0.5
+"""A prefetched job is released once it has waited this long for a slot, or is expected to."""
+_STARTED_AFTER: Micros = SECOND
+"""Time since its claim after which a job has started, or else would have been released. It allows for the round trips."""
+_REMEMBERED_JOBS = 50
+"""The most weight that earlier jobs have in a task's mean duration."""
 
 
 class Prefetch(Struct, frozen=True):
@@ -28,6 +39,8 @@ class Prefetch(Struct, frozen=True):
     payload_size: float = 0.0
     """The estimated size of a job's arguments, in characters. It rises immediately with the latest claim and falls gradually.
     """
+    job_seconds: float = 0.0
+    """The mean duration of the latest claim's jobs, judged by their own tasks. The next jobs are probably like them."""
 
     def after(self, ended: int, seconds: float) -> Prefetch:
         """Return the estimate after `ended` jobs finished in `seconds`.
@@ -38,13 +51,13 @@ class Prefetch(Struct, frozen=True):
             return self
         rate = (self.rate + ended / seconds) / 2 if self.rate else ended / seconds
         extra = min(int(rate * PREFETCH_SECONDS), MAX_PREFETCH)
-        return Prefetch(self.slots, rate, min(self.slots + extra, max(self.target, self.slots) * 8), self.payload_size)
+        return replace(self, rate=rate, target=min(self.slots + extra, max(self.target, self.slots) * 8))
 
     def with_payloads(self, size: int, jobs: int) -> Prefetch:
         """Return the estimate after claiming `jobs` jobs whose arguments total `size` characters."""
         if not jobs:
             return self
-        return Prefetch(self.slots, self.rate, self.target, max(self.payload_size + size / jobs, size / jobs * 2) / 2)
+        return replace(self, payload_size=max(self.payload_size + size / jobs, size / jobs * 2) / 2)
 
     def claim_size(self, in_flight: int, round_trips: int = 1, maximum: int | None = None) -> int:
         """Return how many jobs to claim now: none until a slot is free or much of the target is used.
@@ -57,6 +70,8 @@ class Prefetch(Struct, frozen=True):
             target = max(self.slots, min(target, maximum))
         if self.payload_size > 0:
             target = min(target, self.slots + int(MAX_PREFETCH_SIZE / self.payload_size))
+        if self.job_seconds > 0:
+            target = min(target, self.slots + int(self.slots * PREFETCH_SECONDS / self.job_seconds))
         free = target - in_flight
         if in_flight >= self.slots and 2 * round_trips * free < target:
             return 0
@@ -65,3 +80,36 @@ class Prefetch(Struct, frozen=True):
     def notify_after(self, waiting: int) -> int:
         """Return how many finished jobs to collect before writing them: one if no job waits for a slot, else a batch."""
         return max(1, waiting // 2)
+
+
+class MeanDuration(Struct, frozen=True):
+    """A moving average of the durations of one task's jobs."""
+
+    seconds: float = 0.0
+    jobs: int = 0
+
+    def after(self, total_seconds: float, jobs: int) -> MeanDuration:
+        """Return the average after these jobs. Long durations are capped, so that an outlier is soon forgotten."""
+        total = self.seconds * self.jobs + min(total_seconds, 2 * MAX_WAIT_SECONDS * jobs)
+        return MeanDuration(total / (self.jobs + jobs), min(self.jobs + jobs, _REMEMBERED_JOBS))
+
+
+def count_starting_in_time(slots: int, running: Iterable[float], waiting: Iterable[float]) -> int:
+    """Return how many of the waiting jobs can expect a slot within `MAX_WAIT_SECONDS`.
+
+    `running` has the seconds that each running job has left, and `waiting` the durations of the others, in order. A job
+    occupies only one slot, however long it is.
+    """
+    left = slots * MAX_WAIT_SECONDS - sum(min(max(seconds, 0.0), MAX_WAIT_SECONDS) for seconds in running)
+    count = 0
+    for seconds in waiting:
+        if left <= 0:
+            break
+        left -= min(seconds, MAX_WAIT_SECONDS)
+        count += 1
+    return count
+
+
+def running_for(claimed_at: Micros | None, now: Micros) -> Micros | None:
+    """Return about how long a claimed job has run, or `None` if it may still be waiting for a slot or its start time."""
+    return None if claimed_at is None or now - claimed_at < _STARTED_AFTER else now - claimed_at

@@ -71,10 +71,11 @@ class Shutdown:
 
 
 def release_jobs(slots: Slots, attempts: Sequence[Attempt], reason: str) -> None:
-    """Requeue these attempts' jobs without using an attempt."""
+    """Requeue these attempts' jobs without using an attempt. A job that has not started keeps its position in the queue."""
     for attempt in attempts:
         attempt.stop_clock()
-        slots.end(attempt, Released("the lease was lost" if attempt.stop == LOST else reason))
+        why = "the lease was lost" if attempt.stop == LOST else reason
+        slots.end(attempt, Released(why, keeps_position=attempt.started is None))
 
 
 def ensure_exit(status: int, known: Collection[threading.Thread]) -> None:

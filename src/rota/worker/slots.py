@@ -47,8 +47,6 @@ class Slots:
         self._lock = threading.Lock()
         self._waiting: deque[Attempt] = deque()
         self._free = capacity
-        self._moved_at = 0.0
-        """When a job last got a slot or arrived with none waiting, from `time.monotonic`."""
         self._outcomes: list[tuple[Attempt, Outcome]] = []
         self._stuck: set[Attempt] = set()
         """Hung or suspended attempts whose slot was reassigned."""
@@ -60,9 +58,8 @@ class Slots:
 
     def add(self, attempts: Sequence[Attempt]) -> list[Attempt]:
         """Add claimed jobs, and return those that got a slot. The caller must start them."""
+        _begin_waiting(attempts)
         with self._lock:
-            if not self._waiting:
-                self._moved_at = time.monotonic()
             self.in_flight.update(attempts)
             self._waiting.extend(attempts)
             ready = [self._waiting.popleft() for _ in range(min(self._free, len(self._waiting)))]
@@ -77,9 +74,8 @@ class Slots:
 
     def start_deferred(self, attempts: Sequence[Attempt]) -> None:
         """Start deferred jobs, or put them first in line for a slot. Any thread may call this."""
+        _begin_waiting(attempts)
         with self._lock:
-            if not self._waiting:
-                self._moved_at = time.monotonic()
             self._waiting.extendleft(attempt for attempt in reversed(attempts) if attempt in self._deferred)
             self._deferred.difference_update(attempts)
             ready = [self._waiting.popleft() for _ in range(min(self._free, len(self._waiting)))]
@@ -101,12 +97,11 @@ class Slots:
             taken, self._outcomes = self._outcomes, []
         return taken
 
-    def take_waiting(self) -> list[Attempt]:
-        """Remove and return the attempts that are waiting for a slot. They stay in flight."""
+    def take_waiting(self, last: int | None = None) -> list[Attempt]:
+        """Remove and return the attempts that are waiting for a slot, or only the `last` so many. They stay in flight."""
         with self._lock:
-            attempts = list(self._waiting)
-            self._waiting.clear()
-        return attempts
+            count = len(self._waiting) if last is None else min(last, len(self._waiting))
+            return [self._waiting.pop() for _ in range(count)][::-1]
 
     def take_waiting_in(self, queues: frozenset[str]) -> list[Attempt]:
         """Remove and return the waiting attempts of these queues. They stay in flight."""
@@ -180,9 +175,15 @@ class Slots:
         """The number of free slots, less those that deferred jobs will need."""
         return max(0, self._free - self._promised())
 
-    def stalled_for(self) -> float:
-        """Return roughly how many seconds jobs have waited without any getting a slot."""
-        return time.monotonic() - self._moved_at if self._waiting else 0.0
+    def longest_wait(self) -> float:
+        """Return how many seconds the first job in line has waited for a slot."""
+        with self._lock:
+            return time.monotonic() - self._waiting[0].waiting_since if self._waiting else 0.0
+
+    def snapshot(self) -> tuple[set[Attempt], list[Attempt]]:
+        """Return the attempts that have a slot, and those that wait for one, in order."""
+        with self._lock:
+            return self.in_flight.difference(self._waiting, self._deferred, self._stuck), list(self._waiting)
 
     def blocked_for(self) -> float:
         """Return how many seconds every slot has been occupied by an abandoned attempt, so that nothing can start."""
@@ -219,7 +220,6 @@ class Slots:
                 self._resumed.pop()
                 return None
             if self._waiting:
-                self._moved_at = time.monotonic()
                 return self._waiting.popleft()
             self._free += 1
             return None
@@ -283,6 +283,12 @@ class Slots:
             self._deferred.discard(attempt)
         self._outcomes.append((attempt, outcome))
         return True
+
+
+def _begin_waiting(attempts: Sequence[Attempt]) -> None:
+    now = time.monotonic()
+    for attempt in attempts:
+        attempt.waiting_since = now
 
 
 def _partitions(attempt: Attempt) -> Permits:

@@ -18,7 +18,6 @@ from rota.errors import SchemaMismatch, StoreUnavailable
 from rota.execution.attempt import LOST, Attempt
 from rota.execution.history import HistoryRecorder
 from rota.model import ClaimRequest, FinishResult
-from rota.rules.prefetch import STALE_SECONDS
 from rota.stores.base import Store, WorkerChannel
 from rota.tasks.app_protocol import App
 from rota.worker.backoff import FATAL_TRIES, Backoff
@@ -195,11 +194,10 @@ class Dispatcher:
             self._shutdown.step()
         elif reason := self._timeouts.fatal_reason():
             self.fail(reason)
-        elif self._slots.stalled_for() > STALE_SECONDS:
-            release_jobs(self._slots, self._slots.take_waiting(), "it waited for a slot too long")
-            self._fetcher.reset_prefetch()
-        elif self._prefetch_check is not None:
-            self._prefetch_check.check()
+        else:
+            self._fetcher.release_overdue()
+            if self._prefetch_check is not None:
+                self._prefetch_check.check()
         self._reconciler.update()
         if self._reconciler.needed and not self._requests:  # jobs claimed by a pending request would look orphaned
             self._reconciler.reconcile()
@@ -324,7 +322,7 @@ class Dispatcher:
             for unknown in self._fetcher.begin(result.claimed, sent.worker, {}):
                 self._completer.add(unknown)
         self._completer.report(sent.outcomes, sent.completions, result.counted)
-        self._fetcher.observe_completions(len(sent.completions))
+        self._fetcher.observe_completions(sent)
         if sent.completions:
             self._liveness.ended(len(sent.completions))
         if request is not None and request.handover is None:
@@ -350,7 +348,7 @@ class Dispatcher:
         if slots.timed:
             until += [attempt.deadline for attempt in list(slots.timed) if attempt.deadline is not None]
         if slots.waiting:
-            until.append(now + STALE_SECONDS)
+            until.append(now + self._fetcher.next_release_in())
             if self._prefetch_check is not None and not self._shutdown.begun:
                 until.append(self._prefetch_check.next_at)
         until += [at for at in (self._reconciler.again_at, self._transactional.next_at) if at is not None]

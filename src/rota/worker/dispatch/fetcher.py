@@ -6,22 +6,25 @@ import time
 from collections.abc import Collection, Mapping
 
 from msgspec import Struct
+from msgspec.structs import replace
 
 from rota.execution.attempt import Attempt
-from rota.model import Claimed, ClaimRequest, Completion, Handover, Permits
+from rota.model import Claimed, ClaimRequest, Completion, Handover, Permits, Released
 from rota.rules.outcomes import unknown_task_outcome
-from rota.rules.prefetch import Prefetch
+from rota.rules.prefetch import MAX_WAIT_SECONDS, Prefetch
 from rota.tasks.app_protocol import App
 from rota.worker.dispatch.completer import EndedAttempt
+from rota.worker.dispatch.durations import TaskDurations
 from rota.worker.dispatch.limit_prefetch import LimitPrefetch
 from rota.worker.dispatch.poller import Poller
 from rota.worker.hooks import HookThread
 from rota.worker.registration import Registration
-from rota.worker.shutdown import Shutdown
+from rota.worker.shutdown import Shutdown, release_jobs
 from rota.worker.slots import Slots
 
 _MIN_PIPELINED_BATCH = 100
 """Outcomes needed to send a request while another is pending. A smaller batch costs more than it gains."""
+_TOO_LATE = Released("it would have waited too long for a slot", keeps_position=True)
 
 
 class PendingRequest(Struct, frozen=True):
@@ -62,6 +65,9 @@ class Fetcher:
         """A job that the dispatcher thread will run itself."""
         self._prefetch = Prefetch(slots.capacity)
         self._last_reply_at = time.monotonic()
+        self._durations = TaskDurations()
+        self._released = False
+        """Whether prefetched jobs were released and no claim has been made since. Pending claims return jobs behind those."""
 
     def claim_request(self, worker: str, finishing: bool) -> ClaimRequest | None:
         """Return the claim to send now, if any."""
@@ -75,7 +81,9 @@ class Fetcher:
         size = min(ended, self.spare_slots(ended))
         if size <= 0 or worker != self._registration.id or (self._hooks.enabled and self._hooks.backlogged):
             return None
-        return ClaimRequest(worker, self._poller.served_queues(), size, handover=terms)
+        if self._claims_suspended():
+            return None
+        return ClaimRequest(worker, self._poller.served_queues(), size, handover=terms, skip_paused=True)
 
     def free_slots(self) -> int:
         """Return the number of free slots that no pending request has asked jobs for."""
@@ -98,6 +106,8 @@ class Fetcher:
 
     def claim_size(self) -> int:
         """Return how many jobs to claim now. Jobs in pending claim requests count as in flight."""
+        if self._claims_suspended():
+            return 0
         requested = self._requested()
         limits = self._app.limiting
         if limits is not None and not self.free_slots() and not self.limit_prefetch.may_prefetch(limits):
@@ -122,16 +132,36 @@ class Fetcher:
         self._slots.wake_after = at
 
     def begin(self, claimed: list[Claimed], worker: str, permits: Mapping[str, Permits]) -> list[EndedAttempt]:
-        """Start claimed jobs, and return those of unknown tasks so that they can be released.
+        """Start claimed jobs. Return those to release: jobs of unknown tasks, and jobs that would overtake released ones.
 
         `permits` is keyed by job id.
         """
         tasks = self._app.tasks
         known = self.attempts(claimed, worker, permits)
-        self._start(self._slots.add(known))
-        if len(known) == len(claimed):
-            return []
-        return [(Attempt.unknown(job, worker), unknown_task_outcome(job, tasks)) for job in claimed if job.task not in tasks]
+        rejected: list[EndedAttempt] = []
+        if self._released:
+            for attempt in known:
+                attempt.waiting_since = time.monotonic()
+                rejected.append((attempt, _TOO_LATE))
+        elif known:
+            self._start(self._slots.add(known))
+            self._durations.observe_claim(known)
+            self._prefetch = replace(self._prefetch, job_seconds=self._durations.mean_of_latest_claim())
+            if late := self._durations.count_late(self._slots):
+                self._release(self._slots.take_waiting(late))
+        if len(known) < len(claimed):
+            unknown = [job for job in claimed if job.task not in tasks]
+            rejected += [(Attempt.unknown(job, worker), unknown_task_outcome(job, tasks)) for job in unknown]
+        return rejected
+
+    def release_overdue(self) -> None:
+        """Release all waiting jobs if the first has waited too long for a slot."""
+        if self._slots.longest_wait() >= MAX_WAIT_SECONDS:
+            self._release(self._slots.take_waiting())
+
+    def next_release_in(self) -> float:
+        """Return the seconds until `release_overdue` may have work."""
+        return MAX_WAIT_SECONDS - self._slots.longest_wait()
 
     def attempts(self, claimed: list[Claimed], worker: str, permits: Mapping[str, Permits]) -> list[Attempt]:
         """Return an attempt for each claimed job whose task is known."""
@@ -145,11 +175,12 @@ class Fetcher:
                     attempt.start_error = limits.key_errors.pop(attempt.job.id, None)
         return known
 
-    def observe_completions(self, ended: int) -> None:
-        """Update the throughput estimate with the number of outcomes written since the last call."""
+    def observe_completions(self, sent: PendingRequest) -> None:
+        """Update the estimates of throughput and durations with a request's outcomes."""
         now = time.monotonic()
-        if ended:
-            self._prefetch = self._prefetch.after(ended, now - self._last_reply_at)
+        if sent.outcomes and (ended := len(sent.outcomes) - self._durations.observe_outcomes(sent.outcomes, sent.completions)):
+            prefetch = self._prefetch.after(ended, now - self._last_reply_at)
+            self._prefetch = replace(prefetch, job_seconds=self._durations.mean_of_latest_claim())
         self._last_reply_at = now
 
     def observe_claim(self, request: ClaimRequest, claimed: list[Claimed], notifications: int) -> None:
@@ -158,9 +189,18 @@ class Fetcher:
         if notifications < self._poller.notifications:
             self._poller.should_claim = True  # a job announced since then may have arrived after this claim ran
 
-    def reset_prefetch(self) -> None:
-        """Discard the throughput estimate, which no longer holds."""
-        self._prefetch = Prefetch(self._slots.capacity, payload_size=self._prefetch.payload_size)
+    def _release(self, attempts: list[Attempt]) -> None:
+        """Release prefetched jobs, and discard the throughput estimate, which no longer holds."""
+        release_jobs(self._slots, attempts, _TOO_LATE.reason)
+        self._prefetch = replace(self._prefetch, rate=0.0, target=0)
+        self._released = True
+
+    def _claims_suspended(self) -> bool:
+        """Return whether claims must wait for pending requests after a release. They then restart at the head of the queue."""
+        if self._released and not self._requests:
+            self._released = False
+            self._poller.rescan()
+        return self._released
 
     def _requested(self) -> int:
         return sum(each.claim.limit for each in self._requests if each.claim is not None)

@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 
 from rota._utils.clock import SECOND, Micros
 from rota.model import AdmissionResult, Claimed, ClaimRequest
+from rota.rules.prefetch import MAX_CLAIM_BYTES
 from rota.stores.base import Store
 from rota.worker.registration import Registration
 
@@ -106,7 +107,12 @@ class Poller:
             return None
         if time.monotonic() - self._paused_as_of >= _REFRESH_INTERVAL:
             self._refresh_pauses()
-        return ClaimRequest(self._registration.id, self._queues, size, behind=self._claim_cursor())
+        return self._request(size, self._claim_cursor())
+
+    def rescan(self) -> None:
+        """Claim from the start of the queues again, where released jobs are."""
+        self._cursor = {}
+        self.should_claim = True
 
     def served_queues(self) -> tuple[str, ...]:
         """Return the queues for a handover. Handovers may replace claims for long, so this also looks for new queues."""
@@ -119,11 +125,11 @@ class Poller:
 
     def request_on_notify(self, size: int) -> ClaimRequest | None:
         """Return the claim to send as soon as the store notifies this worker."""
-        return ClaimRequest(self._registration.id, self._queues, size) if size > 0 and self.asleep else None
+        return self._request(size, {}) if size > 0 and self.asleep else None
 
     def after_claim(self, request: ClaimRequest, claimed: Sequence[Claimed]) -> None:
         """Decide from a claim's result whether more jobs remain, and mark the worker asleep or awake in the store."""
-        if len(claimed) >= request.limit:
+        if len(claimed) >= request.limit or request.may_be_cut(job.args for job in claimed):
             self._cursor = {**self._cursor, **{job.queue: job for job in claimed}}  # jobs arrive in claim order
             self._after_full()
             return
@@ -191,6 +197,11 @@ class Poller:
         """Return the time of the poller's next timer."""
         times = [self._promote_at, self._pauses_due_at, *self._poll_times[:1]]
         return min(times if self._limit_opens_at is None else [*times, self._limit_opens_at])
+
+    def _request(self, size: int, behind: Mapping[str, Claimed]) -> ClaimRequest:
+        """The store checks for pauses too: this worker may not have learned of one yet."""
+        worker = self._registration.id
+        return ClaimRequest(worker, self._queues, size, behind=behind, max_bytes=MAX_CLAIM_BYTES, skip_paused=True)
 
     def _claim_cursor(self) -> Mapping[str, Claimed]:
         """Return where the last claim ended, to resume there during a backlog. Claims periodically rescan from the start."""

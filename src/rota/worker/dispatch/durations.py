@@ -1,0 +1,62 @@
+"""Measures how long each task's jobs take, and predicts from that which prefetched jobs would wait too long for a slot."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Sequence
+from operator import attrgetter
+
+from rota._utils.clock import SECOND
+from rota.execution.attempt import Attempt
+from rota.model import Completion
+from rota.rules.prefetch import MAX_WAIT_SECONDS, MeanDuration, count_starting_in_time
+from rota.worker.dispatch.completer import EndedAttempt
+from rota.worker.slots import Slots
+
+_UNKNOWN = MeanDuration()
+_task_name = attrgetter("job.task")
+
+
+class TaskDurations:
+    """Used only by the dispatcher thread. A task that has not run in this worker counts as taking no time."""
+
+    def __init__(self) -> None:
+        self._means: dict[str, MeanDuration] = {}
+        self._latest_claim: Counter[str] = Counter()
+
+    def observe_claim(self, attempts: Iterable[Attempt]) -> None:
+        self._latest_claim = Counter(map(_task_name, attempts))
+
+    def observe_outcomes(self, outcomes: Sequence[EndedAttempt], completions: Sequence[Completion]) -> int:
+        """Record the durations of the jobs that ran, and return how many jobs were released from the line for a slot."""
+        durations: dict[str, list[int]] = {}
+        released = 0
+        for (attempt, _), completion in zip(outcomes, completions, strict=True):
+            if attempt.started is None:
+                released += attempt.waiting_since > 0
+            elif (task := attempt.job.task) in durations:
+                durations[task].append(completion.took)
+            else:
+                durations[task] = [completion.took]
+        for task, took in durations.items():
+            self._means[task] = self._means.get(task, _UNKNOWN).after(sum(took) / SECOND, len(took))
+        return released
+
+    def mean_of_latest_claim(self) -> float:
+        """Return the expected seconds per job of the latest claim."""
+        claim = self._latest_claim
+        return sum(self._seconds(task) * jobs for task, jobs in claim.items()) / max(1, claim.total())
+
+    def count_late(self, slots: Slots) -> int:
+        """Return how many jobs at the end of the line are expected to wait too long for a slot."""
+        if not slots.waiting:
+            return 0
+        slowest = max((mean.seconds for mean in self._means.values()), default=0.0)
+        if slowest * len(slots.in_flight) < slots.capacity * MAX_WAIT_SECONDS:
+            return 0
+        running, waiting = slots.snapshot()
+        remaining = (self._seconds(attempt.job.task) - attempt.took / SECOND for attempt in running)
+        return len(waiting) - count_starting_in_time(slots.capacity, remaining, map(self._seconds, map(_task_name, waiting)))
+
+    def _seconds(self, task: str) -> float:
+        return self._means.get(task, _UNKNOWN).seconds
