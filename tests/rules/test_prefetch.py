@@ -112,3 +112,8 @@ def test_a_job_starts_in_time_unless_the_jobs_before_it_fill_every_slot(
     running: list[float], waiting: list[float], count: int
 ) -> None:
     assert count_starting_in_time(2, running, waiting) == count
+
+
+def test_many_queues_lengthen_the_prefetch_up_to_a_tenth_of_a_second() -> None:
+    steady = Prefetch(8, rate=1000.0, target=1000)
+    assert [steady.with_queues(queues).after(1000, 1.0).target - 8 for queues in (1, 49, 50, 1000)] == [20, 20, 40, 100]

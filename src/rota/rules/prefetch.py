@@ -15,6 +15,7 @@ from rota._utils.clock import SECOND, Micros
 
 PREFETCH_SECONDS = 0.02
 """A worker prefetches as many jobs as it finishes in this time, so a claimed job waits about this long for a slot."""
+_QUEUES_PER_STEP, _MAX_STEPS = 50, 5
 MAX_PREFETCH = 1_000
 MAX_PREFETCH_SIZE = 16 * 1024 * 1024
 """The approximate maximum of prefetched arguments, in characters, so that large jobs cannot fill a worker's memory."""
@@ -41,6 +42,16 @@ class Prefetch(Struct, frozen=True):
     """
     job_seconds: float = 0.0
     """The mean duration of the latest claim's jobs, judged by their own tasks. The next jobs are probably like them."""
+    seconds: float = PREFETCH_SECONDS
+    """The worker prefetches as many jobs as it finishes in this time."""
+
+    def with_queues(self, queues: int) -> Prefetch:
+        """Return the estimate for claims from this many queues.
+
+        A claim looks at every queue, so with many of them it must fetch more jobs to be worth its cost.
+        """
+        seconds = PREFETCH_SECONDS * min(1 + queues // _QUEUES_PER_STEP, _MAX_STEPS)
+        return self if seconds == self.seconds else replace(self, seconds=seconds)
 
     def after(self, ended: int, seconds: float) -> Prefetch:
         """Return the estimate after `ended` jobs finished in `seconds`.
@@ -50,7 +61,7 @@ class Prefetch(Struct, frozen=True):
         if seconds <= 0:
             return self
         rate = (self.rate + ended / seconds) / 2 if self.rate else ended / seconds
-        extra = min(int(rate * PREFETCH_SECONDS), MAX_PREFETCH)
+        extra = min(int(rate * self.seconds), MAX_PREFETCH)
         return replace(self, rate=rate, target=min(self.slots + extra, max(self.target, self.slots) * 8))
 
     def with_payloads(self, size: int, jobs: int) -> Prefetch:
@@ -71,7 +82,7 @@ class Prefetch(Struct, frozen=True):
         if self.payload_size > 0:
             target = min(target, self.slots + int(MAX_PREFETCH_SIZE / self.payload_size))
         if self.job_seconds > 0:
-            target = min(target, self.slots + int(self.slots * PREFETCH_SECONDS / self.job_seconds))
+            target = min(target, self.slots + int(self.slots * self.seconds / self.job_seconds))
         free = target - in_flight
         if in_flight >= self.slots and 2 * round_trips * free < target:
             return 0

@@ -185,6 +185,7 @@ class Fetcher:
 
     def observe_claim(self, request: ClaimRequest, claimed: list[Claimed], notifications: int) -> None:
         """Decide from a claim's result whether to claim again. `notifications` is the poller's count when it was sent."""
+        self._prefetch = self._prefetch.with_queues(len(request.queues))
         self._poller.after_claim(request, claimed)
         if notifications < self._poller.notifications:
             self._poller.should_claim = True  # a job announced since then may have arrived after this claim ran
