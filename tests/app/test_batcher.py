@@ -258,8 +258,7 @@ def test_a_thread_that_could_not_be_started_is_tried_again(door: AsyncBatcher) -
     async def main() -> None:
         before = threading.stack_size(2**60)  # more than any system gives
         try:
-            with pytest.raises(RuntimeError, match="can't start new thread"):
-                await door.insert(a_job())
+            assert isinstance(await door.insert(a_job()), Inserted)  # in the caller's thread
         finally:
             threading.stack_size(before)
         assert isinstance(await asyncio.wait_for(door.insert(a_job()), 30), Inserted)

@@ -14,6 +14,7 @@ from rota.model import Filter, JobRow, State
 from rota.rules.explain import Explanation, explain
 from rota.rules.limit_status import LimitStatus
 from rota.stores.base import Store
+from rota.stores.base.contention import contended
 from rota.tasks.limits import LimitRegistry
 
 _MAX_SCANNED = 1_000
@@ -31,7 +32,9 @@ def explanation(store: Store, registry: LimitRegistry | None, job: JobRow, now: 
     ahead = _position(store, job) if job.state is State.QUEUED else None
     pauses = [] if job.state is State.RUNNING else active_pauses(store.pauses(), current)
     pause = next((pause for pause in pauses if pause.queue == job.queue), None)
-    return explain(job, current, store.workers(), partition, holders, ahead, pause, lock)
+    locking = contended(store) if job.key is not None and job.state is not State.RUNNING else None
+    locked = locking is not None and bool(locking.locked_jobs(job.id))
+    return explain(job, current, store.workers(), partition, holders, ahead, pause, lock, locked)
 
 
 def _blocking_partition(store: Store, registry: LimitRegistry | None, job: JobRow, now: Micros | None) -> LimitStatus | None:

@@ -11,6 +11,7 @@ from rota.admin.counts import all_counts, unfinished_counts
 from rota.model import Count, Filter, State, TransferLock, WorkerRow
 from rota.rules.health import Problem, due_counts, expired_workers, problems, since_resume
 from rota.stores.base import Feature, Store, supports
+from rota.stores.base.contention import contended
 from rota.stores.shared.resumes import resume_times
 
 _MAX_COUNTED = 500
@@ -70,8 +71,25 @@ def check(
     if max_wait is not None:
         counts = since_resume(counts, resume_times(store, pauses, current))
     _, schedules = store.schedules(now)
+    locked: dict[tuple[str, str], list[Micros]] = {}
+    late = max_wait is not None and any(current - count.oldest > max_wait for count in due_counts(counts, current))
+    if late and (locking := contended(store)) is not None:
+        for job in locking.locked_jobs():
+            locked.setdefault((job.queue, job.task), []).append(job.due)
     found = problems(
-        counts, workers, running, health.warnings, max_wait, current, pauses, max_pause, lock, schedules, declared, health.names
+        counts,
+        workers,
+        running,
+        health.warnings,
+        max_wait,
+        current,
+        pauses,
+        max_pause,
+        lock,
+        schedules,
+        declared,
+        health.names,
+        locked=locked,
     )
     return [problem for problem in found if problem.name not in ignore]
 

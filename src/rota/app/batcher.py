@@ -7,6 +7,7 @@ costs 43 µs this way, against 245 µs through an async driver.
 from __future__ import annotations
 
 import threading
+import time
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from contextvars import copy_context
@@ -16,8 +17,10 @@ from typing import TYPE_CHECKING, TypeVar
 from rota._utils.fork import ForkGuard
 from rota._utils.loops import running_loop
 from rota._utils.threads import without_asyncio
+from rota.app.blocked import BlockedKeys
 from rota.errors import StoreUnavailable
 from rota.model import Inserted, NewJob
+from rota.stores.base.contention import Locked, retry_delay
 
 if TYPE_CHECKING:
     from asyncio import AbstractEventLoop, Future
@@ -28,6 +31,9 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 _MAX_BATCH = 1_000
 _THREADS = 4
+_WAITING_THREADS = 64
+"""The size of the separate pool for calls that may wait for someone's transaction."""
+_Insert = Callable[[Sequence[NewJob]], list[Inserted]]
 
 
 class AsyncBatcher:
@@ -35,8 +41,10 @@ class AsyncBatcher:
 
     _thread: threading.Thread | None
 
-    def __init__(self, insert: Callable[[Sequence[NewJob]], list[Inserted]]) -> None:
+    def __init__(self, insert: _Insert, retry: _Insert | None = None) -> None:
+        """`insert` may raise `Locked` for jobs with a key. `retry` is then called for them until it no longer does."""
         self._insert = insert
+        self._retry = retry or insert
         self._reset()
         self._fork = ForkGuard(self._reset)
 
@@ -57,8 +65,11 @@ class AsyncBatcher:
             self._waiting.put((job, future))
         return future
 
-    async def run(self, call: Callable[[], T]) -> T:
-        """Run a blocking call in a small thread pool, in a copy of the caller's context. It must not wait for another call."""
+    async def run(self, call: Callable[[], T], *, may_wait: bool = False) -> T:
+        """Run a blocking call in a small thread pool, in a copy of the caller's context. It must not wait for another call.
+
+        A call that `may_wait` for someone's open transaction uses a separate pool, so that it delays no other call.
+        """
         self._fork.check()
         if (loop := running_loop()) is None:
             return await without_asyncio(call)
@@ -70,7 +81,7 @@ class AsyncBatcher:
 
         try:
             with self._lock:
-                waiting = loop.run_in_executor(self._threads(), in_context)
+                waiting = loop.run_in_executor(self._threads(may_wait), in_context)
         except RuntimeError:  # the interpreter is exiting, or the system is out of threads
             if not unclaimed:
                 raise
@@ -79,18 +90,30 @@ class AsyncBatcher:
         return in_context()
 
     async def _insert_alone(self, job: NewJob) -> Inserted:
-        return (await without_asyncio(lambda: self._insert([job])))[0]
+        def insert() -> Inserted:
+            began, attempt = time.monotonic(), self._insert
+            while True:
+                try:
+                    return attempt([job])[0]
+                except Locked as locked:
+                    waited = time.monotonic() - began
+                    if locked.timeout is not None and waited >= locked.timeout:
+                        raise
+                time.sleep(retry_delay(waited))
+                attempt = self._retry
+
+        return await without_asyncio(insert)
 
     def close(self) -> None:
         """Insert the pending jobs and stop the threads. The batcher can be used again afterwards."""
         self._fork.check()
         with self._lock:
-            thread, pool = self._thread, self._pool
+            thread, pools = self._thread, self._pools
             self._waiting.put(None)
             self._clear_threads()
         if thread is not None:
             thread.join()
-        if pool is not None:
+        for pool in pools.values():
             pool.shutdown()
 
     def _reset(self) -> None:
@@ -101,36 +124,79 @@ class AsyncBatcher:
     def _clear_threads(self) -> None:
         self._waiting: SimpleQueue[_Waiter | None] = SimpleQueue()
         self._thread = None
-        self._pool: ThreadPoolExecutor | None = None
+        self._pools: dict[bool, ThreadPoolExecutor] = {}
 
-    def _threads(self) -> ThreadPoolExecutor:
+    def _threads(self, may_wait: bool) -> ThreadPoolExecutor:
         from concurrent.futures import ThreadPoolExecutor
 
-        if self._pool is None:
-            self._pool = ThreadPoolExecutor(_THREADS, thread_name_prefix="rota-call")
-        return self._pool
+        if may_wait not in self._pools:
+            self._pools[may_wait] = ThreadPoolExecutor(_WAITING_THREADS if may_wait else _THREADS, "rota-call")
+        return self._pools[may_wait]
 
     def _serve(self, waiting: SimpleQueue[_Waiter | None]) -> None:
+        blocked: BlockedKeys[_Waiter] = BlockedKeys(self._retry_batch, _fail)
         while (first := waiting.get()) is not None:
             batch = [first, *(waiting.get() for _ in range(min(waiting.qsize(), _MAX_BATCH - 1)))]
-            self._insert_batch(list(filter(None, batch)))
+            self._insert_batch(list(filter(None, batch)), blocked)
             if batch[-1] is None:  # the stop marker is always the last item
-                return
+                break
+        blocked.join()
 
-    def _insert_batch(self, batch: list[_Waiter]) -> None:
-        """Insert the jobs together. If that fails although the store is available, insert them one by one."""
-        results: Sequence[Inserted | BaseException]
+    def _insert_batch(self, batch: list[_Waiter], blocked: BlockedKeys[_Waiter]) -> None:
+        """Insert the jobs together. If that fails although the store is available, insert them one by one.
+
+        Jobs whose key may be locked are set aside, so that no other job waits for that transaction.
+        """
+        if blocked:
+            batch = _set_aside(batch, blocked, blocked.__contains__)
+            if not batch:
+                return
         try:
             results = self._insert([job for job, _ in batch])
+        except Locked:
+            if rest := _set_aside(batch, blocked, lambda job: job.key is not None):
+                self._insert_batch(rest, blocked)
         except BaseException as error:  # noqa: BLE001  # passed to the callers; the thread keeps running
-            if len(batch) > 1 and not isinstance(error, StoreUnavailable):
-                for waiter in batch:
-                    self._insert_batch([waiter])
+            if len(batch) == 1 or isinstance(error, StoreUnavailable):
+                _fail(batch, error)
                 return
-            results = [error] * len(batch)
-        for loop in {future.get_loop() for _, future in batch}:
-            with suppress(RuntimeError):  # the loop is closed, so no caller is waiting
-                loop.call_soon_threadsafe(_resolve_futures, loop, batch, results)
+            for waiter in batch:
+                self._insert_batch([waiter], blocked)
+        else:
+            _resolve(batch, results)
+
+    def _retry_batch(self, batch: list[_Waiter]) -> None:
+        """Insert jobs that have one key. Raises `Locked` if it is still locked."""
+        try:
+            results = self._retry([job for job, _ in batch])
+        except Locked:
+            raise
+        except BaseException as error:  # noqa: BLE001  # as above
+            if len(batch) == 1 or isinstance(error, StoreUnavailable):
+                _fail(batch, error)
+                return
+            for waiter in batch:  # if one raises, the others are inserted again, which their ids make harmless
+                self._retry_batch([waiter])
+        else:
+            _resolve(batch, results)
+
+
+def _set_aside(batch: list[_Waiter], blocked: BlockedKeys[_Waiter], test: Callable[[NewJob], bool]) -> list[_Waiter]:
+    """Pass the jobs that meet the test to `blocked`, and return the others."""
+    keys = {(job.task, job.key) for job, _ in batch if test(job)}
+    if keys:
+        blocked.add([(job, (job, future)) for job, future in batch if (job.task, job.key) in keys])
+    return [(job, future) for job, future in batch if (job.task, job.key) not in keys]
+
+
+def _fail(batch: list[_Waiter], error: BaseException) -> None:
+    _resolve(batch, [error] * len(batch))
+
+
+def _resolve(batch: list[_Waiter], results: Sequence[Inserted | BaseException]) -> None:
+    for loop in {future.get_loop() for _, future in batch}:
+        with suppress(RuntimeError):  # the loop is closed, so no caller is waiting
+            loop.call_soon_threadsafe(_resolve_futures, loop, batch, results)
 
 
 def _resolve_futures(loop: AbstractEventLoop, batch: list[_Waiter], results: Sequence[Inserted | BaseException]) -> None:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import threading
-import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 from typing import Any, TypeVar
@@ -15,6 +14,7 @@ from rota._utils.ids import is_id
 from rota.admin.explain import explanation
 from rota.admin.jobs import change, edit
 from rota.app.batcher import AsyncBatcher
+from rota.app.defaults import TaskDefaults
 from rota.errors import ArgumentsError, ConfigError, NotSupported, ResultError
 from rota.execution.eager import run_eagerly
 from rota.model import AttemptRow, Changed, Completion, Edit, Inserted, JobRow, NewJob, Transition
@@ -22,6 +22,7 @@ from rota.rules.cron import Cron
 from rota.rules.explain import Explanation
 from rota.rules.options import Options
 from rota.stores.base import Store
+from rota.stores.base.contention import contended
 from rota.stores.base.options import check_options
 from rota.stores.shared.batches import has_options, peek
 from rota.stores.sql.transactional import finish_steps
@@ -38,9 +39,6 @@ from rota.tasks.schedules import ScheduleRegistry
 
 T = TypeVar("T")
 
-_DEFAULTS_TTL = 60.0
-"""Seconds for which task defaults read from the store are cached."""
-
 
 class Client:
     """Inserts jobs into the store: singly, in bulk or from coroutines. In eager mode it runs them instead.
@@ -52,9 +50,9 @@ class Client:
         self.app = app
         self.max_payload = app.max_payload
         self.hooks = app.hooks
-        self.batcher = AsyncBatcher(self._insert_batch)
+        self.batcher = AsyncBatcher(self._insert_batch, partial(self._insert_batch, again=True))
         self._inserting = threading.local()
-        self._declared: dict[str, tuple[float, Options]] = {}
+        self._defaults = TaskDefaults(app, self.in_thread)
 
     def enqueue(self, jobs: Iterable[NewJob], connection: object = None, batch: Batch | None = None) -> list[Job[Any]]:
         """Enqueue a list of one job, or the jobs of an `enqueue_many` call that `batch` describes."""
@@ -76,10 +74,11 @@ class Client:
         self, jobs: Iterable[NewJob], connection: object = None, batch: Batch | None = None
     ) -> list[Job[Any]]:
         """Enqueue many jobs. `jobs` is iterated in another thread, or on this loop if there is an async connection."""
+        keyed = batch is not None and batch[1].key is not None
         if not self.hooks.has_enqueue or batch is None:
-            return await self._aenqueue_many(jobs, connection)
+            return await self._aenqueue_many(jobs, connection, keyed)
         with HookedEnqueue(self.hooks, self.max_payload, *batch, many=True) as hooked:
-            return _reported(hooked, await self._aenqueue_many(hooked.stamp_all(jobs), connection))
+            return _reported(hooked, await self._aenqueue_many(hooked.stamp_all(jobs), connection, keyed))
 
     def _enqueue(self, jobs: Iterable[NewJob], connection: object) -> list[Job[Any]]:
         if connection is None and (scope := ConnectionScope.of(self)) is not None:
@@ -110,14 +109,14 @@ class Client:
         inserted = await self.batcher.insert(job)
         return Job(self, inserted.id, None, inserted.existed)
 
-    async def _aenqueue_many(self, jobs: Iterable[NewJob], connection: object) -> list[Job[Any]]:
+    async def _aenqueue_many(self, jobs: Iterable[NewJob], connection: object, keyed: bool) -> list[Job[Any]]:
         if connection is None and (scope := ConnectionScope.of(self)) is not None:
             connection = scope.connection
         if connection is not None:
             return await self._aenqueue_on_connection(jobs, connection)
         if self.app.eager:
             return await run_lending_loop(lambda: self._enqueue_eagerly(jobs))
-        return await self.in_thread(lambda: self._enqueue(jobs, None))
+        return await self.batcher.run(lambda: self._enqueue(jobs, None), may_wait=keyed)
 
     def schedule(self, when: str | Cron, job: NewJob) -> None:
         schedules = self.app.timetable or ScheduleRegistry(self.hooks, self.max_payload)
@@ -126,22 +125,16 @@ class Client:
 
     def defaults(self, name: str, connection: object = None) -> Options:
         """Return a task's default options: from its declaration here, else from the store, else Rota's own."""
-        if name in self.app.tasks:
-            return self.app.tasks[name].options
-        if self.app.eager:
-            return Options()
-        read_at, options = self._declared.get(name, (-_DEFAULTS_TTL, Options()))
-        if time.monotonic() - read_at >= _DEFAULTS_TTL:
-            no_connection = connection is None and ConnectionScope.of(self) is None
-            row = (self.app.store if no_connection else self.app.holding.open_for_transaction()).declared(name)
-            if row is None:
-                return Options()
-            options = Options(queue=row.queue, priority=row.priority, max_attempts=row.max_attempts, expires=row.expires)
-            self._declared[name] = (time.monotonic(), options)
-        return options
+        return self._defaults.get(name, self._connection_or_scope(connection))
 
-    async def in_thread(self, call: Callable[[], T]) -> T:
-        return await self.batcher.run(call)
+    async def adefaults(self, name: str, connection: object = None) -> Options:
+        return await self._defaults.aget(name, self._connection_or_scope(connection))
+
+    def _connection_or_scope(self, connection: object) -> object:
+        return scope.connection if connection is None and (scope := ConnectionScope.of(self)) is not None else connection
+
+    async def in_thread(self, call: Callable[[], T], *, may_wait: bool = False) -> T:
+        return await self.batcher.run(call, may_wait=may_wait)
 
     def capture_context(self, args: str) -> str | None:
         """Serialize the context variables for a job with these arguments; see `rota.tasks.propagation`."""
@@ -207,10 +200,12 @@ class Client:
             check_options(store, first)
         return store.insert(jobs, self.app.now())
 
-    def _insert_batch(self, jobs: Sequence[NewJob]) -> list[Inserted]:
+    def _insert_batch(self, jobs: Sequence[NewJob], *, again: bool = False) -> list[Inserted]:
         store = self.app.store
         for job in filter(has_options, jobs):
             check_options(store, job)
+        if any(job.key is not None for job in jobs) and (locking := contended(store)) is not None:
+            return locking.try_insert(jobs, self.app.now(), again=again)
         return store.insert(jobs, self.app.now())
 
     async def _aenqueue_on_connection(self, jobs: Iterable[NewJob], connection: object) -> list[Job[Any]]:

@@ -15,11 +15,11 @@ from rota.django.store import ProjectStore
 from rota.errors import NotSupported
 from rota.model import AttemptRow, Inserted, JobRow, NewJob, State
 from rota.stores.base.dialect import Steps
+from rota.stores.shared.batches import peek
 from rota.stores.sql import rows
-from rota.stores.sql.insert import insert_steps
 from rota.stores.transactions import WrongDatabase, run_steps, sync_adapter
 from rota.stores.transactions.django import pending_callbacks
-from rota.stores.transactions.enqueue import DeferredInsert
+from rota.stores.transactions.enqueue import DeferredInsert, insert_through
 
 StoredJob = tuple[JobRow, list[AttemptRow]]
 
@@ -47,7 +47,8 @@ class _ProjectClient(Client):
         if is_derived and getattr(connection, "alias", None) == config.database:
             # No fallback to `on_commit`: here a mismatch means that the job would go to the wrong database.
             adapter = sync_adapter(connection, "enqueue")
-            return run_steps(self._store.open_for_transaction(), adapter, insert_steps(jobs, self.app.now()))
+            first, jobs = peek(jobs)
+            return insert_through(self._store.open_for_transaction(), adapter, first, jobs, self.app.now)
         return super()._insert(jobs, connection)
 
 

@@ -40,7 +40,7 @@ class EagerApp(Protocol):
     """The operations that an eager job needs from its app."""
 
     def read_result(self, task: str, text: str) -> Any: ...
-    async def in_thread(self, call: Callable[[], T]) -> T: ...
+    async def in_thread(self, call: Callable[[], T], *, may_wait: bool = False) -> T: ...
 
 
 class EagerJobClient:
@@ -69,8 +69,8 @@ class EagerJobClient:
     def explain(self, id: str) -> Explanation:
         return explain(self._row, self._row.finished_at or self._row.due)
 
-    async def in_thread(self, call: Callable[[], T]) -> T:
-        return await self._app.in_thread(call)
+    async def in_thread(self, call: Callable[[], T], *, may_wait: bool = False) -> T:
+        return await self._app.in_thread(call, may_wait=may_wait)
 
 
 def run_eagerly(app: EagerApp, new: NewJob, task: Task[..., Any, Any], now: Micros) -> Job[Any]:

@@ -15,6 +15,10 @@ from rota.rules.limit_status import LimitStatus
 
 _MAX_LISTED = 10
 """The most running jobs that an explanation lists for a full limit."""
+_LOCKED = (
+    "An open transaction has enqueued with its key and so locked it: it cannot start until that transaction ends "
+    "(see pg_stat_activity)."
+)
 
 
 class Explanation(Struct, frozen=True):
@@ -51,14 +55,21 @@ def explain(
     ahead: int | None = None,
     pause: PauseRow | None = None,
     seal: TransferLock | None = None,
+    locked: bool = False,
 ) -> Explanation:
     """Explain a job's state.
 
     `room` is the full limit partition that holds the job or would hold it, `pause` is its queue's pause, and `seal` is the
-    store's transfer lock. Under a transfer lock, the explanation suggests no action that the store would refuse.
+    store's transfer lock. Under a transfer lock, the explanation suggests no action that the store would refuse. `locked`
+    means that an open transaction has locked the job.
     """
     if seal is None:
-        text = [*_sentences(job, now, workers, room, holders, ahead, pause), _debounce(job), _expiry(job, now)]
+        text = [
+            *_sentences(job, now, workers, room, holders, ahead, pause, locked),
+            _LOCKED if locked else "",
+            _debounce(job),
+            _expiry(job, now),
+        ]
     else:
         text = _locked_sentences(seal, job, now, workers, pause)
     sentences = [each for each in text if each]
@@ -73,6 +84,7 @@ def _sentences(
     holders: Sequence[str],
     ahead: int | None,
     pause: PauseRow | None,
+    locked: bool,
 ) -> list[str]:
     paused = "" if pause is None else _paused(pause, now)
     match job.state:
@@ -81,7 +93,13 @@ def _sentences(
         case State.QUEUED:
             trouble = _unserved(job, now, workers)
             full = _limit_sentences(job, now, limit, holders) if limit is not None and limit.full else []
-            return [_waiting(job, now), _last_attempt(job), paused, *full, trouble or ("" if paused else _position(ahead))]
+            return [
+                _waiting(job, now),
+                _last_attempt(job),
+                paused,
+                *full,
+                trouble or ("" if paused or locked else _position(ahead)),
+            ]
         case State.HELD:
             return [
                 _waiting(job, now),

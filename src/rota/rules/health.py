@@ -92,11 +92,13 @@ def problems(
     schedules: Sequence[ScheduleRow] = (),
     declared: Collection[tuple[str, str]] = (),
     names: Mapping[str, StoreWarning] | None = None,
+    locked: Mapping[tuple[str, str], Sequence[Micros]] | None = None,
 ) -> list[Problem]:
     """Return all problems, the most serious kind first.
 
     `running` has the number of jobs of each worker whose lease has expired. `declared` lists the schedules in the code, by task
-    and name. `names` maps the text of each warning to its name.
+    and name. `names` maps the text of each warning to its name. `locked` has the due times of the jobs that open
+    transactions have locked, by queue and task.
 
     Jobs waiting in a paused queue are not a problem. Under a transfer lock (`seal`), its consequences are not reported.
     """
@@ -116,7 +118,7 @@ def problems(
     found += _unknown_tasks([count for count in counts if count.state in _DUE or count.state is State.SCHEDULED], live)
     found += _overdue_schedules(schedules, declared, live, now)
     if max_wait is not None:
-        found += _long_waits(waiting, max_wait, now)
+        found += _long_waits(waiting, max_wait, now, locked or {})
     if max_pause is not None:
         found += _long_pauses(paused.values(), due_counts(paused_counts, now), max_pause, now)
     found += _mixed_versions(live, now)
@@ -257,16 +259,23 @@ def _long_pauses(pauses: Iterable[PauseRow], waiting: Sequence[Count], max_pause
     return found
 
 
-def _long_waits(waiting: Sequence[Count], max_wait: Micros, now: Micros) -> list[Problem]:
+def _long_waits(
+    waiting: Sequence[Count], max_wait: Micros, now: Micros, locked: Mapping[tuple[str, str], Sequence[Micros]]
+) -> list[Problem]:
     found = []
     for count in waiting:
         waited = now - count.oldest
         if waited > max_wait:
             held = count.state is State.HELD
+            if held:
+                advice = "its limit is full, see rota limits"
+            elif any(due <= count.oldest for due in locked.get((count.queue, count.task), ())):
+                advice = "an open transaction has enqueued with its key and so locked it; end that one, see pg_stat_activity"
+            else:
+                advice = "add workers or check what they are running"
             text = (
                 f"{count.task} on queue {count.queue!r} has {'been held' if held else 'waited'} for {waited / SECOND:.0f} s, "
-                f"longer than {max_wait / SECOND:g} s: "
-                f"{'its limit is full, see rota limits' if held else 'add workers or check what they are running'}"
+                f"longer than {max_wait / SECOND:g} s: {advice}"
             )
             found.append(Problem(ProblemKind.WAITING, text, count.jobs))
     return found

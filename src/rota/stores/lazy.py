@@ -42,12 +42,16 @@ class LazyStore:
 
     def open(self) -> Store:
         """Return the store, opening it if necessary."""
+        return self._store if self._store is not None else self._open(eagerly=True)
+
+    def _open(self, *, eagerly: bool) -> Store:
         if self._store is None:
             with self._opening:
                 if self._store is None:
                     store = self.unopened()
                     try:
-                        store.open()
+                        if eagerly or not getattr(store, "opens_on_use", False):
+                            store.open()
                     except BaseException:
                         store.close()
                         raise
@@ -56,10 +60,13 @@ class LazyStore:
         return self._store
 
     def open_for_transaction(self) -> Store:
-        """Like `open`, but fail quickly if the caller's open transaction keeps a SQLite file from being initialized."""
+        """Like `open`, but fail quickly if the caller's open transaction keeps a SQLite file from being initialized.
+
+        A Postgres store does not connect yet, because the caller's transaction may hold a pooler's last connection.
+        """
         if self._store is None:
             try_to_open(self.url, **self._options)
-        return self.open()
+        return self._open(eagerly=False)
 
     @contextmanager
     def borrow(self) -> Iterator[Store]:

@@ -32,7 +32,7 @@ class JobClient(Protocol):
     def edit(self, wanted: Edit, ids: Sequence[str]) -> list[Changed]: ...
     def read_result(self, task: str, text: str) -> Any: ...
     def explain(self, id: str) -> Explanation: ...
-    async def in_thread(self, call: Callable[[], T]) -> T: ...
+    async def in_thread(self, call: Callable[[], T], *, may_wait: bool = False) -> T: ...
 
 
 class Job(Generic[R_co]):
@@ -208,7 +208,7 @@ class Job(Generic[R_co]):
         return changed.after or changed.before or State.CANCELLED
 
     async def acancel(self) -> State:
-        return await self._client.in_thread(self.cancel)
+        return await self._client.in_thread(self.cancel, may_wait=True)
 
     def retry(self) -> Self:
         """Queue the job to run now, with a full set of attempts.
@@ -221,7 +221,7 @@ class Job(Generic[R_co]):
         return self
 
     async def aretry(self) -> Self:
-        return await self._client.in_thread(self.retry)
+        return await self._client.in_thread(self.retry, may_wait=True)
 
     def delete(self) -> None:
         """Delete the job and its attempts from the store. Raises `MoveRefused` if it is running."""
@@ -230,7 +230,7 @@ class Job(Generic[R_co]):
             raise MoveRefused(_refusal_message("deleted", changed))
 
     async def adelete(self) -> None:
-        await self._client.in_thread(self.delete)
+        await self._client.in_thread(self.delete, may_wait=True)
 
     def edit(
         self,
@@ -269,7 +269,9 @@ class Job(Generic[R_co]):
         delay: float | timedelta | str | None = None,
         run_at: datetime | None = None,
     ) -> Self:
-        return await self._client.in_thread(lambda: self.edit(priority=priority, queue=queue, delay=delay, run_at=run_at))
+        return await self._client.in_thread(
+            lambda: self.edit(priority=priority, queue=queue, delay=delay, run_at=run_at), may_wait=True
+        )
 
     def _change(self, move: Transition) -> Changed:
         return self._after_change(*self._client.change(move, [self.id]))

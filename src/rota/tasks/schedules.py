@@ -7,7 +7,7 @@ import logging
 from msgspec import Struct
 from msgspec.structs import replace
 
-from rota._utils.clock import Micros, to_datetime
+from rota._utils.clock import SECOND, Micros, to_datetime
 from rota._utils.ids import new_id
 from rota.errors import ConfigError
 from rota.model import NewJob, ScheduleRow
@@ -16,6 +16,7 @@ from rota.rules.cron_syntax import oversized_step
 from rota.rules.schedules import Advance, advance, differs
 from rota.rules.settings import MAX_PAYLOAD
 from rota.stores.base import Store
+from rota.stores.base.contention import Locked
 from rota.stores.base.options import check_options
 from rota.tasks.enqueue_hooks import HookedEnqueue
 from rota.tasks.hooks import Hooks
@@ -80,7 +81,11 @@ class ScheduleRegistry:
             if row is None or step.run_at is None:
                 changes.append((row, step.row))
             else:
-                self._enqueue_run(store, entry.job, row, step, now)
+                try:
+                    self._enqueue_run(store, entry.job, row, step, now)
+                except Locked:
+                    log.debug("schedule %s of %s waits for an open transaction that holds its key", row.name, row.task)
+                    waits[-1] = SECOND
         for (before, after), done in zip(changes, store.put_schedules(changes) if changes else [], strict=True):
             if done:
                 _log_change(before, after)

@@ -271,7 +271,8 @@ class NamedTask:
         return self._client.enqueue([self._new_job(args, kwargs, self._options())], self._connection)[0]
 
     async def aenqueue(self, /, *args: Any, **kwargs: Any) -> Job[Any]:
-        new = await self._client.in_thread(lambda: self._new_job(args, kwargs, self._options()))
+        options = await self._aoptions()
+        new = await self._client.in_thread(lambda: self._new_job(args, kwargs, options))
         return await self._client.aenqueue(new, self._connection)
 
     def enqueue_many(self, calls: Iterable[Sequence[Any]]) -> list[Job[Any]]:
@@ -280,7 +281,7 @@ class NamedTask:
         return self._client.enqueue(self._new_jobs(calls, options), self._connection, (self.name, options))
 
     async def aenqueue_many(self, calls: Iterable[Sequence[Any]]) -> list[Job[Any]]:
-        options = await self._client.in_thread(self._options)
+        options = await self._aoptions()
         return await self._client.aenqueue_many(self._new_jobs(calls, options), self._connection, (self.name, options))
 
     def _new_jobs(self, calls: Iterable[Sequence[Any]], options: Options) -> Iterator[NewJob]:
@@ -288,6 +289,9 @@ class NamedTask:
 
     def _options(self) -> Options:
         return _applied(self._client.defaults(self.name, self._connection), self._changes)
+
+    async def _aoptions(self) -> Options:
+        return _applied(await self._client.adefaults(self.name, self._connection), self._changes)
 
     def _new_job(self, args: tuple[Any, ...], kwargs: dict[str, Any], options: Options) -> NewJob:
         text = encode_untyped(args, kwargs, self._client.max_payload)

@@ -146,4 +146,4 @@ def _keep_all_jobs(settings: Settings) -> Settings:
 def _clear_declarations(app: Rota) -> None:
     """Clear the client's cache of task declarations, which is only valid for one store."""
     assert isinstance(app._client, Client)
-    app._client._declared.clear()
+    app._client._defaults.clear()

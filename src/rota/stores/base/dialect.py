@@ -24,6 +24,10 @@ class WrongDatabase(ConfigError):
     """The caller's connection is to a different database from the store's."""
 
 
+class Unverified(WrongDatabase):
+    """`Dialect.check` found no match without a connection of its own. Call `learn` and check again; then it is final."""
+
+
 class Template:
     """A statement split at its parameters. A parameter may occur more than once."""
 
@@ -99,7 +103,8 @@ def postgres_error_details(error: BaseException) -> tuple[str | None, str]:
 class Dialect(Protocol):
     """Translates a store's queries into statements for the caller's connection, and the results into rows.
 
-    A dialect may also have `wrap(steps)`, which returns the steps with statements of its own before and after them.
+    A dialect may also have `wrap(steps)`, which returns the steps with statements of its own before and after them. If it
+    has a true `learns_on_demand`, its `check` never calls `learn`, and raises `Unverified` instead.
     """
 
     system: str

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Iterable, Sequence
+from copy import copy as shallow_copy
 from itertools import chain
 from typing import TypeVar
 
@@ -23,6 +24,7 @@ from rota.stores.postgres.pool import PlanMode, Pool
 from rota.stores.postgres.queries import Queries
 from rota.stores.postgres.session import Session, Transaction
 from rota.stores.postgres.stalled import idle_timeout_call, terminate_stalled
+from rota.stores.postgres.store import PostgresStore
 from rota.stores.postgres.transfer_lock import TransferLocker, under_transfer_lock
 from rota.stores.postgres.url import read_url
 from rota.stores.shared import transfer_lock
@@ -48,7 +50,7 @@ _LOOKAHEAD = 1_000
 
 _CUSTOM_PLAN_READS = frozenset(
     {"counts", "find", "find_failed", "find_key", "prunable", "unfinished", "health", "oldest_transaction"}
-    | {"scan", "permit_holders", "held_jobs"}
+    | {"scan", "permit_holders", "held_jobs", "locked_jobs", "may"}
 )
 """Reads whose best plan depends on their parameters and on the size of the tables."""
 
@@ -104,7 +106,7 @@ def open_postgres(
         settings["connect_timeout"] = min(integer("connect_timeout", connect_timeout, least=1), MAX_TIMEOUT)
     # Unlike `application_name`, this yields to a name from a service file or the environment.
     settings["fallback_application_name"] = "rota"
-    return SqlStore(PostgresDatabase(parsed.redacted, Queries(name), Pool(parsed, settings, pooler, max_size), migrate))
+    return PostgresStore(PostgresDatabase(parsed.redacted, Queries(name), Pool(parsed, settings, pooler, max_size), migrate))
 
 
 def _schema(name: str) -> str:
@@ -129,6 +131,9 @@ class PostgresDatabase:
         self._pool = pool
         self._auto_migrate = auto_migrate
         self._opened = Once()
+        self._lock_timeout: str | None = None
+        self._identity: Row | None = None
+        self.schema_name = queries.schema
         self._wake_channel: str | None = None
         """The notification channel that only this store's worker channels listen to, once one does."""
 
@@ -143,6 +148,16 @@ class PostgresDatabase:
         clone = PostgresDatabase(self.url, self._queries, self._pool.clone(), self._auto_migrate)
         clone._opened = self._opened.clone()  # the schema has been checked already
         return clone
+
+    def with_lock_timeout(self, timeout: str) -> PostgresDatabase:
+        """Return a view with the same connections, whose writes wait for a lock no longer than this."""
+        view = shallow_copy(self)
+        view._lock_timeout = timeout
+        return view
+
+    @property
+    def has_spare_connection(self) -> bool:
+        return self._pool.has_spare
 
     def migrate(self) -> list[str]:
         ran = [] if self._is_compatible() else self._migrate()
@@ -253,7 +268,7 @@ class PostgresDatabase:
         return channel
 
     def dialect(self) -> Dialect:
-        return PostgresDialect(self._queries, self._pool.location, self.read)
+        return PostgresDialect(self._queries, self._pool.location, self.read, self._pool.address, self._opened, self._identity)
 
     def check_health(self) -> StoreHealth:
         return health.check(self.read, self._queries)
@@ -312,6 +327,7 @@ class PostgresDatabase:
         for left in reversed(range(tries)):
             try:
                 with self._pool.session(self._queries, plan_mode) as session:
+                    session.lock_timeout = self._lock_timeout
                     return func(session)
             except StoreUnavailable as error:
                 if not left or not isinstance(
@@ -328,7 +344,8 @@ class PostgresDatabase:
     def _is_compatible(self) -> bool:
         # The first insert usually follows, and can reuse a connection with generic plans.
         with self._pool.session(self._queries, "generic") as session:
-            [(has_tables, _)] = session.run("tables", self._schema_params())
+            params = {**self._schema_params(), "jobs_table": "rota_jobs"}
+            [(has_tables, _)], [self._identity] = session.send([("tables", params), ("server_identity", params)])
             return has_tables and is_compatible(session.run, self.kind)
 
     def _upgrade(self) -> None:

@@ -4,19 +4,23 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Sequence
-from typing import TypeVar
+from contextlib import suppress
+from typing import Any, TypeVar
 from uuid import UUID
 from weakref import WeakSet
 
 import psycopg
 
 from rota.errors import StoreError, StoreUnavailable
-from rota.stores.base.dialect import Params, Row, Statement, Steps, Template, WrongDatabase, postgres_error_details, template
+from rota.stores.base.dialect import Params, Row, Statement, Steps, Template, Unverified, postgres_error_details, template
 from rota.stores.postgres.errors import translate
 from rota.stores.postgres.jit import without_jit
 from rota.stores.postgres.queries import Queries
+from rota.stores.shared.lifecycle import Once
+from rota.stores.sql import migrate
 
 T = TypeVar("T")
+Address = tuple[str, str, str, str]
 
 _NUMBERED = re.compile(r"\$(\d+)::([a-z]+(?:\[\])?)")
 _MARKED = re.compile("\0([a-z_]+)\0")
@@ -26,13 +30,24 @@ class PostgresDialect:
     """Sends every value as text for the server to cast, because callers may have registered adapters for other types."""
 
     system = "postgresql"
+    learns_on_demand = True
 
-    def __init__(self, queries: Queries, place: str, read: Callable[[str, Params], list[Row]]) -> None:
+    def __init__(
+        self,
+        queries: Queries,
+        place: str,
+        read: Callable[[str, Params], list[Row]],
+        address: Address | None,
+        opened: Once,
+        home: Row | None,
+    ) -> None:
+        self._address = address
+        self._opened = opened
         self._queries = queries
         self.place = place
         self._read = read
         self._templates: dict[str, Template] = {}
-        self.home: Row | None = None
+        self.home = home
         self._checked: WeakSet[object] = WeakSet()
 
     def learn(self) -> None:
@@ -54,17 +69,36 @@ class PostgresDialect:
     def check(self, known_as: object | None) -> Steps[None]:
         if known_as is not None and known_as in self._checked:
             return
-        [identity] = yield from without_jit(self._identity())
-        if self.home is None or not _same_database(identity, self.home):
-            self.learn()  # the server may have restarted since the last check
-        assert self.home is not None
-        if not _same_database(identity, self.home):
-            raise WrongDatabase(
-                f"the connection leads to {_describe(identity)}, but the store is in {_describe(self.home)}: pass a "
-                "connection to the store's own database, or make the call without one after your commit"
-            )
+        # A connection with the store's own address needs no comparison. Behind a pooler the comparison could wait for ever
+        # for a second server connection, while the callers' transactions hold them all.
+        same_address = self._address is not None and _address_of(known_as) == self._address
+        if not (same_address and (self._opened.is_done or (yield from without_jit(self._open_steps())))):
+            [identity] = yield from without_jit(self._identity())
+            if self.home is None or not _same_database(identity, self.home):  # the server may have restarted
+                home = self.place if self.home is None else _describe(self.home)
+                raise Unverified(
+                    f"the connection leads to {_describe(identity)}, but the store is in {home}: pass a connection to the "
+                    "store's own database, or make the call without one after your commit"
+                )
         if known_as is not None:
             self._checked.add(known_as)
+
+    def may(self, table: str) -> Steps[tuple[bool, bool]]:
+        """Return whether the caller's connection may read one of Rota's tables, and whether it may change it."""
+        [(read, write)] = yield "may", {"schema": self._queries.schema, "table": table}
+        return read, write
+
+    def _open_steps(self) -> Steps[bool]:
+        """Open the store on the caller's connection, and return whether that worked. A migration needs another."""
+        if not (yield from self.may("rota_migrations"))[0]:
+            return False
+        [[version]] = yield "version", {}
+        if (version or 0) < migrate.newest("postgres"):
+            return False
+        [[needs]] = yield "needs", {}
+        migrate.check(needs, "postgres")
+        self._opened.done()
+        return True
 
     def meaning(self, error: BaseException) -> StoreError:
         driver = _driver_error(error)
@@ -114,6 +148,17 @@ class PostgresDialect:
             cast = _NUMBERED.sub(lambda found: f"cast(cast(\0{names[int(found[1]) - 1]}\0 as text) as {found[2]})", text)
             cached = self._templates[query] = template(self._queries.qualify(cast), _MARKED)
         return cached
+
+
+def _address_of(connection: Any) -> Address | None:
+    """Return the host, port, database and user with which a driver connected, or `None` if it does not reveal them."""
+    with suppress(AttributeError, ValueError, psycopg.Error):
+        if (info := getattr(connection, "info", None)) is not None:
+            return info.host, str(info.port), info.dbname, info.user
+        address, params = connection._addr, connection._params  # asyncpg has no public equivalent
+        host, port = address.split("/.s.PGSQL.") if isinstance(address, str) else address
+        return host, str(port), params.database, params.user
+    return None
 
 
 def _same_database(one: Row, other: Row) -> bool:

@@ -43,6 +43,8 @@ class Pool:
         """Whether a pooler was detected and no warning about it has been logged yet."""
         self._max_size = max_size
         self.location = url.location
+        self.address = url.address
+        self._pooled = bool(pooler)
         self.errors: ErrorTranslator[psycopg.Error] = ErrorTranslator(psycopg.Error, self.translate_error)
         """A context manager that translates errors, for connections that are used outside `session`."""
         self._connections = ConnectionPool[PlanMode, Pipeline](
@@ -50,10 +52,15 @@ class Pool:
         )
         at_exit(self)
 
+    @property
+    def has_spare(self) -> bool:
+        """Whether one connection may wait indefinitely without starving others. A pooler's connections are shared."""
+        return self._max_size > 1 and not self._pooled
+
     def clone(self) -> Pool:
         """Return a new pool that takes over the idle connections, since the caller is about to use it instead."""
         clone = Pool(self._url, self._settings, self.pooler, self._max_size)
-        clone.pooler_detected = self.pooler_detected
+        clone.pooler_detected, clone._pooled = self.pooler_detected, self._pooled
         self._connections.move_idle_to(clone._connections)
         return clone
 
@@ -98,7 +105,7 @@ class Pool:
             _SET_UP, {"pid": pid, "plans": _PLAN_CACHE_MODES[plan_mode], "scans": _ENABLE_SCANS[plan_mode]}
         ).fetchone():
             return False
-        self.pooler_detected = True
+        self.pooler_detected = self._pooled = True
         return True
 
     def close(self) -> None:

@@ -20,12 +20,21 @@ class Session:
     def __init__(self, pipeline: Pipeline, queries: Queries) -> None:
         self._pipeline = pipeline
         self.queries = queries
+        self.lock_timeout: str | None = None
+        """A limit on the lock waits of every transaction. It is set in each, which also works behind a pooler."""
 
     def run(self, query: str, params: Params) -> list[Row]:
         return self.send([(query, params)])[0]
 
     def send(self, calls: Sequence[Call], durable: bool = True) -> list[list[Row]]:
         """Run queries in one round trip, as one transaction or as part of the open one."""
+        if self.lock_timeout is not None:
+            at = 1 if calls[0][0] == "begin" else 0
+            limit = ("set_lock_timeout", {"timeout": self.lock_timeout})
+            self._pipeline.send(self.queries, [*calls[:at], limit, *calls[at:]], durable)
+            results = self._pipeline.results()
+            del results[at]
+            return results
         self._pipeline.send(self.queries, calls, durable)
         return self._pipeline.results()
 

@@ -61,6 +61,14 @@ class PostgresUrl(Struct, frozen=True):
         return (self.known.get("host") or self.known.get("hostaddr") or "").split(",")
 
     @property
+    def address(self) -> tuple[str, str, str, str] | None:
+        """The host, port, database and user, or `None` if the URL does not determine one server."""
+        host, user = self.known.get("host", ""), self.known.get("user", "")
+        if not host or "," in host or not user or "hostaddr" in self.known:
+            return None
+        return host, self.known.get("port") or "5432", self.known.get("dbname") or user, user
+
+    @property
     def location(self) -> str:
         """The server for messages: `host:port/database`."""
         if self.ambiguous:

@@ -36,6 +36,11 @@ class Once:
                 action()
                 self.done()
 
+    @property
+    def is_done(self) -> bool:
+        """Whether the action has run in this process."""
+        return self._done_in == os.getpid()
+
     def done(self) -> None:
         """Mark the action as done in this process."""
         self._done_in = os.getpid()

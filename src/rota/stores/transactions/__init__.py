@@ -13,7 +13,7 @@ from typing import TypeVar
 from rota.codec.json_values import brief
 from rota.errors import ConfigError, NotSupported
 from rota.stores.base import Feature, Store, supports
-from rota.stores.base.dialect import Dialect, Steps, WrongDatabase
+from rota.stores.base.dialect import Dialect, Steps, Unverified, WrongDatabase
 from rota.stores.transactions.adapter import AsyncConnectionAdapter, ConnectionAdapter
 
 __all__ = [
@@ -78,17 +78,25 @@ def run_steps(store: Store, adapter: ConnectionAdapter, steps: Steps[T]) -> T:
     cannot join a transaction.
     """
     dialect = _dialect(store, adapter)
-    adapter.check(dialect)
+    try:
+        adapter.check(dialect)
+    except Unverified:
+        dialect.learn()
+        adapter.check(dialect)
     return adapter.run(_wrapped(steps, dialect), dialect)
 
 
 async def arun_steps(store: Store, adapter: AsyncConnectionAdapter, steps: Steps[T]) -> T:
-    dialect = _dialect(store, adapter)
-    if dialect.home is None:
-        from asyncio import to_thread
+    from asyncio import to_thread
 
+    dialect = _dialect(store, adapter)
+    if dialect.home is None and not getattr(dialect, "learns_on_demand", False):
         await to_thread(dialect.learn)
-    await adapter.acheck(dialect)
+    try:
+        await adapter.acheck(dialect)
+    except Unverified:
+        await to_thread(dialect.learn)
+        await adapter.acheck(dialect)
     return await adapter.arun(_wrapped(steps, dialect), dialect)
 
 

@@ -3,23 +3,29 @@
 from __future__ import annotations
 
 import logging
+import threading
 from collections.abc import Awaitable, Callable, Iterable
+from contextlib import suppress
+from functools import partial
 from typing import Any, cast
 
 from rota._utils.clock import Micros
 from rota.codec.failures import kind_and_message
-from rota.errors import NotSupported
-from rota.model import Inserted, NewJob
+from rota.errors import NotSupported, StoreError
+from rota.model import Inserted, NewJob, TaskRow
 from rota.stores.base import Store
+from rota.stores.base.dialect import Steps
 from rota.stores.base.gates import EXPIRY, GatedStore
 from rota.stores.base.options import check_options
 from rota.stores.shared.batches import peek
 from rota.stores.sql.insert import insert_steps
-from rota.stores.transactions import WrongDatabase, arun_steps, async_adapter, run_steps, sync_adapter
+from rota.stores.transactions import ConnectionAdapter, WrongDatabase, arun_steps, async_adapter, run_steps, sync_adapter
 from rota.stores.transactions.locks import aconnection_lock, connection_lock
 
 log = logging.getLogger("rota")
 _MAX_LOGGED_JOBS = 20
+_GATE_TIMEOUT = 1.0
+"""Seconds to wait for the store's own connection before the caller's transaction raises a gate."""
 
 
 def insert(
@@ -33,11 +39,10 @@ def insert(
     adapter = sync_adapter(connection, _method_name(jobs))
     opened = store()
     first, jobs = peek(jobs)
-    if gated := _prepare(opened, first, adapter.system):
-        gated.require(EXPIRY)
+    if first is not None:
+        check_options(opened, first)
     try:
-        with connection_lock(adapter.native):
-            return run_steps(opened, adapter, insert_steps(jobs, now(), gate=gated is None))
+        return insert_through(opened, adapter, first, jobs, now)
     except (WrongDatabase, NotSupported):
         after_commit: Callable[[Callable[[], Any]], None] | None = getattr(adapter, "after_commit", None)
         if after_commit is None:
@@ -45,6 +50,18 @@ def insert(
     deferred = DeferredInsert(list(jobs), opened, now)
     after_commit(deferred)
     return [Inserted(job.id) for job in deferred.jobs]
+
+
+def insert_through(
+    store: Store, adapter: ConnectionAdapter, first: NewJob | None, jobs: Iterable[NewJob], now: Callable[[], Micros | None]
+) -> list[Inserted]:
+    """Like `insert`, without the fallback for another database. `first` is the first of the jobs, which share its options."""
+    with connection_lock(adapter.native):
+        gate = True
+        if _has_gate(first, adapter.system):
+            raised, may_raise = run_steps(store, adapter, _gate_steps(store))
+            gate = not (raised or _raise_gate(store, may_raise))
+        return run_steps(store, adapter, insert_steps(jobs, now(), gate=gate))
 
 
 class DeferredInsert:
@@ -85,24 +102,64 @@ async def ainsert(
     adapter = async_adapter(connection, _method_name(jobs))
     opened = await store()
     first, jobs = peek(jobs)
-    if gated := _prepare(opened, first, adapter.system):
-        from asyncio import to_thread
-
-        await to_thread(gated.require, EXPIRY)
+    if first is not None:
+        check_options(opened, first)
     async with aconnection_lock(adapter.native):
-        return await arun_steps(opened, adapter, insert_steps(jobs, now(), gate=gated is None))
+        gate = True
+        if _has_gate(first, adapter.system):
+            from asyncio import to_thread
+
+            raised, may_raise = await arun_steps(opened, adapter, _gate_steps(opened))
+            gate = not (raised or await to_thread(_raise_gate, opened, may_raise))
+        return await arun_steps(opened, adapter, insert_steps(jobs, now(), gate=gate))
 
 
-def _prepare(store: Store, first: NewJob | None, system: str) -> GatedStore | None:
-    """Check the options that the jobs of one call share. Return the store if it must raise their gate on its own connection.
-
-    On Postgres the caller's transaction would keep the gate's locks until it ends. On SQLite it may already hold the only
-    write lock, so there it raises the gate itself.
-    """
-    if first is None:
+def declared_steps(store: Store, name: str) -> Steps[list[TaskRow] | None]:
+    """Read a task's stored defaults on the caller's connection: one row or none. Return `None` if it may not read them."""
+    if not (yield from _may(store, "rota_tasks"))[0]:
         return None
-    check_options(store, first)
-    return cast(GatedStore, store) if first.expiring and system == "postgresql" else None
+    return [TaskRow(*row) for row in (yield "declared", {"name": name})]
+
+
+def _has_gate(first: NewJob | None, system: str) -> bool:
+    """Return whether to raise a gate before the insert. A SQLite caller may hold the only write lock, and raises it itself."""
+    return first is not None and first.expiring and system == "postgresql"
+
+
+def _gate_steps(store: Store) -> Steps[tuple[bool, bool]]:
+    """Return whether the gate is known to be raised, and whether the caller's connection may raise it."""
+    may_read, may_write = yield from _may(store, "rota_migrations")
+    if may_read and (yield "needs", {})[0][0] >= EXPIRY.schema:
+        return True, may_write
+    return False, may_write and (yield from _may(store, "rota_workers"))[1]
+
+
+def _may(store: Store, table: str) -> Steps[tuple[bool, bool]]:
+    may: Callable[[str], Steps[tuple[bool, bool]]] | None = getattr(store.dialect(), "may", None)
+    return (False, False) if may is None else (yield from may(table))
+
+
+def _raise_gate(store: Store, optional: bool) -> bool:
+    """Raise the gate on the store's own connection, so that the caller's transaction does not keep the gate's locks.
+
+    If that is `optional`, return false when no connection is to be had at once: the caller may hold a pooler's last one.
+    """
+    require = partial(cast(GatedStore, store).require, EXPIRY)
+    if not optional:
+        require()
+        return True
+    raised = threading.Event()
+
+    def attempt() -> None:
+        with suppress(StoreError):
+            require()
+            raised.set()
+
+    thread = threading.Thread(target=attempt, name="rota-gate", daemon=True)
+    with suppress(RuntimeError):  # no thread can be started
+        thread.start()
+        thread.join(_GATE_TIMEOUT)
+    return raised.is_set()
 
 
 def _method_name(jobs: Iterable[NewJob]) -> str:

@@ -1,0 +1,119 @@
+"""An open transaction on Postgres delays only what conflicts with it, and an enqueue in it needs no second connection."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from urllib.parse import parse_qs, urlsplit
+
+import asyncpg
+import psycopg
+import pytest
+
+from rota import Rota, StoreUnavailable
+from rota.stores.base.gates import EXPIRY
+from support.app_helpers import joined
+from support.effects import conninfo_of
+from support.pgbouncer import bouncing
+from support.postgres_servers import PostgresServer
+from support.workers import eventually
+
+KEYS = [f"k{number}" for number in range(6)]
+"""More than a store has connections."""
+
+
+@pytest.fixture
+def url(postgres_server: PostgresServer) -> Iterator[str]:
+    with postgres_server.schema() as url:
+        yield url
+
+
+@pytest.fixture
+def app(url: str) -> Iterator[Rota]:
+    with Rota(url) as app:
+        app.migrate()
+        yield app
+
+
+def test_coroutines_that_wait_for_keys_delay_no_other(app: Rota, url: str) -> None:
+    task = app.named("t")
+
+    async def main() -> None:
+        async with await psycopg.AsyncConnection.connect(conninfo_of(url)) as own:
+            held = [await task.using(connection=own, key=key).aenqueue() for key in KEYS]
+            single = [asyncio.create_task(task.using(key=key).aenqueue()) for key in KEYS]
+            many = [asyncio.create_task(task.using(key=key).aenqueue_many([()])) for key in KEYS]
+            for number in range(3):
+                others = task.aenqueue(), task.using(key=f"free{number}").aenqueue(), task.aenqueue_many([(), ()])
+                await asyncio.wait_for(asyncio.gather(*others), 20)
+            assert not any(waiter.done() for waiter in (*single, *many))
+        assert [job.id for job in await asyncio.gather(*single)] == [job.id for job in held]
+        assert [job.id for [job] in await asyncio.gather(*many)] == [job.id for job in held]
+
+    asyncio.run(main())
+
+
+def test_threads_that_wait_leave_connections_for_others(app: Rota, url: str) -> None:
+    task = app.named("t")
+    with ThreadPoolExecutor(len(KEYS) + 1) as pool, psycopg.connect(conninfo_of(url)) as own:
+        for key in KEYS:
+            task.using(connection=own, key=key).enqueue()
+        waiters = [pool.submit(task.using(key=key).enqueue) for key in KEYS]
+        eventually(lambda: all(waiter.running() for waiter in waiters))
+        for _ in range(20):
+            pool.submit(task.enqueue).result(20)
+        assert not any(waiter.done() for waiter in waiters)
+        own.rollback()
+        assert not any(waiter.result(60).existed for waiter in waiters)
+
+
+def test_the_lock_timeout_of_the_database_ends_the_wait(app: Rota, url: str) -> None:
+    with psycopg.connect(conninfo_of(url)) as own, Rota(f"{url}&options=-c%20lock_timeout%3D300ms") as impatient:
+        app.named("t").using(connection=own, key="k").enqueue()
+        with pytest.raises(StoreUnavailable, match="timed out waiting for a lock"):
+            asyncio.run(impatient.named("t").using(key="k").aenqueue())
+
+
+def test_explain_and_check_name_the_transaction_that_locks_a_job(app: Rota, url: str) -> None:
+    joined(app, tasks=["t"])
+    task = app.named("t").using(key="k", key_until="started")
+    job = task.enqueue()
+
+    def reports() -> list[str]:
+        return [str(job.explain()), *(problem.text for problem in app.check(max_wait=0.000001) if problem.name == "waiting")]
+
+    with psycopg.connect(conninfo_of(url)) as own:
+        task.using(connection=own).enqueue()
+        assert [("open transaction" in text, "slot" in text or "add workers" in text) for text in reports()] == [
+            (True, False)
+        ] * 2
+    assert ["open transaction" in text for text in reports()] == [False, False]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("driver", ["psycopg", "asyncpg"])
+def test_the_first_enqueue_of_a_process_needs_no_second_connection(
+    app: Rota, url: str, postgres_server: PostgresServer, driver: str
+) -> None:
+    [schema] = parse_qs(urlsplit(url).query)["schema"]
+    with (
+        bouncing(postgres_server.directory, default_pool_size=1, query_wait_timeout=20) as bouncer,
+        Rota(bouncer.url(schema=schema)) as fresh,
+    ):
+        task = fresh.named("t").using(expires=3600)
+
+        async def with_asyncpg() -> None:
+            own = await asyncpg.connect(bouncer.url(), statement_cache_size=0)
+            async with own.transaction():
+                await task.using(connection=own).aenqueue()
+            await own.close()
+
+        if driver == "asyncpg":
+            asyncio.run(with_asyncpg())
+        else:
+            with psycopg.connect(bouncer.url(), prepare_threshold=None) as own:
+                own.execute("select 1")
+                task.using(connection=own).enqueue()
+    assert len(app.jobs()) == 1
+    assert app.store._database.read("needs", {})[0][0] >= EXPIRY.schema  # type: ignore[attr-defined]
