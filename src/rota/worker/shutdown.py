@@ -11,6 +11,7 @@ from collections.abc import Collection, Sequence
 
 from rota.execution.attempt import LOST, SHUTDOWN, Attempt
 from rota.model import Released
+from rota.worker.lingering import release_lingering
 from rota.worker.slots import Slots
 
 _INTERRUPT_GRACE = 1.0
@@ -62,7 +63,8 @@ class Shutdown:
             if not attempt.interrupted:
                 attempt.interrupt(SHUTDOWN)
         if self.past_deadline(_INTERRUPT_GRACE):
-            release_jobs(self._slots, list(self._slots.in_flight), "the worker shut down before it ended")
+            for attempt in list(self._slots.in_flight):
+                self._slots.cut_off(attempt, _released(attempt, "the worker shut down before it ended"))
 
     def next_at(self) -> float:
         """Return when `step` is next due."""
@@ -74,8 +76,11 @@ def release_jobs(slots: Slots, attempts: Sequence[Attempt], reason: str) -> None
     """Requeue these attempts' jobs without using an attempt. A job that has not started keeps its position in the queue."""
     for attempt in attempts:
         attempt.stop_clock()
-        why = "the lease was lost" if attempt.stop == LOST else reason
-        slots.end(attempt, Released(why, keeps_position=attempt.started is None))
+        slots.end(attempt, _released(attempt, reason))
+
+
+def _released(attempt: Attempt, reason: str) -> Released:
+    return Released("the lease was lost" if attempt.stop == LOST else reason, keeps_position=attempt.started is None)
 
 
 def ensure_exit(status: int, known: Collection[threading.Thread]) -> None:
@@ -93,6 +98,7 @@ def _force_exit(status: int, remaining: Collection[threading.Thread]) -> None:
     threading.Event().wait(_EXIT_GRACE)
     names = ", ".join(thread.name for thread in remaining if thread.is_alive())
     log.warning("forcing the process to exit while threads started by jobs are still running: %s", names)
+    release_lingering()
     logging.shutdown()
     sys.stdout.flush()
     sys.stderr.flush()

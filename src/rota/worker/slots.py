@@ -42,6 +42,8 @@ class Slots:
         self._deferred: set[Attempt] = set()
         self.outliving: set[Attempt] = set()
         """Attempts that were ended by `cut_off` and whose task function has not returned."""
+        self.lingering: list[Attempt] = []
+        """Ended attempts that stay claimed after a forced stop. See `rota.worker.lingering`."""
         self._owns = owns
         self._pid = os.getpid()
         self._lock = threading.Lock()
@@ -151,7 +153,7 @@ class Slots:
         """End an attempt at a forced stop, and track it in `outliving` until its runner calls `end`."""
         attempt.stop_clock()
         with self._lock:
-            if self._end(attempt, outcome):
+            if self._end(attempt, outcome) and attempt.started is not None:
                 self.outliving.add(attempt)
         self.wakeup.notify()
 

@@ -33,6 +33,7 @@ from rota.worker.dispatch.dispatcher import Dispatcher
 from rota.worker.dispatch.poller import Poller
 from rota.worker.heartbeat import Heartbeat
 from rota.worker.history import HistoryFlusher
+from rota.worker.lingering import PermitKeeper
 from rota.worker.liveness import STALL_TOLERANCE, Health, Liveness, NullLiveness
 from rota.worker.pruner import Pruner
 from rota.worker.registration import Registration
@@ -349,7 +350,10 @@ class Worker(Generic[AppT]):
         if self._store is None:
             return
         try:
-            self._store.leave(self._registration.id, self.app.now())
+            if self._slots.lingering:
+                PermitKeeper(self._store, self._registration.row, self._slots, self.app.now).start()
+            else:
+                self._store.leave(self._registration.id, self.app.now())
         except StoreSealed:
             pass  # a store that is locked for a transfer keeps this worker's row
         except BaseException as error:  # noqa: BLE001  # the lease expires by itself, and the rest must be closed
@@ -358,7 +362,8 @@ class Worker(Generic[AppT]):
             self._dispatcher.hooks.close()
             self._dispatcher.close()  # closes the channel if the dispatcher never ran
         self._threads.join(0.2)
-        self._store.close()
+        if not self._slots.lingering:
+            self._store.close()
         with suppress(Exception):  # as above
             log.info("stopped")
 

@@ -19,6 +19,7 @@ from rota.worker.dispatch.completer import Completer, EndedAttempt
 from rota.worker.dispatch.fetcher import Fetcher, PendingRequest
 from rota.worker.dispatch.pacer import Pacer
 from rota.worker.dispatch.poller import Poller
+from rota.worker.lingering import outlives_stop
 from rota.worker.slots import Slots
 
 _MISSED = Released("it missed its start time under a rate limit", keeps_position=True)
@@ -60,6 +61,7 @@ class LimitClaims:
 
     def exchange(self, channel: WorkerChannel, worker: str) -> None:
         """Send the buffered outcomes, and claim."""
+        self._keep_lingering(worker)
         self._retry_missed(worker)
         outcomes = self._completer.pending.get(worker, [])
         self._pacer.observe(attempt for attempt, _ in outcomes)
@@ -123,6 +125,20 @@ class LimitClaims:
         for unknown in self._fetcher.begin(claimed, worker, permits):
             self._completer.add(unknown)
 
+    def _keep_lingering(self, worker: str) -> None:
+        """Withhold the releases of jobs whose code is still running after a forced stop, so that they keep their permits."""
+        outcomes = self._completer.pending.get(worker, [])
+        slots = self._slots
+        if lingering := [each for each, outcome in outcomes if isinstance(outcome, Released) and outlives_stop(slots, each)]:
+            slots.lingering += lingering
+            self._withhold(worker, lingering)
+
+    def _withhold(self, worker: str, attempts: Collection[Attempt]) -> None:
+        """Remove the outcomes of these attempts from the buffer."""
+        withheld = set(attempts)
+        if rest := [ended for ended in self._completer.pending.pop(worker) if ended[0] not in withheld]:
+            self._completer.pending[worker] = rest
+
     def _retry_missed(self, worker: str) -> None:
         """Reserve new start times for jobs that missed theirs. Those without a time or a free slot are released."""
         outcomes = self._completer.pending.get(worker, [])
@@ -142,7 +158,6 @@ class LimitClaims:
             return
         sent = time.monotonic()
         reserved = cast(ReservationStore, self._store).reserve_starts(wanted, self._limits)
-        self._pacer.add([attempt for attempt in missed if attempt.job.id in reserved.starts], reserved, sent)
-        outcomes[:] = [ended for ended in outcomes if not (ended[1] is _MISSED and ended[0].job.id in reserved.starts)]
-        if not outcomes:
-            del self._completer.pending[worker]
+        again = [attempt for attempt in missed if attempt.job.id in reserved.starts]
+        self._withhold(worker, again)
+        self._pacer.add(again, reserved, sent)

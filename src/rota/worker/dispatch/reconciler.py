@@ -62,7 +62,7 @@ class Reconciler:
         attempts = [attempt for attempt in self._slots.unrecorded() if attempt.worker == worker]
         ended = [attempt for attempt, _ in self._completer.pending.get(worker, ())]
         before = time.monotonic()
-        if self._compare(worker, attempts, [*ended, *self._transactional.attempts]):
+        if self._compare(worker, attempts, [*ended, *self._transactional.attempts, *self._slots.lingering]):
             self._registration.renewed_at = before
         else:
             self._registration.needs_rejoin = True

@@ -1,0 +1,145 @@
+"""Keeps the permits of jobs whose task function is still running after a forced stop.
+
+Releasing such a job would let the next one start beside it. Its claim therefore stays, and a thread renews the stopped worker's
+lease until the function returns or the process exits.
+"""
+
+from __future__ import annotations
+
+import atexit
+import logging
+import os
+import sys
+import threading
+import time
+from collections.abc import Callable, Iterator
+from contextvars import Context
+from types import FrameType
+
+from rota._utils.clock import SECOND, Micros
+from rota.codec import message_of
+from rota.errors import StoreError
+from rota.execution.attempt import SHUTDOWN, Attempt
+from rota.model import Completion, Released, WorkerRow
+from rota.stores.base import Store
+from rota.tasks.current_job import entered
+from rota.worker.slots import Slots
+
+log = logging.getLogger("rota")
+
+EXIT_COOLDOWN: Micros = 2 * SECOND
+"""How long a limit admits no job after a release at exit. The task function runs until the process is gone."""
+_EXIT_TIMEOUT = 2.0
+"""Seconds that an exiting process waits for the store."""
+_CHECK_INTERVAL = 0.05
+_RELEASED = Released("the worker shut down before it ended")
+_keepers: set[PermitKeeper] = set()
+
+
+def outlives_stop(slots: Slots, attempt: Attempt) -> bool:
+    """Return whether this ended attempt holds permits and its code is still running after a shutdown interrupted it."""
+    if not (attempt.permits and attempt.interrupted and attempt.stop == SHUTDOWN):
+        return False
+    return attempt in slots.outliving or (attempt.task.on_loop and attempt.job.id in _jobs_in_threads())
+
+
+class PermitKeeper:
+    """Releases a stopped worker's lingering jobs as they end, then unregisters the worker and closes `store`."""
+
+    def __init__(self, store: Store, worker: WorkerRow, slots: Slots, now: Callable[[], Micros | None]) -> None:
+        self._store = store
+        self._worker = worker
+        self._slots = slots
+        self._now = now
+        self._attempts = list(slots.lingering)
+        self._pid = os.getpid()
+        self._exiting = threading.Event()
+        self._thread = threading.Thread(target=self._serve, name="rota-permits", daemon=True)
+
+    def start(self) -> None:
+        """Start keeping the permits. Returns immediately."""
+        for attempt in self._attempts:
+            log.warning(
+                "%s (job %s) cannot be stopped, so it keeps its concurrency permit until it returns or the process exits",
+                attempt.job.task,
+                attempt.job.id,
+            )
+        _keepers.add(self)
+        try:
+            self._thread.start()
+        except RuntimeError:  # the interpreter is exiting, or out of threads
+            self._exiting.set()
+            self._serve()
+
+    def release_now(self) -> None:
+        """Release the remaining jobs, with a cooldown that outlasts this process."""
+        if os.getpid() == self._pid and self._thread.is_alive():
+            self._exiting.set()
+            self._thread.join(_EXIT_TIMEOUT)
+
+    def _serve(self) -> None:
+        lease = self._worker.lease / SECOND
+        renewed_at = time.monotonic()
+        try:
+            while True:
+                exiting = self._exiting.wait(_CHECK_INTERVAL)
+                try:
+                    self._release(exiting)
+                    if not self._attempts:
+                        self._store.leave(self._worker.id, self._now())
+                        return
+                    if time.monotonic() - renewed_at > min(lease / 6, 1.0):
+                        if not self._store.beat(self._worker.id, [], self._now()).alive:
+                            return
+                        renewed_at = time.monotonic()
+                except StoreError as error:
+                    if exiting or time.monotonic() - renewed_at > lease:
+                        log.warning("jobs of the stopped worker are requeued when its lease expires: %s", message_of(error))
+                        return
+                    self._exiting.wait(1.0)
+        finally:
+            _keepers.discard(self)
+            self._store.close()
+
+    def _release(self, exiting: bool) -> None:
+        running = [attempt for attempt in self._attempts if outlives_stop(self._slots, attempt)]
+        completions = [
+            Completion(
+                each.job.id,
+                each.job.claim,
+                _RELEASED,
+                each.took,
+                places=each.permits,
+                closes=each.permits if each in running else (),
+                closes_for=EXIT_COOLDOWN,
+            )
+            for each in self._attempts
+            if exiting or each not in running
+        ]
+        if completions:
+            self._store.finish(self._worker.id, completions, None, self._now())
+        self._attempts = [] if exiting else running
+
+
+@atexit.register
+def release_lingering() -> None:
+    """Release all lingering jobs, because the process is about to exit. Their attempts then do not count."""
+    for keeper in list(_keepers):
+        keeper.release_now()
+
+
+def _jobs_in_threads() -> set[str]:
+    """Return the ids of the jobs for which a thread is working in `asyncio.to_thread`, which cancellation does not stop."""
+    contexts = (context for frame in sys._current_frames().values() for context in _executor_contexts(frame))
+    return {job.id for context in contexts if (job := entered(context)) is not None}
+
+
+def _executor_contexts(frame: FrameType | None) -> Iterator[Context]:
+    """Yield the contexts in which an executor's thread runs a call. `to_thread` submits `partial(context.run, …)`."""
+    while frame is not None:
+        if frame.f_code.co_name == "run" and frame.f_globals.get("__name__") == "concurrent.futures.thread":
+            names = frame.f_locals
+            call = names.get("fn") or getattr(names.get("self"), "fn", None)  # a local from Python 3.14 on
+            if isinstance(context := getattr(getattr(call, "func", call), "__self__", None), Context):
+                yield context
+        frame = frame.f_back
