@@ -62,10 +62,11 @@ class AfterHooks:
             case _:
                 assert_never(outcome)
 
-    def lost(self, jobs: Sequence[Lost], get: Callable[[Sequence[str]], list[JobRow]]) -> None:
+    def lost(self, jobs: Sequence[Lost], get: Callable[[Sequence[str]], list[JobRow]], only: list[Hook] | None = None) -> None:
         """Call the failure hooks for attempts whose worker was lost, except for jobs that ended as cancelled.
 
-        `get` fetches the jobs from the store. They may already be running again, or be deleted.
+        `get` fetches the jobs from the store. They may already be running again, or be deleted. `only` replaces the
+        hooks of their task.
         """
         failed = [job for job in jobs if job.state is not State.CANCELLED and self._hooks.of(When.FAILURE, job.task)]
         try:
@@ -73,14 +74,14 @@ class AfterHooks:
         except StoreError:  # call the hooks without the stored details
             rows = {}
         for job in failed:
-            self._lost(job, rows.get(job.id))
+            self._lost(job, rows.get(job.id), self._hooks.of(When.FAILURE, job.task) if only is None else only)
 
-    def _lost(self, job: Lost, row: JobRow | None) -> None:
+    def _lost(self, job: Lost, row: JobRow | None, hooks: list[Hook]) -> None:
         final = job.state is State.FAILED
         message = f"worker lost: the lease of {job.who} ran out"
         failed = FailedAttempt("WorkerLost", message, "", final, lost=True, wait=None if final else 0)
         claimed = _claimed(job, row)
-        self._call(self._hooks.of(When.FAILURE, job.task), CurrentJob(claimed, _LostAttempt()), failed, claimed.context)
+        self._call(hooks, CurrentJob(claimed, _LostAttempt()), failed, claimed.context)
 
     def _call(self, hooks: list[Hook], job: CurrentJob, argument: object, context: str | None) -> None:
         for hook in hooks:

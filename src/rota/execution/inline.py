@@ -19,6 +19,7 @@ from rota.execution.after_hooks import AfterHooks, RestoreContext
 from rota.execution.attempt import Attempt, fail_before_start, perform
 from rota.execution.coroutines import perform_on_loop
 from rota.execution.history import FLUSH_INTERVAL, HistoryRecorder
+from rota.execution.hook_relay import HookRelay
 from rota.execution.isolated import Child
 from rota.execution.limit_changes import PermitBackfill, requeue_held
 from rota.model import (
@@ -161,7 +162,7 @@ def _registered_worker(config: InlineConfig) -> Iterator[str]:
 
 def _run_next(config: InlineConfig, worker: str, after: AfterHooks, history: HistoryRecorder | None) -> Event | None:
     store, clocks = config.store, config.clocks
-    _rescue_orphans(store, clocks.now(), after, history)
+    _rescue_orphans(config, worker, after, history)
     while store.promote(_BATCH_SIZE, clocks.due()).count == _BATCH_SIZE:
         pass
     claim = _claim_next(config, worker)
@@ -272,8 +273,9 @@ def _claim(config: InlineConfig, request: ClaimRequest, now: Micros | None) -> t
     return (claimed[0], permits.get(claimed[0].id, ())) if claimed else None
 
 
-def _rescue_orphans(store: Store, now: Micros | None, after: AfterHooks, history: HistoryRecorder | None) -> None:
+def _rescue_orphans(config: InlineConfig, worker: str, after: AfterHooks, history: HistoryRecorder | None) -> None:
     """Rescue the jobs of lost workers, log each, and call the failure hooks."""
+    store, now = config.store, config.clocks.now()
     full = True
     while full:
         lost_jobs = store.lost(_BATCH_SIZE, now).lost
@@ -281,6 +283,10 @@ def _rescue_orphans(store: Store, now: Micros | None, after: AfterHooks, history
         if history is not None:
             history.lost(lost_jobs)
         after.lost(lost_jobs, store.get)
+        if lost_jobs:
+            relay = HookRelay(store, config.hooks, config.tasks, config.clocks.now)
+            relay.add(lost_jobs)
+            relay.flush(worker)
         full = len(lost_jobs) == _BATCH_SIZE
 
 

@@ -127,6 +127,11 @@ class Hooks:
             self.has_after = True
         return function
 
+    @property
+    def has_failure(self) -> bool:
+        """Whether there is an `on_failure` hook."""
+        return any(hook.when is When.FAILURE for hook in self._all)
+
     def prepend(self, hook: Hook) -> None:
         """Make an integration's `around` hook the outermost. Its function may return a sync or an async generator."""
         self._all.insert(0, hook)

@@ -18,6 +18,7 @@ from rota.errors import SchemaMismatch, StoreUnavailable
 from rota.execution import limit_changes
 from rota.execution.attempt import CANCELLED, Attempt
 from rota.execution.history import HistoryRecorder
+from rota.execution.hook_relay import HookRelay
 from rota.execution.limit_changes import PermitBackfill, StaleHolds
 from rota.model import HeartbeatResult, Report
 from rota.stores.base import Store
@@ -62,6 +63,7 @@ class Heartbeat:
         self._liveness = liveness
         self._dead: deque[str] = deque()
         self._hooks = hooks
+        self._relay = HookRelay(store, app.hooks, app.tasks, app.now)
         self._history = history
         self._notify = notify
         self._fail = fail
@@ -144,6 +146,8 @@ class Heartbeat:
             self._store.expire(self._dead[0], self._app.now())
             self._rescue_at = now
             self._dead.popleft()
+        for notice in self._relay.take():
+            self._hooks.lost(notice)
         stalled = time.monotonic() - now > self._interval  # its own lease may have expired since the heartbeat
         if now >= self._rescue_at and not (stalled or self._clock_jumped()):
             self._rescue(now)
@@ -227,7 +231,9 @@ class Heartbeat:
                 self._history.lost(rescued.lost)
             if self._hooks.enabled:
                 self._hooks.lost(rescued.lost)
+            self._relay.add(rescued.lost)
             self._notify()
+        self._relay.flush(self._registration.id)
         if self._app.limiting is None:
             limit_changes.requeue_held(self._store, self._registration.id, self._app.now())
         else:

@@ -16,6 +16,7 @@ from queue import SimpleQueue
 
 from rota.execution.after_hooks import AfterHooks, has_after_hooks
 from rota.execution.attempt import Attempt
+from rota.execution.hook_relay import Notice
 from rota.model import Completion, Lost
 from rota.stores.base import Store
 from rota.tasks.app_protocol import App
@@ -28,7 +29,7 @@ MAX_BACKLOG = 5_000
 """Queue length at which further outcomes are dropped while a hook hangs."""
 STUCK_AFTER = 5.0
 """Seconds after which a hook call counts as hung."""
-HookEvent = tuple[Attempt, Completion] | list[Lost]
+HookEvent = tuple[Attempt, Completion] | list[Lost] | Notice
 
 _CLOSE_TIMEOUT = 5.0
 """Seconds that hooks have at shutdown to process the queue."""
@@ -77,7 +78,7 @@ class HookThread:
         if has_after_hooks(self._app.hooks, attempt, completion.outcome):
             self._put((attempt, completion))
 
-    def lost(self, jobs: list[Lost]) -> None:
+    def lost(self, jobs: list[Lost] | Notice) -> None:
         """Queue the hooks for attempts whose worker died."""
         self._put(jobs)
 
@@ -127,6 +128,8 @@ class HookThread:
                 try:
                     if isinstance(event, list):
                         after.lost(event, self._store.get)
+                    elif isinstance(event, Notice):
+                        after.lost(event.jobs, self._store.get, event.remaining(self._app.hooks))
                     else:
                         after.ended(event[0], event[1].outcome)
                 except Exception:

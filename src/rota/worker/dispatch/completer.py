@@ -6,7 +6,7 @@ import logging
 from collections.abc import Sequence
 
 from rota.errors import StoreUnavailable
-from rota.execution.attempt import Attempt
+from rota.execution.attempt import LOST, Attempt
 from rota.execution.history import HistoryRecorder
 from rota.model import (
     Again,
@@ -111,11 +111,19 @@ class Completer:
 
     def report(self, outcomes: list[EndedAttempt], completions: list[Completion], counted: frozenset[str]) -> None:
         """Report written outcomes to the history, hooks and the log, and warn about those that the store rejected."""
-        if len(counted) < len(completions) and self.resent:
-            counted |= self._written_before(outcomes, counted)
-        self.resent = False
         if not completions:  # the request only claimed
             return
+        resent, self.resent = self.resent, False
+        if len(counted) < len(completions) and resent:
+            try:
+                counted |= self._written_before(outcomes, counted)
+            except StoreUnavailable:  # the next write finds out about the others
+                self.resent = True
+                for ended in outcomes:
+                    if ended[0].job.id not in counted:
+                        self.add(ended)
+                outcomes = [ended for ended in outcomes if ended[0].job.id in counted]
+                completions = [completion for completion in completions if completion.id in counted]
         if self._history is not None:
             self._history.ended(outcomes, completions, counted)
         hooked = self._hooks.enabled
@@ -139,9 +147,12 @@ class Completer:
         """Return the ids of jobs whose outcome was written by an earlier request that lost its reply."""
         uncounted = [(attempt, outcome) for attempt, outcome in outcomes if attempt.job.id not in counted]
         rows = {row.id: row for row in self._store.get([attempt.job.id for attempt, _ in uncounted])}
-        return frozenset(
+        # Retention may have deleted a job with its outcome. Nobody else can have ended it while its worker is registered.
+        gone = [attempt for attempt, _ in uncounted if attempt.job.id not in rows and attempt.stop != LOST]
+        registered = {worker.id for worker in self._store.workers()} if gone else set()
+        return frozenset(attempt.job.id for attempt in gone if attempt.worker in registered) | {
             attempt.job.id for attempt, outcome in uncounted if self._written(attempt, outcome, rows.get(attempt.job.id))
-        )
+        }
 
     def _written(self, attempt: Attempt, outcome: Outcome, row: JobRow | None) -> bool:
         """Return whether the store has this outcome. It has a different one if the lease was lost with the connection."""

@@ -1,0 +1,142 @@
+"""Passes lost attempts from the worker that rescued them to one that has their task's failure hooks.
+
+Any worker rescues any job, whatever code it runs. It calls the hooks that it has, and leaves a notice that names them. A worker
+that knows the task and has other hooks takes the notice and calls those. Notices are rows of the `HistoryStore` role, which
+every built-in store has whether or not history is recorded.
+"""
+
+from __future__ import annotations
+
+import logging
+import time
+from collections.abc import Callable, Container, Sequence
+
+from msgspec import Struct, json
+
+from rota._utils.clock import SECOND, Micros
+from rota._utils.ids import new_id
+from rota.errors import StoreError, StoreUnavailable
+from rota.model import HistoryRange, HistoryRow, Lost, State
+from rota.stores.base import HistoryStore, Store
+from rota.stores.shared.history import decoded, history_of
+from rota.tasks.hooks import Hook, Hooks, When
+
+log = logging.getLogger("rota")
+
+POLL_INTERVAL = 5.0
+"""Seconds between a worker's checks for notices."""
+_RETENTION: Micros = 3600 * SECOND
+_NOTICES = "hook-notices"
+"""The series of notices. Positions increase, and are roughly the times of writing."""
+_VERSION = "hook-notices-version"
+"""One row that every change swaps: the last position in use, and a nonce."""
+
+
+class Notice(Struct, frozen=True):
+    """Lost attempts of one task, and the names of the hooks that were called for them."""
+
+    task: str
+    jobs: list[Lost]
+    called: list[str]
+
+    def remaining(self, hooks: Hooks) -> list[Hook]:
+        """Return the failure hooks that have not been called."""
+        return [hook for hook in hooks.of(When.FAILURE, self.task) if _name(hook) not in self.called]
+
+
+class HookRelay:
+    """Leaves and takes notices. Used by one thread. After `StoreUnavailable`, the next call continues."""
+
+    def __init__(self, store: Store, hooks: Hooks, tasks: Container[str], now: Callable[[], Micros | None]) -> None:
+        self._store = store
+        self._history = history_of(store)
+        self._hooks = hooks
+        self._tasks = tasks
+        self._now = now
+        self._unsent: list[Lost] = []
+        self._seen = 0
+        self._poll_at = 0.0
+        self._failing = False
+
+    def add(self, jobs: Sequence[Lost]) -> None:
+        """Buffer rescued jobs whose local hooks are being called."""
+        if self._history is not None:
+            self._unsent += [job for job in jobs if job.state is not State.CANCELLED]
+
+    def flush(self, worker: str) -> None:
+        """Leave notices for the buffered jobs that a worker other than this one may have hooks for."""
+        if self._history is None or not self._unsent:
+            return
+        try:
+            self._leave(self._history, worker)
+        except StoreUnavailable:
+            raise
+        except StoreError as error:
+            self._warn(error)
+        self._unsent = []
+
+    def take(self) -> list[Notice]:
+        """Remove and return the notices for which this app has hooks, if a check is due. No other worker gets them."""
+        if self._history is None or time.monotonic() < self._poll_at or not self._hooks.has_failure:
+            return []
+        self._poll_at = time.monotonic() + POLL_INTERVAL
+        try:
+            return self._take(self._history)
+        except StoreUnavailable:  # the heartbeat reports an outage
+            return []
+        except StoreError as error:
+            self._warn(error)
+            return []
+
+    def _leave(self, history: HistoryStore, worker: str) -> None:
+        elsewhere = {task for other in self._store.workers() if other.id != worker for task in other.tasks}
+        by_task: dict[str, list[Lost]] = {}
+        for job in self._unsent:
+            if job.task in elsewhere or job.task not in self._tasks:
+                by_task.setdefault(job.task, []).append(job)
+        notices = [Notice(task, jobs, list(map(_name, self._hooks.of(When.FAILURE, task)))) for task, jobs in by_task.items()]
+        while notices:
+            now, rows = history.read_history([HistoryRange(_VERSION)], self._now())
+            expected, last = _version_in(rows)
+            first = max(now, last + 1)
+            put = [HistoryRow(_NOTICES, first + at, json.encode(notice).decode()) for at, notice in enumerate(notices)]
+            expired = HistoryRange(_NOTICES, 0, max(0, now - _RETENTION))
+            try:
+                if history.swap_history(expected, _version(put[-1].position), [expired], put):
+                    return
+            except StoreUnavailable:
+                self._unsent = []  # the notices may have been written, and hooks run at most once
+                raise
+
+    def _take(self, history: HistoryStore) -> list[Notice]:
+        while True:
+            now, rows = history.read_history([HistoryRange(_VERSION), HistoryRange(_NOTICES, self._seen + 1)], self._now())
+            expected, last = _version_in(rows)
+            ours = {
+                position: notice
+                for position, notice in decoded(rows, _NOTICES, Notice)
+                if position > now - _RETENTION and notice.task in self._tasks and notice.remaining(self._hooks)
+            }
+            delete = [HistoryRange(_NOTICES, position, position) for position in ours]
+            if not ours or history.swap_history(expected, _version(last), delete, []):
+                self._seen = last
+                return [ours[position] for position in sorted(ours)]
+
+    def _warn(self, error: StoreError) -> None:
+        if not self._failing:
+            log.warning("failure hooks may miss jobs that a worker with other code rescues: %s", error)
+        self._failing = True
+
+
+def _name(hook: Hook) -> str:
+    return ":".join([*hook.location, hook.task or ""])
+
+
+def _version(last: int) -> HistoryRow:
+    return HistoryRow(_VERSION, 0, json.encode((last, new_id())).decode())
+
+
+def _version_in(rows: Sequence[HistoryRow]) -> tuple[str | None, int]:
+    """Return the data of the version row, and the last position in use."""
+    data = next((row.data for row in rows if row.series == _VERSION), None)
+    return data, next((last for _, (last, _) in decoded(rows, _VERSION, tuple[int, str])), 0)
