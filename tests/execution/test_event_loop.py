@@ -119,6 +119,7 @@ def test_drain_under_sync_to_async_serves_the_tasks_own_sync_to_async_calls(memo
     job = query.enqueue()
     thread = asyncio.run(main()) if outer == "asyncio" else async_to_sync(main)()
     assert job.refresh().result() == thread
+    assert async_to_sync(asyncio.sleep)(0, "still works") == "still works"
 
 
 @pytest.mark.parametrize("own_loop", [False, True])

@@ -44,20 +44,22 @@ def call_outside_loop(call: Callable[[], T]) -> T:
 
 
 class Call(Generic[T]):
-    """A coroutine that was scheduled on a loop from any thread. Its exceptions, even `SystemExit`, never reach the loop."""
+    """A coroutine that any thread can schedule on a loop. Its exceptions, even `SystemExit`, never reach the loop."""
 
-    def __init__(self, loop: AbstractEventLoop, coroutine: Coroutine[Any, Any, T], context: Context) -> None:
-        """Raises `RuntimeError` if the loop is closed."""
+    def __init__(self, loop: AbstractEventLoop, coroutine: Coroutine[Any, Any, T]) -> None:
         self.loop = loop
         self.done = threading.Event()
         self.task: Task[None] | None = None
         self._coroutine = coroutine
         self._values: list[T] = []
         self._error: BaseException | None = None
+
+    def schedule(self, context: Context) -> None:
+        """Raises `RuntimeError` if the loop is closed."""
         try:
-            loop.call_soon_threadsafe(self._start, context)
+            self.loop.call_soon_threadsafe(self._start, context)
         except RuntimeError:
-            coroutine.close()
+            self._coroutine.close()
             raise
 
     def cancel(self) -> None:
@@ -101,7 +103,8 @@ class EventLoop:
 
     def run(self, coroutine: Coroutine[Any, Any, T], context: Context) -> T:
         """Run the coroutine to completion in this context. Ctrl+C cancels it and is raised once it has ended."""
-        call = Call(self.get(), coroutine, context)
+        call = Call(self.get(), coroutine)
+        call.schedule(context)
         try:
             self._wait(call)
         except BaseException:

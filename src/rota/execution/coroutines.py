@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import sys
-from contextvars import copy_context
+from collections.abc import Callable
+from contextvars import Context, copy_context
+from functools import partial
 
 from rota._utils.clock import SECOND
 from rota._utils.loops import running_loop
 from rota.execution.attempt import TIMED_OUT, Attempt, aperform, conclude, not_started
 from rota.model import Outcome
-from rota.tasks.environment import current
+from rota.tasks.environment import current, waiting_loops
 
 
 def perform_on_loop(attempt: Attempt, *, timed: bool = True, serve_thread: bool = False) -> Outcome:
@@ -19,17 +21,30 @@ def perform_on_loop(attempt: Attempt, *, timed: bool = True, serve_thread: bool 
     """
     if not serve_thread and not _called_by_asgiref():
         return _perform(attempt, timed)
-    from asgiref.sync import async_to_sync, sync_to_async
+    from asgiref.sync import AsyncToSync, SyncToAsync, async_to_sync, sync_to_async
 
-    return async_to_sync(sync_to_async(_perform, thread_sensitive=False))(attempt, timed)
+    def bridged() -> Outcome:
+        # asgiref hides its state from a loop thread that it did not start, so the job is told which thread serves it.
+        return _perform(attempt, timed, partial(setattr, AsyncToSync.executors, "current", AsyncToSync.executors.current))
+
+    # asgiref remembers the last loop that called into a thread, and a later `async_to_sync` would wait for our paused one.
+    remembered = vars(SyncToAsync.threadlocal)
+    before = dict(remembered)
+    try:
+        return async_to_sync(sync_to_async(bridged, thread_sensitive=False))()
+    finally:
+        remembered.clear()
+        remembered.update(before)
 
 
-def _perform(attempt: Attempt, timed: bool) -> Outcome:
+def _perform(attempt: Attempt, timed: bool, prepare: Callable[[], None] | None = None) -> Outcome:
     import asyncio
 
     async def main() -> Outcome:
         task, loop = asyncio.current_task(), asyncio.get_running_loop()
         assert task is not None
+        if prepare is not None:
+            prepare()
         attempt.cancel = task.cancel
         limit = attempt.task.timeout if timed else None
         timer = None if limit is None else loop.call_later(limit / SECOND, attempt.interrupt, TIMED_OUT)
@@ -43,9 +58,19 @@ def _perform(attempt: Attempt, timed: bool) -> Outcome:
     environment = current.get()
     assert environment is not None
     try:
-        return environment.events.run(main(), copy_context())
+        return environment.events.run(main(), _job_context())
     except asyncio.CancelledError:  # the loop ended before the task started
         return conclude(attempt, not_started(attempt))
+
+
+def _job_context() -> Context:
+    """Return a copy of the caller's context, unless the caller is a coroutine: its variables may refer to its blocked loop."""
+    if running_loop() is None:
+        return copy_context()
+    context = Context()
+    context.run(current.set, current.get())
+    context.run(waiting_loops.set, waiting_loops.get())
+    return context
 
 
 def _called_by_asgiref() -> bool:

@@ -52,8 +52,9 @@ class ResourceHolder:
         self._unwinding = False
         self._calls: SimpleQueue[tuple[Callable[[], object], Future[Any]] | None] = SimpleQueue()
         self._thread: threading.Thread | None = None
-        self._call = Call(loop, self._hold(), context)
+        self._call = Call(loop, self._hold())
         self.closed = self._call.done
+        self._call.schedule(context)  # last, because the loop's thread uses this object at once
 
     @property
     def cancelled(self) -> bool:

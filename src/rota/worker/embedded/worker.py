@@ -64,9 +64,12 @@ class EmbeddedWorker(Generic[AppT]):
     - `own_loop`: run async tasks on a loop in a background thread. By default, `async with` and `astart` use the caller's.
 
     Starting waits for the app's resources, and raises `ResourceError` if one fails. It does not wait for the store: an
-    unavailable store is retried and missing tables are created. Job outcomes go to standard error
-    if the program has not configured logging. A crashed worker is restarted with exponential backoff, and `check` reports the
-    crash. If it is started in the main thread and SIGTERM has its default handler, SIGTERM unwinds the program like Ctrl+C, so
+    unavailable store is retried and missing tables are created.
+
+    Job outcomes go to standard error if the program has not configured logging. A crashed worker is restarted with exponential
+    backoff, and `check` reports the crash.
+
+    If it is started in the main thread and SIGTERM has its default handler, SIGTERM unwinds the program like Ctrl+C, so
     that its jobs are released. An eager app needs no worker, and none is started.
 
     >>> from rota import Rota

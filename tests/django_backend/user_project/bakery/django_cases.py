@@ -5,6 +5,7 @@
 from datetime import timedelta
 from unittest import skipIf
 
+from asgiref.sync import sync_to_async
 from bakery import tasks
 from bakery.models import Loaf
 from django.conf import settings
@@ -19,6 +20,12 @@ from rota.testing import assert_enqueued
 
 tasks.add.enqueue(9, 9)  # at import, before Django has renamed the database
 IN_MEMORY = connection.vendor == "sqlite" and not settings.DATABASES["default"]["TEST"]["NAME"]
+
+
+def commit_and_drain():
+    for _, callback, _ in connection.run_on_commit:
+        callback()
+    app.drain()
 
 
 class StartsEmpty:
@@ -75,6 +82,10 @@ class InTransaction(StartsEmpty, TestCase):
         await Loaf.objects.acreate(name="rye")
         result = await tasks.acount.aenqueue()
         await adrain()
+        await result.arefresh()
+        assert result.return_value == 1
+        result = await tasks.acount.aenqueue()
+        await sync_to_async(commit_and_drain)()
         await result.arefresh()
         assert result.return_value == 1
 
