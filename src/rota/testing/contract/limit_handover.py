@@ -43,7 +43,7 @@ def _hand_over(
         if not getattr(channel, "hands_over", False):
             pytest.skip("the store's channel does not hand permits over")
         completions = [Completion(each.id, each.claim, Succeeded(), places=_PERMIT) for each in ended]
-        channel.post(worker, completions, ClaimRequest(worker, ("default",), slots, handover=terms), NOW)
+        channel.post(worker, completions, ClaimRequest(worker, ("default",), slots, handover=terms, skip_paused=True), NOW)
         return next_result(channel)
 
 
@@ -117,6 +117,11 @@ class Handovers:
         assert _hand_over(store, worker, running).claimed == []
         assert admit_all(store, worker, ONE) == []
         assert ids(admit_all(store, worker, ONE, now=NOW + SECOND)) == held[:1]
+
+    def test_a_handover_takes_no_job_of_a_paused_queue(self, store: Store) -> None:
+        worker, running, _ = _one_running(store)
+        store.pause("default", now=NOW)
+        assert _hand_over(store, worker, running).claimed == []
 
     def test_a_worker_that_has_left_takes_no_permit(self, store: Store) -> None:
         worker, running, _ = _one_running(store)
