@@ -20,7 +20,7 @@ WORKERS ?= $(shell $(PYTHON) -c 'import os; print(min(4, 2 + (os.cpu_count() or 
 PYTEST = $(BIN)/python -m compileall -q src examples tests && $(BIN)/python -m pytest --numprocesses $(WORKERS) --dist worksteal
 
 .DEFAULT_GOAL := help
-.PHONY: help docs setup demo dashboard guestbook test test-slow static bench clean
+.PHONY: help docs setup demo dashboard guestbook test test-slow static bench bench-all clean
 
 help: ## list what can be made
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-10s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
@@ -52,8 +52,11 @@ static: $(INSTALLED) ## check format, types and layers
 docs: $(INSTALLED) $(MERMAID) ## build the documentation site into site/; a broken link fails the build
 	$(BIN)/zensical build --strict --clean
 
-bench: $(INSTALLED) ## measure Rota and its peers side by side
+bench: $(INSTALLED) ## measure Rota, its limits and its peers, and update the published figures (about ten minutes)
 	@$(BIN)/python -m bench
+
+bench-all: $(INSTALLED) ## the same, and all other measures
+	@$(BIN)/python -m bench --all
 
 clean: ## remove what was made here, .venv included
 	rm -rf .venv .bench .pgbouncer .prometheus .chromium .redis .django .postgres build dist site .cache $(MERMAID) .coverage* .pytest_cache .mypy_cache .ruff_cache .hypothesis .import_linter_cache

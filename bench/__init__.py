@@ -1,11 +1,8 @@
-"""Rota beside its peers: the same work on the same machine in one run, alternating, with medians and ratios.
+"""Benchmarks of Rota and other task queues: the same work on the same machine, in turns, with medians and ratios.
 
-`python -m bench --help` says what can be asked for. How a run is made:
+* Each contender, including Rota, is an adapter script in `adapters/`, run by its own virtual environment.
+* Each run gets a new database on one Postgres server, a new SQLite file or a new Valkey server.
+* Workers are the contenders' real worker commands. Task functions count their calls in shared memory (`adapters/tally.py`).
 
-* Each contender (Rota too) is an adapter script in `bench/adapters`, run by an interpreter of its own with the peer installed.
-* Each run gets a fresh database on one Postgres server, a fresh SQLite file, or a Valkey server of its own; servers have the
-  same settings for all.
-* Workers are the contenders' real worker commands. Bodies count themselves in shared memory (`adapters/tally.py`).
-* Throughput is from the first body's start to the last recorded finish. Once nearly all bodies have run, the bench asks the
-  store itself, with one small query of each contender's, whether anything is unfinished, until it says no.
+To add a measure, write a module in `measures/`, list it in `measures/__init__.py`, and describe it in `sections.py`.
 """

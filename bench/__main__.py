@@ -1,6 +1,7 @@
-"""`python -m bench`: measure and print the tables.
+"""Measure Rota and other task queues, and print the tables.
 
-A whole run is kept in `bench/RESULTS.md` and in the README between its markers; the samples of every run are in `.bench/`.
+Each section that is measured in full replaces its predecessor in bench/RESULTS.md, the README or the capacity page.
+The samples of every run are saved in .bench/. The exit status is 1 if something could not be measured.
 """
 
 from __future__ import annotations
@@ -10,81 +11,151 @@ import fcntl
 import signal
 import sqlite3
 import sys
+import traceback
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from pathlib import Path
 
-from bench import report
+from bench import pages, report
 from bench.contenders import CONTENDERS, Contender
-from bench.environments import WORK, Unavailable, programs, version
+from bench.environments import WORK, programs, version
 from bench.figures import Results
-from bench.measures import MEASURES, NAMES
-from bench.session import Session, say
+from bench.measures import DEFAULT, MEASURES, NAMES
+from bench.sections import SECTIONS, Section
+from bench.session import Measure, Session, say
 from bench.stores import Stores
 from bench.workers import Broken
+
+TIME_LIMIT = 900
+"""Seconds after which one measure of one contender counts as hung."""
 
 
 def main() -> None:
     options = parse()
-    # A stop ends workers and server too, as an interrupt does.
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))  # so that workers and servers are stopped too
+    stores = Stores()
+    troubles: list[str] = []
     with alone():
-        compare(options)
+        try:
+            for section in SECTIONS:
+                if set(section.names) & set(options.only):
+                    try:
+                        troubles += run_section(section, stores, options)
+                    except Exception as error:  # the other sections still run
+                        traceback.print_exc()
+                        troubles.append(f"{section.title}: {error!r}")
+        finally:
+            stores.close()
+    if troubles:
+        sys.exit("\n".join(["Not measured:", *(f"- {trouble.splitlines()[0]}" for trouble in troubles)]))
+    say("done")
 
 
 @contextmanager
 def alone() -> Iterator[None]:
-    """Refuse to run beside another run: both would measure each other."""
+    """Refuse to run during another run, which would distort both."""
     WORK.mkdir(exist_ok=True)
     with (WORK / "lock").open("w") as lock:
         try:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
-            sys.exit("another run of the bench is at work here: wait for its end")
+            sys.exit("another benchmark is running in this checkout: wait for it to finish")
         yield
 
 
-def compare(options: argparse.Namespace) -> None:
-    contenders = available(chosen(options))
-    stores = Stores()
+def run_section(section: Section, stores: Stores, options: argparse.Namespace) -> list[str]:
+    """Measure a section and save it at once, so that a later failure or an interrupt cannot lose it. Return its failures."""
     session = Session(stores, options.quick)
-    try:
-        measure(session, contenders, options)
-        facts = facts_of(contenders, stores)
-    finally:
-        stores.close()
+    steps = [step for step in MEASURES if step.name in section.names]
+    everyone = [contender for contender in CONTENDERS if any(step.includes(contender) for step in steps)]
+    chosen = [
+        contender for contender in everyone if options.store in (contender.store, "all") and contender.name in options.who
+    ]
+    contenders = [contender for contender in chosen if attempt(session, contender, "installation", install)]
+    for store in dict.fromkeys(contender.store for contender in contenders):
+        for step in steps:
+            if step.name in options.only:
+                measure(session, step, [contender for contender in contenders if contender.store == store], options.rounds)
     results = Results(session.samples)
-    page = report.write_up(results, facts, session.troubles)
-    print(page)
+    if not results.samples:
+        return session.troubles
+    facts = facts_of([c for c in contenders if c.name in results.contenders(c.store)], stores)
     stamp = facts["when"].replace(" ", "-").replace(":", "")
-    (WORK / f"samples-{stamp}.json").write_text(report.raw(results, facts, session.troubles))
-    if whole(options):
-        (Path(__file__).parent / "RESULTS.md").write_text(page)
-        report.into_readme(results, facts)
+    (WORK / f"samples-{stamp}-{section.names[0]}.json").write_text(report.raw(results, facts, session.troubles))
+    text = report.render_section(section, results, facts, session.troubles)
+    print(text, end="\n\n", flush=True)
+    if options.quick or options.no_write:
+        return session.troubles
+    if chosen != everyone or not set(section.names) <= set(options.only):
+        say(f"{section.title}: not saved; that takes --only {section.measures} without --store and --who")
+    elif any(name == "rota" for _, _, name in results.samples):
+        pages.save(section, text, results, facts)
+    return session.troubles
+
+
+def install(session: Session, contender: Contender) -> None:
+    programs(contender)
+
+
+def measure(session: Session, step: Measure, contenders: list[Contender], rounds: int) -> None:
+    """Run a measure in rounds. The contenders take turns, in reverse order every other round, until they fail."""
+    rounds = min(rounds, step.rounds or rounds)
+    left = [contender for contender in contenders if step.includes(contender)]
+    for number in range(3 * rounds if step.quick and not session.quick else rounds):
+        turns = [contender for contender in left if step.quick or number < contender.rounds]
+        for contender in turns if number % 2 == 0 else reversed(turns):
+            if not attempt(session, contender, step.name, step.act):
+                left.remove(contender)
+
+
+def attempt(session: Session, contender: Contender, name: str, act: Callable[[Session, Contender], None]) -> bool:
+    """Call `act` and return whether it succeeded. Any error or hang is recorded in the session."""
+
+    def give_up(*_: object) -> None:
+        raise Broken(f"no result after {TIME_LIMIT} s")
+
+    signal.signal(signal.SIGALRM, give_up)
+    signal.alarm(TIME_LIMIT)
+    try:
+        act(session, contender)
+    except Exception as error:
+        session.trouble(contender, name, error if isinstance(error, Broken) else f"{type(error).__name__}: {error}")
+        return False
+    finally:
+        signal.alarm(0)
+    return True
+
+
+def facts_of(contenders: list[Contender], stores: Stores) -> dict[str, str]:
+    """Return the date, the machine, and the versions of the servers and libraries that were measured."""
+    servers = {
+        "postgres": lambda: f"PostgreSQL {stores.server_version}",
+        "redis": lambda: stores.redis_version,
+        "sqlite": lambda: f"SQLite {sqlite3.sqlite_version}",
+    }
+    versions = [servers[store]() for store in sorted({contender.store for contender in contenders})]
+    versions += [f"{contender.name} {version(contender.package, programs(contender))}" for contender in contenders]
+    versions += [f"Django {version('django', programs(contender))}" for contender in contenders if contender.django]
+    return report.machine_facts() | {"versions": ", ".join(dict.fromkeys(versions))}
 
 
 def parse() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="python -m bench", description=__doc__)
-    parser.add_argument("--only", type=names_of(NAMES), default=NAMES, metavar="A,B", help="of " + ", ".join(NAMES))
+    what = parser.add_mutually_exclusive_group()
+    what.add_argument("--only", type=names_of(NAMES), default=DEFAULT, metavar="A,B", help="of " + ", ".join(NAMES))
+    what.add_argument("--all", dest="only", action="store_const", const=NAMES, help="not just " + ", ".join(DEFAULT))
     parser.add_argument("--store", choices=("postgres", "sqlite", "redis", "all"), default="all")
     everyone = tuple(dict.fromkeys(contender.name for contender in CONTENDERS))
     parser.add_argument("--who", type=names_of(everyone), default=everyone, metavar="A,B", help="of " + ", ".join(everyone))
-    parser.add_argument("--rounds", type=int, help="3, or 1 with --quick")
-    parser.add_argument("--quick", action="store_true", help="fewer jobs and one round: a smoke test, not a result")
-    parser.add_argument("--no-write", action="store_true", help="leave RESULTS.md and the README as they are")
+    parser.add_argument("--rounds", type=int, help="at most this many: 3, or 1 with --quick")
+    parser.add_argument("--quick", action="store_true", help="fewer jobs and one round: a smoke test that saves nothing")
+    parser.add_argument("--no-write", action="store_true", help="leave RESULTS.md, the README and the capacity page unchanged")
     options = parser.parse_args()
     options.rounds = options.rounds or (1 if options.quick else 3)
     return options
 
 
-def whole(options: argparse.Namespace) -> bool:
-    """Whether this run's tables may replace those that are kept: a part of them may not."""
-    complete = options.only == NAMES and options.store == "all" and len(chosen(options)) == len(CONTENDERS)
-    return complete and not options.quick and not options.no_write
-
-
 def names_of(known: tuple[str, ...]) -> Callable[[str], tuple[str, ...]]:
-    """An argument type: some of the known names, with commas between."""
+    """Return an argument type that accepts some of the known names, separated by commas."""
 
     def some(text: str) -> tuple[str, ...]:
         names = tuple(text.split(","))
@@ -93,56 +164,6 @@ def names_of(known: tuple[str, ...]) -> Callable[[str], tuple[str, ...]]:
         return names
 
     return some
-
-
-def chosen(options: argparse.Namespace) -> list[Contender]:
-    kinds = {step.django for step in MEASURES if step.name in options.only}
-    return [c for c in CONTENDERS if options.store in (c.store, "all") and c.name in options.who and c.django in kinds]
-
-
-def available(contenders: list[Contender]) -> list[Contender]:
-    """Those whose environment can be made."""
-    ready = []
-    for contender in contenders:
-        try:
-            programs(contender)
-        except Unavailable as why:
-            say(f"! {why}")
-        else:
-            ready.append(contender)
-    return ready
-
-
-def measure(session: Session, contenders: list[Contender], options: argparse.Namespace) -> None:
-    """Each measure in turn, in rounds; within a round the contenders take turns, in opposite order every other round."""
-    for store in dict.fromkeys(contender.store for contender in contenders):
-        for step in MEASURES:
-            if step.name not in options.only:
-                continue
-            rounds = min(options.rounds, step.rounds or options.rounds)
-            for number in range(rounds if options.quick or not step.quick else 3 * rounds):
-                turns = [c for c in contenders if c.store == store and (step.quick or number < c.rounds) and step.includes(c)]
-                for contender in turns if number % 2 == 0 else reversed(turns):
-                    try:
-                        step.act(session, contender)
-                    except Broken as why:
-                        session.trouble(contender, step.name, why)
-
-
-def facts_of(contenders: list[Contender], stores: Stores) -> dict[str, str]:
-    facts = report.machine_facts()
-    if any(contender.store == "postgres" for contender in contenders):
-        facts["PostgreSQL"] = f"{stores.server_version()}, fsync, synchronous_commit and JIT on"
-    if any(contender.store == "redis" for contender in contenders):
-        facts["Redis"] = f"{stores.redis_version()}, appendonly yes, appendfsync everysec, no snapshots, over TCP"
-    facts["SQLite"] = sqlite3.sqlite_version
-    for contender in contenders:
-        known = version(contender.package, programs(contender))
-        name = f"{contender.name} on {report.TITLES[contender.store]}"
-        if contender.django:
-            name += f", with Django {version('django', programs(contender))}"
-        facts[name] = f"{known}, {contender.settings}"
-    return facts
 
 
 if __name__ == "__main__":

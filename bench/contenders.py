@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from collections.abc import Mapping
+from dataclasses import dataclass, field
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[1]
@@ -35,6 +36,8 @@ class Contender:
     """In how many rounds it takes part at the most, so that a run ends in time."""
     django: bool = False
     """Whether it is a backend of `django.tasks`."""
+    variables: Mapping[str, str] = field(default_factory=dict)
+    """Environment variables for its adapter and its workers."""
 
     @property
     def environment(self) -> str:
@@ -62,7 +65,6 @@ def rota(store: str) -> Contender:
         settings="8 slots, sync tasks, --log-level warning (no log line per job)",
         package="rota",
         needs=("--editable", f"{ROOT}[postgres,redis]"),
-        rounds=2 if store == "redis" else 99,
     )
 
 
@@ -117,6 +119,14 @@ TASKIQ_UNFINISHED = """
     return 0
 """
 """Jobs that the stream's consumers have not read, or not acknowledged."""
+
+
+def celery_worker(pool: str, concurrency: int) -> tuple[str, ...]:
+    """Return the command of a Celery worker that prefetches generously and exchanges no messages with other workers."""
+    options = f"--pool {pool} --concurrency {concurrency} --prefetch-multiplier 100 --loglevel WARNING"
+    quiet = ("--without-gossip", "--without-mingle", "--without-heartbeat")
+    return ("{bin}/celery", "--app", "peer_celery", "worker", *options.split(), *quiet)
+
 
 CONTENDERS = (
     rota("postgres"),
@@ -189,6 +199,23 @@ CONTENDERS = (
         rounds=2,
     ),
     rota("redis"),
+    Contender(
+        name="celery",
+        store="redis",
+        adapter="peer_celery",
+        worker=celery_worker("solo", 1),
+        unfinished="return redis.call('exists', 'celery', 'unacked')",
+        settings=(
+            "solo pool (its fastest for empty tasks), --prefetch-multiplier 100, acks_late, no results, "
+            "no events, gossip, mingle or heartbeat, --loglevel WARNING, hiredis"
+        ),
+        package="celery",
+        needs=("celery[redis]", "gevent", "redis[hiredis]"),
+        asynchronous=False,
+        bulk=False,
+        slow=True,
+        rounds=2,
+    ),
     Contender(
         name="dramatiq",
         store="redis",

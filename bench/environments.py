@@ -1,4 +1,4 @@
-"""An interpreter for each contender: a virtual environment of its own, made on first use and when pyproject.toml changes."""
+"""An interpreter for each contender: a virtual environment of its own, made on first use."""
 
 from __future__ import annotations
 
@@ -29,7 +29,9 @@ def _make(name: str, needs: tuple[str, ...], django: bool) -> Path:
     folder = WORK / name
     made = folder / "needs.txt"
     wanted = "\n".join(needs)
-    if not made.exists() or made.read_text() != wanted or made.stat().st_mtime < (ROOT / "pyproject.toml").stat().st_mtime:
+    # Rota's own environments also follow its dependencies.
+    changed = (ROOT / "pyproject.toml").stat().st_mtime if "--editable" in needs else 0
+    if not made.exists() or made.read_text() != wanted or made.stat().st_mtime < changed:
         python = _python_for_django() if django else sys.executable
         subprocess.run([python, "-m", "venv", "--clear", str(folder)], check=True)
         pip = subprocess.run([str(folder / "bin" / "pip"), "install", "--quiet", *needs], capture_output=True, text=True)

@@ -46,10 +46,10 @@ class Results:
     def ratio(self, store: str, figure: str, contender: str, other_figure: str, other: str) -> float | None:
         """The median of one figure over another within each round, for the machine may be faster in the next."""
         each = self.samples.get((store, figure, contender)), self.samples.get((store, other_figure, other))
-        if each[0] and each[1]:
+        if each[0] and each[1] and all(each[1]):
             return statistics.median(one / two for one, two in zip(*each, strict=False))
         one, two = self.get(store, figure, contender), self.get(store, other_figure, other)
-        return one / two if one and two else None
+        return one / two if one is not None and two else None
 
     def best_peer(self, store: str, figure: str) -> str | None:
         """The peer whose figure is best; Rota is no peer of itself."""

@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass
+
+from bench import estimates
+from bench.figures import Results
 
 
 @dataclass(frozen=True)
@@ -28,15 +32,26 @@ class Section:
     """Rows of the table that has a column for each store."""
     unit: str = "Jobs per second"
     """The heading of the `rota_only` table."""
+    page: str | None = None
+    """The page that has this section between its markers, if that is not the benchmarks page."""
+    estimates: Callable[[Results, str], dict[str, str]] | None = None
+    """Returns what is extrapolated for a store, by label."""
+
+    @property
+    def names(self) -> list[str]:
+        return self.measures.split(",")
 
 
 MILLISECONDS = "{:.2f} ms"
 
-HEADLINE = (
-    Figure("Jobs per second", "throughput 5000 x1"),
-    Figure("Enqueues per second", "enqueue"),
-    Figure("Median latency", "latency call p50", MILLISECONDS),
-)
+RATIO = "{:.2f}"
+MICROSECONDS = "{:,.0f} µs"
+BYTES = "{:,.0f} bytes"
+
+THROUGHPUT = Figure("Jobs per second", "throughput 5000 x1")
+ENQUEUE = Figure("One at a time", "enqueue")
+LATENCY = Figure("Median", "latency call p50", MILLISECONDS)
+HEADLINE = {"Jobs per second": THROUGHPUT, "Enqueues per second": ENQUEUE, "Median latency": LATENCY}
 """The columns of the README's table."""
 
 READ_PAGES = (
@@ -49,12 +64,120 @@ READS = ("check", "stats", "scrape", *READ_PAGES)
 SECTIONS = (
     Section(
         "Throughput",
-        "Jobs completed per second, from the first job's start to the last recorded completion.\n"
-        "The jobs are enqueued before the worker processes start.\n"
-        "The other libraries on Redis get 3,000 jobs instead of 5,000, and only the fastest libraries get 20,000.",
+        "Jobs completed per second by one worker process, from the first job's start to the last recorded completion.\n"
+        "5,000 jobs are enqueued before the worker starts, or 3,000 for the other libraries on Redis.\n"
+        "There are three rounds, and fewer for slow libraries.",
         "throughput",
+        compared=(THROUGHPUT,),
+    ),
+    Section(
+        "Enqueue rate",
+        "Jobs enqueued per second by one process, with no worker running.",
+        "enqueue",
+        compared=(ENQUEUE, Figure("32 concurrent coroutines", "enqueue async")),
+    ),
+    Section(
+        "Latency",
+        "Time from calling enqueue to the first line of the task function, on an idle worker, over at least 70 jobs.",
+        "latency",
         compared=(
-            Figure("5,000 jobs, 1 worker", "throughput 5000 x1"),
+            LATENCY,
+            Figure("95th percentile", "latency call p95", MILLISECONDS),
+            Figure("Median of the enqueue call alone", "latency enqueue p50", MILLISECONDS),
+        ),
+    ),
+    Section(
+        "Celery's pools",
+        "Jobs per second of one worker in the middle of a backlog, with the same concurrency for both libraries.\n"
+        "Sync tasks run against Celery's thread pool, async tasks against gevent, and `isolated=True` against prefork.\n"
+        "The I/O tasks sleep, so 100 slots allow 1,000 jobs per second and 500 slots allow 5,000.\n"
+        "Apart from the pool, Celery has the [settings below](#settings). It stores no results, while Rota records every job.",
+        "celery",
+        compared=(
+            Figure("100 ms of I/O, 100 threads", "io threads"),
+            Figure("100 ms of I/O, 500 coroutines", "io coroutines"),
+            Figure("Empty tasks, 2 child processes", "isolated"),
+        ),
+    ),
+    Section(
+        "Rate limits",
+        "The rate at which two workers drain a backlog, over three seconds.\n"
+        "A distant store is behind a relay that adds at least 2 ms to each round trip.",
+        "rate",
+        rota_only=(
+            *(Figure(f'`rate="{rate}/s"`', f"rate{rate}", "{:.3f}") for rate in (20, 100, 1000)),
+            Figure('`rate="100/s"`, distant store', "rate100_far", "{:.3f}"),
+        ),
+        unit="Share of the rate reached",
+    ),
+    Section(
+        "Concurrency limits",
+        "The throughput of two workers under a full limit, against permits or slots that are never idle, over three seconds.",
+        "concurrency",
+        rota_only=(
+            Figure("`concurrency=8`, 20 ms jobs", "full", RATIO),
+            Figure("`concurrency=8`, 20 ms jobs, distant store", "full_far", RATIO),
+            Figure("One job at a time for each of 1,000 keys, 128 slots, 50 ms jobs", "keyed", RATIO),
+        ),
+        unit="Share of the ideal throughput",
+    ),
+    Section(
+        "Many queues",
+        "One worker's throughput with 30,000 jobs spread evenly over its queues.",
+        "queues",
+        rota_only=(Figure("50 queues", "queues50", RATIO), Figure("1,000 queues", "queues1000", RATIO)),
+        unit="Share of the throughput with one queue",
+    ),
+    Section(
+        "Many idle workers",
+        "The CPU time of all workers together while 25 jobs arrive per second. It grows if a job wakes more than one worker.\n"
+        "SQLite has no target, because its workers all watch the same file.",
+        "herd",
+        rota_only=(Figure("24 workers", "herd", "{:.1f}"),),
+        unit="Multiple of one worker's CPU time",
+    ),
+    Section(
+        "Large jobs",
+        "A worker runs 5,000 small jobs, which raise its prefetch, and then 400 jobs with an argument of 2 MB.",
+        "heavy",
+        rota_only=(Figure("Peak resident memory", "heavy", "{:,.0f} MB"),),
+        unit="Worker",
+    ),
+    Section(
+        "Pruning",
+        "One worker runs 100,000 jobs, and another deletes them once they are past their retention.",
+        "prune",
+        rota_only=(Figure("Jobs deleted per second", "prune", RATIO),),
+        unit="Multiple of the jobs run per second",
+    ),
+    Section(
+        "Measured costs",
+        "The server's own CPU time and bytes for a job with one integer argument, from its enqueue to its completion.\n"
+        "*One at a time* is 200 `enqueue` calls per second to eight workers, so every job is claimed and completed alone.\n"
+        "*In batches* is `enqueue_many` of 50,000 jobs, which one worker then drains.\n"
+        "The log is PostgreSQL's WAL or Redis's append-only file.",
+        "capacity",
+        rota_only=(
+            Figure("CPU time per job, one at a time", "server cpu single", MICROSECONDS),
+            Figure("CPU time per job, in batches", "server cpu batched", MICROSECONDS),
+            Figure("CPU time to delete a finished job", "server cpu deleted", "{:.1f} µs"),
+            Figure("CPU time per idle worker and second", "server cpu idle", MICROSECONDS),
+            Figure("Connections per idle worker", "connections idle", "{:.1f}"),
+            Figure("Connections per busy worker", "connections busy"),
+            Figure("Stored per finished job, with indexes", "server bytes", BYTES),
+            Figure("Logged per job, one at a time", "server log single", BYTES),
+            Figure("Logged per job, in batches", "server log batched", BYTES),
+            Figure("Logged to delete a finished job", "server log deleted", BYTES),
+        ),
+        unit="Measured",
+        page="docs/operations/capacity.md",
+        estimates=estimates.capacity,
+    ),
+    Section(
+        "Larger backlogs and two workers",
+        "Jobs completed per second, timed as for throughput. Only the fastest libraries get 20,000 jobs.",
+        "backlog",
+        compared=(
             Figure("5,000 jobs, 2 workers", "throughput 5000 x2"),
             Figure("20,000 jobs, 1 worker", "throughput 20000 x1"),
             Figure("20,000 jobs, 2 workers", "throughput 20000 x2"),
@@ -69,28 +192,12 @@ SECTIONS = (
         compared=(Figure("3,000 tasks, 1 worker", "django throughput"),),
     ),
     Section(
-        "Enqueue rate",
-        "Jobs enqueued per second by one process, with no worker running.\n"
-        "The bulk call enqueues 100,000 jobs, or 20,000 for slow libraries.\n"
+        "Bulk and parallel enqueue",
+        "Jobs enqueued per second. The bulk call enqueues 100,000 jobs, or 20,000 for slow libraries.\n"
         "In the second table, eight processes enqueue one job at a time while a worker is busy.",
-        "enqueue,bulk,clients",
-        compared=(
-            Figure("One at a time", "enqueue"),
-            Figure("32 concurrent coroutines", "enqueue async"),
-            Figure("Bulk call", "bulk"),
-        ),
+        "bulk,clients",
+        compared=(Figure("Bulk call", "bulk"),),
         rota_only=(Figure("8 processes", "clients"), Figure("8 processes, NOTIFY removed", "clients silent")),
-    ),
-    Section(
-        "Latency",
-        "Time from calling enqueue to the first line of the task function, on an idle worker.\n"
-        "Each round takes 70 samples, and the percentiles cover all rounds.",
-        "latency",
-        compared=(
-            Figure("Median", "latency call p50", MILLISECONDS),
-            Figure("95th percentile", "latency call p95", MILLISECONDS),
-            Figure("Median of the enqueue call alone", "latency enqueue p50", MILLISECONDS),
-        ),
     ),
     Section(
         "Startup time",

@@ -7,6 +7,7 @@ import sqlite3
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
+from functools import cached_property
 from itertools import count
 from typing import Any, Protocol
 
@@ -102,10 +103,12 @@ class Stores:
             self._server.close()
             self._server = None
 
+    @cached_property
     def server_version(self) -> str:
         with psycopg.connect(self._started().url()) as connection:
-            return str(connection.execute("show server_version").fetchall()[0][0])
+            return str(connection.execute("show server_version").fetchall()[0][0]).split()[0]
 
+    @cached_property
     def redis_version(self) -> str:
         with self._redis() as place:
             return served_by(place)

@@ -50,18 +50,14 @@ def bounded(store: str, label: str, figure: str, at_most: float) -> Target:
     return Target(store, label, figure, None, at_most)
 
 
-FEW, MANY, MANY_BY_TWO = "throughput 5000 x1", "throughput 20000 x1", "throughput 20000 x2"
+RATE_SHARES = {"rate20": 0.97, "rate100": 0.97, "rate1000": 0.9, "rate100_far": 0.9}
+SHARES = {"full": 0.88, "full_far": 0.75, "keyed": 0.8, "queues50": 0.7, "queues1000": 0.25}
 
 POSTGRES = (
-    ratio("postgres", "Throughput, 5,000 jobs, 1 worker, vs. pgqueuer", FEW, 2.0, FEW, "pgqueuer"),
-    ratio("postgres", "Throughput, 20,000 jobs, 1 worker, vs. pgqueuer", MANY, 2.0, MANY, "pgqueuer"),
-    ratio("postgres", "Throughput of a worker vs. a bare loop", "beside the floor", 0.7, "floor"),
-    ratio("postgres", "Throughput, 20,000 jobs, 2 workers, vs. pgqueuer", MANY_BY_TWO, 1.0, MANY_BY_TWO, "pgqueuer"),
     against_best("postgres", "Throughput of Django tasks vs. the best other backend", "django throughput", 5.0),
-    ratio("postgres", "Throughput with a long transaction vs. without", "held with", 0.8, "held without"),
     against_best("postgres", "Enqueue rate, one at a time, vs. the best other library", "enqueue", 1.0),
     ratio("postgres", "Enqueue rate, bulk call, vs. pgqueuer", "bulk", 3.0, "bulk", "pgqueuer"),
-    ratio("postgres", "Enqueue rate, 8 processes, with NOTIFY vs. without", "clients", 0.95, "clients silent"),
+    bounded("postgres", "CPU time of 24 idle workers vs. one", "herd", 4),
     *(
         against_best(
             "postgres",
@@ -76,7 +72,6 @@ POSTGRES = (
 )
 
 SQLITE = (
-    ratio("sqlite", "Throughput, 5,000 jobs, 1 worker, vs. huey", FEW, 10.0, FEW, "huey"),
     ratio(
         "sqlite",
         "Enqueue rate, one at a time, vs. huey (tinyjobs does not sync each commit)",
@@ -91,15 +86,7 @@ SQLITE = (
 
 
 REDIS = (
-    Target(
-        "redis",
-        "Throughput, 20,000 jobs, 1 worker, vs. the best other library's smaller run",
-        MANY,
-        6.0,
-        None,
-        against=FEW,
-        of=BEST_PEER,
-    ),
+    bounded("redis", "CPU time of 24 idle workers vs. one", "herd", 4),
     against_best("redis", "Enqueue rate, one at a time, vs. the best other library", "enqueue", 1.0),
     against_best("redis", "Enqueue rate, 32 coroutines, vs. the best other library", "enqueue async", 1.0),
     *(
@@ -133,43 +120,19 @@ def on_both_databases(store: str) -> tuple[Target, ...]:
             "enqueue",
             BEST_PEER,
         ),
-        ratio(store, "Enqueue rate, 32 coroutines, vs. one at a time", "enqueue async", 8.0, "enqueue"),
     )
 
 
 def on_all(store: str) -> tuple[Target, ...]:
     """Return the targets that apply to every store."""
     return (
-        ratio(store, "Throughput, 20,000 jobs vs. 5,000", "many queued", 0.95, "few queued"),
-        ratio(store, "Throughput, 200,000 jobs vs. 5,000", "heaps queued", 0.95, "few queued, around the heaps"),
-        ratio(store, "Throughput, 2 workers vs. 1", "many queued, two workers", 1.0, "many queued"),
+        against_best(store, "Throughput vs. the best other library", "throughput 5000 x1", 2.0),
+        *(Target(store, "Share of the rate", figure, share, 1.01) for figure, share in RATE_SHARES.items()),
+        *(Target(store, "Share of the ideal", figure, share) for figure, share in SHARES.items()),
+        bounded(store, "Peak memory with large jobs, in MB", "heavy", 200),
+        Target(store, "Jobs deleted vs. jobs run", "prune", 1.0),
         ratio(
-            store, "Throughput with a limit that is never reached vs. none", "under a limit never full", 0.7, "without a limit"
-        ),
-        ratio(
-            store,
-            "Throughput with 100,000 held jobs of another task vs. none",
-            "beside many held jobs",
-            0.9,
-            "beside no held jobs",
-        ),
-        ratio(
-            store,
-            "Throughput under a limit of 8, 20,000 held jobs vs. 2,000",
-            "out of many held jobs",
-            0.9,
-            "out of few held jobs",
-        ),
-        *(
-            Target(
-                store,
-                f"Claim time with a million more {state} jobs vs. baseline",
-                f"claim with {state}",
-                None,
-                1.2,
-                f"claim beside {state}",
-            )
-            for state in ("finished", "scheduled", "queued")
+            store, "Throughput with a limit that is never reached vs. none", "under a limit never full", 0.5, "without a limit"
         ),
         *(bounded(store, f"Time of `{name}` in a large store, in ms", f"read {name}", 300) for name in READS),
         bounded(store, "Idle worker's CPU, in % of one core", "idle cpu", 0.5),

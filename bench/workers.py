@@ -9,9 +9,9 @@ import signal
 import subprocess
 import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 
 import psutil
@@ -23,6 +23,8 @@ from bench.stores import Place
 
 PATIENCE = 60.0
 """Seconds after which a run that makes no headway is given up."""
+
+Workers = list[subprocess.Popen[bytes]]
 
 
 class Broken(Exception):
@@ -37,10 +39,11 @@ class Run:
     place: Place
     folder: Path
     """Where its worker processes keep their tallies."""
+    _tallies: dict[Path, memoryview] = field(default_factory=dict)
 
     def environ(self, **more: str) -> dict[str, str]:
         mine = {"BENCH_URL": self.place.url, "BENCH_TALLY": str(self.folder), "PYTHONPATH": str(ADAPTERS)}
-        return os.environ | mine | {"PYTHONWARNINGS": "ignore"} | more
+        return os.environ | mine | {"PYTHONWARNINGS": "ignore", **self.contender.variables} | more
 
     def python(self) -> str:
         return str(programs(self.contender) / "python")
@@ -61,11 +64,11 @@ class Run:
         return collect(self.start(command, *arguments, **environ), command)
 
     @contextmanager
-    def workers(self, n: int = 1, gate: bool = False) -> Iterator[list[subprocess.Popen[bytes]]]:
+    def workers(self, n: int = 1, gate: bool = False, **variables: str) -> Iterator[Workers]:
         """`n` worker commands, ended on the way out. With the gate, their first bodies wait for `open_gate`."""
         bin_ = str(programs(self.contender))
         command = [part.replace("{bin}", bin_) for part in self.contender.worker]
-        environ = self.environ(BENCH_GATE="1") if gate else self.environ()
+        environ = self.environ(**variables) | ({"BENCH_GATE": "1"} if gate else {})
         log = (self.folder / "worker.log").open("ab")
         processes = [
             subprocess.Popen(command, env=environ, cwd=self.folder, stdout=log, stderr=log, start_new_session=True)
@@ -74,41 +77,54 @@ class Run:
         try:
             yield processes
         finally:
-            for process in processes:
-                end(process)
+            end(processes)
             log.close()
 
     def tallies(self) -> list[memoryview]:
-        return [open_slots(path) for path in sorted(self.folder.glob("*.tally"))]
-
-    def forget_tallies(self) -> None:
+        """Return the counters of every process that has started a job so far."""
         for path in self.folder.glob("*.tally"):
-            path.unlink()
+            if path not in self._tallies:
+                self._tallies[path] = open_slots(path)
+        return list(self._tallies.values())
 
-    def first_start(self, processes: list[subprocess.Popen[bytes]]) -> int:
+    def started(self) -> int:
+        """Return the number of jobs that the task functions have counted."""
+        return sum(slots[STARTED] for slots in self.tallies())
+
+    def wait_until(self, condition: Callable[[], bool], processes: Workers, pause: float = 0.01) -> None:
+        """Wait for a condition. Raises `Broken` if a worker exits or the wait is too long."""
+        for _ in self._patiently(processes, pause):
+            if condition():
+                return
+
+    def wait_for_jobs(self, jobs: int, processes: Workers, pause: float = 0.01) -> int:
+        """Wait until at least `jobs` jobs are counted, and return the count."""
+        self.wait_until(lambda: self.started() >= jobs, processes, pause)
+        return self.started()
+
+    def first_start(self, processes: Workers) -> int:
         """Wait for the first body and return the moment it began, in monotonic nanoseconds."""
         for _ in self._patiently(processes, pause=0.002):
             if firsts := [slots[FIRST] for slots in self.tallies() if slots[FIRST]]:
                 return min(firsts)
         raise AssertionError
 
-    def open_gate(self, processes: list[subprocess.Popen[bytes]]) -> None:
+    def open_gate(self, processes: Workers) -> None:
         """Wait until each worker has its first body in hand, then let them all go."""
         for _ in self._patiently(processes, pause=0.002):
             if sum(slots[ARRIVED] for slots in self.tallies()) == len(processes):
                 (self.folder / "go").touch()
                 return
 
-    def last_finish(self, jobs: int, processes: list[subprocess.Popen[bytes]]) -> int:
+    def last_finish(self, jobs: int, processes: Workers) -> int:
         """Wait until the store has no unfinished job and return that moment.
 
         The store is left in peace until all but a few bodies have started, or none has for a while.
         """
-        tallies = self.tallies()
         nearly = jobs - max(16, jobs // 100)
         before, since = -1, time.monotonic()
-        for _ in self._patiently(processes, pause=0.001):
-            started = sum(slots[STARTED] for slots in tallies)
+        for _ in self._patiently(processes, pause=0.002):
+            started = self.started()
             if started >= nearly:
                 break
             if started != before:
@@ -122,7 +138,7 @@ class Run:
             asked = time.monotonic_ns()
             unfinished = self.place.ask(self.contender.unfinished)
             now = time.monotonic_ns()
-            started = sum(slots[STARTED] for slots in tallies)
+            started = self.started()
             if not unfinished and started >= nearly:
                 return now
             # A question that takes long, for the dead rows it walks over, is asked less often.
@@ -134,7 +150,7 @@ class Run:
         lines = log.read_text(errors="replace").strip().splitlines()[-15:] if log.exists() else []
         return "".join(f"\n    {line}" for line in lines)
 
-    def _patiently(self, processes: list[subprocess.Popen[bytes]], pause: float) -> Iterator[None]:
+    def _patiently(self, processes: Workers, pause: float) -> Iterator[None]:
         """Yield again and again; raises `Broken` when a worker has ended or patience has."""
         deadline = time.monotonic() + PATIENCE
         while time.monotonic() < deadline:
@@ -171,14 +187,18 @@ def collect(process: subprocess.Popen[str], command: str) -> list[dict[str, floa
     return [answer for answer in answers if "ready" not in answer]
 
 
-def end(process: subprocess.Popen[bytes]) -> None:
-    """Ask the process group to end, and insist after a while: the place that it works on goes with it."""
-    for sign in (signal.SIGTERM, signal.SIGKILL):
+def end(processes: Workers) -> None:
+    """Stop the workers' process groups, with SIGKILL after two seconds."""
+    for process in processes:
         with suppress(ProcessLookupError):
-            os.killpg(process.pid, sign)
+            os.killpg(process.pid, signal.SIGTERM)
+    deadline = time.monotonic() + 2
+    for process in processes:
         with suppress(subprocess.TimeoutExpired):
-            process.wait(2)
-            return
+            process.wait(max(0, deadline - time.monotonic()))
+        with suppress(ProcessLookupError, PermissionError):
+            os.killpg(process.pid, signal.SIGKILL)  # also the children of a worker that has exited
+        process.wait()
 
 
 def family(process: subprocess.Popen[bytes]) -> list[psutil.Process]:

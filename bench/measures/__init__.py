@@ -3,18 +3,25 @@
 from __future__ import annotations
 
 from bench.measures import (
+    capacity,
     claims,
     clients,
     cold,
+    delivery,
     django,
     enqueue,
     floor,
     footprint,
+    heavy,
     held,
+    herd,
     idle,
     imports,
     latency,
     limits,
+    pools,
+    prune,
+    queues,
     reads,
     scaling,
     throughput,
@@ -23,14 +30,21 @@ from bench.session import Measure
 
 MEASURES: tuple[Measure, ...] = (
     *throughput.MEASURES,
+    *enqueue.MEASURES,
+    latency.MEASURE,
+    *pools.MEASURES,
+    *delivery.MEASURES,
+    queues.MEASURE,
+    herd.MEASURE,
+    heavy.MEASURE,
+    prune.MEASURE,
+    *capacity.MEASURES,
     django.MEASURE,
     *scaling.MEASURES,
     floor.MEASURE,
     held.MEASURE,
     *limits.MEASURES,
-    *enqueue.MEASURES,
     clients.MEASURE,
-    latency.MEASURE,
     cold.MEASURE,
     imports.MEASURE,
     idle.MEASURE,
@@ -40,3 +54,5 @@ MEASURES: tuple[Measure, ...] = (
 )
 
 NAMES = tuple(dict.fromkeys(measure.name for measure in MEASURES))
+DEFAULT = ("throughput", "enqueue", "latency", "celery", "rate", "concurrency", "queues", "herd", "heavy", "prune", "capacity")
+"""What `make bench` measures, in about ten minutes."""

@@ -18,13 +18,13 @@ def singly(session: Session, contender: Contender) -> None:
 def one_by_one(session: Session, contender: Contender) -> None:
     with session.run(contender) as run:
         # Where no disk is waited for, so few would be measured for a fifth of a second.
-        jobs = session.size(2_000, 500) * (5 if contender.store == "redis" else 1)
+        jobs = session.size(1_000, 500) * (3 if contender.store == "redis" else 1)
         session.note(contender, "enqueue", rate(run.answers("enqueue", jobs)))
 
 
 def many_callers(session: Session, contender: Contender) -> None:
     # Rota's callers share commits; with so few jobs as the others get it would be measured for a tenth of a second.
-    jobs = session.size(16_000, 6_400) if is_rota(contender) else session.size(1_600, 640)
+    jobs = session.size(9_600, 6_400) if is_rota(contender) else session.size(1_600, 640)
     with session.run(contender) as run:
         session.note(contender, "enqueue async", rate(run.answers("enqueue_async", jobs, CALLERS)))
 
@@ -36,6 +36,6 @@ def bulk(session: Session, contender: Contender) -> None:
 
 
 MEASURES = (
-    Measure("enqueue", singly, quick=True),
+    Measure("enqueue", singly, rounds=2),
     Measure("bulk", bulk, lambda contender: contender.bulk),
 )

@@ -6,7 +6,6 @@ from bench.contenders import Contender
 from bench.session import Measure, Session
 
 SAMPLES = 70
-"""In each round; all rounds' samples are taken together."""
 
 
 def act(session: Session, contender: Contender) -> None:
@@ -19,4 +18,4 @@ def act(session: Session, contender: Contender) -> None:
         session.note(contender, figure, *(wait[key] / 1e6 for wait in waits))
 
 
-MEASURE = Measure("latency", act, quick=True)
+MEASURE = Measure("latency", act, rounds=1)

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
-
 from bench.contenders import Contender
 from bench.session import Measure, Session, is_rota
 from bench.workers import Run
@@ -34,7 +32,7 @@ def figure(jobs: int, workers: int) -> str:
     return f"throughput {jobs} x{workers}"
 
 
-def _measure(jobs: int, workers: int, only_fast: bool = False) -> Measure:
+def _measure(name: str, jobs: int, workers: int, only_fast: bool = False) -> Measure:
     def act(session: Session, contender: Contender) -> None:
         if session.quick and contender.slow and workers > 1:
             return
@@ -42,7 +40,7 @@ def _measure(jobs: int, workers: int, only_fast: bool = False) -> Measure:
         with session.run(contender) as run:
             session.note(contender, figure(jobs, workers), drain(run, FEWER if fewer else jobs, workers))
 
-    return Measure("throughput", act, lambda contender: not (only_fast and contender.slow))
+    return Measure(name, act, lambda contender: not (only_fast and contender.slow))
 
 
 def _coroutines(session: Session, contender: Contender) -> None:
@@ -51,10 +49,9 @@ def _coroutines(session: Session, contender: Contender) -> None:
 
 
 MEASURES = (
-    replace(_measure(FEW, 1), who=lambda contender: contender.store != "sqlite"),
-    replace(_measure(FEW, 1), who=lambda contender: contender.store == "sqlite", quick=True),  # where no peer takes long
-    _measure(FEW, 2),
-    _measure(MANY, 1, only_fast=True),
-    _measure(MANY, 2, only_fast=True),
-    Measure("throughput", _coroutines, is_rota),
+    _measure("throughput", FEW, 1),
+    _measure("backlog", FEW, 2),
+    _measure("backlog", MANY, 1, only_fast=True),
+    _measure("backlog", MANY, 2, only_fast=True),
+    Measure("backlog", _coroutines, is_rota),
 )

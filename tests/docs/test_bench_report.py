@@ -1,38 +1,86 @@
-"""The benchmarks page and the README's table show the figures that were measured."""
+"""The benchmarks page and the README's table show the figures that were measured, and a run loses none of the others."""
 
 from __future__ import annotations
 
-from bench import report
-from bench.figures import Results
-from bench.measures import NAMES
+from pathlib import Path
+
+import pytest
+
+from bench import estimates, pages, report
+from bench.figures import Results, Samples
+from bench.measures import DEFAULT, NAMES
 from bench.sections import SECTIONS
 
-FACTS = {"when": "2030-01-01 00:00 UTC", "machine": "2 cores"}
-RESULTS = Results(
-    {
-        ("sqlite", "throughput 5000 x1", "rota"): [9_000, 8_000, 7_000],
-        ("sqlite", "throughput 5000 x1", "huey"): [1_000, 1_000, 1_000],
-        ("sqlite", "throughput 5000 x1", "tinyjobs"): [500],
-        ("sqlite", "latency call", "rota"): [2.0],
-        ("sqlite", "latency call", "huey"): [50.0],
-        ("sqlite", "latency call", "tinyjobs"): [20.0],
-        ("sqlite", "a new measure", "rota"): [42],
-    }
-)
+THROUGHPUT = {
+    ("sqlite", "throughput 5000 x1", "rota"): [9_000, 8_000, 7_000],
+    ("sqlite", "throughput 5000 x1", "huey"): [5_000, 5_000, 5_000],
+    ("sqlite", "throughput 5000 x1", "tinyjobs"): [500],
+    ("sqlite", "a new figure", "rota"): [42],
+}
+LATENCY = {("sqlite", "latency call", name): [ms] for name, ms in (("rota", 2.0), ("huey", 50.0), ("tinyjobs", 20.0))}
 
 
-def test_the_readme_table_picks_the_best_peer_of_each_column() -> None:
-    assert "| Best other library | 1,000 (huey) | – | 20.00 ms (tinyjobs) |" in report.headline(RESULTS, FACTS)  # noqa: RUF001
+@pytest.fixture
+def root(tmp_path: Path) -> Path:
+    (tmp_path / "bench").mkdir()
+    (tmp_path / "bench" / "RESULTS.md").write_text("")
+    (tmp_path / "README.md").write_text(f"before\n{pages.START}\n{pages.END}\nafter\n")
+    return tmp_path
 
 
-def test_a_partial_run_shows_only_what_was_measured() -> None:
-    page = report.write_up(RESULTS, FACTS, [])
-    assert "| Store | Library | 5,000 jobs, 1 worker |\n" in page
-    assert "| SQLite | **Rota** | 8,000 |\n" in page
-    assert "| a new measure | 42 |" in page
-    assert "**missed**" in page
+def save(root: Path, name: str, samples: Samples, when: str = "2030-01-01", *troubles: str) -> str:
+    """Save a section, and return the benchmarks page."""
+    (section,) = (section for section in SECTIONS if name in section.names)
+    results, facts = Results(samples), {"when": when, "machine": "2 cores", "versions": "rota 1.0"}
+    pages.save(section, report.render_section(section, results, facts, list(troubles)), results, facts, root)
+    return (root / "bench" / "RESULTS.md").read_text("utf-8").replace(report.TIMES, "x")
+
+
+def test_a_section_shows_its_figures_ratios_targets_and_failures(root: Path) -> None:
+    page = save(root, "throughput", THROUGHPUT, "2030-01-01", "celery on redis, throughput: its worker exited\ntraceback")
+    assert "| SQLite | **Rota** | 8,000 |\n| SQLite | huey | 5,000 (1.60x) |\n" in page
+    assert "| Throughput vs. the best other library | ≥ 2x | 1.6x, **missed** |" in page
+    assert "| a new figure | 42 |" in page
+    assert "- Not measured: celery on redis, throughput: its worker exited\n\n" in page
     assert "## Enqueue rate" not in page
 
 
+def test_a_rate_misses_its_target_on_either_side(root: Path) -> None:
+    shares = {(store, "rate100", "rota"): [share] for store, share in (("postgres", 0.9), ("redis", 0.99), ("sqlite", 1.1))}
+    assert "| 0.900, **missed** | 0.990 | 1.100, **missed** | 0.97 to 1.01 |" in save(root, "rate", shares)
+
+
+def test_a_partial_run_replaces_only_its_own_section_and_column(root: Path) -> None:
+    save(root, "latency", LATENCY, "2030-01-01")
+    save(root, "throughput", {key: [1] for key in THROUGHPUT}, "2030-01-02")
+    page = save(root, "throughput", THROUGHPUT, "2030-01-03")
+    assert page.index("## Throughput") < page.index("2030-01-03") < page.index("## Latency") < page.index("2030-01-01")
+    assert "2030-01-02" not in page
+    readme = (root / "README.md").read_text("utf-8")
+    assert "| **Rota on SQLite** | 8,000 | 2.00 ms |\n| Best other on SQLite | 5,000 (huey) | 20.00 ms (tinyjobs) |" in readme
+    assert readme.startswith("before\n")
+    assert readme.endswith("\nafter\n")
+
+
+def test_capacity_follows_from_the_costs() -> None:
+    costs = {"cpu single": 490, "cpu batched": 40, "cpu deleted": 10, "cpu idle": 200, "log single": 900, "log deleted": 100}
+    figures = {f"server {key}": cost for key, cost in costs.items()} | {"connections idle": 3, "connections busy": 4}
+    samples = {("postgres", key, "rota"): [cost] for key, cost in figures.items()}
+    assert estimates.capacity(Results(samples), "postgres") == {}
+    samples["postgres", "server bytes", "rota"] = [250]
+    assert list(estimates.capacity(Results(samples), "postgres").values()) == [
+        "1,000",
+        "10,000",
+        "500",
+        "25",
+        "2.2 GB",
+        "8.6 GB",
+    ]
+
+
 def test_the_commands_of_the_sections_cover_every_measure_once() -> None:
-    assert sorted(name for section in SECTIONS for name in section.measures.split(",")) == sorted(NAMES)
+    assert sorted(name for section in SECTIONS for name in section.names) == sorted(NAMES)
+
+
+def test_the_default_run_measures_whole_sections() -> None:
+    assert {name for section in SECTIONS if set(section.names) & set(DEFAULT) for name in section.names} == set(DEFAULT)

@@ -1,0 +1,55 @@
+"""Celery on Redis: no results, and late acknowledgement, so that a job survives its worker as it does in Rota."""
+
+from __future__ import annotations
+
+import os
+
+import script
+import tally
+from celery import Celery
+
+app = Celery("bench", broker=script.url())
+app.conf.update(task_ignore_result=True, task_acks_late=True)
+
+
+@app.task
+def noop() -> None:
+    tally.body()
+
+
+@app.task
+def sleep_100_ms() -> None:
+    tally.nap(0.1)  # the gevent pool patches the sleep
+
+
+@app.task
+def stamped(sent: int) -> None:
+    tally.stamped(sent)
+
+
+def setup() -> None:
+    """Celery needs no tables."""
+
+
+def enqueue(n: int) -> None:
+    script.one_by_one(noop.delay, n)
+
+
+def fill(jobs: int) -> None:
+    task = sleep_100_ms if os.environ.get("BENCH_CASE", "").startswith("io") else noop
+    with app.producer_or_acquire() as producer:
+        for _ in range(jobs):
+            task.apply_async(producer=producer)
+
+
+def bulk(n: int) -> None:
+    """Celery has no bulk call, so this only fills the queue."""
+    script.all_at_once(fill, n)
+
+
+def ping(n: int) -> None:
+    script.ping(stamped.delay, n)
+
+
+def wake() -> None:
+    stamped.delay(1)

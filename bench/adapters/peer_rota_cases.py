@@ -1,0 +1,92 @@
+"""Rota with one task, which `BENCH_CASE` selects. A limit on any task affects all claims of its app, so cases share none."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import time
+from collections.abc import Callable
+from functools import partial
+from typing import Any
+
+import script
+import tally
+
+from rota import Limit, Rota
+
+JOBS_PER_KEY = 10
+
+
+def empty(argument: int | str) -> None:
+    tally.body()
+
+
+def sleep_20_ms(number: int) -> None:
+    tally.nap(0.02)
+
+
+def sleep_100_ms(number: int) -> None:
+    tally.nap(0.1)
+
+
+async def await_50_ms(number: int) -> None:
+    await asyncio.sleep(0.05)
+    tally.body()
+
+
+async def await_100_ms(number: int) -> None:
+    await asyncio.sleep(0.1)
+    tally.body()
+
+
+CASES: dict[str, tuple[Callable[..., Any], dict[str, Any]]] = {
+    "empty": (empty, {}),
+    "isolated": (empty, {"isolated": True}),
+    **{f"rate {rate}": (empty, {"rate": f"{rate}/s"}) for rate in (20, 100, 1000)},
+    "full": (sleep_20_ms, {"concurrency": 8}),
+    "keyed": (await_50_ms, {"concurrency": Limit(1, key=lambda number: number // JOBS_PER_KEY)}),
+    "io threads": (sleep_100_ms, {}),
+    "io coroutines": (await_100_ms, {}),
+}
+"""The task function and its options, by case."""
+
+app = Rota(script.url(), keep_succeeded=float(os.environ.get("BENCH_KEEP", "86400")))
+function, options = CASES[os.environ["BENCH_CASE"]]
+task = app.task(**options)(function)
+
+
+def setup() -> None:
+    app.store.open()
+
+
+def fill(jobs: int) -> None:
+    task.enqueue_many((number,) for number in range(jobs))
+
+
+def fill_queues(jobs: int, queues: int) -> None:
+    for queue in range(queues):
+        task.using(queue=f"queue-{queue}").enqueue_many((number,) for number in range(jobs // queues))
+
+
+def fill_large(jobs: int, size: int) -> None:
+    """Enqueue jobs whose argument has `size` bytes."""
+    send = partial(task.enqueue, "x" * size)
+    for _ in range(jobs):
+        send()
+
+
+def trickle(jobs: int, per_second: int) -> None:
+    """Enqueue jobs one at a time, evenly spaced."""
+    start = time.monotonic()
+    for number in range(jobs):
+        time.sleep(max(0, start + number / per_second - time.monotonic()))
+        task.enqueue(number)
+
+
+def await_workers(workers: int) -> None:
+    while len(app.workers()) < workers:
+        time.sleep(0.2)
+
+
+def purge() -> None:
+    app.purge(succeeded=0)

@@ -1,0 +1,38 @@
+"""Shared steps of the measures that run one task of `adapters/peer_rota_cases.py`."""
+
+from __future__ import annotations
+
+import time
+from dataclasses import replace
+
+from bench.contenders import Contender
+from bench.workers import Broken, Run, Workers
+
+
+def case(rota: Contender, name: str, *flags: str) -> Contender:
+    """Return Rota with the task of the named case, and with more flags for its worker."""
+    worker = tuple(part.replace("peer_rota:", "peer_rota_cases:") for part in rota.worker)
+    return replace(rota, adapter="peer_rota_cases", worker=(*worker, *flags), variables={"BENCH_CASE": name})
+
+
+def steady_rate(run: Run, workers: Workers, jobs: int, seconds: float) -> float:
+    """Return the jobs per second in the middle of a backlog: after its first tenth, for `seconds` or until its last tenth."""
+    run.wait_for_jobs(1, workers)
+    start, before = _next_job(run, workers, jobs, jobs // 10, seconds / 2)
+    end, after = _next_job(run, workers, jobs, jobs * 9 // 10, seconds)
+    if after - before < jobs // 100:
+        raise Broken(f"only {after - before} of {jobs} jobs ran in {end - start:.1f} s{run.last_words()}")
+    return (after - before) / (end - start)
+
+
+def _next_job(run: Run, workers: Workers, jobs: int, count: int, seconds: float) -> tuple[float, int]:
+    """Wait until `count` jobs have run or `seconds` have passed. Return the time and the count at the job after that.
+
+    Both ends of a measurement thus coincide with a job, which matters at 20 jobs a second.
+    """
+    deadline = time.monotonic() + seconds
+    while (seen := run.started()) < count and time.monotonic() < deadline:
+        time.sleep(0.01)
+    if seen < jobs:
+        seen = run.wait_for_jobs(seen + 1, workers, pause=0.0005)
+    return time.monotonic(), seen

@@ -1,0 +1,90 @@
+"""Saves a measured section in the benchmarks page, the README or the capacity page, and keeps all other sections."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+
+from bench import report
+from bench.contenders import CONTENDERS, ROOT
+from bench.figures import Results
+from bench.report import NOT_MEASURED, TITLES, table
+from bench.sections import HEADLINE, SECTIONS, Section
+
+START, END = "<!-- bench:start -->", "<!-- bench:end -->"
+
+INTRODUCTION = """\
+# Benchmarks
+
+These benchmarks compare Rota with other Python task queues, and with what its limits ideally allow.
+Task functions are empty unless stated, so the figures show the queue's own overhead, which matters less the longer tasks run.
+They depend on the hardware, so compare the ratios. The figure in parentheses is Rota's divided by that library's.
+
+```console
+$ make bench        # from Throughput to Pruning, and the capacity page: about ten minutes
+$ make bench-all    # every section: about 45 minutes
+```
+
+The command in a section measures and updates that section alone.
+Where a measure has several rounds, the libraries take turns and the figure is the median.
+A ratio is then the median of the ratios within each round, so it can differ from the quotient of two figures."""
+
+SERVERS = [
+    ["PostgreSQL", "fsync, synchronous_commit and JIT on, 512 MB of shared buffers, over a Unix socket"],
+    ["Redis", "Valkey with appendonly yes, appendfsync everysec and no snapshots, over TCP"],
+]
+
+
+def save(section: Section, text: str, results: Results, facts: dict[str, str], root: Path = ROOT) -> None:
+    """Replace a section with `text`, and the README's columns that come from it."""
+    if section.page:
+        _replace_block(root / section.page, text)
+        return
+    page = root / "bench" / "RESULTS.md"
+    kept = {part.splitlines()[0]: part.strip() for part in re.split(r"(?m)^(?=## )", page.read_text("utf-8")) if part}
+    kept[f"## {section.title}"] = text
+    parts = [kept[heading] for each in SECTIONS if (heading := f"## {each.title}") in kept]
+    page.write_text("\n\n".join([INTRODUCTION, *parts, _settings()]) + "\n", "utf-8")
+    if set(HEADLINE.values()) & set(section.compared):
+        readme = root / "README.md"
+        _replace_block(readme, _headline(_split(readme)[1], section, results, facts))
+
+
+def _settings() -> str:
+    libraries = [[f"{c.name} on {TITLES[c.store]}{', for Django' if c.django else ''}", c.settings] for c in CONTENDERS]
+    return "## Settings\n\n" + table(["Server or library", "Settings, unless a section states others"], SERVERS + libraries)
+
+
+def _headline(previous: str, section: Section, results: Results, facts: dict[str, str]) -> str:
+    """Return the README's table, with the section's column new and the other columns as in `previous`."""
+    lines = [[cell.strip() for cell in line.split("|")[1:-1]] for line in previous.splitlines() if line.startswith("|")]
+    old = {line[0]: dict(zip(lines[0], line, strict=True)) for line in lines[2:]}
+    rows = []
+    for store in sorted(TITLES):
+        names = {f"**Rota on {TITLES[store]}**": "rota", "Celery on Redis": "celery", f"Best other on {TITLES[store]}": None}
+        for label, name in names.items():
+            if name == "celery" and store != "redis":
+                continue
+            row = [label]
+            for heading, figure in HEADLINE.items():
+                if figure not in section.compared:
+                    row.append(old.get(label, {}).get(heading, NOT_MEASURED))
+                elif name:
+                    row.append(report.cell(results, store, figure, name))
+                else:
+                    row.append(report.best_peer_cell(results, store, figure))
+            rows.append(row)
+    measured = report.measured_table(["Library", *HEADLINE], rows, labels=1)
+    return f"{measured}\n\nOne worker process and empty tasks, on {facts['machine']}."
+
+
+def _split(page: Path) -> tuple[str, str, str]:
+    """Return a page's text before, between and after its markers."""
+    before, rest = page.read_text("utf-8").split(START)
+    block, after = rest.split(END)
+    return before, block, after
+
+
+def _replace_block(page: Path, text: str) -> None:
+    before, _, after = _split(page)
+    page.write_text(f"{before}{START}\n{text}\n{END}{after}", "utf-8")
