@@ -37,7 +37,7 @@ from rota.errors import (
     StoreUnavailable,
     WaitTimeout,
 )
-from rota.model import State, Transition
+from rota.model import State, Transition, Waiting
 from rota.model.control import Abandon, Retry, Snooze
 from rota.rules.cron import Cron
 from rota.rules.limits import Limit
@@ -45,8 +45,11 @@ from rota.tasks.current_job import CurrentJob, current_job
 from rota.tasks.events import Event, EventKind
 from rota.tasks.hooks import EnqueueCall, FailedAttempt
 from rota.tasks.job import Job
+from rota.tasks.named_task import NamedTask
+from rota.tasks.outputs import outputs
+from rota.tasks.parents import Parent
 from rota.tasks.resources import Resource
-from rota.tasks.task import BoundTask, NamedTask, Task
+from rota.tasks.task import BoundTask, Task
 
 __all__ = [
     "Abandon",
@@ -70,6 +73,7 @@ __all__ = [
     "MoveRefused",
     "NamedTask",
     "NotSupported",
+    "Parent",
     "PayloadTooLarge",
     "Resource",
     "ResourceError",
@@ -87,8 +91,10 @@ __all__ = [
     "Task",
     "Transition",
     "WaitTimeout",
+    "Waiting",
     "__version__",
     "current_job",
+    "outputs",
     "register_type",
 ]
 

@@ -50,7 +50,7 @@ MOVED_MODULES: dict[str, tuple[str, ...]] = {
     "rota.signals": ("rota.model.control",),
     "rota.stores.database": ("rota.stores.base.dialect", "rota.stores.sql.database"),
     "rota.stores.foreign": ("rota.stores.base.dialect",),
-    "rota.task": ("rota.tasks.task",),
+    "rota.task": ("rota.tasks.task", "rota.tasks.named_task"),
     "rota.within": ("rota.stores.transactions",),
     "rota.worker.signs": ("rota.worker.liveness",),
 }

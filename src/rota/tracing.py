@@ -20,7 +20,7 @@ from rota.codec import failure_of
 from rota.errors import ConfigError, DriverMissing
 from rota.execution.attempt import TIMED_OUT, Attempt, classify_error, timed_out
 from rota.model import Failure
-from rota.model.control import Snooze
+from rota.model.control import Snooze, Suspend
 from rota.rules.options import check_flag
 from rota.rules.outcomes import Raised
 from rota.tasks.current_job import CurrentJob, attempt_of
@@ -138,7 +138,7 @@ class _Tracing:
                     yield
                 except BaseException as error:
                     end = classify_error(attempt, error)
-                    if isinstance(end, Raised) and not isinstance(end.error, Snooze):
+                    if isinstance(end, Raised) and not isinstance(end.error, Snooze | Suspend):
                         self._record(span, "process", end.failure)
                     raise
                 if attempt.stop == TIMED_OUT and attempt.ended is not None:  # the worker has stopped waiting for it

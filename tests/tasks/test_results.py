@@ -171,9 +171,9 @@ def test_wait_gives_up_at_its_timeout(app: Rota) -> None:
 
 def test_the_timeout_of_wait_is_a_span(app: Rota) -> None:
     job = app.send("t")
-    for timeout in (-1, float("nan"), "1"):
+    for timeout in (-1, float("nan"), "soon"):
         with pytest.raises(ConfigError, match=r"^timeout="):
-            job.wait(timeout)  # type: ignore[arg-type]
+            job.wait(timeout)
 
 
 def test_waiting_for_a_finished_job_answers_at_once(app: Rota) -> None:

@@ -11,6 +11,8 @@ from rota._utils.clock import Micros, to_timestamp
 from rota.app.admin import AdminMethods
 from rota.app.history import HistoryMethods
 from rota.app.resources import ResourceMethods
+from rota.app.together import Together
+from rota.app.workflows import WorkflowMethods
 from rota.errors import ConfigError
 from rota.execution import inline
 from rota.execution.inline import InlineConfig
@@ -23,7 +25,7 @@ if TYPE_CHECKING:  # imported on first use, to keep a worker process small
     from rota.worker.embedded.worker import EmbeddedWorker, EmbeddedWorkerOptions
 
 
-class Rota(AdminMethods, HistoryMethods, ResourceMethods):
+class Rota(AdminMethods, HistoryMethods, ResourceMethods, WorkflowMethods):
     """A Rota application: declares tasks, enqueues jobs and manages them in one store.
 
     `url` selects the store: `sqlite:///jobs.db` (three slashes: relative to the current directory), `sqlite:////var/jobs.db`,
@@ -62,7 +64,8 @@ class Rota(AdminMethods, HistoryMethods, ResourceMethods):
         the app's `clock` or the store's, and only jobs whose lease has expired by that clock are rescued. Due periodic jobs are
         enqueued first, by the same clock as leases.
         """
-        return inline.run_one(self._inline_config(queues, now))
+        with Together.none():
+            return inline.run_one(self._inline_config(queues, now))
 
     async def arun_one(self, queues: Sequence[str] | None = None, now: datetime | None = None) -> Event | None:
         """Async variant of `run_one`. An async task runs on the caller's event loop, and a synchronous one in a thread."""
@@ -74,7 +77,8 @@ class Rota(AdminMethods, HistoryMethods, ResourceMethods):
         Jobs that become due meanwhile run too, including those that other jobs enqueue. `now` works as in `run_one`. The call
         never waits for a limit: under a rate limit one job starts, and the others stay held until the clock advances.
         """
-        return inline.drain(self._inline_config(queues, now))
+        with Together.none():
+            return inline.drain(self._inline_config(queues, now))
 
     async def adrain(self, queues: Sequence[str] | None = None, now: datetime | None = None) -> list[Event]:
         """Async variant of `drain`. Async tasks run on the caller's event loop, and synchronous ones in a thread."""

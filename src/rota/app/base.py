@@ -36,11 +36,12 @@ from rota.tasks.decorators import is_coroutine_function
 from rota.tasks.hooks import AroundHook, EnqueueHook, FailureHook, Hooks, StartHook, SuccessHook, When
 from rota.tasks.job import Job
 from rota.tasks.limits import LimitRegistry, declared_limits
+from rota.tasks.named_task import NamedTask
 from rota.tasks.names import is_second_import, name_conflict, name_of
 from rota.tasks.propagation import ContextPropagator
 from rota.tasks.runtime import Runtime
 from rota.tasks.schedules import ScheduleRegistry
-from rota.tasks.task import NamedTask, Task, TaskDecorator, check_function, declarations
+from rota.tasks.task import Task, TaskDecorator, check_function, declarations
 
 P = ParamSpec("P")
 R = TypeVar("R")

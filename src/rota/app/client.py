@@ -15,16 +15,18 @@ from rota.admin.explain import explanation
 from rota.admin.jobs import change, edit
 from rota.app.batcher import AsyncBatcher
 from rota.app.defaults import TaskDefaults
-from rota.errors import ArgumentsError, ConfigError, NotSupported, ResultError
+from rota.app.together import Together, parents_together
+from rota.errors import ArgumentsError, ConfigError, JobNotFound, NotSupported, ResultError
 from rota.execution.eager import run_eagerly
-from rota.model import AttemptRow, Changed, Completion, Edit, Inserted, JobRow, NewJob, Transition
+from rota.execution.eager_workflows import EagerWorkflows
+from rota.model import AttemptRow, Changed, Completion, Edit, Inserted, JobRow, Link, NewJob, State, Transition, Waiting
 from rota.rules.cron import Cron
 from rota.rules.explain import Explanation
 from rota.rules.options import Options
-from rota.stores.base import Store
+from rota.stores.base import Feature, Store, WorkflowStore, supports
 from rota.stores.base.contention import contended
-from rota.stores.base.options import check_options
-from rota.stores.shared.batches import has_options, peek
+from rota.stores.base.options import check_options, checked_jobs, workflow_store
+from rota.stores.shared.batches import has_options
 from rota.stores.sql.transactional import finish_steps
 from rota.stores.transactions import arun_steps, async_adapter, run_steps, sync_adapter
 from rota.stores.transactions.enqueue import ainsert, insert
@@ -34,6 +36,7 @@ from rota.tasks.app_protocol import App
 from rota.tasks.enqueue_hooks import HookedEnqueue
 from rota.tasks.enqueuer import Batch
 from rota.tasks.job import Job, not_found
+from rota.tasks.parents import Parent
 from rota.tasks.runtime import run_lending_loop
 from rota.tasks.schedules import ScheduleRegistry
 
@@ -51,6 +54,7 @@ class Client:
         self.max_payload = app.max_payload
         self.hooks = app.hooks
         self.batcher = AsyncBatcher(self._insert_batch, partial(self._insert_batch, again=True))
+        self.eager_workflows = EagerWorkflows(lambda job: self._enqueue_eagerly([job]))
         self._inserting = threading.local()
         self._defaults = TaskDefaults(app, self.in_thread)
 
@@ -74,15 +78,20 @@ class Client:
         self, jobs: Iterable[NewJob], connection: object = None, batch: Batch | None = None
     ) -> list[Job[Any]]:
         """Enqueue many jobs. `jobs` is iterated in another thread, or on this loop if there is an async connection."""
-        keyed = batch is not None and batch[1].key is not None
+        keyed = batch is not None and (batch[1].key is not None or batch[1].sequence is not None)
         if not self.hooks.has_enqueue or batch is None:
             return await self._aenqueue_many(jobs, connection, keyed)
         with HookedEnqueue(self.hooks, self.max_payload, *batch, many=True) as hooked:
             return _reported(hooked, await self._aenqueue_many(hooked.stamp_all(jobs), connection, keyed))
 
     def _enqueue(self, jobs: Iterable[NewJob], connection: object) -> list[Job[Any]]:
-        if connection is None and (scope := ConnectionScope.of(self)) is not None:
-            connection = scope.connection
+        connection = self._connection_or_scope(connection)
+        if (together := Together.of(self)) is not None:
+            return together.add(jobs, connection)
+        return self.insert_now(jobs, connection)
+
+    def insert_now(self, jobs: Iterable[NewJob], connection: object) -> list[Job[Any]]:
+        """Insert jobs, regardless of any open scope."""
         if self.app.eager:
             if connection is not None:
                 sync_adapter(connection, "enqueue")
@@ -100,23 +109,28 @@ class Client:
         raise error
 
     async def _aenqueue(self, job: NewJob, connection: object) -> Job[Any]:
-        if connection is None and (scope := ConnectionScope.of(self)) is not None:
-            connection = scope.connection
-        if connection is not None:
-            return (await self._aenqueue_on_connection([job], connection))[0]
-        if self.app.eager:
-            return (await run_lending_loop(partial(self._enqueue_eagerly, [job])))[0]
+        connection = self._connection_or_scope(connection)
+        if (together := Together.of(self)) is not None:
+            return together.add([job], connection)[0]
+        if connection is not None or self.app.eager or job.after or job.sequence is not None:
+            # Not batched with other calls: an unknown parent would fail them too, and a locked sequence would delay them.
+            return (await self.ainsert_now([job], connection))[0]
         inserted = await self.batcher.insert(job)
         return Job(self, inserted.id, None, inserted.existed)
 
     async def _aenqueue_many(self, jobs: Iterable[NewJob], connection: object, keyed: bool) -> list[Job[Any]]:
-        if connection is None and (scope := ConnectionScope.of(self)) is not None:
-            connection = scope.connection
+        connection = self._connection_or_scope(connection)
+        if (together := Together.of(self)) is not None:
+            return await self.in_thread(lambda: together.add(jobs, connection))
+        return await self.ainsert_now(jobs, connection, keyed)
+
+    async def ainsert_now(self, jobs: Iterable[NewJob], connection: object, may_wait: bool = True) -> list[Job[Any]]:
+        """Async version of `insert_now`. `may_wait` says whether another transaction can block the insert."""
         if connection is not None:
             return await self._aenqueue_on_connection(jobs, connection)
         if self.app.eager:
             return await run_lending_loop(lambda: self._enqueue_eagerly(jobs))
-        return await self.batcher.run(lambda: self._enqueue(jobs, None), may_wait=keyed)
+        return await self.batcher.run(lambda: self.insert_now(jobs, None), may_wait=may_wait)
 
     def schedule(self, when: str | Cron, job: NewJob) -> None:
         schedules = self.app.timetable or ScheduleRegistry(self.hooks, self.max_payload)
@@ -161,6 +175,8 @@ class Client:
 
     def rows(self, ids: Sequence[str]) -> list[JobRow]:
         known = [id for id in ids if is_id(id)]
+        if (together := Together.of(self)) is not None and (collected := next(filter(together.collected, known), None)):
+            raise JobNotFound(f"job {collected} is not stored until its app.together() block ends: read it after the block")
         return self.app.store.get(known) if known else []
 
     def attempts_of(self, id: str) -> list[AttemptRow]:
@@ -182,6 +198,32 @@ class Client:
         except (ArgumentsError, msgspec.MsgspecError, ValueError, RecursionError) as error:
             raise ResultError(f"the result of {task} cannot be read: {error}") from error
 
+    def keeps_result(self, task: str) -> bool | None:
+        """Return whether the task keeps its results, or `None` if it is not declared here."""
+        return None if (known := self.app.tasks.get(task)) is None else known.keep_result
+
+    def workflow_store(self) -> WorkflowStore:
+        """Return where links and steps are kept. Raises `NotSupported` if the store lacks them."""
+        return self.eager_workflows if self.app.eager else workflow_store(self.app.store)
+
+    def waiting(self, id: str) -> Waiting | None:
+        if not is_id(id) or not supports(self.app.store, Feature.WORKFLOWS):
+            return None
+        return self.workflow_store().waiting([id]).get(id)
+
+    def parent(self, link: Link) -> Parent:
+        return Parent(link, self._parent_result)
+
+    def _parent_result(self, link: Link) -> Any:
+        """Return a parent's result from the link's copy, or else from the job."""
+        id = link.parent or ""
+        rows = self.eager_workflows.rows(id) if self.app.eager else self.rows([id])
+        if link.result is not None:
+            return self.read_result(rows[0].task if rows else "", link.result)
+        if not rows:
+            raise not_found(id)
+        return Job(self, id, rows[0]).result()
+
     def explain(self, id: str) -> Explanation:
         rows = self.rows([id])
         if not rows:
@@ -195,10 +237,9 @@ class Client:
         if connection is not None:
             return insert(connection, jobs, self.app.holding.open_for_transaction, self.app.now)
         store = self.app.store
-        first, jobs = peek(jobs)  # the jobs of one call share their options
-        if first is not None and has_options(first):
-            check_options(store, first)
-        return store.insert(jobs, self.app.now())
+        if State.SUCCEEDED not in self.app.settings.kept:
+            jobs = parents_together(jobs)
+        return store.insert(checked_jobs(store, jobs), self.app.now())
 
     def _insert_batch(self, jobs: Sequence[NewJob], *, again: bool = False) -> list[Inserted]:
         store = self.app.store
@@ -227,8 +268,10 @@ class Client:
         )
 
     def _enqueue_eagerly(self, jobs: Iterable[NewJob]) -> list[Job[Any]]:
-        with ConnectionScope.none():  # as in a worker, jobs run outside the caller's transaction scope
-            return [self._run_eagerly(new) for new in list(jobs)]  # list() validates every call before any job runs
+        jobs = list(jobs)  # validates every call before any job runs
+        self.eager_workflows.check_parents(jobs)
+        with ConnectionScope.none(), Together.none():  # as in a worker, jobs run outside the caller's scopes
+            return [self._run_eagerly(new) for new in jobs]
 
     def _run_eagerly(self, new: NewJob) -> Job[Any]:
         task = self.app.tasks.get(new.task)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from inspect import Parameter
 from typing import Any
 
@@ -15,8 +15,19 @@ from msgspec.structs import asdict, astuple
 from rota.codec.converters.base import Converter, Native, to_raw
 from rota.codec.json_values import check_size, encode_json, encoding_error, user_cause
 from rota.codec.mismatch import describe_mismatch
+from rota.codec.pending import Pending, slots_of, split_payload
 from rota.codec.roundtrip import EXACT_TYPES, check_finite, find_loss, roundtrip_error
-from rota.codec.schema import KEYWORD_ONLY, NAMED, POSITIONAL_ONLY, VARARGS, VARKW, ArgumentSchema, result_converter, schema_of
+from rota.codec.schema import (
+    KEYWORD_ONLY,
+    NAMED,
+    POSITIONAL_ONLY,
+    VARARGS,
+    VARKW,
+    ArgumentSchema,
+    result_converter,
+    schema_of,
+    signature_of,
+)
 from rota.errors import ArgumentsError, ConfigError
 
 _SAFE_LENGTH = sys.int_info.str_digits_check_threshold
@@ -81,7 +92,8 @@ class Signature:
     def decode(self, text: str) -> tuple[tuple[Any, ...], dict[str, Any]]:
         """Decode a payload into positional and keyword arguments.
 
-        Also accepts positional arguments enqueued without the function's code. Raises `ArgumentsError` on any mismatch.
+        Also accepts positional arguments enqueued without the function's code. An argument that another job's result will
+        supply is decoded as `Pending`. Raises `ArgumentsError` on any mismatch.
         """
         schema = self._schema or self._resolve()
         if not schema.plain:
@@ -97,6 +109,13 @@ class Signature:
         if schema.all_required:
             return (), found
         return (), {name: value for name, value in found.items() if value is not UNSET}
+
+    def encode_each(
+        self, args: Sequence[Any], kwargs: Mapping[str, Any]
+    ) -> tuple[tuple[Any, ...], dict[str, Any], frozenset[str]]:
+        """Encode each argument that is not `Pending` to `Raw` JSON. Also return the names of the pending parameters."""
+        schema = self._schema or self._resolve()
+        return self._convert_each(schema, self._bind(schema, tuple(args), kwargs), _dump, _UNPACK)
 
     def by_name(self, text: str) -> dict[str, Any]:
         """Decode a payload into arguments by parameter name, including defaults. Raises like `decode`."""
@@ -116,6 +135,14 @@ class Signature:
             if parameter.kind is VARARGS or (index == position and parameter.kind in (POSITIONAL_ONLY, NAMED)):
                 return parameter
         return None
+
+    def check_result(self) -> None:
+        """Raise `ArgumentsError` if the return annotation is not serializable."""
+        self._resolve_result()
+
+    def returns_value(self) -> bool:
+        """Return whether the function has a return annotation other than `None`."""
+        return signature_of(self._function, self._name).return_annotation not in (Parameter.empty, None, "None", type(None))
 
     def encode_result(self, value: object) -> str:
         """Encode a return value. Raises `ArgumentsError` if it would not survive the round trip."""
@@ -169,6 +196,9 @@ class Signature:
         return payload.decode()
 
     def _decode_bound(self, schema: ArgumentSchema, text: str) -> tuple[tuple[Any, ...], dict[str, Any]]:
+        if slots_of(text):
+            raw_args, raw_kwargs = split_payload(text, lambda slot: Pending())
+            return self._convert_each(schema, self._bind(schema, tuple(raw_args), raw_kwargs), _load_any, {})[:2]
         try:
             raw = _RAW.decode(text)
             args = _RAW_LIST.decode(raw.pop("*", b"[]"))
@@ -183,6 +213,29 @@ class Signature:
         found = {name: value for name, value in _arguments(schema, filled) if value is not UNSET}
         self._load_converted(schema, found)
         return self._split(schema, found)
+
+    def _convert_each(
+        self,
+        schema: ArgumentSchema,
+        arguments: dict[str, Any],
+        convert: Callable[[Converter, Any, str], Any],
+        unpack: Mapping[object, Decoder[Any]],
+    ) -> tuple[tuple[Any, ...], dict[str, Any], frozenset[str]]:
+        """Convert the arguments one by one, leaving the pending ones in their places, also within `*args` and `**kwargs`."""
+        pending = set()
+        for name, value in arguments.items():
+            kind = schema.signature.parameters[name].kind
+            items: dict[Any, Any] = dict(enumerate(value)) if kind is VARARGS else dict(value) if kind is VARKW else {0: value}
+            known = {key: item for key, item in items.items() if not isinstance(item, Pending)}
+            if len(known) < len(items):
+                pending.add(name)
+            if known:
+                whole = tuple(known.values()) if kind is VARARGS else known if kind is VARKW else value
+                done = convert(schema.converters.get(name) or Native(schema.types[name]), whole, f"{self._name}: {name}")
+                done = unpack[kind].decode(done) if kind in unpack else done
+                items |= dict(zip(known, done, strict=True)) if kind is VARARGS else done if kind is VARKW else {0: done}
+            arguments[name] = tuple(items.values()) if kind is VARARGS else items if kind is VARKW else items[0]
+        return *self._split(schema, arguments), frozenset(pending)
 
     def _dump_converted(self, schema: ArgumentSchema, filled: msgspec.Struct) -> None:
         for name, converter in schema.converters.items():
@@ -263,6 +316,10 @@ def _load(converter: Converter, text: bytes | Raw, path: str) -> Any:
         return converter.load(Raw(text), path)
     except RecursionError:
         raise ArgumentsError(f"{path} is nested too deeply: pass flatter data") from None
+
+
+def _load_any(converter: Converter, raw: object, path: str) -> Any:
+    return _load(converter, encode_json(raw), path)
 
 
 def _arguments(schema: ArgumentSchema, filled: msgspec.Struct) -> Iterator[tuple[str, Any]]:

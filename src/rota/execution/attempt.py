@@ -5,8 +5,9 @@ from __future__ import annotations
 import logging
 import math
 import random
+import threading
 import time
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable
 from contextlib import suppress
 from contextvars import copy_context
 from typing import Any
@@ -14,11 +15,16 @@ from typing import Any
 from msgspec import UNSET, Struct
 
 from rota._utils.clock import SECOND, Micros, machine_now
+from rota._utils.threads import in_new_thread
 from rota.codec import failure_of
 from rota.codec.json_values import check_size
+from rota.codec.pending import PENDING_PREFIX
 from rota.codec.remote_errors import RemoteError, rebuild_error
 from rota.errors import ConfigError, LeaseLost
+from rota.execution.awaitables import check_awaited
 from rota.execution.before_hooks import acall_wrapped, call_wrapped
+from rota.execution.inputs import filled_arguments
+from rota.execution.steps import Steps
 from rota.model import SUCCEEDED, Again, Cancelled, Claimed, Completion, Failed, Failure, Outcome, Permits, Succeeded
 from rota.model.control import find_job_control
 from rota.model.jobs import EXPIRED
@@ -28,6 +34,7 @@ from rota.tasks.events import Event, log_event, log_failed_attempt
 from rota.tasks.task import Task
 
 log = logging.getLogger("rota")
+_steps_lock = threading.Lock()
 
 CANCELLED = "cancelled"
 TIMED_OUT = "timed out"
@@ -51,6 +58,7 @@ class Attempt:
     """The state of a claimed job in a worker: its task, timing, stop request and progress."""
 
     __slots__ = (
+        "_steps",
         "cancel",
         "deadline",
         "ended",
@@ -117,6 +125,7 @@ class Attempt:
         """When the job began to wait for a slot, from `time.monotonic`."""
         self.waited_at = -math.inf
         """When the task last polled for another job in `Job.wait`, from `time.monotonic`."""
+        self._steps: Steps | None = None
         self.wrapped = False
         """Whether `around` hooks were called for this attempt and, in an isolated process, ran to their end."""
 
@@ -187,6 +196,13 @@ class Attempt:
             log.warning("the lease of job %s (%s) was lost while it ran: it is being stopped", self.job.id, self.job.task)
             self.interrupt(LOST)
 
+    def steps(self) -> Steps:
+        """Return the job's steps, which are read from the store on first use."""
+        with _steps_lock:
+            if self._steps is None:
+                self._steps = Steps(self.task.client, self.job, self)
+            return self._steps
+
     def finish_within(self, connection: object, result: object) -> None:
         """See `CurrentJob.finish_within`."""
         self.task.client.finish_within(connection, self.worker, *self._finishing(result))
@@ -224,9 +240,11 @@ def perform(attempt: Attempt) -> Outcome:
     if attempt.start_error is not None:
         return fail_before_start(attempt, attempt.start_error)
     try:
-        args, kwargs = attempt.task.signature.decode(attempt.job.args)
+        if (text := attempt.job.args).startswith(PENDING_PREFIX):
+            text = filled_arguments(attempt.task.client, attempt.job)
+        args, kwargs = attempt.task.signature.decode(text)
         value = copy_context().run(_call, attempt, args, kwargs)
-        _check_awaited(attempt, value)
+        check_awaited(attempt.task, value)
     except BaseException as error:  # noqa: BLE001  # a task's SystemExit is an ordinary failure and must not stop the worker
         return conclude(attempt, classify_error(attempt, error))
     return _succeeded(attempt, value)
@@ -241,7 +259,9 @@ async def aperform(attempt: Attempt) -> Outcome:
     if attempt.start_error is not None:
         return fail_before_start(attempt, attempt.start_error)
     try:
-        args, kwargs = attempt.task.signature.decode(attempt.job.args)
+        if (text := attempt.job.args).startswith(PENDING_PREFIX):
+            text = await in_new_thread(lambda: filled_arguments(attempt.task.client, attempt.job))
+        args, kwargs = attempt.task.signature.decode(text)
         job = CurrentJob(attempt.job, attempt)
         enter(job)
         if attempt.job.context is not None:
@@ -250,7 +270,7 @@ async def aperform(attempt: Attempt) -> Outcome:
             value = await _awrapped(attempt, job, args, kwargs)
         else:
             value = await (attempt.task.entry_point or attempt.task.function)(*args, **kwargs)
-        _check_awaited(attempt, value)
+        check_awaited(attempt.task, value)
     except BaseException as error:  # noqa: BLE001  # as above; a cancellation arrives here too
         return conclude(attempt, classify_error(attempt, error))
     return _succeeded(attempt, value)
@@ -354,7 +374,7 @@ def _wrapped(attempt: Attempt, job: CurrentJob, args: tuple[Any, ...], kwargs: d
     def call() -> object:
         _check_not_stopped(attempt)
         value = (attempt.task.entry_point or attempt.task.function)(*args, **kwargs)
-        _check_awaited(attempt, value)
+        check_awaited(attempt.task, value)
         return value
 
     attempt.wrapped = True
@@ -365,7 +385,7 @@ async def _awrapped(attempt: Attempt, job: CurrentJob, args: tuple[Any, ...], kw
     async def call() -> object:
         _check_not_stopped(attempt)
         value = await (attempt.task.entry_point or attempt.task.function)(*args, **kwargs)
-        _check_awaited(attempt, value)
+        check_awaited(attempt.task, value)
         return value
 
     attempt.wrapped = True
@@ -377,20 +397,3 @@ def _check_not_stopped(attempt: Attempt) -> None:
     if attempt.ended is not None or attempt.stop is not None:
         attempt.stop_noticed = True
         raise LeaseLost(f"the attempt of job {attempt.job.id} ({attempt.job.task}) ended before its task function started")
-
-
-def _check_awaited(attempt: Attempt, value: object) -> None:
-    """Raise `TypeError` if the task returned unfinished work: a coroutine or, from a synchronous task, any awaitable."""
-    if value is None or not hasattr(type(value), "__await__"):
-        return
-    if isinstance(value, Coroutine):
-        value.close()  # otherwise Python warns that it was never awaited
-    elif attempt.task.is_coroutine:
-        return  # possibly an asyncio task, which keeps running on the loop
-    kind = type(value).__name__
-    if attempt.task.is_coroutine:
-        raise TypeError(f"{attempt.task.name} returned an awaitable ({kind}) without awaiting it: write `return await …`")
-    raise TypeError(
-        f"{attempt.task.name} is synchronous but returned an awaitable ({kind}) that was never awaited: "
-        "declare it with `async def`; if a decorator wraps it, use functools.wraps"
-    )

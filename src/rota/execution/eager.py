@@ -11,6 +11,7 @@ from rota._utils.clock import Micros
 from rota.errors import NotSupported
 from rota.execution.after_hooks import AfterHooks
 from rota.execution.attempt import Attempt
+from rota.execution.eager_workflows import EagerWorkflows
 from rota.execution.inline import perform_inline
 from rota.model import (
     Again,
@@ -27,6 +28,7 @@ from rota.model import (
     State,
     Succeeded,
     Transition,
+    Waiting,
 )
 from rota.rules.explain import Explanation, explain
 from rota.tasks.events import Event, ended
@@ -39,6 +41,8 @@ T = TypeVar("T")
 class EagerApp(Protocol):
     """The operations that an eager job needs from its app."""
 
+    @property
+    def eager_workflows(self) -> EagerWorkflows: ...
     def read_result(self, task: str, text: str) -> Any: ...
     async def in_thread(self, call: Callable[[], T], *, may_wait: bool = False) -> T: ...
 
@@ -46,7 +50,8 @@ class EagerApp(Protocol):
 class EagerJobClient:
     """Backs the `Job` handle of an eager job with its final state, since no store has it."""
 
-    def __init__(self, app: EagerApp, row: JobRow, attempts: list[AttemptRow]) -> None:
+    def __init__(self, app: EagerApp, row: JobRow, attempts: list[AttemptRow], waiting: Waiting | None = None) -> None:
+        self._waiting = waiting
         self._app = app
         self._row = row
         self._attempts = attempts
@@ -66,6 +71,9 @@ class EagerJobClient:
     def read_result(self, task: str, text: str) -> Any:
         return self._app.read_result(task, text)
 
+    def waiting(self, id: str) -> Waiting | None:
+        return self._waiting
+
     def explain(self, id: str) -> Explanation:
         return explain(self._row, self._row.finished_at or self._row.due)
 
@@ -75,11 +83,25 @@ class EagerJobClient:
 
 def run_eagerly(app: EagerApp, new: NewJob, task: Task[..., Any, Any], now: Micros) -> Job[Any]:
     """Run a job once and return it finished. Delays are ignored and there are no retries."""
-    with task.client.app.runtime.inline(needs_loop=task.is_coroutine):
-        return _run(app, new, task, now)
+    workflows = app.eager_workflows
+    with workflows.running(new) as cancel_reason:
+        if cancel_reason is None:
+            with task.client.app.runtime.inline(needs_loop=task.is_coroutine):
+                row, attempts = _run(new, task, now)
+        else:
+            row, attempts = _cancelled_row(new, cancel_reason, now), []
+        workflows.finished(row)
+        return Job(EagerJobClient(app, row, attempts, workflows.waiting([new.id]).get(new.id)), new.id, row)
 
 
-def _run(app: EagerApp, new: NewJob, task: Task[..., Any, Any], now: Micros) -> Job[Any]:
+def _cancelled_row(new: NewJob, reason: str, now: Micros) -> JobRow:
+    row = JobRow(
+        new.id, new.task, new.queue, State.CANCELLED, new.priority, now, now, 0, 0, new.max_attempts, new.args, new.key
+    )
+    return replace(row, finished_at=now, reason=reason, context=new.context)
+
+
+def _run(new: NewJob, task: Task[..., Any, Any], now: Micros) -> tuple[JobRow, list[AttemptRow]]:
     claimed = Claimed(new.id, new.task, new.queue, new.args, 1, 0, new.max_attempts, new.priority, now, new.key, 0, new.context)
     claimed = replace(claimed, created_at=now, expires_in=None if new.expires_at is None else new.expires_at - now)
     attempt = Attempt(claimed, task)
@@ -90,8 +112,7 @@ def _run(app: EagerApp, new: NewJob, task: Task[..., Any, Any], now: Micros) -> 
     attempt.log_outcome(event, outcome)
     with AfterHooks(task.hooks, task.client.restore_context) as after:
         after.ended(attempt, Failed(outcome.failure) if isinstance(outcome, Again) else outcome)  # there are no retries
-    row = _row(new, attempt, outcome, event, now)
-    return Job(EagerJobClient(app, row, _attempts(attempt, outcome, event, now)), new.id, row)
+    return _row(new, attempt, outcome, event, now), _attempts(attempt, outcome, event, now)
 
 
 def _row(new: NewJob, attempt: Attempt, outcome: Outcome, event: Event, now: Micros) -> JobRow:

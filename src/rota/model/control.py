@@ -63,7 +63,16 @@ class Snooze(JobControl):
         super().__init__(f"snoozed for {self.wait / SECOND:g} s")
 
 
-def find_job_control(error: BaseException) -> JobControl | None:
+class Suspend(BaseException):
+    """Raised by `sleep` and `gather` to end the attempt until the job can continue. `except Exception` does not catch it."""
+
+    def __init__(self, wait: Micros, reason: str, parked: bool = False) -> None:
+        super().__init__(reason)
+        self.wait = wait
+        self.parked = parked
+
+
+def find_job_control(error: BaseException) -> JobControl | Suspend | None:
     """Return the error if it is a control-flow exception, or the first member of a group that contains only those.
 
     `asyncio.TaskGroup` raises such groups.
@@ -75,4 +84,4 @@ def find_job_control(error: BaseException) -> JobControl | None:
     if isinstance(error, BaseExceptionGroup):
         found = [find_job_control(each) for each in error.exceptions]
         return None if None in found else found[0]
-    return error if isinstance(error, JobControl) else None
+    return error if isinstance(error, JobControl | Suspend) else None

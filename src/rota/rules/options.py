@@ -3,16 +3,18 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import Any, Literal, Protocol
+from uuid import UUID
 
 from msgspec import Struct, structs
 
 from rota._utils.clock import SECOND, Duration, Micros, to_duration, to_timestamp
+from rota._utils.ids import is_id
 from rota.codec.json_values import brief
 from rota.errors import ConfigError
-from rota.model import Edit, NewJob
+from rota.model import Dependency, Edit, NewJob
 
 NAME_LIMIT = 200
 MAX_INT32 = 2_147_483_647
@@ -54,6 +56,21 @@ class Options(Struct, frozen=True, kw_only=True):
     expires_at: Micros | None = None
     replace: bool = False
     max_delay: Micros | None = None
+    after: tuple[Dependency, ...] | None = None
+    strict: bool = True
+    """Whether the jobs in `after` must succeed."""
+    sequence: str | None = None
+
+
+class HasId(Protocol):
+    """A `Job` or a `CurrentJob`."""
+
+    @property
+    def id(self) -> str: ...
+
+
+Parents = HasId | str | Iterable[HasId | str]
+"""One job or several, each as a handle or an id."""
 
 
 def changed(
@@ -68,6 +85,9 @@ def changed(
     expires: Duration | datetime | None = None,
     replace: bool | None = None,
     max_delay: Duration | None = None,
+    after: Parents | None = None,
+    when: Literal["succeeded", "ended"] | None = None,
+    sequence: str | None = None,
 ) -> Options:
     """Return `base` with the options that are not `None` replaced. Raises `ConfigError` for an invalid option."""
     changes: dict[str, Any] = {}
@@ -99,13 +119,40 @@ def changed(
         changes["max_delay"] = None
     if max_delay is not None:
         changes["max_delay"] = to_duration(max_delay, "max_delay")
+    if after is not None or when is not None:
+        changes |= _dependencies(base, after, when)
+    if sequence is not None:
+        changes["sequence"] = check_name("sequence", sequence)
     options = structs.replace(base, **changes)
     if options.replace or options.max_delay is not None:
         _check_debounce(options, key_until)
     return options
 
 
+def _dependencies(base: Options, after: Parents | None, when: str | None) -> dict[str, Any]:
+    if when not in (None, "succeeded", "ended"):
+        raise ConfigError(f"when={brief(when)}: pass 'succeeded' (the default) or 'ended'")
+    if after is not None:
+        ids = [_parent_id(job) for job in ([after] if isinstance(after, str) or not isinstance(after, Iterable) else after)]
+    elif base.after is not None:
+        ids = [link.parent for link in base.after]
+    else:
+        raise ConfigError("`when` says how the jobs in `after` must end: pass after=… with it")
+    strict = base.strict if when is None else when == "succeeded"
+    return {"after": tuple(Dependency(id, strict) for id in dict.fromkeys(ids)), "strict": strict}
+
+
+def _parent_id(job: object) -> str:
+    id = getattr(job, "id", job)
+    id = str(id) if isinstance(id, UUID) else id
+    if not isinstance(id, str) or not is_id(id):
+        raise ConfigError(f"after={brief(job)}: pass the jobs that `enqueue` returned, or their ids")
+    return id
+
+
 def _check_debounce(options: Options, key_until: str | None) -> None:
+    if options.replace and (options.after is not None or options.sequence is not None):
+        raise ConfigError("a debounced job cannot wait for other jobs: omit replace=True, or `after` and `sequence`")
     if not options.replace:
         raise ConfigError("max_delay limits how long replace=True postpones a job: pass replace=True, or omit max_delay")
     if options.key is None:
@@ -138,6 +185,7 @@ def new_job(id: str, task: str, args: str, context: str | None, options: Options
     return NewJob(
         id, task, options.queue, args, options.priority, options.run_at, options.delay, options.max_attempts, options.key,
         options.key_waiting or options.replace, context, options.expires, expires_at, options.replace, options.max_delay,
+        options.after or (), options.sequence,
     )  # fmt: skip
 
 

@@ -9,7 +9,7 @@ from msgspec import Struct
 
 from rota._utils.clock import SECOND, Micros
 from rota.model import Again, Cancelled, Claimed, Cooldown, Failed, Failure, Outcome, Released, Snoozed, State, Succeeded
-from rota.model.control import Abandon, Retry, Snooze
+from rota.model.control import Abandon, Retry, Snooze, Suspend
 from rota.rules.limits import Declared, cooldown_limits
 from rota.rules.retry import BadWait, RetryPolicy
 from rota.rules.suggestions import did_you_mean
@@ -51,6 +51,8 @@ def decide(end: End, job: Claimed, policy: RetryPolicy, dice: float, limits: Seq
             return Released(reason)
         case Raised(Snooze() as snooze, _):
             return Snoozed(snooze.wait)
+        case Raised(Suspend() as suspend, _):
+            return Snoozed(suspend.wait, suspend.parked)
         case Raised(Abandon(), failure):
             return Failed(failure)
         case Raised(Retry() as retry, failure) if retry.limit:

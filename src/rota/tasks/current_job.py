@@ -14,6 +14,7 @@ from rota.codec import clean
 from rota.errors import LeaseLost
 from rota.model import Claimed, Progress
 from rota.tasks.metadata import metadata_of
+from rota.tasks.steps import StepMethods, StepRunner
 
 _MAX_PROGRESS = 1e300
 _MAX_NOTE_LENGTH = 500
@@ -40,7 +41,14 @@ class Finisher(Protocol):
     async def afinish_within(self, connection: object, result: object) -> None: ...
 
 
-class CurrentJob:
+@runtime_checkable
+class HasSteps(Protocol):
+    """An attempt whose task function can run steps."""
+
+    def steps(self) -> StepRunner: ...
+
+
+class CurrentJob(StepMethods):
     """The running job, as returned by `current_job()`."""
 
     __slots__ = ("_attempt", "_claimed")
@@ -162,6 +170,11 @@ class CurrentJob:
     async def afinish_within(self, connection: object, *, result: object = UNSET) -> None:
         """Async version of `finish_within`, for async connections."""
         await self._finisher().afinish_within(connection, result)
+
+    def _steps(self) -> StepRunner:
+        if isinstance(self._attempt, HasSteps):
+            return self._attempt.steps()
+        raise LeaseLost(f"the attempt of job {self.id} ({self.task}) has ended: use its steps from the task function")
 
     def _finisher(self) -> Finisher:
         if isinstance(self._attempt, Finisher):

@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Iterator, Sequence
 from datetime import datetime, timedelta
-from typing import Any, Generic, Protocol, Self, TypeVar
+from typing import Any, Generic, Protocol, Self, TypeVar, cast
 
 import msgspec
 
@@ -14,10 +14,11 @@ from rota._utils.ids import is_id
 from rota._utils.threads import sleep
 from rota.codec.json_values import brief
 from rota.errors import JobFailed, JobNotFound, MoveRefused, ResultNotKept, WaitTimeout
-from rota.model import TRANSITIONS, AttemptRow, Changed, Edit, JobRow, Progress, State, Transition
+from rota.model import TRANSITIONS, AttemptRow, Changed, Edit, JobRow, Progress, State, Transition, Waiting
 from rota.rules.explain import Explanation
 from rota.rules.options import edit_of
 from rota.tasks.current_job import attempt_of, running_job
+from rota.tasks.outputs import Output
 
 R_co = TypeVar("R_co", covariant=True)
 T = TypeVar("T")
@@ -32,6 +33,7 @@ class JobClient(Protocol):
     def edit(self, wanted: Edit, ids: Sequence[str]) -> list[Changed]: ...
     def read_result(self, task: str, text: str) -> Any: ...
     def explain(self, id: str) -> Explanation: ...
+    def waiting(self, id: str) -> Waiting | None: ...
     async def in_thread(self, call: Callable[[], T], *, may_wait: bool = False) -> T: ...
 
 
@@ -42,11 +44,12 @@ class Job(Generic[R_co]):
     `await job.arefresh()` first, so that reading an attribute does not block the event loop.
     """
 
-    __slots__ = ("_client", "_row", "existed", "id")
+    __slots__ = ("_client", "_row", "_task", "existed", "id")
 
     def __init__(self, host: JobClient, id: str, row: JobRow | None = None, existed: bool = False) -> None:
         self._client = host
         self._row = row
+        self._task: str | None = None
         self.id = id
         self.existed = existed
         """Whether `enqueue` returned an existing unfinished job with the same unique key."""
@@ -109,6 +112,34 @@ class Job(Generic[R_co]):
     @property
     def finished_at(self) -> datetime | None:
         return None if self.row.finished_at is None else to_datetime(self.row.finished_at)
+
+    @property
+    def output(self) -> R_co:
+        """Stand in for this job's result, as a whole argument of another job. Its task needs `keep_result=True`.
+
+        That job waits until this one has succeeded, and is cancelled if it does not. For the value itself, use `result`.
+
+        >>> from rota import Rota
+        >>> app = Rota("memory://")
+        >>> @app.task(keep_result=True)
+        ... def double(n: int) -> int:
+        ...     return 2 * n
+        >>> job = double.enqueue(double.enqueue(5).output)
+        >>> _ = app.drain()
+        >>> job.result()
+        20
+        >>> app.close()
+        """
+        return cast(R_co, Output((self.id,), frozenset([self._task or self.task]), many=False))
+
+    @property
+    def waiting(self) -> Waiting | None:
+        """How many of the jobs that this one depends on have finished, or `None` if there are none. Reads the store."""
+        return self._client.waiting(self.id)
+
+    async def awaiting(self) -> Waiting | None:
+        """Async version of `waiting`."""
+        return await self._client.in_thread(lambda: self.waiting)
 
     def __repr__(self) -> str:
         return f"<Job {self.id}>" if self._row is None else f"<Job {self.id} {self._row.task} {self._row.state}>"
@@ -213,10 +244,11 @@ class Job(Generic[R_co]):
     def retry(self) -> Self:
         """Queue the job to run now, with a full set of attempts.
 
-        Raises `MoveRefused` if it is running, or if another unfinished job has its unique key.
+        A job that waits for other jobs keeps waiting. Raises `MoveRefused` if it is running, or if another unfinished job has
+        its unique key.
         """
         changed = self._change(Transition.RETRY)
-        if changed.after is not State.QUEUED or changed.before is State.RUNNING:
+        if changed.after not in (State.QUEUED, State.SCHEDULED) or changed.before is State.RUNNING:
             raise MoveRefused(_refusal_message("retried", changed))
         return self
 
@@ -296,6 +328,18 @@ class Job(Generic[R_co]):
             if left is not None and left <= 0:
                 raise WaitTimeout(f"job {self.id} was still {self.row.state} after {(limit or 0) / SECOND:g} s")
             interval = min(interval * 1.5, 0.5)
+
+
+def of_task(task: str, jobs: list[Job[Any]]) -> list[Job[Any]]:
+    """Give new handles their task's name, so that `output` need not read the store."""
+    for job in jobs:
+        job._task = task
+    return jobs
+
+
+def adopt(handle: Job[Any], stored: Job[Any]) -> None:
+    """Point a handle that was returned before its insert at the job that the insert returned."""
+    handle._client, handle._row, handle.id, handle.existed = stored._client, stored._row, stored.id, stored.existed
 
 
 def not_found(id: object) -> JobNotFound:

@@ -1,4 +1,4 @@
-"""`Task`, `BoundTask` and `NamedTask`: declared functions and the methods that enqueue them."""
+"""`Task` and `BoundTask`: declared functions and the methods that enqueue them."""
 
 from __future__ import annotations
 
@@ -9,25 +9,29 @@ from typing import Any, Generic, Literal, ParamSpec, Protocol, TypeVar, overload
 
 from rota._utils.clock import Micros
 from rota._utils.ids import new_id
-from rota.codec import Signature, encode_untyped
+from rota.codec import Signature
 from rota.codec.json_values import brief
 from rota.errors import ArgumentsError, ConfigError
 from rota.model import NewJob, TaskRow
 from rota.rules.cron import Cron
 from rota.rules.limits import Declared
-from rota.rules.options import Options, UserConnection, changed, check_name, explicit_options, new_job
+from rota.rules.options import Options, Parents, UserConnection, changed, explicit_options, new_job
 from rota.rules.retry import RetryPolicy
 from rota.stores.transactions import check_known
+from rota.tasks.calls import job_with_outputs
 from rota.tasks.decorators import as_called, entry_point
 from rota.tasks.enqueuer import Enqueuer
 from rota.tasks.hooks import AroundHook, EnqueueHook, FailureHook, StartHook, SuccessHook, When
-from rota.tasks.job import Job
+from rota.tasks.job import Job, of_task
 from rota.tasks.names import named_function
 
 P = ParamSpec("P")
 R = TypeVar("R")
 C_co = TypeVar("C_co", covariant=True)
-_CALL_OPTIONS = ("queue", "priority", "delay", "run_at", "key", "key_until", "max_attempts", "expires", "replace", "max_delay")
+CALL_OPTIONS = (
+    "queue", "priority", "delay", "run_at", "key", "key_until", "max_attempts", "expires", "replace", "max_delay", "after",
+    "when", "sequence",
+)  # fmt: skip
 """The options of `using`, in the parameter order of `rota.rules.options.changed`."""
 
 
@@ -61,6 +65,9 @@ class BoundTask(Generic[P, R]):
         expires: float | timedelta | str | datetime | None = None,
         replace: bool | None = None,
         max_delay: float | timedelta | str | None = None,
+        after: Parents | None = None,
+        when: Literal["succeeded", "ended"] | None = None,
+        sequence: str | None = None,
     ) -> BoundTask[P, R]:
         """Return this task with different options for the jobs that it enqueues. Omitted options keep their values.
 
@@ -75,6 +82,10 @@ class BoundTask(Generic[P, R]):
 
         `expires` is how long the job may wait once it is due, or an aware `datetime`. If it has not started by then, it is
         cancelled with the reason `expired`.
+
+        `after` is a job, or a list of jobs or ids, that must succeed first. If one does not, this job is cancelled. With
+        `when="ended"`, it runs however they end. Jobs with the same `sequence`, of any task, run one after another in the order
+        in which they were enqueued, also through retries.
 
         `connection` is your own connection to the store's database. The job joins the transaction that is open on it, and
         exists only if that commits. It may be a psycopg, asyncpg, sqlite3, aiosqlite or Django connection, or a SQLAlchemy
@@ -93,20 +104,20 @@ class BoundTask(Generic[P, R]):
         >>> connection.close()
         >>> app.close()
         """
-        values = (queue, priority, delay, run_at, key, key_until, max_attempts, expires, replace, max_delay)
+        values = (
+            queue, priority, delay, run_at, key, key_until, max_attempts, expires, replace, max_delay, after, when, sequence,
+        )  # fmt: skip
         options = changed(self._options, *values)
-        given = explicit_options(self._given, dict(zip(_CALL_OPTIONS, values, strict=True)))
-        return BoundTask(
-            self._task, options, self._connection if connection is None else _checked_connection(connection), given
-        )
+        given = explicit_options(self._given, dict(zip(CALL_OPTIONS, values, strict=True)))
+        return BoundTask(self._task, options, self._connection if connection is None else checked_connection(connection), given)
 
     def enqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> Job[R]:
         """Store a job durably and return it. Raises `ArgumentsError` if the arguments are invalid or cannot be serialized."""
-        return self._task.client.enqueue([self._new_job(args, kwargs)], self._connection)[0]
+        return of_task(self._task.name, self._task.client.enqueue([self._new_job(args, kwargs)], self._connection))[0]
 
     async def aenqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> Job[R]:
         """Async version of `enqueue`. Concurrent calls share one transaction."""
-        return await self._task.client.aenqueue(self._new_job(args, kwargs), self._connection)
+        return of_task(self._task.name, [await self._task.client.aenqueue(self._new_job(args, kwargs), self._connection)])[0]
 
     def enqueue_many(self, calls: Iterable[Sequence[Any]]) -> list[Job[R]]:
         """Store one job for each tuple of arguments, atomically and in as few round trips as the store allows.
@@ -114,11 +125,13 @@ class BoundTask(Generic[P, R]):
         `calls` may be a generator of millions of tuples. It is read in chunks inside the transaction, so it must not enqueue or
         change jobs itself. Raises `ArgumentsError` naming the first invalid call.
         """
-        return self._task.client.enqueue(self._new_jobs(calls), self._connection, (self._task.name, self._options))
+        name = self._task.name
+        return of_task(name, self._task.client.enqueue(self._new_jobs(calls), self._connection, (name, self._options)))
 
     async def aenqueue_many(self, calls: Iterable[Sequence[Any]]) -> list[Job[R]]:
         """Async version of `enqueue_many`. `calls` is read in another thread, in a copy of the current context."""
-        return await self._task.client.aenqueue_many(self._new_jobs(calls), self._connection, (self._task.name, self._options))
+        name, client = self._task.name, self._task.client
+        return of_task(name, await client.aenqueue_many(self._new_jobs(calls), self._connection, (name, self._options)))
 
     def schedule(self, when: str | Cron, /, *args: P.args, **kwargs: P.kwargs) -> None:
         """Declare a periodic job with these arguments. `when` is a cron expression, in UTC, or a `Cron`.
@@ -140,6 +153,8 @@ class BoundTask(Generic[P, R]):
         task, options = self._task, self._options
         if self._connection is not None or self._given & {"delay", "run_at"}:
             raise ConfigError(f"workers enqueue {task.name} on its schedule: omit delay, run_at and connection")
+        if self._given & {"after", "sequence"}:
+            raise ConfigError(f"a periodic job cannot wait for other jobs: omit `after` and `sequence` for {task.name}")
         if options.expires_at is not None:
             raise ConfigError(f"every scheduled run of {task.name} would expire at the same time: pass a duration as expires")
         timetable = task.client.app.timetable
@@ -152,8 +167,16 @@ class BoundTask(Generic[P, R]):
         return each_call(calls, lambda args: self._new_job(args, {}))
 
     def _new_job(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> NewJob:
-        text = self._task.signature.encode(args, kwargs, self._task.client.max_payload)
-        return new_job(new_id(), self._task.name, text, self._task.client.capture_context(text), self._options)
+        task = self._task
+        try:
+            text = task.signature.encode(args, kwargs, task.client.max_payload)
+        except TypeError as error:
+            failure = error
+        else:
+            return new_job(new_id(), task.name, text, task.client.capture_context(text), self._options)
+        if job := job_with_outputs(task.client, task.name, (args, kwargs), self._options, task.signature, task.limits):
+            return job
+        raise failure
 
 
 class Task(BoundTask[P, R], Generic[P, R, C_co]):
@@ -230,74 +253,6 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
         return f"<Task {self.name}>"
 
 
-class NamedTask:
-    """A task referred to by name, in a process without its code. Its declared defaults apply if the store has them."""
-
-    def __init__(
-        self, desk: Enqueuer, name: str, changes: tuple[dict[str, Any], ...] = (), connection: UserConnection | None = None
-    ) -> None:
-        self._client = desk
-        self.name = check_name("task", name)
-        self._changes = changes
-        self._connection = connection
-
-    def __repr__(self) -> str:
-        return f"<NamedTask {self.name}>"
-
-    def using(
-        self,
-        *,
-        queue: str | None = None,
-        priority: int | None = None,
-        delay: float | timedelta | str | None = None,
-        run_at: datetime | None = None,
-        key: str | None = None,
-        key_until: Literal["finished", "started"] | None = None,
-        max_attempts: int | None = None,
-        connection: UserConnection | None = None,
-        expires: float | timedelta | str | datetime | None = None,
-        replace: bool | None = None,
-        max_delay: float | timedelta | str | None = None,
-    ) -> NamedTask:
-        """Return this task with different options for the jobs that it enqueues; see `BoundTask.using`."""
-        values = (queue, priority, delay, run_at, key, key_until, max_attempts, expires, replace, max_delay)
-        changes = (*self._changes, dict(zip(_CALL_OPTIONS, values, strict=True)))
-        _applied(Options(), changes)  # validate now, not at enqueue time
-        chosen = self._connection if connection is None else _checked_connection(connection)
-        return NamedTask(self._client, self.name, changes, chosen)
-
-    def enqueue(self, /, *args: Any, **kwargs: Any) -> Job[Any]:
-        """Store a job and return it. Its arguments are validated later, by the worker that runs it."""
-        return self._client.enqueue([self._new_job(args, kwargs, self._options())], self._connection)[0]
-
-    async def aenqueue(self, /, *args: Any, **kwargs: Any) -> Job[Any]:
-        options = await self._aoptions()
-        new = await self._client.in_thread(lambda: self._new_job(args, kwargs, options))
-        return await self._client.aenqueue(new, self._connection)
-
-    def enqueue_many(self, calls: Iterable[Sequence[Any]]) -> list[Job[Any]]:
-        """Store one job for each tuple of arguments, atomically; see `BoundTask.enqueue_many`."""
-        options = self._options()  # once, before the store's transaction begins
-        return self._client.enqueue(self._new_jobs(calls, options), self._connection, (self.name, options))
-
-    async def aenqueue_many(self, calls: Iterable[Sequence[Any]]) -> list[Job[Any]]:
-        options = await self._aoptions()
-        return await self._client.aenqueue_many(self._new_jobs(calls, options), self._connection, (self.name, options))
-
-    def _new_jobs(self, calls: Iterable[Sequence[Any]], options: Options) -> Iterator[NewJob]:
-        return each_call(calls, lambda args: self._new_job(args, {}, options))
-
-    def _options(self) -> Options:
-        return _applied(self._client.defaults(self.name, self._connection), self._changes)
-
-    async def _aoptions(self) -> Options:
-        return _applied(await self._client.adefaults(self.name, self._connection), self._changes)
-
-    def _new_job(self, args: tuple[Any, ...], kwargs: dict[str, Any], options: Options) -> NewJob:
-        text = encode_untyped(args, kwargs, self._client.max_payload)
-        return new_job(new_id(), self.name, text, self._client.capture_context(text), options)
-
-
 class TaskDecorator(Protocol):
     """The decorator that `@app.task(…)` returns when it is called with options."""
 
@@ -322,13 +277,7 @@ def each_call(calls: Iterable[Sequence[Any]], new: Callable[[tuple[Any, ...]], N
             raise type(error)(f"call {number}: {error}") from error.__cause__
 
 
-def _applied(options: Options, changes: Iterable[dict[str, Any]]) -> Options:
-    for given in changes:
-        options = changed(options, **given)
-    return options
-
-
-def _checked_connection(connection: UserConnection) -> UserConnection:
+def checked_connection(connection: UserConnection) -> UserConnection:
     check_known(connection)
     return connection
 

@@ -1,8 +1,9 @@
-"""The optional protocols for job options that a store must honour: expiry and debounce."""
+"""The optional protocols for job options that a store must honour, and the checks that it has them."""
 
 from __future__ import annotations
 
-from typing import Protocol
+from collections.abc import Iterable, Iterator
+from typing import Protocol, cast
 
 from rota._utils.clock import Micros
 from rota.errors import NotSupported
@@ -10,6 +11,7 @@ from rota.model import Inserted, NewJob
 from rota.stores.base.features import Feature, supports
 from rota.stores.base.gates import GatedStore
 from rota.stores.base.store import Store
+from rota.stores.base.workflows import WorkflowStore
 
 
 class ExpiringStore(GatedStore, Protocol):
@@ -38,6 +40,31 @@ class DebouncingStore(Protocol):
 
 def check_options(store: Store, job: NewJob) -> None:
     """Raise `NotSupported` if the store would ignore one of the job's options."""
-    for used, feature, name in ((job.expiring, Feature.EXPIRY, "expires"), (job.replace, Feature.DEBOUNCE, "replace")):
+    for used, feature, name in (
+        (job.expiring, Feature.EXPIRY, "expires"),
+        (job.replace, Feature.DEBOUNCE, "replace"),
+        (job.after, Feature.WORKFLOWS, "after"),
+        (job.sequence, Feature.WORKFLOWS, "sequence"),
+    ):
         if used and not supports(store, feature):
             raise NotSupported(f"the store {store.url} does not support `{name}`: omit it for {job.task}, or use another store")
+
+
+def checked_jobs(store: Store, jobs: Iterable[NewJob]) -> Iterable[NewJob]:
+    """Return the jobs, checking their options as they are read. A list is checked now, and stays a list."""
+    if hasattr(store, "save_step") and hasattr(store, "debounce") and hasattr(store, "cancel_expired"):
+        return jobs  # runs on every enqueue, so it does not call `supports`
+
+    def checked() -> Iterator[NewJob]:
+        for job in jobs:
+            check_options(store, job)
+            yield job
+
+    return list(checked()) if isinstance(jobs, list) else checked()
+
+
+def workflow_store(store: Store) -> WorkflowStore:
+    """Return the store in its role for dependencies and steps. Raises `NotSupported` if it lacks that."""
+    if not supports(store, Feature.WORKFLOWS):
+        raise NotSupported(f"the store {store.url} does not support steps and dependencies: use SQLite, Postgres or Redis")
+    return cast(WorkflowStore, store)

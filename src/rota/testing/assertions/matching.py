@@ -18,7 +18,8 @@ from rota.codec.json_values import brief, decode_hook
 from rota.errors import ArgumentsError, ConfigError
 from rota.model import JobRow
 from rota.rules.options import Options, changed, explicit_options
-from rota.tasks.task import BoundTask, NamedTask, Task
+from rota.tasks.named_task import NamedTask
+from rota.tasks.task import BoundTask, Task
 from rota.testing.assertions.values import diff_lines, encode_arguments, encode_value, equivalent, format_arguments, short_repr
 
 _COMPARED = ("queue", "priority", "delay", "run_at", "key", "key_until", "max_attempts", "expires", "replace", "max_delay")

@@ -1,0 +1,143 @@
+"""The scope that `app.together()` returns: it collects jobs and inserts them atomically."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager
+from contextvars import ContextVar
+from typing import Any, Protocol
+
+from rota.errors import ConfigError
+from rota.model import NewJob
+from rota.tasks.current_job import running_job
+from rota.tasks.job import Job, JobClient, adopt
+
+_scopes: ContextVar[tuple[Together, ...]] = ContextVar("rota_together", default=())
+
+
+class Inserter(JobClient, Protocol):
+    """The client that owns a scope."""
+
+    def insert_now(self, jobs: Iterable[NewJob], connection: object) -> list[Job[Any]]: ...
+    async def ainsert_now(self, jobs: Iterable[NewJob], connection: object) -> list[Job[Any]]: ...
+
+
+class Together:
+    """While open, collects an app's enqueues in this context and in contexts copied from it. Exiting inserts them."""
+
+    def __init__(self, owner: Inserter) -> None:
+        self._owner = owner
+        self._outer: Together | None = None
+        self._open = False
+        self._lock = threading.Lock()
+        self._jobs: dict[str, tuple[NewJob, Job[Any]]] = {}
+        self._connection: object = None
+
+    def __enter__(self) -> None:
+        if self._open:
+            raise ConfigError("this scope is already open: call app.together() for each `with` block")
+        self._outer, self._open = Together.of(self._owner), True
+        _scopes.set((*_scopes.get(), self))
+
+    def __exit__(self, failed: type[BaseException] | None, *_: object) -> None:
+        if jobs := self._close(failed):
+            _adopt_all(jobs, self._owner.insert_now([job for job, _ in jobs], self._connection))
+
+    async def __aenter__(self) -> None:
+        self.__enter__()
+
+    async def __aexit__(self, failed: type[BaseException] | None, *_: object) -> None:
+        if jobs := self._close(failed):
+            _adopt_all(jobs, await self._owner.ainsert_now([job for job, _ in jobs], self._connection))
+
+    @staticmethod
+    def of(owner: object) -> Together | None:
+        """Return this owner's innermost open scope in the current context."""
+        for scope in _scopes.get()[::-1]:  # runs on every enqueue, usually with no scopes
+            if scope._owner is owner and scope._open:
+                return scope
+        return None
+
+    @staticmethod
+    @contextmanager
+    def none() -> Iterator[None]:
+        """Suspend all scopes, for jobs that run in this context."""
+        before = _scopes.get()
+        _scopes.set(())
+        try:
+            yield
+        finally:
+            _scopes.set(before)
+
+    def add(self, jobs: Iterable[NewJob], connection: object) -> list[Job[Any]]:
+        """Collect the jobs of one call, all or none, and return their handles."""
+        added = [(job, Job[Any](self._owner, job.id)) for job in jobs]
+        for parents in {id(job.after): job.after for job, _ in added}.values():  # the jobs of one call usually share them
+            for link in parents:
+                if (parent := self.collected(link.parent)) is not None and parent.key is not None:
+                    raise ConfigError(
+                        f"a job of {parent.task} with a key cannot be a parent inside app.together(), because an existing job "
+                        "may take its place: enqueue it before the block"
+                    )
+        self._extend(added, connection)
+        return [handle for _, handle in added]
+
+    def collected(self, id: str) -> NewJob | None:
+        """Return the job with this id if this scope or one around it has collected it."""
+        if id in self._jobs:
+            return self._jobs[id][0]
+        return None if self._outer is None else self._outer.collected(id)
+
+    def _extend(self, jobs: Sequence[tuple[NewJob, Job[Any]]], connection: object) -> None:
+        with self._lock:
+            if not self._open:
+                raise ConfigError("the app.together() block ended during this enqueue: finish the call inside the block")
+            if jobs and self._jobs and connection is not self._connection:
+                raise ConfigError(
+                    "the jobs of one app.together() block must use the same connection: put the block inside "
+                    "`with app.within(connection):`"
+                )
+            if jobs:
+                self._connection = connection
+                self._jobs.update((job.id, (job, handle)) for job, handle in jobs)
+
+    def _close(self, failed: type[BaseException] | None) -> list[tuple[NewJob, Job[Any]]]:
+        """Return the jobs to insert. An inner scope passes its jobs to the outer one instead."""
+        with self._lock:
+            self._open = False
+            jobs, self._jobs = list(self._jobs.values()), {}
+        _scopes.set(tuple(scope for scope in _scopes.get() if scope is not self))
+        if failed is not None:
+            return []
+        if self._outer is not None and self._outer._open:
+            self._outer._extend(jobs, self._connection)
+            return []
+        return jobs
+
+
+def parents_together(jobs: Iterable[NewJob]) -> Iterable[NewJob]:
+    """Return the jobs, raising `ConfigError` for one whose parent could succeed and be deleted before it is inserted.
+
+    This applies to an app that keeps no succeeded jobs. A parent is safe if it is in the same insert, or is the running job.
+    """
+
+    def checked() -> Iterator[NewJob]:
+        running = running_job()
+        safe = set() if running is None else {running.id}
+        for job in jobs:
+            if any(link.parent not in safe for link in job.after):
+                raise ConfigError(
+                    f"with keep_succeeded=0, a job that {job.task} waits for may be gone before it is enqueued: enqueue both "
+                    "inside `with app.together():`, or keep succeeded jobs for a while"
+                )
+            if isinstance(jobs, list):  # the jobs of a generator are one task's, and cannot refer to each other
+                safe.add(job.id)
+            yield job
+
+    return list(checked()) if isinstance(jobs, list) else checked()
+
+
+def _adopt_all(collected: Sequence[tuple[NewJob, Job[Any]]], stored: Sequence[Job[Any]]) -> None:
+    for (_, handle), job in zip(collected, stored, strict=True):
+        adopt(handle, job)

@@ -1,0 +1,96 @@
+"""Dependencies and steps in eager mode, where every job has finished by the time that another can refer to it."""
+
+from __future__ import annotations
+
+from collections import Counter, OrderedDict
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+
+from msgspec.structs import replace
+
+from rota._utils.clock import Micros
+from rota.errors import JobNotFound
+from rota.model import AFTER, JobRow, Link, NewJob, State, Waiting
+
+_MAX_OUTCOMES = 100_000
+"""How many finished jobs are remembered as possible parents."""
+
+
+class EagerWorkflows:
+    """Keeps the outcomes of eager jobs and the links of the running ones. Implements `rota.stores.base.WorkflowStore`."""
+
+    def __init__(self, run: Callable[[NewJob], object]) -> None:
+        self._run = run
+        self._outcomes: OrderedDict[str, JobRow] = OrderedDict()
+        self._links: dict[str, list[Link]] = {}
+
+    def check_parents(self, jobs: Sequence[NewJob]) -> None:
+        """Raise `JobNotFound` unless each parent has finished, or comes earlier among these jobs."""
+        earlier: set[str] = set()
+        for job in jobs:
+            for link in job.after:
+                if link.parent not in self._outcomes and link.parent not in earlier:
+                    raise JobNotFound(f"no job {link.parent} has finished in eager mode, so {job.task} cannot run after it")
+            earlier.add(job.id)
+
+    @contextmanager
+    def running(self, job: NewJob) -> Iterator[str | None]:
+        """Keep a job's links during the block. Yield the reason to cancel it, if a parent that it needs did not succeed."""
+        links = [self._link(job.id, AFTER, n, each.parent, each.strict, each.output) for n, each in enumerate(job.after, 1)]
+        failed = next((link for link in links if link.strict and link.outcome is not State.SUCCEEDED), None)
+        self._links[job.id] = links
+        try:
+            yield None if failed is None else f"job {failed.parent} {failed.outcome}: {failed.reason}"
+        finally:
+            del self._links[job.id]
+
+    def finished(self, row: JobRow) -> None:
+        self._outcomes[row.id] = replace(row, args="{}", context=None)
+        if len(self._outcomes) > _MAX_OUTCOMES:
+            self._outcomes.popitem(last=False)
+
+    def rows(self, id: str) -> list[JobRow]:
+        """Return the finished job with this id, without its arguments, if it is remembered."""
+        return [self._outcomes[id]] if id in self._outcomes else []
+
+    def links(self, job: str, limit: int, name: str | None = None, after: tuple[str, int] | None = None) -> list[Link]:
+        named = (link for link in self._links.get(job, ()) if name in (None, link.name))
+        rest = (link for link in named if after is None or (link.name, link.n) > after)
+        return sorted(rest, key=lambda link: (link.name, link.n))[:limit]
+
+    def steps(self, job: str) -> list[Link]:
+        return [link for link in self._links.get(job, ()) if link.parent is None]
+
+    def followers(self, parent: str, limit: int, after: str | None = None) -> list[str]:
+        found = (job for job, links in list(self._links.items()) if any(link.parent == parent for link in links))
+        return sorted(job for job in found if after is None or job > after)[:limit]
+
+    def waiting(self, ids: Sequence[str], name: str | None = None) -> dict[str, Waiting]:
+        found = {}
+        for id in ids:
+            counts = Counter(link.outcome for link in self._links.get(id, ()) if link.parent and name in (None, link.name))
+            if total := counts.total():
+                found[id] = Waiting(total, counts[State.SUCCEEDED], total - counts[State.SUCCEEDED], 0)
+        return found
+
+    def save_step(
+        self,
+        worker: str,
+        job: str,
+        claim: int,
+        name: str,
+        result: str | None,
+        children: Sequence[NewJob] = (),
+        now: Micros | None = None,
+    ) -> bool:
+        if (links := self._links.get(job)) is None:
+            return False
+        links.append(Link(job, name, 0, outcome=State.SUCCEEDED, result=result))
+        for n, child in enumerate(children, 1):
+            self._run(child)
+            links.append(self._link(job, name, n, child.id, strict=False, output=True))
+        return True
+
+    def _link(self, job: str, name: str, n: int, parent: str, strict: bool, output: bool) -> Link:
+        row = self._outcomes[parent]
+        return Link(job, name, n, parent, strict, output, row.state, row.result if output else None, row.reason)

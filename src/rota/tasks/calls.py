@@ -1,0 +1,73 @@
+"""Builds the job for a call whose arguments include the outputs of other jobs."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any
+
+from msgspec.structs import replace
+
+from rota._utils.ids import new_id
+from rota.codec import Signature, encode_untyped
+from rota.codec.pending import encode_pending, split_payload
+from rota.errors import ArgumentsError, ConfigError
+from rota.model import NewJob
+from rota.rules.limits import Declared
+from rota.rules.options import Options, new_job
+from rota.tasks.enqueuer import Enqueuer
+from rota.tasks.outputs import Output, link_outputs, outputs_in
+
+
+def job_with_outputs(
+    client: Enqueuer,
+    task: str,
+    call: tuple[Sequence[Any], Mapping[str, Any]],
+    options: Options,
+    signature: Signature | None = None,
+    limits: Sequence[Declared] = (),
+) -> NewJob | None:
+    """Return a job that waits for the outputs among its arguments, or `None` if there are none.
+
+    Call it after ordinary encoding has failed, as it does for any output, so that other calls pay nothing for the search.
+    """
+    args, kwargs = call
+    if not (found := outputs_in(args, kwargs)):
+        return None
+    if options.replace:
+        raise ConfigError(f"a debounced job cannot wait for other jobs: omit replace=True, or pass {task} no output")
+    for name in {name for output in found.values() for name in output.tasks}:
+        if client.keeps_result(name) is False:
+            raise ArgumentsError(
+                f"{task} cannot receive the output of {name}, which keeps no result: declare that with "
+                "@app.task(keep_result=True), or only wait for it with using(after=…)"
+            )
+    if signature is None:
+        args, kwargs = _encode_untyped(args, kwargs, found, client.max_payload)
+    else:
+        args, kwargs, pending = signature.encode_each(args, kwargs)
+        _check_limit_keys(task, limits, pending)
+    slots, links = link_outputs(outputs_in(args, kwargs))
+    text = encode_pending(args, kwargs, slots, client.max_payload)
+    job = new_job(new_id(), task, text, client.capture_context(text), options)
+    return replace(job, after=(*links, *job.after))
+
+
+def _encode_untyped(
+    args: Sequence[Any], kwargs: Mapping[str, Any], found: Mapping[str | int, Output], limit: int
+) -> tuple[Sequence[Any], Mapping[str, Any]]:
+    known_args = tuple(None if index in found else value for index, value in enumerate(args))
+    known_kwargs = {name: None if name in found else value for name, value in kwargs.items()}
+    raw_args, raw_kwargs = split_payload(encode_untyped(known_args, known_kwargs, limit), lambda slot: None)
+    return (
+        [found.get(index, raw) for index, raw in enumerate(raw_args)],
+        {name: found.get(name, raw) for name, raw in raw_kwargs.items()},
+    )
+
+
+def _check_limit_keys(task: str, limits: Iterable[Declared], pending: frozenset[str]) -> None:
+    for limit in limits:
+        if limit.key is not None and (read := pending if limit.key_arguments is None else pending & limit.key_arguments):
+            raise ArgumentsError(
+                f"{task}: {min(read)} cannot be a job's output, because the key of the limit {limit.name} reads it: "
+                "pass a value, or take the key from another parameter"
+            )

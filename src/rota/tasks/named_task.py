@@ -1,0 +1,106 @@
+"""`NamedTask`: enqueues a task by name, without its code."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from datetime import datetime, timedelta
+from typing import Any, Literal
+
+from rota._utils.ids import new_id
+from rota.codec import encode_untyped
+from rota.errors import ArgumentsError
+from rota.model import NewJob
+from rota.rules.options import Options, Parents, UserConnection, changed, check_name, new_job
+from rota.tasks.calls import job_with_outputs
+from rota.tasks.enqueuer import Enqueuer
+from rota.tasks.job import Job, of_task
+from rota.tasks.task import CALL_OPTIONS, checked_connection, each_call
+
+
+class NamedTask:
+    """A task referred to by name, in a process without its code. Its declared defaults apply if the store has them."""
+
+    def __init__(
+        self, desk: Enqueuer, name: str, changes: tuple[dict[str, Any], ...] = (), connection: UserConnection | None = None
+    ) -> None:
+        self._client = desk
+        self.name = check_name("task", name)
+        self._changes = changes
+        self._connection = connection
+
+    def __repr__(self) -> str:
+        return f"<NamedTask {self.name}>"
+
+    def using(
+        self,
+        *,
+        queue: str | None = None,
+        priority: int | None = None,
+        delay: float | timedelta | str | None = None,
+        run_at: datetime | None = None,
+        key: str | None = None,
+        key_until: Literal["finished", "started"] | None = None,
+        max_attempts: int | None = None,
+        connection: UserConnection | None = None,
+        expires: float | timedelta | str | datetime | None = None,
+        replace: bool | None = None,
+        max_delay: float | timedelta | str | None = None,
+        after: Parents | None = None,
+        when: Literal["succeeded", "ended"] | None = None,
+        sequence: str | None = None,
+    ) -> NamedTask:
+        """Return this task with different options for the jobs that it enqueues; see `BoundTask.using`."""
+        if isinstance(after, Iterator):  # the options are applied again at each enqueue
+            after = list(after)
+        values = (
+            queue, priority, delay, run_at, key, key_until, max_attempts, expires, replace, max_delay, after, when, sequence,
+        )  # fmt: skip
+        changes = (*self._changes, dict(zip(CALL_OPTIONS, values, strict=True)))
+        _applied(Options(), changes)  # validate now, not at enqueue time
+        chosen = self._connection if connection is None else checked_connection(connection)
+        return NamedTask(self._client, self.name, changes, chosen)
+
+    def enqueue(self, /, *args: Any, **kwargs: Any) -> Job[Any]:
+        """Store a job and return it. Its arguments are validated later, by the worker that runs it."""
+        return of_task(self.name, self._client.enqueue([self._new_job(args, kwargs, self._options())], self._connection))[0]
+
+    async def aenqueue(self, /, *args: Any, **kwargs: Any) -> Job[Any]:
+        options = await self._aoptions()
+        new = await self._client.in_thread(lambda: self._new_job(args, kwargs, options))
+        return of_task(self.name, [await self._client.aenqueue(new, self._connection)])[0]
+
+    def enqueue_many(self, calls: Iterable[Sequence[Any]]) -> list[Job[Any]]:
+        """Store one job for each tuple of arguments, atomically; see `BoundTask.enqueue_many`."""
+        options = self._options()  # once, before the store's transaction begins
+        return of_task(self.name, self._client.enqueue(self._new_jobs(calls, options), self._connection, (self.name, options)))
+
+    async def aenqueue_many(self, calls: Iterable[Sequence[Any]]) -> list[Job[Any]]:
+        options = await self._aoptions()
+        jobs = await self._client.aenqueue_many(self._new_jobs(calls, options), self._connection, (self.name, options))
+        return of_task(self.name, jobs)
+
+    def _new_jobs(self, calls: Iterable[Sequence[Any]], options: Options) -> Iterator[NewJob]:
+        return each_call(calls, lambda args: self._new_job(args, {}, options))
+
+    def _options(self) -> Options:
+        return _applied(self._client.defaults(self.name, self._connection), self._changes)
+
+    async def _aoptions(self) -> Options:
+        return _applied(await self._client.adefaults(self.name, self._connection), self._changes)
+
+    def _new_job(self, args: tuple[Any, ...], kwargs: dict[str, Any], options: Options) -> NewJob:
+        try:
+            text = encode_untyped(args, kwargs, self._client.max_payload)
+        except ArgumentsError as error:
+            failure = error
+        else:
+            return new_job(new_id(), self.name, text, self._client.capture_context(text), options)
+        if job := job_with_outputs(self._client, self.name, (args, kwargs), options):
+            return job
+        raise failure
+
+
+def _applied(options: Options, changes: Iterable[dict[str, Any]]) -> Options:
+    for given in changes:
+        options = changed(options, **given)
+    return options

@@ -1,0 +1,131 @@
+"""The methods of `CurrentJob` for durable steps and for the jobs that it waited for."""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
+from datetime import datetime, timedelta
+from typing import Any, ParamSpec, Protocol, TypeVar, overload
+
+from rota._utils.threads import in_new_thread
+from rota.tasks.outputs import HasOutput
+from rota.tasks.parents import Parent
+
+P = ParamSpec("P")
+R = TypeVar("R")
+R_co = TypeVar("R_co", covariant=True)
+
+
+class Gatherable(Protocol[R_co]):
+    """A `Task`, `BoundTask` or `NamedTask`."""
+
+    def enqueue_many(self, calls: Iterable[Sequence[Any]]) -> Sequence[HasOutput[R_co]]: ...
+
+
+class StepRunner(Protocol):
+    """The steps of one attempt."""
+
+    def step(self, name: str, function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any: ...
+    async def astep(self, name: str, function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any: ...
+    def sleep(self, name: str, until: float | timedelta | str | datetime) -> None: ...
+    def gather(self, name: str, task: object, calls: Iterable[Sequence[Any]]) -> list[Any]: ...
+    def after(self, step: str | None) -> Iterator[Parent]: ...
+
+
+class StepMethods(ABC):
+    """The part of `CurrentJob` for workflows."""
+
+    __slots__ = ()
+
+    def step(self, name: str, function: Callable[P, R], /, *args: P.args, **kwargs: P.kwargs) -> R:
+        """Call the function and save its value under this name. A later attempt gets the saved value without the call.
+
+        The value is durable on return, and is stored by the function's return annotation, like a task's result. If the worker
+        dies between the call and the save, the function runs again. Raises `LeaseLost` if this attempt no longer owns the job.
+        A name used twice in one attempt, or a value that cannot be stored, fails the job.
+
+        >>> from rota import Rota, current_job
+        >>> app = Rota("memory://")
+        >>> def charge(order: int) -> str:
+        ...     print("charging")
+        ...     return f"payment-{order}"
+        >>> @app.task(max_attempts=2, retry=0)
+        ... def checkout(order: int) -> None:
+        ...     payment = current_job().step("charge", charge, order)
+        ...     print("attempt", current_job().attempt, "has", payment)
+        ...     if current_job().attempt == 1:
+        ...         raise ConnectionError
+        >>> job = checkout.enqueue(42)
+        >>> _ = app.drain()
+        charging
+        attempt 1 has payment-42
+        attempt 2 has payment-42
+        >>> app.close()
+        """
+        value: R = self._steps().step(name, function, args, kwargs)
+        return value
+
+    @overload
+    async def astep(self, name: str, function: Callable[P, Awaitable[R]], /, *args: P.args, **kwargs: P.kwargs) -> R: ...
+    @overload
+    async def astep(self, name: str, function: Callable[P, R], /, *args: P.args, **kwargs: P.kwargs) -> R: ...
+    async def astep(self, name: str, function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
+        """Async version of `step`. An async function is awaited, and any other is called on the event loop."""
+        return await self._steps().astep(name, function, args, kwargs)
+
+    def sleep(self, name: str, until: float | timedelta | str | datetime) -> None:
+        """Free the slot and continue after this duration, or at this aware `datetime`, without using an attempt.
+
+        The task function then runs again from its start, so put the work before this call into steps. The time to continue is
+        saved under `name` at the first call. Eager mode does not wait.
+        """
+        self._steps().sleep(name, until)
+
+    async def asleep(self, name: str, until: float | timedelta | str | datetime) -> None:
+        """Async version of `sleep`."""
+        await in_new_thread(lambda: self.sleep(name, until))
+
+    def gather(self, name: str, task: Gatherable[R], calls: Iterable[Sequence[Any]]) -> list[R]:
+        """Enqueue one job of `task` for each tuple of arguments, free the slot until all have finished, and return the results.
+
+        The jobs are enqueued once, atomically. When they have finished, the task function runs again from its start, and this
+        call returns their results in the order of `calls`. If one did not succeed it raises `JobFailed`, which fails the job
+        unless it is caught; `after(name)` then has each outcome. Cancelling this job cancels them.
+
+        `task` needs `keep_result=True` unless it returns `None`. It may have options from `using`, except `key`, `sequence`,
+        `after` and `connection`.
+
+        >>> from rota import Rota, current_job
+        >>> app = Rota("memory://")
+        >>> @app.task(keep_result=True)
+        ... def square(n: int) -> int:
+        ...     return n * n
+        >>> @app.task(keep_result=True)
+        ... def sum_of_squares(count: int) -> int:
+        ...     return sum(current_job().gather("squares", square, [(n,) for n in range(count)]))
+        >>> job = sum_of_squares.enqueue(4)
+        >>> _ = app.drain()
+        >>> job.result()
+        14
+        >>> app.close()
+        """
+        return self._steps().gather(name, task, calls)
+
+    async def agather(self, name: str, task: Gatherable[R], calls: Iterable[Sequence[Any]]) -> list[R]:
+        """Async version of `gather`. `calls` is read in another thread."""
+        return await in_new_thread(lambda: self.gather(name, task, calls))
+
+    def after(self, step: str | None = None) -> Iterator[Parent]:
+        """Yield the jobs that this one waited for, with their outcomes, reading them from the store in pages.
+
+        Those whose outputs it receives come first, then those of `using(after=…)` in the order given. With `step`, yield the
+        jobs of that `gather` instead.
+        """
+        return self._steps().after(step)
+
+    async def aafter(self, step: str | None = None) -> list[Parent]:
+        """Async version of `after`, which returns a list."""
+        return await in_new_thread(lambda: list(self.after(step)))
+
+    @abstractmethod
+    def _steps(self) -> StepRunner: ...
