@@ -10,7 +10,7 @@ from typing import Any, assert_type
 
 import aiosqlite
 
-from rota import Cron, CurrentJob, Event, FailedAttempt, Job, Limit, Retry, Rota, State, Task, current_job
+from rota import Cron, CurrentJob, Event, FailedAttempt, Job, Limit, Retry, Rota, State, Task, current_job, outputs
 from rota.testing import Clock, assert_enqueued, assert_not_enqueued, drain_through, enqueued, fresh_store
 from rota.worker import Worker
 from rota.worker.embedded.worker import EmbeddedWorker
@@ -186,3 +186,15 @@ def resources() -> None:
     assert_type(sync_resource.get(), int)
     assert_type(async_resource.get(), str)
     assert_type(managed_resource.get(), sqlite3.Connection)
+
+
+async def workflows() -> None:
+    with app.together():
+        notes = plain.enqueue_many([(1,), (2,)])
+        plain.using(after=notes, when="ended", sequence="orders").enqueue(3, notes[0].output)
+    assert_type(outputs(notes), list[str])
+    job = current_job()
+    assert_type(job.step("note", plain, 42), str)
+    assert_type(await job.astep("build", build, 7), bytes)
+    assert_type(job.gather("notes", plain.using(after=[job, job.id]), [(1,)]), list[str])
+    assert_type(await job.agather("reports", build, [(7,)]), list[bytes])

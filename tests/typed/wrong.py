@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from rota import CurrentJob, Job, Limit, Retry, Rota
+from rota import CurrentJob, Job, Limit, Retry, Rota, current_job, outputs
 
 app = Rota("memory://")
 
@@ -87,3 +87,12 @@ async def async_use() -> None:
 def scheduling() -> None:
     plain.schedule("@daily", "42")  # wrong
     plain.schedule("@daily", 42, zone="Europe/Berlin")  # wrong
+
+
+def workflows() -> None:
+    plain.enqueue(build.enqueue(7).output)  # wrong
+    plain.enqueue(1, outputs([plain.enqueue(1)]))  # wrong
+    plain.using(after=plain.enqueue(1), when="done")  # wrong
+    current_job().step("note", plain, "42")  # wrong
+    numbers: list[int] = current_job().gather("notes", plain, [(1,)])  # wrong
+    print(numbers)
