@@ -10,7 +10,6 @@ import pytest
 from rota import Rota
 from rota.errors import StoreUnavailable
 from rota.model import State
-from rota.stores.postgres import pipeline
 from support.postgres_servers import PostgresServer
 from support.workers import eventually
 
@@ -21,14 +20,9 @@ ENQUEUES: dict[str, Callable[[Rota], object]] = {
 }
 
 
-@pytest.fixture(autouse=True)
-def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(pipeline, "_PROBE_INTERVAL", 1)
-
-
 @pytest.mark.parametrize("way", ENQUEUES)
 def test_an_enqueue_fails_in_words_and_the_next_works_when_the_server_goes_on(frail: PostgresServer, way: str) -> None:
-    with Rota(frail.url(connect_timeout="2")) as app:
+    with Rota(frail.url(connect_timeout="2"), timeout=4) as app:
 
         @app.task(name="note")
         def note(text: str) -> None: ...
@@ -40,7 +34,12 @@ def test_an_enqueue_fails_in_words_and_the_next_works_when_the_server_goes_on(fr
 
 
 def test_an_enqueue_that_waits_for_a_lock_is_not_given_up(frail: PostgresServer) -> None:
-    with Rota(frail.url()) as app, frail.connect() as watcher, frail.connect() as other, ThreadPoolExecutor() as threads:
+    with (
+        Rota(frail.url(), timeout=1) as app,
+        frail.connect() as watcher,
+        frail.connect() as other,
+        ThreadPoolExecutor() as threads,
+    ):
         app.migrate()
         long = "select 1 from pg_locks where not granted and waitstart < now() - interval '2.5 s'"
         with other.transaction():

@@ -28,6 +28,13 @@ def install_handler(number: int, handler: Handler) -> Any:
     return previous
 
 
+def stop_signals() -> list[int]:
+    """Return the signals that stop a worker: SIGTERM, SIGINT, and SIGHUP if it would otherwise kill the process."""
+    hang_up = getattr(signal, "SIGHUP", None)  # not available on Windows
+    is_default = hang_up is not None and signal.getsignal(hang_up) is signal.SIG_DFL
+    return [signal.SIGTERM, signal.SIGINT, *([hang_up] if hang_up is not None and is_default else [])]
+
+
 def reset_sigterm_in_forks(in_job: Callable[[], object]) -> None:
     """Give SIGTERM its default action in children forked while `in_job()` is true, if a server's handler is installed."""
     _job_checks[:] = [in_job]

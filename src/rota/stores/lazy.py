@@ -88,6 +88,8 @@ class LazyStore:
 
     def close(self) -> None:
         """Close the store if it is open. It can be opened again."""
+        if self._store is None:
+            return  # without the lock, which a thread holds for as long as it waits for an unresponsive server
         with self._opening:
             if self._store is not None:
                 self._store.close()

@@ -1,21 +1,24 @@
-"""Worker startup: joining the store and logging the configuration."""
+"""Joining and leaving the store, and logging a worker's configuration."""
 
 from __future__ import annotations
 
 import logging
 import os
 import threading
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
-from rota.errors import StoreUnavailable
+from rota.codec import message_of
+from rota.errors import StoreSealed, StoreUnavailable
 from rota.execution.limit_changes import PermitBackfill, StaleHolds
 from rota.model import UNFINISHED, Filter, WorkerRow
 from rota.stores.base import Store, WorkerChannel
 from rota.tasks.app_protocol import App
 from rota.tasks.task import declarations
 from rota.worker.backoff import Backoff
+from rota.worker.lingering import PermitKeeper
 from rota.worker.registration import Registration
+from rota.worker.slots import Slots
 
 log = logging.getLogger("rota")
 
@@ -64,6 +67,21 @@ def join_store(app: App, registration: Registration, stopping: threading.Event) 
         else:
             return Joined(store, channel, limit_changes)
     return None
+
+
+def leave_store(
+    app: App, store: Store, registration: Registration, slots: Slots, bounded: Callable[[Callable[[], object]], bool]
+) -> None:
+    """Unregister the worker, now or when its lingering jobs end. `bounded` returns whether a call ended in time."""
+    try:
+        if slots.lingering:
+            PermitKeeper(store, registration.row, slots, app.now).start()
+        elif not bounded(lambda: store.leave(registration.id, app.now())):
+            log.warning("could not unregister the worker from the store: it did not respond in time")
+    except StoreSealed:
+        pass  # a store that is locked for a transfer keeps this worker's row
+    except BaseException as error:  # noqa: BLE001  # the lease expires by itself, and the rest must be closed
+        log.warning("could not unregister the worker from the store: %s", message_of(error))
 
 
 def log_startup(app: App, store: Store, row: WorkerRow) -> None:

@@ -7,7 +7,7 @@ import signal
 import threading
 import time
 from collections.abc import Sequence
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from datetime import timedelta
 from types import FrameType
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
@@ -15,11 +15,11 @@ from typing import TYPE_CHECKING, Any, Generic, TypeVar
 from msgspec import structs
 
 from rota._utils.clock import SECOND, to_duration
-from rota._utils.signals import install_handler, reset_sigterm_in_forks
+from rota._utils.signals import install_handler, reset_sigterm_in_forks, stop_signals
 from rota._utils.version import __version__
 from rota._utils.wakeup import Wakeup
 from rota.codec import kind_and_message, message_of
-from rota.errors import ConfigError, ResourceError, StoreSealed
+from rota.errors import ConfigError, ResourceError
 from rota.execution.attempt import Attempt
 from rota.model import WorkerRow
 from rota.rules.options import MAX_INT32, check_queues
@@ -33,14 +33,14 @@ from rota.worker.dispatch.dispatcher import Dispatcher
 from rota.worker.dispatch.poller import Poller
 from rota.worker.heartbeat import Heartbeat
 from rota.worker.history import HistoryFlusher
-from rota.worker.lingering import PermitKeeper
 from rota.worker.liveness import STALL_TOLERANCE, Health, Liveness, NullLiveness
 from rota.worker.pruner import Pruner
 from rota.worker.registration import Registration
 from rota.worker.runners.threads import Threads
 from rota.worker.scheduler import Scheduler
 from rota.worker.slots import Slots
-from rota.worker.startup import join_store, log_startup
+from rota.worker.startup import join_store, leave_store, log_startup
+from rota.worker.watchdog import ShutdownWatchdog
 
 if TYPE_CHECKING:
     import typing_extensions
@@ -121,6 +121,10 @@ class Worker(Generic[AppT]):
         self._dispatcher: Dispatcher | None = None
         self._stopping = threading.Event()
         self._release_in: float | None = None
+        self._watchdog = ShutdownWatchdog(
+            self._slots, lambda: self._dispatcher.stepped_at if self._dispatcher else 0.0, self._end
+        )
+        self._ending = threading.Lock()
         self._started = False
         self._ended = threading.Event()
         self._store: Store | None = None
@@ -148,7 +152,7 @@ class Worker(Generic[AppT]):
         graceful shutdown; a second releases running jobs immediately. SIGHUP, as from a closed terminal, acts the same way if
         it would otherwise kill the process.
         """
-        previous = {number: install_handler(number, self._on_signal) for number in _stop_signals()}
+        previous = {number: install_handler(number, self._on_signal) for number in stop_signals()}
         try:
             self.start()
             while not self._ended.is_set():
@@ -185,6 +189,8 @@ class Worker(Generic[AppT]):
             self._release_environment()
             raise RuntimeError("cannot start a thread for the worker: raise the system's limit on threads")
         self._started = True
+        if self._release_in is not None:
+            self._watchdog.begin(self._release_in)
 
     def _use_environment(self, environment: Environment) -> None:
         """Run jobs in an environment that outlives this worker, so that a restart keeps the loop and the resources."""
@@ -207,6 +213,8 @@ class Worker(Generic[AppT]):
         self._stopping.set()
         if self._dispatcher is not None:
             self._dispatcher.stop(handback_in)
+        if self._started:
+            self._watchdog.begin(handback_in)
 
     def bury(self, worker: str) -> None:
         """Rescue, within a second, the jobs of another worker whose process is known to have exited.
@@ -270,15 +278,19 @@ class Worker(Generic[AppT]):
             with suppress(BaseException):  # logging itself may be what failed
                 cause = error.__cause__ if isinstance(error, ResourceError) else None
                 log.critical("the worker ends: %s", message_of(error), exc_info=cause)
-        try:
-            try:
-                self._close()
-            finally:
-                self._release_environment()
-        finally:
-            self._ended.set()
-            self._main_wakeup.notify()
+        self._watchdog.dispatcher_ended(self.shutdown_timeout)
+        if self._dispatcher is not None:
+            self._dispatcher.close()  # closes the channel if the dispatcher never ran
+        self._end()
         return None
+
+    def _end(self) -> None:
+        """Close the worker. If the watchdog does so first, the blocked dispatcher repeats it for what it has opened since."""
+        with self._ending, ExitStack() as cleanup:
+            cleanup.callback(self._main_wakeup.notify)
+            cleanup.callback(self._ended.set)
+            cleanup.callback(self._release_environment)
+            self._close()
 
     def _begin(self) -> Dispatcher | None:
         """Open resources, join the store and start the background threads. Return `None` if the worker is stopped first."""
@@ -336,34 +348,24 @@ class Worker(Generic[AppT]):
 
     def _close(self) -> None:
         """Stop every thread and leave the store, even if the store is failing."""
-        if self._scheduler is not None:
-            self._scheduler.stop()
-        if self._pruner is not None:
-            self._pruner.stop()
-        if self._heartbeat is not None:
-            self._heartbeat.stop()
+        bounded = self._watchdog.run
+        bounded(*(thread.stop for thread in (self._scheduler, self._pruner, self._heartbeat) if thread is not None))
         if self._history is not None:
-            self._history.stop()
+            bounded(self._history.stop)
         self._threads.close()
         if self._coroutines is not None:
             self._coroutines.close()
-        if self._store is None:
+        if (store := self._store) is None:
             return
-        try:
-            if self._slots.lingering:
-                PermitKeeper(self._store, self._registration.row, self._slots, self.app.now).start()
-            else:
-                self._store.leave(self._registration.id, self.app.now())
-        except StoreSealed:
-            pass  # a store that is locked for a transfer keeps this worker's row
-        except BaseException as error:  # noqa: BLE001  # the lease expires by itself, and the rest must be closed
-            log.warning("could not unregister the worker from the store: %s", message_of(error))
-        if self._dispatcher is not None:
+        if not (self._ended.is_set() and self._slots.lingering):  # their permits are already being kept
+            leave_store(self.app, store, self._registration, self._slots, bounded)
+        if self._dispatcher is not None and self._watchdog.gave_up:
+            bounded(self._dispatcher.hooks.close)
+        elif self._dispatcher is not None:
             self._dispatcher.hooks.close()
-            self._dispatcher.close()  # closes the channel if the dispatcher never ran
         self._threads.join(0.2)
         if not self._slots.lingering:
-            self._store.close()
+            bounded(store.close)
         with suppress(Exception):  # as above
             log.info("stopped")
 
@@ -383,9 +385,3 @@ class Worker(Generic[AppT]):
                 assert self._environment is not None
                 self._coroutines = Coroutines(self._slots, self._start, self._environment)
             return self._coroutines
-
-
-def _stop_signals() -> list[int]:
-    hang_up = getattr(signal, "SIGHUP", None)  # not available on Windows
-    is_default = hang_up is not None and signal.getsignal(hang_up) is signal.SIG_DFL
-    return [signal.SIGTERM, signal.SIGINT, *([hang_up] if hang_up is not None and is_default else [])]

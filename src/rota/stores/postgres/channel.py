@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import math
 import random
 import time
 from collections.abc import Sequence
@@ -60,7 +61,9 @@ class PostgresChannel:
 
     def poll(self) -> list[list[Row]] | None:
         with self._pool.errors:
-            return self._pipeline.poll()
+            if (results := self._pipeline.poll()) is None and not self._pipeline.idle:
+                self._pipeline.check_deadline()
+            return results
 
     def wait(self, timeout: float, wakeup: Wakeup, on_notify: Sequence[Call]) -> bool:
         pipeline = self._pipeline
@@ -71,8 +74,8 @@ class PostgresChannel:
             if not pipeline.notified:
                 if self._standby_until is not None and pipeline.idle:
                     timeout = min(timeout, max(0.0, self._standby_until - time.monotonic()))
-                wakeup.wait(timeout, pipeline.socket)
-                pipeline.read()
+                wakeup.wait(min(timeout, self._check_deadline()), pipeline.socket)
+                pipeline.read(readable=not pipeline.quiet)
                 self._update_standby()
             notified, pipeline.notified = pipeline.notified, False
             if notified and encoded:
@@ -81,6 +84,14 @@ class PostgresChannel:
 
     def close(self) -> None:
         self._pipeline.close()
+
+    def _check_deadline(self) -> float:
+        """Raise if the connection is silent, and otherwise return the seconds until the next check."""
+        pipeline = self._pipeline
+        if not pipeline.pooled:
+            return pipeline.keep_alive()
+        # Nothing arrives unasked, and a pooler may drop a request that is sent while a ping is in flight.
+        return math.inf if pipeline.idle else pipeline.check_deadline()
 
     def _update_standby(self) -> None:
         """Begin or end the standby. Its end counts as a notification."""

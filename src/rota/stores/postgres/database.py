@@ -29,8 +29,9 @@ from rota.stores.postgres.transfer_lock import TransferLocker, under_transfer_lo
 from rota.stores.postgres.url import read_url
 from rota.stores.shared import transfer_lock
 from rota.stores.shared.batches import Peekable, has_options
+from rota.stores.shared.deadline import DEFAULT_TIMEOUT
 from rota.stores.shared.lifecycle import Once
-from rota.stores.shared.options import flag, integer, text
+from rota.stores.shared.options import flag, integer, seconds, text
 from rota.stores.sql import rows
 from rota.stores.sql.database import Connection, Run, Send
 from rota.stores.sql.insert import add, all_inserted, fits_one_statement, key_order, resolve_skipped, restore_order
@@ -75,6 +76,7 @@ def open_postgres(
     migrate: bool = True,
     max_size: int = 4,
     connect_timeout: int | None = None,
+    timeout: float = DEFAULT_TIMEOUT,
 ) -> SqlStore:
     """Return the store for `postgresql://user@host/database?schema=name`, without connecting yet.
 
@@ -86,6 +88,8 @@ def open_postgres(
     - `migrate`: if `False`, missing or outdated tables raise `SchemaMismatch` instead of being migrated.
     - `max_size`: the maximum number of open connections, not counting those of clones and worker channels.
     - `connect_timeout`: in seconds. Default: the value in the URL, service file or environment, or else 5.
+    - `timeout`: seconds without a reply after which a connection is replaced, unless the server is running the query or
+      waiting for a lock.
     """
     integer("max_size", max_size, least=1)
     flag("migrate", migrate)
@@ -106,7 +110,8 @@ def open_postgres(
         settings["connect_timeout"] = min(integer("connect_timeout", connect_timeout, least=1), MAX_TIMEOUT)
     # Unlike `application_name`, this yields to a name from a service file or the environment.
     settings["fallback_application_name"] = "rota"
-    return PostgresStore(PostgresDatabase(parsed.redacted, Queries(name), Pool(parsed, settings, pooler, max_size), migrate))
+    pool = Pool(parsed, settings, pooler, max_size, seconds("timeout", timeout, least=0.001))
+    return PostgresStore(PostgresDatabase(parsed.redacted, Queries(name), pool, migrate))
 
 
 def _schema(name: str) -> str:
@@ -305,7 +310,6 @@ class PostgresDatabase:
         return restore_order(jobs, ordered, self._run_with_retries(lambda session: self._insert_many(session, ordered, now)))
 
     def _insert_many(self, session: Session, jobs: Iterable[NewJob], now: Micros | None) -> list[Inserted]:
-        # First, because psycopg's own calls would wait forever for a hung server.
         [[current_time]] = session.run("clock", {"now": now})
         with session.transaction():
             session.send([idle_timeout_call(durable=True)])

@@ -14,6 +14,10 @@ READ_ONLY = "25006"
 """The SQLSTATE of a write to a read-only server, such as a primary that became a standby."""
 
 
+class NoReply(psycopg.OperationalError):
+    """A connection was given up at its deadline."""
+
+
 class ErrorPattern(Struct, frozen=True):
     """An error that is recognized by the message of the server, the pooler or libpq."""
 
@@ -119,6 +123,11 @@ _CONNECT_ERRORS = (
         "nor on a new one",
         "Postgres at {location} is not responding ({detail}): check whether it is paused or overloaded; the request may "
         "still take effect",
+    ),
+    ErrorPattern(
+        "no reply to .* within",
+        "the connection to Postgres at {location} went silent ({detail}): check any proxy or load balancer in between, or "
+        "raise the store's timeout; the request may still have taken effect",
     ),
     ErrorPattern(
         "timeout expired",

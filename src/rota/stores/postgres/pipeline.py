@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import select
 from collections import deque
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from weakref import WeakSet
 
@@ -21,6 +21,8 @@ from psycopg.errors import error_from_result
 from rota._utils.fork import in_every_child
 from rota._utils.wakeup import ready
 from rota.stores.base.dialect import Call, Row
+from rota.stores.postgres.connection import Connection
+from rota.stores.postgres.errors import NoReply
 from rota.stores.postgres.jit import JIT_OFF, QUERIES
 from rota.stores.postgres.queries import Queries, Query
 
@@ -43,9 +45,6 @@ STANDBY_SUFFIX = "_standby"
 """Ends the name of the channel on which idle workers learn that one of them was woken."""
 _STANDBY = STANDBY_SUFFIX.encode()
 
-_PROBE_INTERVAL = 5
-"""Seconds without data from the server after which a new connection checks whether it is hung."""
-
 EncodedCall = tuple[str, Query, list[bytes | None]]
 """A query that is ready to send: its name, its text and its encoded parameters."""
 
@@ -66,14 +65,12 @@ def encode_calls(queries: Queries, calls: Sequence[Call], durable: bool) -> list
 class Pipeline:
     """A connection in pipeline mode, used by one thread at a time. Raises psycopg's errors.
 
-    `pooled` means that each transaction may get a different backend, so statements are not prepared. `server_hung`
-    distinguishes a hung server from one that is busy or waiting for a lock.
+    `pooled` means that each transaction may get a different backend, so statements are not prepared.
     """
 
-    def __init__(
-        self, connection: psycopg.Connection[tuple[object, ...]], pooled: bool, server_hung: Callable[[], bool]
-    ) -> None:
-        self._server_hung = server_hung
+    def __init__(self, connection: Connection, pooled: bool) -> None:
+        self.deadline = connection.deadline
+        self._marker = connection.backend.marker
         self._connection = connection
         self._libpq = connection.pgconn
         self._reader = Transformer(connection)
@@ -81,6 +78,8 @@ class Pipeline:
         self._prepared: set[str] = set()
         self._expected: deque[deque[str | None]] = deque()
         """The expected results of each transaction in flight: `None` for rows, a prepared statement's name, or `_DISCARD`."""
+        self._pinged = False
+        """Whether the reply to a ping is due. It precedes those of the transactions in flight."""
         self._results: list[list[Row]] = []
         self._error: psycopg.Error | None = None
         self._fatal_notice = FatalNotice()
@@ -106,7 +105,7 @@ class Pipeline:
     @property
     def idle(self) -> bool:
         """Whether no transaction is in flight or open."""
-        return not self._expected and self._libpq.transaction_status == pq.TransactionStatus.IDLE
+        return not (self._expected or self._pinged) and self._libpq.transaction_status == pq.TransactionStatus.IDLE
 
     @property
     def quiet(self) -> bool:
@@ -125,11 +124,11 @@ class Pipeline:
         """
         del self._connection.pgconn
 
-    def driver(self) -> psycopg.Connection[tuple[object, ...]]:
+    def driver(self) -> Connection:
         """Leave pipeline mode and return the psycopg connection, which is usable until the next `send`."""
         if self._expected:
             self.close()  # its pending results would be mistaken for those of later queries
-        elif self._libpq.pipeline_status != pq.PipelineStatus.OFF:
+        elif not self.closed and self._libpq.pipeline_status != pq.PipelineStatus.OFF:
             self._libpq.exit_pipeline_mode()
         return self._connection
 
@@ -152,7 +151,7 @@ class Pipeline:
         expected: deque[str | None] = deque()
         for name, query, values in encoded:
             if self.pooled:
-                libpq.send_query_params(query.marked, values, param_formats=query.formats)
+                libpq.send_query_params(self._marker + query.text, values, param_formats=query.formats)
             else:
                 if name not in self._prepared:
                     libpq.send_prepare(query.name, query.marked)
@@ -161,21 +160,60 @@ class Pipeline:
                 libpq.send_query_prepared(query.name, values, param_formats=query.formats)
             expected.append(_DISCARD if name in _SETTINGS else None)
         libpq.pipeline_sync()
+        if not (self._expected or self._pinged):
+            self.deadline.restart()
         self._expected.append(expected)
         self._write()
 
     def results(self) -> list[list[Row]]:
         """Wait for the oldest transaction in flight and return the rows of each query. Raises its first error."""
         while (rows := self.poll()) is None:
-            while not self._readable(_PROBE_INTERVAL):
-                self._check_server()
-            self._consume_input()
+            if self._readable(self.check_deadline()):
+                self.read()
         return rows
+
+    def check_deadline(self) -> float:
+        """Close the connection and raise if a pending reply is overdue. Otherwise return the seconds until the next check."""
+        try:
+            return self.deadline.check(lambda: not self.quiet, "a request" if self._expected else "a ping")
+        except NoReply:
+            self.close()
+            raise
+
+    def keep_alive(self) -> float:
+        """Like `check_deadline`, but also ping an idle connection, which would otherwise miss notifications unnoticed."""
+        if not (self._expected or self._pinged):
+            if (wait := self.deadline.ping_in) > 0:
+                return wait
+            self._ping()
+        return self.check_deadline()
+
+    def responds(self) -> bool:
+        """Ping an idle connection, and return whether it replies promptly. If not, the caller must close it."""
+        try:
+            self._ping()
+            while self._pinged:
+                if not self._readable(self.deadline.interval):
+                    self.deadline.expire(f"no reply to a ping within {self.deadline.interval:g} s")
+                    return False
+                self.read()
+        except psycopg.Error:
+            return False
+        return True
+
+    def _ping(self) -> None:
+        """Send an empty pipeline, to which the server replies without running a query."""
+        if self._libpq.pipeline_status == pq.PipelineStatus.OFF:
+            self._libpq.enter_pipeline_mode()
+        self._libpq.pipeline_sync()
+        self._pinged = True
+        self.deadline.restart()
+        self._write()
 
     def poll(self) -> list[list[Row]] | None:
         """Like `results`, but return `None` instead of waiting if they are incomplete."""
         libpq = self._libpq
-        while self._expected and not libpq.is_busy():
+        while self._expected and not self._pinged and not libpq.is_busy():
             result = libpq.get_result()
             if result is None:  # separates the results of two statements
                 continue
@@ -186,18 +224,29 @@ class Pipeline:
         self._read_notifications()
         return None
 
-    def read(self) -> None:
-        """Read what the server has sent, without blocking."""
+    def read(self, readable: bool = True) -> None:
+        """Read what the server has sent, without blocking. `readable` is whether the socket had data."""
         self._consume_input()
-        self._read_notifications()
+        if not self._read_notifications() and readable:  # notifications keep coming if only the requests are swallowed
+            self.deadline.restart()
+        while self._pinged and not self._libpq.is_busy():
+            if (result := self._libpq.get_result()) is None:
+                break
+            if result.status != _DONE:
+                raise error_from_result(result, encoding=self._connection.info.encoding)
+            self._pinged = False
+            self.deadline.restart()
 
-    def _read_notifications(self) -> None:
-        """Consume all pending notifications and set `notified` or `other_notified`."""
+    def _read_notifications(self) -> bool:
+        """Consume all pending notifications, set `notified` or `other_notified`, and return whether there were any."""
+        found = False
         while (notification := self._libpq.notifies()) is not None:
+            found = True
             if notification.relname.endswith(_STANDBY):
                 self.other_notified = True
             else:
                 self.notified = True
+        return found
 
     def _store_result(self, result: pq.abc.PGresult) -> None:
         expected = self._expected[0]
@@ -217,6 +266,7 @@ class Pipeline:
 
     def _pop_results(self) -> list[list[Row]]:
         self._expected.popleft()
+        self.deadline.restart()
         results, self._results = self._results, []
         error, self._error = self._error, None
         if error is not None:
@@ -227,21 +277,17 @@ class Pipeline:
         """Flush the output. Also read input meanwhile, because the server may be blocked on its own write."""
         socket = self._libpq.socket
         while self._libpq.flush():
-            readable, writable = ready([socket], [socket], _PROBE_INTERVAL)
+            readable, writable = ready([socket], [socket], self.deadline.interval)
             if readable:
-                self._consume_input()
-            elif not writable:
-                self._check_server()
+                self.read()
+            if writable:
+                self.deadline.restart()
+            else:
+                self.check_deadline()
 
-    def _readable(self, seconds: int) -> bool:
+    def _readable(self, seconds: float) -> bool:
         """Return whether the socket is readable, or becomes so within `seconds`."""
         return bool(self._poll.poll(seconds * 1000) if self._poll is not None else ready([self.socket], timeout=seconds)[0])
-
-    def _check_server(self) -> None:
-        """Close the connection if the server is hung. Keepalives would not detect that, because its kernel still replies."""
-        if self._server_hung() and self.quiet:
-            self.close()
-            raise psycopg.OperationalError("no response on this connection, nor on a new one")
 
     def _consume_input(self) -> None:
         """Read input. On a disconnect, prefer the server's own error, which gives the reason."""

@@ -7,14 +7,14 @@ start no threads, and web servers fork after they have loaded the app.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from functools import partial
 from typing import Any, Literal, LiteralString
 
 import psycopg
 from psycopg.types.string import TextLoader
 
 from rota.errors import StoreError, StoreUnavailable
-from rota.stores.postgres.errors import READ_ONLY, translate
+from rota.stores.postgres.connection import Connection, connect
+from rota.stores.postgres.errors import READ_ONLY, NoReply, translate
 from rota.stores.postgres.pipeline import Pipeline
 from rota.stores.postgres.queries import Queries
 from rota.stores.postgres.session import Session
@@ -34,8 +34,11 @@ the whole table forever, so generic mode allows only index scans, which suit all
 class Pool:
     """Hands out the most recently used connection first: its statements are prepared and its backend's caches are warm."""
 
-    def __init__(self, url: PostgresUrl, settings: Mapping[str, Any], pooler: bool | None, max_size: int) -> None:
+    def __init__(
+        self, url: PostgresUrl, settings: Mapping[str, Any], pooler: bool | None, max_size: int, timeout: float
+    ) -> None:
         self._url = url
+        self._timeout = timeout
         self._settings = settings
         self.pooler = pooler
         """Whether the URL leads to a transaction pooler; `None` to detect it."""
@@ -59,7 +62,7 @@ class Pool:
 
     def clone(self) -> Pool:
         """Return a new pool that takes over the idle connections, since the caller is about to use it instead."""
-        clone = Pool(self._url, self._settings, self.pooler, self._max_size)
+        clone = Pool(self._url, self._settings, self.pooler, self._max_size, self._timeout)
         clone.pooler_detected, clone._pooled = self.pooler_detected, self._pooled
         self._connections.move_idle_to(clone._connections)
         return clone
@@ -73,7 +76,7 @@ class Pool:
         with self.errors:
             settings = {"client_encoding": "utf8", **self._settings}
             try:
-                connection = psycopg.connect(self._url.conninfo, autocommit=True, prepare_threshold=None, **settings)
+                connection = connect(self._url.conninfo, settings, self._timeout, self.location)
             except psycopg.Error:
                 if not self._url.ambiguous:
                     raise
@@ -88,11 +91,9 @@ class Pool:
                 raise
             connection.isolation_level = psycopg.IsolationLevel.READ_COMMITTED
             connection.adapters.register_loader("uuid", TextLoader)
-            # If the URL has several hosts, probe the one that this connection uses.
-            address = {"host": connection.info.host, "hostaddr": connection.info.hostaddr, "port": connection.info.port}
-            return Pipeline(connection, pooled, partial(_server_hung, self._url.conninfo, {**self._settings, **address}))
+            return Pipeline(connection, pooled)
 
-    def _set_up(self, connection: psycopg.Connection[tuple[object, ...]], plan_mode: PlanMode) -> bool:
+    def _set_up(self, connection: Connection, plan_mode: PlanMode) -> bool:
         """Apply the session settings, and return whether the connection goes through a pooler.
 
         A pooler reports a process id that differs from the backend's. Then nothing is set, because the settings would leak to
@@ -101,9 +102,12 @@ class Pool:
         if self.pooler:
             return True
         pid = connection.info.backend_pid if self.pooler is None else None
-        if connection.execute(
-            _SET_UP, {"pid": pid, "plans": _PLAN_CACHE_MODES[plan_mode], "scans": _ENABLE_SCANS[plan_mode]}
-        ).fetchone():
+        params = {"pid": pid, "plans": _PLAN_CACHE_MODES[plan_mode], "scans": _ENABLE_SCANS[plan_mode]}
+        if row := connection.execute(_SET_UP, params).fetchone():
+            backend = connection.backend
+            backend.pooled, backend.pid = False, row[0]
+            if backend.pid == connection.info.backend_pid:  # a pooler in session mode passes it on to other clients
+                backend.started = row[1]
             return False
         self.pooler_detected = self._pooled = True
         return True
@@ -118,6 +122,8 @@ class Pool:
     def translate_error(self, error: psycopg.Error) -> StoreError:
         if error.sqlstate == READ_ONLY:
             self.close()  # after a failover only a new connection reaches the new primary
+        elif isinstance(error, NoReply):
+            self.close()  # the idle connections have probably gone silent too
         return translate(error, self.location)
 
     def acquire(self, plan_mode: PlanMode) -> tuple[Pipeline, int]:
@@ -135,7 +141,7 @@ class Pool:
                     self._connections.discard()
                     raise
             try:
-                if not pipeline.closed and pipeline.quiet:  # otherwise the server has disconnected
+                if self._is_usable(pipeline):
                     if current_mode != plan_mode and not pipeline.pooled:
                         pipeline.driver().execute(
                             _SET_UP, {"pid": None, "plans": _PLAN_CACHE_MODES[plan_mode], "scans": _ENABLE_SCANS[plan_mode]}
@@ -145,6 +151,14 @@ class Pool:
                 self._drop(pipeline)
                 raise
             self._drop(pipeline)
+
+    def _is_usable(self, pipeline: Pipeline) -> bool:
+        if pipeline.closed or not pipeline.quiet:  # the server has disconnected
+            return False
+        if pipeline.deadline.stale and not pipeline.responds():
+            self.close()  # the other idle connections have probably gone silent too
+            return False
+        return True
 
     def release(self, pipeline: Pipeline, generation: int, plan_mode: PlanMode) -> None:
         """Return a connection to the pool. It is closed if it is not idle, or was acquired before a `close`."""
@@ -177,17 +191,9 @@ class PooledConnection:
             raise self._pool.translate_error(error) from error
 
 
-def _server_hung(conninfo: str, settings: Mapping[str, Any]) -> bool:
-    """Return whether a new connection times out. A server that rejects it is not hung."""
-    try:
-        psycopg.connect(conninfo, **settings).close()
-    except psycopg.Error as error:
-        return isinstance(error, psycopg.errors.ConnectionTimeout)
-    return False
-
-
 _SET_UP: LiteralString = """
-select set_config('default_transaction_isolation', 'read committed', false), set_config('plan_cache_mode', %(plans)s, false),
+select pg_backend_pid(), (select extract(epoch from backend_start)::text from pg_stat_activity where pid = pg_backend_pid()),
+       set_config('default_transaction_isolation', 'read committed', false), set_config('plan_cache_mode', %(plans)s, false),
        set_config('enable_seqscan', %(scans)s, false), set_config('enable_bitmapscan', %(scans)s, false),
        set_config('jit', 'off', false)
 where %(pid)s::integer is null or pg_backend_pid() = %(pid)s::integer

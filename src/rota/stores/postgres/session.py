@@ -42,13 +42,24 @@ class Session:
     def transaction(self) -> Iterator[None]:
         """Open a transaction, or a savepoint if one is open already."""
         outermost = self._pipeline.idle
-        with self._pipeline.driver().transaction():
-            try:
-                if outermost and self._pipeline.pooled:
-                    self._pipeline.driver().execute(SET_LOCAL)
-                yield
-            finally:
-                self._pipeline.driver()
+        pins = outermost and self._pipeline.pooled
+        connection = self._pipeline.driver()
+        try:
+            with connection.transaction():
+                try:
+                    if pins:
+                        self._pin_backend()
+                    yield
+                finally:
+                    self._pipeline.driver()
+        finally:
+            if pins:
+                connection.backend.pid = None
+
+    def _pin_backend(self) -> None:
+        """Set up a transaction behind a pooler, and note its backend: psycopg's statements lack the marker that finds it."""
+        connection = self._pipeline.driver()
+        [(connection.backend.pid,)] = connection.execute(f"select pg_backend_pid(); {SET_LOCAL}").fetchall()
 
     def driver(self) -> psycopg.Connection[tuple[object, ...]]:
         """Return the psycopg connection, for statements that are not named queries."""

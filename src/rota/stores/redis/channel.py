@@ -63,8 +63,8 @@ class RedisChannel:
         self._offered_at = 0.0
         self._delivered: list[tuple[str, Claimed]] = []
         """Jobs delivered by notification and not yet returned to the caller, each with the worker it was claimed for."""
-        self._waiting_since = 0.0
-        """When the oldest pending request was sent, or the previous reply arrived."""
+        self._notified = False
+        """Whether a broadcast has been read and not yet reported."""
         self._requests = client.connections.connect()
         self._subscriber = self._requests
         try:
@@ -88,8 +88,6 @@ class RedisChannel:
         with self._client.connections.errors:
             self._requests.send(payload)
         self._offered = None
-        if not self._pending:
-            self._waiting_since = monotonic()
         self._pending.append(PendingRequest(worker, ends, payload))
 
     def answered(self) -> FinishResult | None:
@@ -99,10 +97,9 @@ class RedisChannel:
             if self._pending[0].payload is None:
                 return FinishResult(frozenset(), self._take_delivered(self._pending.popleft().worker))
             if not self._requests.ready:
-                self._check_timeout()
+                self._requests.keep_alive()
                 return None
             request = self._pending.popleft()
-            self._waiting_since = monotonic()
             try:
                 reply = self._requests.read()
             except redis.exceptions.NoScriptError:  # the server's script cache was flushed
@@ -117,9 +114,10 @@ class RedisChannel:
                 self._decline()
             elif when_rung is not None and not notified:
                 self._offer(when_rung)
-            has_reply = (
-                self._requests.ready if self._pending else bool(self._delivered)
-            )  # several replies may have arrived together
+            timeout = min(timeout, self._requests.keep_alive(), self._subscriber.keep_alive())
+            notified |= self._poll_notifications()  # a ping's reply may have been read together with a message
+            # Several replies may have arrived together. `ready` also reads the reply to a ping.
+            has_reply = self._requests.ready or (not self._pending and bool(self._delivered))
             if not (notified or has_reply):
                 bell.wait(timeout, self._requests.socket, self._subscriber.socket)
                 notified = self._poll_notifications()
@@ -133,21 +131,21 @@ class RedisChannel:
         self._requests.close()
         self._subscriber.close()
 
-    def _check_timeout(self) -> None:
-        """Raise a timeout error if the server keeps the connection open but does not reply."""
-        reply_timeout = self._client.connections.reply_timeout
-        if monotonic() - self._waiting_since > reply_timeout:
-            raise redis.TimeoutError(f"no reply to a worker request within {reply_timeout:g} s")
-
     def _offer(self, ask: ClaimRequest) -> None:
         """Offer to run the next job that matches this claim request."""
         if ask == self._offered and monotonic() - self._offered_at < _OFFER_REFRESH:
             return
         if self._subscribed_worker != ask.worker:
-            self._subscriber.send(command(b"SUBSCRIBE", self._client.key(f"ring:{ask.worker}")))
-            self._subscribed_worker = ask.worker
+            self._subscribe(ask.worker)
         self._client.run("offer", ask.worker, ask.queues, ask.skip_paused)
         self._offered, self._offered_at = ask, monotonic()
+
+    def _subscribe(self, worker: str) -> None:
+        """Subscribe to the worker's own channel and wait for the reply, so that no job goes only to a replaced connection."""
+        self._subscriber.send(command(b"SUBSCRIBE", self._client.key(f"ring:{worker}")))
+        while self._read_notification() != b"subscribe":
+            pass
+        self._subscribed_worker = worker
 
     def _decline(self) -> None:
         """Withdraw the offer and release the jobs delivered for it: the worker has stopped claiming, as in a shutdown."""
@@ -162,17 +160,21 @@ class RedisChannel:
 
     def _poll_notifications(self) -> bool:
         """Read pending notifications and return whether any was a broadcast. Delivered jobs are buffered."""
-        notified = False
         while self._subscriber.ready:
-            kind, channel, message = records.pubsub_message(self._subscriber.read())
-            if kind != b"message":
-                continue
+            self._read_notification()
+        notified, self._notified = self._notified, False
+        return notified
+
+    def _read_notification(self) -> object:
+        """Read one message or reply from the subscriber, and return its kind."""
+        kind, channel, message = records.pubsub_message(self._subscriber.read())
+        if kind == b"message":
             if not isinstance(message, bytes) or not message:
-                notified = True
+                self._notified = True
             else:
                 self._delivered.append((channel.rpartition(b":")[2].decode(), records.delivered_job(message)))
                 self._offered = None
-        return notified
+        return kind
 
     def _take_delivered(self, worker: str) -> list[Claimed]:
         """Return the jobs delivered to this worker id. Jobs for an earlier id are dropped: their lease has expired."""

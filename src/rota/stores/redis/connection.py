@@ -3,18 +3,29 @@
 from __future__ import annotations
 
 import select
+from collections import deque
 
 import redis
 from redis.connection import AbstractConnection
+
+from rota.stores.shared.deadline import Deadline
+
+_PING = b"*1\r\n$4\r\nPING\r\n"
 
 
 class Connection:
     """An open connection, owned by one thread at a time. Raises the driver's errors."""
 
-    def __init__(self, connection: AbstractConnection, reply_timeout: float) -> None:
+    def __init__(self, connection: AbstractConnection, reply_timeout: float, location: str) -> None:
         """Connect, then wait up to `reply_timeout` seconds for each reply."""
         self._connection = connection
-        self._reply_timeout = reply_timeout
+        self.deadline = Deadline(reply_timeout, f"Redis at {location}", redis.TimeoutError)
+        self._awaited = 0
+        """The number of commands whose replies are unread, not counting a ping."""
+        self._pinged = False
+        """Whether the reply to a ping is due. It precedes those of the other commands."""
+        self._messages: deque[object] = deque()
+        """Published messages that arrived before the reply to a ping."""
         try:
             connection.connect()  # type: ignore[no-untyped-call]
             self._set_timeout(reply_timeout)
@@ -27,28 +38,69 @@ class Connection:
 
     def send(self, payload: bytes) -> None:
         """Send a command without waiting for its reply."""
-        self._check_open()
-        self._connection.send_packed_command([payload])  # type: ignore[no-untyped-call]
+        self._write(payload)
+        self._awaited += 1
 
     def read(self) -> object:
         """Return the oldest unread reply: bytes, an integer, `None` or a list of these. Raises for an error reply."""
-        return self._connection.read_response(disable_decoding=True)
+        while self._pinged and not self._messages:
+            self._read_pong()
+        if self._messages:
+            return self._messages.popleft()
+        try:
+            reply = self._read()
+        except redis.ResponseError:
+            self._replied()
+            raise
+        if not _is_message(reply):
+            self._replied()
+        return reply
 
     def request(self, payload: bytes, extra_timeout: float = 0.0) -> object:
         """Send a command and return its reply, allowing `extra_timeout` more seconds. No other reply may be pending."""
         self.send(payload)
         if not extra_timeout:
             return self.read()
-        self._set_timeout(self._reply_timeout + extra_timeout)
+        self._set_timeout(self.deadline.timeout + extra_timeout)
         reply = self.read()
-        self._set_timeout(self._reply_timeout)
+        self._set_timeout(self.deadline.timeout)
         return reply
+
+    def keep_alive(self) -> float:
+        """Ping an idle connection, and raise if a reply is overdue. Return the seconds until the next call is due.
+
+        This is for callers that poll the socket. A blocking `read` has the same timeout.
+        """
+        if not (self._awaited or self._pinged):
+            if (wait := self.deadline.ping_in) > 0:
+                return wait
+            self._ping()
+        try:
+            return self.deadline.check(lambda: self.ready or not (self._awaited or self._pinged), self._pending_request)
+        except redis.TimeoutError:
+            self.close()
+            raise
+
+    def responds(self) -> bool:
+        """Ping an idle connection, and return whether it replies promptly. If not, the caller must close it."""
+        try:
+            self._set_timeout(self.deadline.interval)
+            self._ping()
+            self._read_pong()
+            self._set_timeout(self.deadline.timeout)
+        except redis.RedisError:
+            return False
+        return True
 
     @property
     def ready(self) -> bool:
         """Whether a reply can be read without blocking. Raises if the connection is lost."""
         self._check_open()
-        return bool(self._connection.can_read(timeout=0))
+        while not self._messages and self._connection.can_read(timeout=0):
+            if not self._pinged:
+                return True
+            self._read_pong()
+        return bool(self._messages)
 
     @property
     def is_healthy(self) -> bool:
@@ -73,10 +125,56 @@ class Connection:
     def close(self) -> None:
         self._connection.disconnect()  # type: ignore[no-untyped-call]
 
+    @property
+    def _pending_request(self) -> str:
+        return "a worker request" if self._awaited else "a ping"
+
+    def _ping(self) -> None:
+        self._write(_PING)
+        self._pinged = True
+
+    def _read_pong(self) -> None:
+        """Read the reply to the ping, or a message that precedes it."""
+        try:
+            reply = self._read()
+        except redis.ResponseError:  # a refusal, for example by an ACL, also shows that the connection works
+            reply = None
+        if _is_message(reply):
+            self._messages.append(reply)
+        else:
+            self._pinged = False
+            self.deadline.restart()
+
+    def _replied(self) -> None:
+        self._awaited = max(0, self._awaited - 1)  # one payload may hold several commands
+        self.deadline.restart()
+
+    def _write(self, payload: bytes) -> None:
+        self._check_open()
+        try:
+            self._connection.send_packed_command([payload])  # type: ignore[no-untyped-call]
+        except redis.TimeoutError as error:
+            raise self.deadline.expire(f"a request could not be sent within {self._timeout:g} s") from error
+        if not (self._awaited or self._pinged):
+            self.deadline.restart()
+
+    def _read(self) -> object:
+        try:
+            return self._connection.read_response(disable_decoding=True)
+        except redis.TimeoutError as error:
+            request = "a ping" if self._pinged else "a request"
+            raise self.deadline.expire(f"no reply to {request} within {self._timeout:g} s") from error
+
     def _set_timeout(self, seconds: float) -> None:
+        self._timeout = seconds
         self._connection._sock.settimeout(seconds)  # type: ignore[attr-defined]  # set while connected
 
     def _check_open(self) -> None:
         """Raise if closed. The driver would silently reconnect, losing pending replies and subscriptions."""
         if self.closed:
             raise redis.ConnectionError("the connection was closed")
+
+
+def _is_message(reply: object) -> bool:
+    """Return whether this is a published message, which is not the reply to any command."""
+    return isinstance(reply, list) and len(reply) == 3 and reply[0] == b"message"

@@ -41,8 +41,6 @@ class Connections:
         self._max_size = max_size
         self._name: str | None = "rota"
         """The name in `CLIENT LIST`; `None` once the server has refused `CLIENT SETNAME`."""
-        self.reply_timeout = timeouts.reply
-        """The reply timeout in seconds, for callers that poll the socket instead of blocking on a read."""
         self.location = address.location
         self.errors: ErrorTranslator[redis.RedisError] = ErrorTranslator(redis.RedisError, self.translate_error)
         """Translates errors on connections that are not borrowed from the pool."""
@@ -61,12 +59,12 @@ class Connections:
         with self.errors:
             name = self._name
             try:
-                return Connection(self._build(name), self._waits.reply)
+                return Connection(self._build(name), self._waits.reply, self.location)
             except redis.ResponseError as error:
                 if name is None or str(error).startswith(("DENIED", "BUSY")):  # these are replies to any command
                     raise
             # ACLs, proxies and hosted servers each refuse the name in other words. Any other cause fails again here.
-            connection = Connection(self._build(None), self._waits.reply)
+            connection = Connection(self._build(None), self._waits.reply, self.location)
             self._name = None
             return connection
 
@@ -80,6 +78,8 @@ class Connections:
     def translate_error(self, error: redis.RedisError) -> StoreError:
         if isinstance(error, redis.exceptions.ReadOnlyError | redis.exceptions.MovedError):
             self.close()  # the primary has changed, and only a new connection can reach it
+        elif isinstance(error, redis.TimeoutError):
+            self.close()  # the idle connections have probably gone silent too
         redact(error)
         return translate(error, self.location)
 
@@ -91,7 +91,9 @@ class Connections:
                 if idle is None:
                     return self.connect(), generation
                 if idle.is_healthy:  # otherwise the server has closed it
-                    return idle, generation
+                    if not idle.deadline.stale or idle.responds():
+                        return idle, generation
+                    self.close()  # the other idle connections have probably gone silent too
             except BaseException:
                 self._pool.discard()
                 raise

@@ -65,6 +65,7 @@ from rota.stores.redis.reads import RedisReads
 from rota.stores.redis.repair import Repair
 from rota.stores.redis.url import read_url
 from rota.stores.shared.completion import has_succeeded
+from rota.stores.shared.deadline import DEFAULT_TIMEOUT
 from rota.stores.shared.lifecycle import Once
 from rota.stores.shared.options import flag, integer, seconds, text
 
@@ -78,7 +79,7 @@ def open_redis(
     migrate: bool = True,
     max_size: int = 4,
     connect_timeout: float = 5.0,
-    timeout: float = 30.0,
+    timeout: float = DEFAULT_TIMEOUT,
 ) -> RedisStore:
     """Return a Redis or Valkey store for a URL such as `redis://user:password@host:6379/0`, without connecting.
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Sequence
+from itertools import accumulate
 
 from rota.execution.attempt import Attempt
 from rota.model import Report
@@ -16,6 +17,8 @@ from rota.worker.slots import Slots
 
 _RECHECK_DELAY = 5.0
 """Seconds after a lost connection to reconcile again: until then the server may still execute pending requests."""
+_LATE_RECHECKS = (10.0, 30.0, 60.0, 120.0, 300.0, 600.0)
+"""Seconds between further rechecks. A proxy that stalled may deliver a claim long after the worker gave up on it."""
 
 
 class Reconciler:
@@ -40,6 +43,8 @@ class Reconciler:
         """Whether the store may have assigned jobs to this worker that the worker never received."""
         self.again_at: float | None = None
         """When to reconcile again, from `time.monotonic`. `None` if no lost request can still be running."""
+        self._late: list[float] = []
+        """When to schedule each further recheck."""
 
     @property
     def active(self) -> bool:
@@ -50,11 +55,15 @@ class Reconciler:
         """Record a lost connection. Its pending requests may have run, may have failed or may still run."""
         self.needed = True
         self.again_at = time.monotonic() + _RECHECK_DELAY
+        self._late = [self.again_at + delay for delay in accumulate(_LATE_RECHECKS)]
 
     def update(self) -> None:
         """Mark reconciliation as needed if the recheck is due."""
         if self.again_at is not None and time.monotonic() >= self.again_at:
             self.needed, self.again_at = True, None
+        elif self._late and time.monotonic() >= self._late[0]:
+            del self._late[0]
+            self.again_at = time.monotonic() + _RECHECK_DELAY  # meanwhile deliveries stop: see `active`
 
     def reconcile(self) -> None:
         """Make the store and this worker agree on which jobs the worker holds."""

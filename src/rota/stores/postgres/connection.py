@@ -1,0 +1,129 @@
+"""A psycopg connection whose waits have a deadline, and the probe that tells a lock wait from a silent connection."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Mapping
+from contextlib import suppress
+from typing import Any, LiteralString, TypeVar
+
+import psycopg
+from psycopg.abc import PQGen
+from psycopg.waiting import Wait
+
+from rota._utils.wakeup import ready
+from rota.stores.postgres.errors import NoReply
+from rota.stores.postgres.queries import QUERY_MARKER
+from rota.stores.shared.deadline import Activity, Deadline
+
+T = TypeVar("T")
+
+_REJECTED = re.compile(r"\b(FATAL|ERROR):")
+"""Matches a connection error that the server or a pooler sent, as opposed to one of the network."""
+
+_ACTIVITY: LiteralString = """
+select exists (
+    select from pg_stat_activity
+    where (pid = %(pid)s::integer or starts_with(query, %(marker)s)) and wait_event_type is distinct from 'Client'
+), current_setting('track_activities')::boolean
+"""
+_TERMINATE: LiteralString = """
+select pg_terminate_backend(pid) from pg_stat_activity
+where pid = %(pid)s::integer and extract(epoch from backend_start)::text = %(started)s
+"""
+
+
+class Connection(psycopg.Connection[tuple[Any, ...]]):
+    """Applies `deadline` to psycopg's own waits: statements, transactions and COPY."""
+
+    deadline: Deadline
+    backend: Backend
+
+    def wait(self, gen: PQGen[T], *args: Any, **kwargs: Any) -> T:
+        if self.deadline.expired is not None:  # psycopg's cleanup would hide the cause behind "the connection is closed"
+            raise self.deadline.expired
+        try:
+            return super().wait(self._watch(gen), *args, **kwargs)
+        except NoReply:
+            self.close()
+            raise
+
+    def _watch(self, gen: PQGen[T]) -> PQGen[T]:
+        """Pass the generator's waits through. psycopg resumes it several times a second, even if the socket is not ready."""
+
+        def arrived() -> bool:
+            socket = [self.pgconn.socket]
+            return any(ready(socket if wanted & Wait.R else (), socket if wanted & Wait.W else (), 0))
+
+        self.deadline.restart()
+        try:
+            wanted = next(gen)
+            while True:
+                if state := (yield wanted):
+                    self.deadline.restart()
+                else:
+                    self.deadline.check(arrived)
+                wanted = gen.send(state)
+        except StopIteration as stop:
+            result: T = stop.value
+            return result
+
+
+def connect(conninfo: str, settings: Mapping[str, Any], timeout: float, location: str) -> Connection:
+    """Open a connection in autocommit mode that is given up after `timeout` seconds of silence."""
+    connection = _open(conninfo, settings)
+    # If the URL has several hosts, probe the one that this connection uses.
+    address = {"host": connection.info.host, "hostaddr": connection.info.hostaddr, "port": connection.info.port}
+    connection.backend = Backend(conninfo, {**settings, **address}, timeout / 4)
+    connection.deadline = Deadline(timeout, f"Postgres at {location}", NoReply, connection.backend)
+    return connection
+
+
+def _open(conninfo: str, settings: Mapping[str, Any]) -> Connection:
+    return Connection.connect(conninfo, autocommit=True, prepare_threshold=None, **settings)
+
+
+class Backend:
+    """The `Probe` for the server process of one connection. Behind a pooler that process changes, and `marker` finds it."""
+
+    def __init__(self, conninfo: str, settings: Mapping[str, Any], timeout: float) -> None:
+        self._conninfo = conninfo
+        self._settings = settings
+        self._timeout = timeout
+        self.marker = f"{QUERY_MARKER}/* {os.urandom(8).hex()} */ ".encode()
+        """The prefix of this connection's queries behind a pooler."""
+        self.pooled = True
+        """Whether requests may be queued in a pooler. It is assumed until the connection is set up."""
+        self.pid: int | None = None
+        """The process id, while it is known."""
+        self.started: str | None = None
+        """The start time of a process that serves only this connection. Unlike its id, this is never reused."""
+
+    def activity(self) -> Activity:
+        try:
+            [(busy, tracked)] = self._query(_ACTIVITY, {"pid": self.pid, "marker": self.marker.decode()})
+        except psycopg.errors.ConnectionTimeout:
+            return Activity.HUNG
+        except NoReply:
+            return Activity.UNKNOWN if self.pooled else Activity.IDLE
+        except psycopg.Error as error:
+            return Activity.UNKNOWN if error.sqlstate or _REJECTED.search(str(error)) else Activity.IDLE
+        if busy:
+            return Activity.BUSY
+        return Activity.IDLE if tracked or self.pid is not None else Activity.UNKNOWN
+
+    def terminate(self) -> None:
+        if self.started is not None:
+            with suppress(psycopg.Error):
+                self._query(_TERMINATE, {"pid": self.pid, "started": self.started})
+
+    def _query(self, query: LiteralString, params: Mapping[str, object]) -> list[tuple[Any, ...]]:
+        connection = _open(self._conninfo, self._settings)
+        connection.deadline = Deadline(self._timeout, None, NoReply)
+        try:
+            with connection.transaction():  # which also keeps a pooler from sending the query to a replica
+                connection.execute("set local role none")  # only the user who logged in may see its other sessions
+                return connection.execute(query, params).fetchall()
+        finally:
+            connection.close()
