@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from rota._utils.clock import SECOND
+from rota.cli.output.humanize import job_timing
 from rota.model import JobRow, LimitRow, PauseRow, State, TransferLock, WorkerRow
 from rota.rules.explain import explain
 from rota.rules.limit_sizes import Concurrency, Rate, Size
@@ -222,3 +223,11 @@ def test_beneath_a_seal_a_finished_job_says_where_the_jobs_are_and_how_it_ended(
     [where, how] = explain(ended, NOW, seal=LEAVING).sentences
     assert where == f"{MOVING}."
     assert how.startswith("It failed 5 min ago")
+
+
+@pytest.mark.parametrize("claimed_at", [NOW - SECOND // 2, NOW + SECOND // 10], ids=["prefetched", "reserved start"])
+def test_a_job_that_may_not_have_started_has_no_run_time(claimed_at: int) -> None:
+    claimed = job(State.RUNNING, claim=1, claimed_at=claimed_at, worker="w1")
+    assert explain(claimed, NOW, LIVE).sentences == ["It is starting on worker host:1 (w1), attempt 1 of 5."]
+    assert job_timing(claimed, NOW) == "starting"
+    assert job_timing(claimed, NOW + 5 * SECOND).startswith("for ")

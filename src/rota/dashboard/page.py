@@ -23,6 +23,7 @@ from rota.dashboard.access import Access
 from rota.dashboard.redaction import Redactor
 from rota.dashboard.urls import local_url, relative_root
 from rota.model import WorkerRow
+from rota.rules.prefetch import is_starting
 from rota.stores.base import Feature, Store, supports
 
 log = logging.getLogger("rota.dashboard")
@@ -38,6 +39,7 @@ _TEMPLATES = Environment(
     auto_reload=False,
 )
 _TEMPLATES.filters.update(formats.FILTERS)
+_TEMPLATES.globals.update(is_starting=is_starting)
 _TEMPLATES.globals.update(version=__version__, no_value=formats.NO_VALUE, bars=charts.bars, periods=charts.PERIOD_NAMES)
 
 

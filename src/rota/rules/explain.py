@@ -12,6 +12,7 @@ from rota._utils.clock import SECOND, Micros, to_datetime
 from rota.model import JobRow, PauseRow, State, TransferLock, WorkerRow
 from rota.model.jobs import EXPIRED
 from rota.rules.limit_status import LimitStatus
+from rota.rules.prefetch import is_starting
 
 _MAX_LISTED = 10
 """The most running jobs that an explanation lists for a full limit."""
@@ -247,9 +248,10 @@ def _list_holders(holders: Sequence[str]) -> str:
 
 
 def _running(job: JobRow, now: Micros, workers: Sequence[WorkerRow]) -> str:
-    since = "" if job.claimed_at is None else f"for {_format_duration(max(0, now - job.claimed_at))} "
+    since = "" if job.claimed_at is None else f" for {_format_duration(max(0, now - job.claimed_at))}"
+    status = "is starting" if is_starting(job, now) else f"has been running{since}"
     worker = _worker_of(job, workers)
-    text = f"It has been running {since}on {_describe_worker(job, worker)}, attempt {job.attempt} of {job.max_attempts}."
+    text = f"It {status} on {_describe_worker(job, worker)}, attempt {job.attempt} of {job.max_attempts}."
     if worker is None or worker.lease_until > now:
         return text
     late = _format_duration(now - worker.lease_until)

@@ -12,6 +12,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from rota._utils.clock import SECOND, Micros
+from rota.model import JobRow, State
 
 PREFETCH_SECONDS = 0.02
 """A worker prefetches as many jobs as it finishes in this time, so a claimed job waits about this long for a slot."""
@@ -121,6 +122,6 @@ def count_starting_in_time(slots: int, running: Iterable[float], waiting: Iterab
     return count
 
 
-def running_for(claimed_at: Micros | None, now: Micros) -> Micros | None:
-    """Return about how long a claimed job has run, or `None` if it may still be waiting for a slot or its start time."""
-    return None if claimed_at is None or now - claimed_at < _STARTED_AFTER else now - claimed_at
+def is_starting(job: JobRow, now: Micros) -> bool:
+    """Return whether a job was claimed so recently that it may still be waiting for a slot or for its start time."""
+    return job.state is State.RUNNING and job.claimed_at is not None and now - job.claimed_at < _STARTED_AFTER

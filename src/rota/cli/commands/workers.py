@@ -15,6 +15,7 @@ from rota.cli.output.json import write_json
 from rota.cli.output.tables import Cell, Column, name_column, write_table
 from rota.model import Filter, JobRow, State, WorkerRow
 from rota.rules.options import MAX_INT32
+from rota.rules.prefetch import is_starting
 
 COLUMNS = (
     name_column("worker"),
@@ -114,7 +115,7 @@ def _job_cells(job: JobRow, names: dict[str, str], now: Micros) -> dict[str, Cel
         "task": job.task,
         "worker": names.get(job.worker or "", job.worker or ""),
         "attempt": f"{job.attempt}/{job.max_attempts}",
-        "for": "-" if job.claimed_at is None else elapsed(job.claimed_at, now),
+        "for": "-" if job.claimed_at is None else "starting" if is_starting(job, now) else elapsed(job.claimed_at, now),
         "progress": _format_progress(job),
     }
 

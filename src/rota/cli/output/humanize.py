@@ -8,6 +8,7 @@ from rota._utils.clock import SECOND, Micros
 from rota.cli.output.tables import Cell, screen_width
 from rota.cli.params import format_duration
 from rota.model import JobRow, State
+from rota.rules.prefetch import is_starting
 
 _NARROW = 100
 """Terminals narrower than this show short job ids, to leave space for the other columns."""
@@ -29,7 +30,7 @@ def job_timing(row: JobRow, now: Micros) -> str:
     if row.state is State.SCHEDULED and row.due > now:  # once it is due, the next worker to poll queues it
         return f"in {elapsed(now, row.due)}"
     if row.state is State.RUNNING and row.claimed_at is not None:
-        return f"for {elapsed(row.claimed_at, now)}"
+        return "starting" if is_starting(row, now) else f"for {elapsed(row.claimed_at, now)}"
     return f"for {elapsed(row.due, now)}"
 
 

@@ -21,6 +21,7 @@ from rota.cli.params import format_duration
 from rota.codec.text import clean
 from rota.codec.text import show as preview
 from rota.model import AttemptRow, JobRow, State
+from rota.rules.prefetch import is_starting
 
 _COLUMNS = (
     Column("id"),
@@ -152,7 +153,7 @@ def _print_job(row: JobRow, names: Mapping[str, str], now: int, target: str) -> 
         "due": row.due,
         "due by": row.max_due,
         "expires": row.expires_at,
-        "started": row.claimed_at,
+        "claimed" if is_starting(row, now) else "started": row.claimed_at,
         "finished": row.finished_at,
     }
     for name, at in timestamps.items():
