@@ -5,7 +5,7 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 from datetime import datetime, timedelta
-from typing import Any, ParamSpec, Protocol, TypeVar, overload
+from typing import Any, ParamSpec, Protocol, TypeVar
 
 from rota._utils.threads import in_new_thread
 from rota.tasks.outputs import HasOutput
@@ -65,13 +65,10 @@ class StepMethods(ABC):
         value: R = self._steps().step(name, function, args, kwargs)
         return value
 
-    @overload
-    async def astep(self, name: str, function: Callable[P, Awaitable[R]], /, *args: P.args, **kwargs: P.kwargs) -> R: ...
-    @overload
-    async def astep(self, name: str, function: Callable[P, R], /, *args: P.args, **kwargs: P.kwargs) -> R: ...
-    async def astep(self, name: str, function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
-        """Async version of `step`. An async function is awaited, and any other is called on the event loop."""
-        return await self._steps().astep(name, function, args, kwargs)
+    async def astep(self, name: str, function: Callable[P, Awaitable[R]], /, *args: P.args, **kwargs: P.kwargs) -> R:
+        """Async version of `step`, for an async function."""
+        value: R = await self._steps().astep(name, function, args, kwargs)
+        return value
 
     def sleep(self, name: str, until: float | timedelta | str | datetime) -> None:
         """Free the slot and continue after this duration, or at this aware `datetime`, without using an attempt.
