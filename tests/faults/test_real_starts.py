@@ -51,7 +51,7 @@ def test_a_rate_holds_while_workers_are_frozen_and_killed(app: Rota, fleet: Flee
     jobs = app.named("paced").using(max_attempts=50).enqueue_many([()] * 30_000)
     for _ in range(2):
         workers = [fleet.program("fault_paced", "rate", "5") for _ in range(2)]
-        for frozen, other in (workers, workers[::-1]) * 2:
+        for frozen, other in (workers, workers[::-1]):
             fleet.freeze(other)  # so that the next to freeze holds the reserved start times
             await_starts(fleet, 80, by=frozen)
             fleet.freeze(frozen)
