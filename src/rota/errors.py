@@ -51,6 +51,8 @@ class StoreUnavailable(StoreError):
 
     for_good = False
     """Whether the condition is permanent, so that retrying cannot help."""
+    login_rejected = False
+    """Whether the store rejected the user or the password."""
 
 
 class StoreSealed(StoreUnavailable):

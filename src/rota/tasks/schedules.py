@@ -71,7 +71,9 @@ class ScheduleRegistry:
             try:
                 step = advance(entry.job.task, entry.cron, row, worker, alive, store_now)
             except ConfigError as error:  # another worker stored a time zone or an expression that this one cannot parse
-                log.warning("schedule %s of %s is left to other workers: %s", entry.cron.name, entry.job.task, error)
+                if (problem := (entry.cron.name, entry.job.task, str(error))) not in self._warned:
+                    self._warned.add(problem)
+                    log.warning("schedule %s of %s is left to other workers: %s", *problem)
                 continue
             if step is None:
                 assert row is not None

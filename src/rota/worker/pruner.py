@@ -39,14 +39,18 @@ class Pruner:
 
     def _serve(self) -> None:
         wait = pruning.interval(self._ages)
+        failure = None
         while not self._stopping.wait(wait):
             wait = pruning.interval(self._ages)
             try:
                 wait = min(wait, self._prune())
+                failure = None
             except (StoreUnavailable, SchemaMismatch) as error:  # the heartbeat reports these
                 log.debug("finished jobs could not be pruned: %s", error)
-            except Exception:
-                log.exception("unexpected error while pruning finished jobs; retrying in %g s", pruning.MAX_INTERVAL)
+            except Exception as error:
+                if repr(error) != failure:  # once, until pruning has worked again
+                    log.exception("unexpected error while pruning finished jobs; retrying every %g s", pruning.MAX_INTERVAL)
+                failure = repr(error)
                 wait = pruning.MAX_INTERVAL
 
     def _prune(self) -> float:

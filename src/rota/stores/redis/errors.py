@@ -25,6 +25,8 @@ def _known_error(pattern: str, template: str, transient: bool = True) -> KnownEr
     return KnownError(re.compile(pattern), template, transient)
 
 
+_LOGIN_REJECTED = "Redis at {location} rejected the credentials ({detail}): check the user and password in the URL"
+
 _KNOWN = (
     _known_error(
         # Must be first: the driver appends each Sentinel's error, which may match any other pattern.
@@ -85,7 +87,7 @@ _KNOWN = (
     ),
     _known_error(
         r"\b(NOAUTH|WRONGPASS)\b|[Aa]uthentication required|invalid (username|password)|without any password configured",
-        "Redis at {location} rejected the credentials ({detail}): check the user and password in the URL",
+        _LOGIN_REJECTED,
     ),
     _known_error(
         r"\bBUSY\b|busy running a script",
@@ -181,7 +183,11 @@ def translate(error: Exception, location: str) -> StoreError:
     for each in _KNOWN:
         if found := each.pattern.search(f"{_code(error)}{detail}"):
             message = each.template.format(location=location, detail=detail, **found.groupdict())
-            return (StoreUnavailable if each.transient else StoreError)(message)
+            if not each.transient:
+                return StoreError(message)
+            unavailable = StoreUnavailable(message)
+            unavailable.login_rejected = each.template == _LOGIN_REJECTED
+            return unavailable
     if isinstance(error, redis.TimeoutError):
         return StoreUnavailable(
             f"Redis at {location} does not respond ({detail}): check that it is running and not overloaded, that it uses "

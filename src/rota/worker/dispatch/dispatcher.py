@@ -83,7 +83,7 @@ class Dispatcher:
                 app, app.limiting, store, slots, self._fetcher, poller, self._completer, send=self._send, accept=self._accept
             )
         self._reconciler = Reconciler(app, store, slots, registration, self._completer, self._transactional)
-        self._backoff = Backoff(self._shutdown.interrupt_backoff)
+        self._backoff = Backoff(self._shutdown.interrupt_backoff, fail=self.fail)
         self._channel: WorkerChannel | None = None
         self._errors = 0
         """Unexpected errors since the last step that got a reply and ran to its end."""

@@ -1,0 +1,58 @@
+"""A worker does not repeat one warning for ever, and exits if only a restart can help."""
+
+from __future__ import annotations
+
+import threading
+
+import pytest
+import redis
+
+from rota import Rota, StoreUnavailable
+from rota.worker import Worker, backoff
+from support.postgres_servers import PostgresServer
+from support.redis_servers import RedisServer
+from support.workers import eventually
+
+
+def test_a_long_outage_is_logged_ever_more_rarely(monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture) -> None:
+    class Clock:
+        now = 0.0
+
+        def monotonic(self) -> float:
+            return self.now
+
+    clock, interrupt = Clock(), threading.Event()
+    monkeypatch.setattr(backoff, "time", clock)
+    interrupt.set()
+    delays = backoff.Backoff(interrupt)
+    for _ in range(720):
+        delays.log_and_wait("away", StoreUnavailable("refused"))
+        clock.now += 5
+    assert len(caplog.messages) == 16
+    assert caplog.messages[-1].endswith("refused (failing for 2880 s)")
+    delays.log_and_wait("away", StoreUnavailable("read-only"))
+    assert "read-only" in caplog.messages[-1]
+
+
+def test_a_worker_exits_after_its_redis_password_has_changed(
+    redis_server: RedisServer, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(backoff, "LOGIN_TIMEOUT", 0.2)
+    with redis.Redis(port=redis_server.port) as admin:
+        admin.execute_command("ACL", "SETUSER", "rotated", "on", ">old", "~*", "&*", "+@all")  # type: ignore[no-untyped-call]
+        with Rota(f"redis://rotated:old@127.0.0.1:{redis_server.port}/0?prefix=rotated") as app:
+            worker = Worker(app, lease=3)
+            worker.start()
+            eventually(lambda: worker.health().ready)
+            admin.acl_deluser("rotated")
+            assert worker.wait(60)
+    assert "only a restart reads new ones" in str(worker.trouble)
+
+
+def test_a_worker_exits_if_postgres_rejects_its_user(postgres_server: PostgresServer, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(backoff, "LOGIN_TIMEOUT", 0.2)
+    with postgres_server.schema() as url, Rota(f"{url}&user=nobody_here") as app:
+        worker = Worker(app)
+        worker.start()
+        assert worker.wait(60)
+    assert "only a restart reads new ones" in str(worker.trouble)
