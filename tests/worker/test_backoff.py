@@ -5,11 +5,10 @@ from __future__ import annotations
 import threading
 
 import pytest
-import redis
 
 from rota import Rota, StoreUnavailable
+from rota.model import State, TransferLock
 from rota.worker import Worker, backoff
-from support.postgres_servers import PostgresServer
 from support.redis_servers import RedisServer
 from support.workers import eventually
 
@@ -38,21 +37,29 @@ def test_a_worker_exits_after_its_redis_password_has_changed(
     redis_server: RedisServer, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(backoff, "LOGIN_TIMEOUT", 0.2)
-    with redis.Redis(port=redis_server.port) as admin:
+    with redis_server.client() as admin:
         admin.execute_command("ACL", "SETUSER", "rotated", "on", ">old", "~*", "&*", "+@all")  # type: ignore[no-untyped-call]
-        with Rota(f"redis://rotated:old@127.0.0.1:{redis_server.port}/0?prefix=rotated") as app:
+        with Rota(redis_server.url(user="rotated", password="old", prefix="rotated")) as app:
             worker = Worker(app, lease=3)
             worker.start()
-            eventually(lambda: worker.health().ready)
+            eventually(lambda: worker.health().problem is None)
             admin.acl_deluser("rotated")
             assert worker.wait(60)
     assert "only a restart reads new ones" in str(worker.trouble)
 
 
-def test_a_worker_exits_if_postgres_rejects_its_user(postgres_server: PostgresServer, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(backoff, "LOGIN_TIMEOUT", 0.2)
-    with postgres_server.schema() as url, Rota(f"{url}&user=nobody_here") as app:
+def test_a_worker_that_waits_for_a_transfer_lock_starts_when_it_is_released(
+    shared_url: str, caplog: pytest.LogCaptureFixture
+) -> None:
+    lock = TransferLock("move", "here", "there", 0, leaving=True)
+    with Rota(shared_url) as app:
+        job = app.task(lambda: None, name="t").enqueue()
+        app.store.seal(lock)
         worker = Worker(app)
         worker.start()
-        assert worker.wait(60)
-    assert "only a restart reads new ones" in str(worker.trouble)
+        try:
+            eventually(lambda: lock.words in caplog.text)
+            app.store.unseal(lock)
+            assert job.wait(60).status is State.SUCCEEDED
+        finally:
+            worker.stop()

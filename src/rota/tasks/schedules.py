@@ -37,6 +37,7 @@ class ScheduleRegistry:
     def __init__(self, hooks: Hooks | None = None, max_payload: int = MAX_PAYLOAD) -> None:
         self._hooks = hooks or Hooks()
         self._max_payload = max_payload
+        self._warned: set[tuple[str, str, str]] = set()
         self.entries: dict[tuple[str, str], Entry] = {}
         """The schedules by task and name."""
 
