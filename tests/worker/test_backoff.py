@@ -9,6 +9,7 @@ import pytest
 from rota import Rota, StoreUnavailable
 from rota.model import State, TransferLock
 from rota.worker import Worker, backoff
+from support.postgres_servers import PostgresServer
 from support.redis_servers import RedisServer
 from support.workers import eventually
 
@@ -63,3 +64,12 @@ def test_a_worker_that_waits_for_a_transfer_lock_starts_when_it_is_released(
             assert job.wait(60).status is State.SUCCEEDED
         finally:
             worker.stop()
+
+
+def test_a_worker_exits_if_postgres_rejects_its_user(postgres_server: PostgresServer, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(backoff, "LOGIN_TIMEOUT", 0.2)
+    with postgres_server.schema() as url, Rota(f"{url}&user=nobody_here") as app:
+        worker = Worker(app)
+        worker.start()
+        assert worker.wait(60)
+    assert "only a restart reads new ones" in str(worker.trouble)

@@ -29,6 +29,8 @@ class ErrorPattern(Struct, frozen=True):
     """Whether the error may pass by itself, and so becomes `StoreUnavailable`."""
 
 
+_LOGIN_REJECTED = "Postgres at {location} refuses this user ({detail}): check user and password in the URL"
+
 _POOLER_ERRORS = (
     ErrorPattern(
         "statement pooling mode",
@@ -93,7 +95,7 @@ _CONNECT_ERRORS = (
     ),
     ErrorPattern(
         "authentication|no password supplied|not permitted to log in|role .* does not exist|no such user",
-        "Postgres at {location} refuses this user ({detail}): check user and password in the URL",
+        _LOGIN_REJECTED,
     ),
     ErrorPattern(
         "database .* does not exist|no such database",
@@ -191,7 +193,7 @@ def translate(error: psycopg.Error, location: str) -> StoreError:
         case "08" | "57" | "55" | "58":
             return StoreUnavailable(f"Postgres at {location} is unavailable ({detail}): wait, or check its log")
         case "28":
-            return StoreUnavailable(f"Postgres at {location} refuses this user ({detail}): check user and password in the URL")
+            return _unavailable(_LOGIN_REJECTED, location, detail)
         case "3D":
             return StoreUnavailable(f"Postgres at {location} has no such database ({detail}): create it, or correct the URL")
         case _ if isinstance(error, psycopg.errors.UndefinedTable | psycopg.errors.UndefinedColumn):
@@ -225,5 +227,13 @@ def translate(error: psycopg.Error, location: str) -> StoreError:
 def _match_message(detail: str, location: str, patterns: tuple[ErrorPattern, ...]) -> StoreError | None:
     for each in patterns:
         if re.search(each.pattern, detail, re.IGNORECASE):
-            return (StoreUnavailable if each.transient else StoreError)(each.template.format(location=location, detail=detail))
+            if each.transient:
+                return _unavailable(each.template, location, detail)
+            return StoreError(each.template.format(location=location, detail=detail))
     return None
+
+
+def _unavailable(template: str, location: str, detail: str) -> StoreUnavailable:
+    error = StoreUnavailable(template.format(location=location, detail=detail))
+    error.login_rejected = template == _LOGIN_REJECTED
+    return error
