@@ -6,12 +6,13 @@ from rota.testing import Clock
 from rota.testing.contract.helpers import claim, join
 
 
-def test_a_job_is_starting_until_it_must_have_started(clock: Clock) -> None:
+def test_a_job_is_starting_until_it_must_have_started() -> None:
+    clock = Clock()
     with Rota("memory://", clock=clock) as app:
         job, now = app.named("report").enqueue(), app.now()
         assert now is not None
         claim(app.store, join(app.store, now), now=now)
         client, pages = client_of(app), ("/jobs?state=running", f"/jobs/{job.id}")
         assert ["starting" in client.get(page).text for page in pages] == [True, True]
-        clock.advance(2)
+        clock.move(2)
         assert ["starting" in client.get(page).text for page in pages] == [False, False]
