@@ -98,7 +98,8 @@ def test_a_failure_cancels_the_followers_and_runs_the_callback(either):
         callback = report.using(after=[good, bad.id], when="ended").enqueue()
     run(either)
     assert [job.refresh().status for job in (follower, next_follower)] == ["cancelled", "cancelled"]
-    assert bad.id in follower.reason and "negative" in follower.reason
+    assert bad.id in follower.reason
+    assert "negative" in follower.reason
     assert callback.result() == ["succeeded 4", "failed negative"]
 
 
@@ -146,7 +147,8 @@ def test_the_async_forms_build_the_same_graph(app):
         last, refused, plain = await asyncio.gather(
             square.aenqueue(summed.output), unknown, square.aenqueue(3), return_exceptions=True
         )
-        assert isinstance(refused, JobNotFound) and await last.awaiting() == Waiting(1, 0, 0, 1)
+        assert isinstance(refused, JobNotFound)
+        assert await last.awaiting() == Waiting(1, 0, 0, 1)
         await app.adrain()
         return await last.aresult(), await plain.aresult()
 

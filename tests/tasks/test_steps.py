@@ -108,7 +108,8 @@ def test_a_failed_child_fails_the_job_once_and_a_manual_retry_repeats_only_that_
     job = total.enqueue()
     app.drain()
     assert (job.refresh().status, job.attempt) == ("failed", 1)
-    assert "1 of the 3 jobs of the step 'all'" in job.reason and "2 is broken" in job.reason
+    assert "1 of the 3 jobs of the step 'all'" in job.reason
+    assert "2 is broken" in job.reason
     broken.clear()
     job.retry()
     assert [event.task for event in app.drain()].count(square.name) == 1
@@ -188,4 +189,5 @@ def test_a_mistake_fails_the_job_with_its_cause_and_enqueues_nothing(memory, cas
     message, mistake = MISTAKES[case]
     job = memory.task(name="t", max_attempts=1)(lambda: mistake(current_job(), square)).enqueue()
     assert len(memory.drain()) == 1
-    assert job.refresh().status == "failed" and message in job.reason
+    assert job.refresh().status == "failed"
+    assert message in job.reason
