@@ -61,7 +61,8 @@ class Handovers:
         worker, running, held = _one_running(store)
         for left, id in zip((1, 0), held, strict=True):
             result = _hand_over(store, worker, running)
-            assert (result.counted, ids(result.claimed), result.places) == ({running[0].id}, [id], {id: _PERMIT})
+            assert result.counted == {running[0].id}
+            assert (ids(result.claimed), dict(result.places)) == ([id], {id: _PERMIT})
             assert (row(store, id).state, row(store, id).claim, row(store, id).worker) == (State.RUNNING, 1, worker)
             assert running_and_held(store, MAIL) == (1, left)
             running = result.claimed

@@ -127,8 +127,7 @@ class Fetcher:
         """Set how many outcomes wake the dispatcher. Those that arrive while nothing can be sent join the next batch."""
         at = self._prefetch.notify_after(self._slots.waiting)
         if self._requests:
-            scarce = any(each.claim is not None and each.claim.handover for each in self._requests)  # a permit must not wait
-            at = max(at, 1 if scarce else _MIN_PIPELINED_BATCH) if len(self._requests) < self.max_requests else 1 << 30
+            at = max(at, _MIN_PIPELINED_BATCH) if len(self._requests) < self.max_requests else 1 << 30
         self._slots.wake_after = at
 
     def begin(self, claimed: list[Claimed], worker: str, permits: Mapping[str, Permits]) -> list[EndedAttempt]:
