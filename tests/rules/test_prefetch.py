@@ -74,7 +74,8 @@ def test_a_stretch_without_length_teaches_nothing() -> None:
 
 def test_a_worker_claims_few_heavy_jobs_ahead() -> None:
     pace = settled(8, rate=50_000).with_payloads(8 * 1_000_000, jobs=8)
-    assert pace.claim_size(0) <= 8 + MAX_PREFETCH_SIZE / 1_000_000
+    assert pace.claim_size(0) == 5
+    assert pace.claim_size(in_flight=8 + MAX_PREFETCH_SIZE // 1_000_000) == 0
     assert pace.after(100, 1.0).claim_size(0) <= 8 + MAX_PREFETCH_SIZE / 1_000_000
 
 

@@ -87,6 +87,8 @@ class Prefetch(Struct, frozen=True):
         free = target - in_flight
         if in_flight >= self.slots and 2 * round_trips * free < target:
             return 0
+        if self.payload_size > 0:  # the store would read or lock more jobs only to leave them out
+            free = min(free, 1 + int(MAX_CLAIM_BYTES / self.payload_size))
         return min(free, max(self.slots, -(-target // round_trips)))
 
     def notify_after(self, waiting: int) -> int:
