@@ -73,7 +73,12 @@ class ExportedJob(Struct, frozen=True):
     places: Permits = ()
     """The limit permits that it holds while running, by limit name and partition key."""
     links: Sequence[Link] = ()
-    """Its dependencies and steps. The parent of a link without an outcome may be loaded before or after the job."""
+    """Its dependencies and steps. The parent of a link without an outcome may be loaded before or after the job.
+
+    The links to its parents come first, and then each step in the order in which it was saved, followed by its children.
+    """
+    ticket: int | None = None
+    """For an unfinished job of a sequence: its place there. A job with a greater ticket runs later."""
 
 
 class TransferLock(Struct, frozen=True):

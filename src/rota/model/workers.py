@@ -149,6 +149,8 @@ class FinishResult(Struct, frozen=True):
     claimed: list[Claimed]
     places: Mapping[str, Permits] = {}
     """The permits that the jobs of a handover took, by job id."""
+    promote: bool = False
+    """Whether to call `promote` now, because a job that others wait for has finished."""
 
 
 class Settled(Struct, frozen=True):
@@ -213,3 +215,10 @@ class Promoted(Struct, frozen=True):
     """With `Feature.EXPIRY`, the time until the next job expires if that is sooner."""
     expired: int = 0
     """The number of waiting jobs that were cancelled because they expired."""
+    settled: int = 0
+    """The number of links between jobs that were handled. The jobs that this queued are in `count`."""
+
+    @property
+    def more(self) -> bool:
+        """Whether this call made progress and another would find more to do."""
+        return self.next_in == 0 and bool(self.count or self.expired or self.settled)

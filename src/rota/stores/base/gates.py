@@ -17,6 +17,7 @@ class Gate(Struct, frozen=True):
 
 
 EXPIRY = Gate(schema=14, layout=2)
+WORKFLOWS = Gate(schema=16, layout=3)
 
 
 class GatedStore(Protocol):

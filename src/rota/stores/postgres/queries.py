@@ -13,7 +13,7 @@ from rota.stores.sql import queries
 
 _TABLE = re.compile(
     r"\brota_(?:jobs|history|attempts|workers|tasks|rooms|places|tallies|slots|limits|queues|schedules|metrics|"
-    r"finished_counts|count_finished|check_worker|migrations)\b"
+    r"links|end_links|finished_counts|count_finished|check_worker|migrations)\b"
 )
 _PARAMETER = re.compile(r"(?:\bin )?(?<!:):([a-z_]+)")
 _UUID = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}").fullmatch
@@ -29,6 +29,8 @@ _TYPES = {
     **dict.fromkeys(("names", "queues", "states", "workers"), "text[]"),
     **dict.fromkeys(("entries", "ranges"), "jsonb"),
     **dict.fromkeys(("position", "expires", "expires_at", "max_due", "max_bytes"), "bigint"),
+    "count": "boolean",
+    "rowids": "text[]",
     "ids": "uuid[]",
 }
 """The types of parameters that are not text. Every parameter is cast, so that a null has a type too."""

@@ -318,6 +318,8 @@ with done as (
     returning id, claim
 ), deleted_attempts as (
     delete from rota_attempts where job = any(array(select id from done where claim > 1))
+), ended_links as (
+    update rota_links set stage = 'ended', outcome = null where parent = any(array(select id from done)) and stage || '' = 'new'
 )
 select id from done
 
@@ -343,7 +345,8 @@ returning id
 -- name: put_back
 -- Requeue or schedule jobs and record the attempt, if their claim is current. A job whose cancellation was requested is
 -- cancelled instead. The rows are locked first, so that all parts of the query agree about a concurrent cancellation.
--- [claim, took, wait, reason, outcome, type, message, trace, excuse, looks] by id. A job without a wait keeps its due time.
+-- [claim, took, wait, reason, outcome, type, message, trace, excuse, looks, parked] by id. A job without a wait keeps its due time.
+-- A parked job is due `NEVER` if it has links to wait for.
 with owned as materialized (
     select id, claim, excused, cancelling, :ends -> (id::text) as entry
     from rota_jobs
@@ -351,8 +354,10 @@ with owned as materialized (
     for update
 ), requeued as (
     update rota_jobs
-    set state = case when ((:ends -> (id::text)) ->> 2)::bigint > 0 then 'scheduled' else 'queued' end,
-        due = coalesce(:now + ((:ends -> (id::text)) ->> 2)::bigint, due),
+    set state = case when ((:ends -> (id::text)) ->> 2)::bigint > 0 or ((:ends -> (id::text)) ->> 10 = 'true' and waits > 0)
+                     then 'scheduled' else 'queued' end,
+        due = case when (:ends -> (id::text)) ->> 10 = 'true' and waits > 0 then 253370764800000000
+                   else coalesce(:now + ((:ends -> (id::text)) ->> 2)::bigint, due) end,
         reason = (:ends -> (id::text)) ->> 3,
         excused = excused + ((:ends -> (id::text)) ->> 8)::integer,
         looks = ((:ends -> (id::text)) ->> 9)::integer,
@@ -477,11 +482,13 @@ for update
 select id, claim from rota_jobs where id in :ids and worker = :worker for update skip locked
 
 -- name: finalize
--- Move unfinished jobs to the history in a final state.
+-- Move unfinished jobs to the history in a final state. A job that waited for other jobs gets its own due time back.
 with done as (delete from rota_jobs where id in :ids returning *)
 insert into rota_history (id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, args, key,
                           key_waiting, worker, claimed_at, finished_at, reason, progress, context)
-select id, task, queue, :state, priority, due, created_at, claim, excused, max_attempts, args, key,
+select id, task, queue, :state, priority,
+       case when waits > 0 and due = 253370764800000000 then coalesce(not_before, created_at) else due end,
+       created_at, claim, excused, max_attempts, args, key,
        key_waiting, worker, claimed_at, :now, :reason, progress, context
 from done
 
@@ -961,25 +968,27 @@ where jobs ?| :ids::text[] and permit.job::uuid in :ids
   and exists (select 1 from rota_jobs where id = permit.job::uuid and claim = permit.claim::integer and worker is not null)
 
 -- name: load_unfinished
--- Import unfinished jobs: the fields of `JobRow` in order, and how often each was released because its task was unknown.
+-- Import unfinished jobs: the fields of `JobRow` in order, how often each was released because its task was unknown, and its
+-- ticket.
 insert into rota_jobs (id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, args, key, worker,
                        claimed_at, reason, progress, cancelling, held_limit, held_key, key_waiting, context, expires_at,
-                       replaced, max_due, looks)
+                       replaced, max_due, waits, not_before, sequence, looks, ticket)
 select (job ->> 0)::uuid, job ->> 1, job ->> 2, case job ->> 3 when 'running' then 'queued' else job ->> 3 end,
        (job ->> 4)::integer, (job ->> 5)::bigint, (job ->> 6)::bigint, (job ->> 7)::integer, (job ->> 8)::integer,
        (job ->> 9)::integer, job ->> 10, job ->> 11, job ->> 12, (job ->> 13)::bigint, job ->> 17, job ->> 18,
        (job ->> 19)::boolean, job -> 20 ->> 0, job -> 20 ->> 1, (job ->> 21)::boolean, job ->> 22, (job ->> 23)::bigint,
-       (job ->> 24)::integer, (job ->> 25)::bigint, (job ->> 26)::integer
+       (job ->> 24)::integer, (job ->> 25)::bigint, (job ->> 26)::integer, (job ->> 27)::bigint, job ->> 28,
+       (job ->> 29)::integer, (job ->> 30)::bigint
 from jsonb_array_elements(:jobs) as job
 
 -- name: load_finished
 -- Import finished jobs: the fields of `JobRow` in order.
 insert into rota_history (id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, args, key, worker,
-                          claimed_at, finished_at, took, result, reason, progress, key_waiting, context)
+                          claimed_at, finished_at, took, result, reason, progress, key_waiting, context, sequence)
 select (job ->> 0)::uuid, job ->> 1, job ->> 2, job ->> 3, (job ->> 4)::integer, (job ->> 5)::bigint, (job ->> 6)::bigint,
        (job ->> 7)::integer, (job ->> 8)::integer, (job ->> 9)::integer, job ->> 10, job ->> 11, job ->> 12,
        (job ->> 13)::bigint, (job ->> 14)::bigint, (job ->> 15)::bigint, job ->> 16, job ->> 17, job ->> 18,
-       (job ->> 21)::boolean, job ->> 22
+       (job ->> 21)::boolean, job ->> 22, job ->> 28
 from jsonb_array_elements(:jobs) as job
 
 -- name: load_attempts

@@ -63,5 +63,10 @@ def peek(jobs: Iterable[NewJob]) -> tuple[NewJob | None, Iterable[NewJob]]:
 
 
 def has_options(job: NewJob) -> bool:
-    """Return whether the job expires or is debounced, which the fastest ways to insert do not support."""
-    return job.expires is not None or job.expires_at is not None or job.replace
+    """Return whether the job expires, is debounced or has links, which the fastest ways to insert do not support."""
+    return job.expires is not None or job.expires_at is not None or job.replace or is_linked(job)
+
+
+def is_linked(job: NewJob) -> bool:
+    """Return whether the job has parents or a sequence."""
+    return bool(job.after) or job.sequence is not None

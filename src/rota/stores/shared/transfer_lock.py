@@ -14,6 +14,7 @@ TABLES = (
     "rota_jobs",
     "rota_history",
     "rota_attempts",
+    "rota_links",
     "rota_workers",
     "rota_tasks",
     "rota_rooms",

@@ -93,6 +93,8 @@ def round_trip_calls(
         calls += rows.release_permits_calls(completions, now)
     if any(query == "put_back" for query, _ in calls):
         calls.append(("notify", {}))
+    if completions:
+        calls.append(("links_pending", {}))
     if request is not None and request.limit > 0 and request.queues and request.ample is None:
         nothing_queued = (
             not calls and database.reads_before_locking and not database.read("has_queued", {"queues": list(request.queues)})
@@ -107,6 +109,7 @@ def finish_result(calls: Sequence[Call], results: Sequence[list[Row]]) -> Finish
     counted: list[str] = []
     claimed: list[Claimed] = []
     permits: dict[str, Permits] = {}
+    promote = False
     for (query, _), result in zip(calls, results, strict=True):
         if query in _CLAIMS:
             claimed = rows.claimed(result)
@@ -115,4 +118,6 @@ def finish_result(calls: Sequence[Call], results: Sequence[list[Row]]) -> Finish
             permits = {row[0]: ((row[-2], row[-1]),) for row in result}
         elif query in rows.COMPLETION_QUERIES:
             counted += [row[0] for row in result]
-    return FinishResult(frozenset(counted), claimed, permits)
+        elif query == "links_pending":
+            promote = bool(result)
+    return FinishResult(frozenset(counted), claimed, permits, promote)

@@ -8,17 +8,18 @@ from itertools import chain, groupby
 from rota._utils.clock import Micros
 from rota.model import Inserted, NewJob
 from rota.stores.base.dialect import Steps
-from rota.stores.base.gates import EXPIRY
-from rota.stores.shared.batches import MAX_CHARACTERS, MAX_JOBS, chunked, has_options
+from rota.stores.base.gates import EXPIRY, WORKFLOWS, Gate
+from rota.stores.shared.batches import MAX_CHARACTERS, MAX_JOBS, chunked, has_options, is_linked
 from rota.stores.shared.collisions import IdCollision, check_repeats, identity
 from rota.stores.sql import rows
 from rota.stores.sql.database import Run, run_steps
 from rota.stores.sql.debounce import replace_steps
 from rota.stores.sql.gate import require_steps
+from rota.stores.sql.links import Linker
 
 
 def fits_one_statement(jobs: Sequence[NewJob], max_jobs: int = MAX_JOBS) -> bool:
-    """Return whether one statement can insert these jobs with no lookup: they are few, small and have no key or expiry."""
+    """Return whether one statement can insert these jobs with no lookup: they are few, small and have no key or options."""
     sizes = [len(job.args) for job in jobs[:max_jobs] if job.key is None and not has_options(job)]
     return 0 < len(sizes) == len(jobs) and sum(sizes) <= MAX_CHARACTERS
 
@@ -30,7 +31,10 @@ def all_inserted(jobs: Iterable[NewJob]) -> list[Inserted]:
 
 def add(run: Run, jobs: Sequence[NewJob], now: Micros | None) -> list[Inserted]:
     """Insert jobs in one statement. Only skipped jobs need a lookup."""
-    return run_steps(run, _add_with_options(jobs, now, lock=False, gate=True))
+    if not any(map(has_options, jobs)):
+        return run_steps(run, add_steps(jobs, now))
+    linker = Linker()
+    return linker.link(run, run_steps(run, _add_with_options(list(linker.detach(jobs)), now, lock=False, gate=True)))
 
 
 def resolve_skipped(run: Run, jobs: Sequence[NewJob], now: Micros | None) -> list[Inserted]:
@@ -38,22 +42,24 @@ def resolve_skipped(run: Run, jobs: Sequence[NewJob], now: Micros | None) -> lis
     return run_steps(run, resolve_skipped_steps(jobs, now))
 
 
-def insert_steps(jobs: Iterable[NewJob], now: Micros | None, *, gate: bool = True) -> Steps[list[Inserted]]:
+def insert_steps(jobs: Iterable[NewJob], now: Micros | None, *, raised: Gate | None = None) -> Steps[list[Inserted]]:
     """Insert all jobs or none inside the caller's transaction, which may commit even if this raises.
 
     A waiting job that is joined through a `key_waiting` key cannot be claimed until that transaction ends, so it sees the
-    transaction's changes. `gate` is false if the caller has already raised the gates that the jobs need.
+    transaction's changes. `raised` is the gate that the caller has already raised, if any.
     """
     chunks = chunked(jobs)
     first = next(chunks, [])
     second = next(chunks, None)
-    if second is None:
-        return (yield from _insert_chunk_steps(first, now, gate))
+    if second is None and not any(map(is_linked, first)):
+        return (yield from _insert_chunk_steps(first, now, raised is None))
     yield "mark", {}
     try:
         results: list[Inserted] = []
-        for chunk in chain([first, second], chunks):
-            results += yield from _insert_chunk_steps(chunk, now, gate)
+        linker = Linker()
+        for chunk in chain([first, second or []], chunks):
+            results += yield from _insert_chunk_steps(list(linker.detach(chunk)), now, raised is None)
+        yield from linker.steps(results, callers=True, gate=raised != WORKFLOWS)
     except Exception:
         yield "back_to_mark", {}
         raise

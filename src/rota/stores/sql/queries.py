@@ -1,6 +1,6 @@
 """Loads the named SQL queries and the migrations.
 
-`queries.sql` in this folder holds the queries that every database runs. The `.sql` files in a dialect's own package add
+The `.sql` files in this folder hold the queries that every database runs. Those in a dialect's own package add
 queries, and override these by name. A line `-- include: NAME` in a query stands for the text under `-- fragment: NAME`.
 """
 
@@ -21,7 +21,7 @@ _STORES = Path(__file__).parents[1]
 @cache
 def load(dialect: str) -> Mapping[str, str]:
     """Return the text of each query of a dialect, without comments."""
-    files = [_STORES / "sql" / "queries.sql", *sorted((_STORES / dialect).glob("*.sql"))]
+    files = [*sorted((_STORES / "sql").glob("*.sql")), *sorted((_STORES / dialect).glob("*.sql"))]
     sections = [section for file in files for section in _sections(file.read_text("utf-8"))]
     fragments = {name: text for kind, name, text in sections if kind == "fragment"}
 

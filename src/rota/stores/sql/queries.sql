@@ -139,10 +139,11 @@ set state = 'queued', worker = null, claimed_at = null, excused = excused + :exc
 where id in :ids
 
 -- name: next_due
--- When the next scheduled job is due, and when the next waiting job expires.
-select (select min(due) from rota_jobs where state = 'scheduled'),
+-- When the next scheduled job is due, when the next waiting job expires, and whether links are to be settled.
+select (select min(due) from rota_jobs where state = 'scheduled' and due < 253370764800000000),
        (select min(expires_at) from rota_jobs where expires_at is not null and worker is null),
-       :now
+       :now,
+       (select 1 from rota_links where stage in ('new', 'ended', 'abandoned') order by job limit 1)
 
 -- name: lock_expired
 -- The waiting jobs whose expiry time has come.
@@ -153,7 +154,8 @@ select id from rota_jobs where expires_at <= :now and worker is null order by ex
 update rota_jobs
 set key_waiting = true
 where key = :key and task = :task and id <> :job_id
-returning id || '', worker is not null, created_at + 0, due + 0, case when state = 'queued' then held_limit end, held_key || '', :now
+returning id || '', worker is not null, created_at + 0, coalesce(not_before, due),
+          case when state = 'queued' then held_limit end, held_key || '', :now
 
 -- name: release_key
 -- Take the unique keys away from these jobs.
@@ -162,8 +164,9 @@ update rota_jobs set key = null where id in :ids
 -- name: replace_waiting
 -- Overwrite a waiting job with a later call, and reset its attempts. A held job is requeued, as its limits may differ now.
 update rota_jobs
-set args = :args, context = :context, queue = :queue, priority = :priority, max_attempts = :max_attempts, due = :run_at,
-    state = case when :run_at > :now then 'scheduled' else 'queued' end, expires_at = :expires_at, max_due = :max_due,
+set args = :args, context = :context, queue = :queue, priority = :priority, max_attempts = :max_attempts,
+    due = case when waits > 0 then due else :run_at end, not_before = case when waits > 0 then :run_at end,
+    state = case when :run_at > :now or waits > 0 then 'scheduled' else 'queued' end, expires_at = :expires_at, max_due = :max_due,
     replaced = coalesce(replaced, 0) + :number, excused = claim, looks = 0, reason = null, held_limit = null, held_key = null
 where id = :job_id
 
@@ -181,13 +184,13 @@ select name from hop where name is not null
 select id, task, queue, case when worker is null then state else 'running' end, priority, due, created_at, claim, excused,
        max_attempts, args, key, worker, claimed_at, cast(null as bigint), cast(null as bigint), cast(null as text), reason,
        progress, cancelling, case when state = 'held' then held_limit end, case when state = 'held' then held_key end,
-       key_waiting, context, expires_at, replaced, max_due
+       key_waiting, context, expires_at, replaced, max_due, waits, not_before, sequence
 from rota_jobs
 where id in :ids
 union all
 select id, task, queue, state, priority, due, created_at, claim, excused,
        max_attempts, args, key, worker, claimed_at, finished_at, took, result, reason,
-       progress, false, null, null, key_waiting, context, null, null, null
+       progress, false, null, null, key_waiting, context, null, null, null, null, null, sequence
 from rota_history
 where id in :ids
 
@@ -206,7 +209,7 @@ select * from (
                claim, excused, max_attempts, args, key, worker, claimed_at, cast(null as bigint) as finished_at,
                cast(null as bigint) as took, cast(null as text) as result, reason, progress, cancelling,
                case when state = 'held' then held_limit end, case when state = 'held' then held_key end, key_waiting,
-               context, expires_at, replaced, max_due
+               context, expires_at, replaced, max_due, waits, not_before, sequence
         from rota_jobs
         where :among_live
           and case when worker is null then state else 'running' end in :states
@@ -223,7 +226,8 @@ select * from (
         select id, task, queue, state, priority, due, created_at,
                claim, excused, max_attempts, args, key, worker, claimed_at, finished_at,
                took, result, reason, progress, false as cancelling, null, null, key_waiting, context,
-               cast(null as bigint), cast(null as integer), cast(null as bigint)
+               cast(null as bigint), cast(null as integer), cast(null as bigint), cast(null as integer),
+               cast(null as bigint), sequence
         from rota_history
         where :among_finished
           and state in :states
@@ -243,7 +247,7 @@ limit :limit
 -- The newest failed jobs, read from their own index.
 select id, task, queue, state, priority, due, created_at,
        claim, excused, max_attempts, args, key, worker, claimed_at, finished_at,
-       took, result, reason, progress, false, null, null, key_waiting, context
+       took, result, reason, progress, false, null, null, key_waiting, context, null, null, null, null, null, sequence
 from rota_history
 where state = 'failed'
   and (:before is null or id < :before)
@@ -261,13 +265,13 @@ select * from (
            claim, excused, max_attempts, args, key, worker, claimed_at, cast(null as bigint) as finished_at,
            cast(null as bigint) as took, cast(null as text) as result, reason, progress, cancelling,
            case when state = 'held' then held_limit end, case when state = 'held' then held_key end, key_waiting,
-           context, expires_at, replaced, max_due
+           context, expires_at, replaced, max_due, waits, not_before, sequence
     from rota_jobs
     where key = :key
     union all
     select id, task, queue, state, priority, due, created_at,
            claim, excused, max_attempts, args, key, worker, claimed_at, finished_at,
-           took, result, reason, progress, false, null, null, key_waiting, context, null, null, null
+           took, result, reason, progress, false, null, null, key_waiting, context, null, null, null, null, null, sequence
     from rota_history
     where key = :key
 ) as either
@@ -299,7 +303,7 @@ group by 1, 2, 3
 -- The most recently finished jobs in a final state.
 select id, task, queue, state, priority, due, created_at,
        claim, excused, max_attempts, args, key, worker, claimed_at, finished_at,
-       took, result, reason, progress, false, null, null, key_waiting, context
+       took, result, reason, progress, false, null, null, key_waiting, context, null, null, null, null, null, sequence
 from rota_history
 where state = :state
 order by finished_at desc
@@ -318,10 +322,13 @@ select id, state from rota_history where id in :ids order by id
 update rota_jobs set cancelling = true where id in :ids
 
 -- name: retry_waiting
--- Queue these waiting jobs now and reset their attempts. A job that was already due keeps its position.
+-- Queue these waiting jobs now and reset their attempts. A job that was already due keeps its position. A job that
+-- waits for other jobs, and so is due `NEVER`, only loses its own delay.
 update rota_jobs
-set state = 'queued', excused = claim, looks = 0,
-    due = case when state in ('queued', 'held') and due < :now then due else :now end
+set state = case when waits > 0 and due = 253370764800000000 then state else 'queued' end, excused = claim, looks = 0,
+    not_before = case when not_before is not null then :now end,
+    due = case when waits > 0 and due = 253370764800000000 then due
+               when state in ('queued', 'held') and due < :now then due else :now end
 where id in :ids
 
 -- name: delete_waiting
@@ -461,12 +468,14 @@ delete from rota_schedules where keep_until < :now
 
 -- name: edit
 -- Edit these waiting jobs. A held job is requeued, so that limits evaluate it again. A job that becomes scheduled loses its
--- link to the partition that held it.
+-- link to the partition that held it. A job that waits for other jobs goes on waiting, and the new time applies afterwards.
 update rota_jobs
 set priority = coalesce(:priority, priority),
     queue = coalesce(:queue, queue),
-    due = coalesce(:run_at, :now + :delay, due),
+    due = case when waits > 0 and due = 253370764800000000 then due else coalesce(:run_at, :now + :delay, due) end,
+    not_before = case when waits > 0 and due = 253370764800000000 then coalesce(:run_at, :now + :delay, not_before) end,
     state = case
+        when waits > 0 and due = 253370764800000000 then state
         when coalesce(:run_at - :now, :delay, case when state = 'scheduled' then 1 else 0 end) > 0 then 'scheduled'
         else 'queued'
     end,
@@ -479,13 +488,13 @@ where id in :ids
 select id, task, queue, case when worker is null then state else 'running' end, priority, due, created_at, claim, excused,
        max_attempts, args, key, worker, claimed_at, cast(null as bigint), cast(null as bigint), cast(null as text), reason,
        progress, cancelling, case when state = 'held' then held_limit end, case when state = 'held' then held_key end,
-       key_waiting, context, expires_at, replaced, max_due, looks
+       key_waiting, context, expires_at, replaced, max_due, waits, not_before, sequence, looks
 from rota_jobs
 where id in :ids
 union all
 select id, task, queue, state, priority, due, created_at, claim, excused,
        max_attempts, args, key, worker, claimed_at, finished_at, took, result, reason,
-       progress, false, null, null, key_waiting, context, null, null, null, 0
+       progress, false, null, null, key_waiting, context, null, null, null, null, null, sequence, 0
 from rota_history
 where id in :ids
 

@@ -43,7 +43,7 @@ _NO_MAX_BYTES = 2**62
 _ABOVE_MAX_PRIORITY = 2**32
 """Greater than any priority, so that the whole queue sorts after it."""
 _COMMON_COLUMNS = 24
-"""The columns of a job that both tables have. Queries that read only finished jobs return no more."""
+"""The columns of a job that both tables have, up to its context."""
 _NO_ID = "00000000-0000-0000-0000-000000000000"
 
 
@@ -121,7 +121,7 @@ def locked_completion_calls(worker: str, completions: Sequence[Completion], now:
     If several queries are needed, all jobs are locked first. Locking them query by query could deadlock with a bulk change.
     """
     calls = completion_calls(worker, completions, now)
-    if len(calls) > 1:
+    if sum(query in COMPLETION_QUERIES for query, _ in calls) > 1:
         calls.insert(
             0, ("lock_completed", _batch(worker, {completion.id: completion.claim for completion in completions}, now))
         )
@@ -133,6 +133,7 @@ def completion_calls(worker: str, completions: Sequence[Completion], now: Micros
     succeed: dict[str, object] = {}
     fail: dict[str, object] = {}
     drop: dict[str, object] = {}
+    dropped_outcomes: dict[str, object] = {}
     requeue: dict[str, object] = {}
     for completion in completions:
         # The common case, for which `match` would cost more than all the rest.
@@ -154,8 +155,16 @@ def completion_calls(worker: str, completions: Sequence[Completion], now: Micros
             case Cancelled(reason) if completion.keep:
                 text = _storable(reason)
                 fail[completion.id] = (completion.claim, completion.took, "cancelled", text, "cancelled", None, text, None)
-            case Succeeded() | Failed() | Cancelled():
+            case Succeeded(result):
                 drop[completion.id] = (completion.claim,)
+                if result is not None:
+                    dropped_outcomes[completion.id] = ("succeeded", None, result)
+            case Failed(failure):
+                drop[completion.id] = (completion.claim,)
+                dropped_outcomes[completion.id] = ("failed", _storable(failure.reason))
+            case Cancelled(reason):
+                drop[completion.id] = (completion.claim,)
+                dropped_outcomes[completion.id] = ("cancelled", _storable(reason))
             case Again(failure, wait):
                 requeue[completion.id] = (
                     completion.claim,
@@ -167,8 +176,9 @@ def completion_calls(worker: str, completions: Sequence[Completion], now: Micros
                     0,
                     0,
                 )
-            case Snoozed(wait):
-                requeue[completion.id] = (completion.claim, completion.took, wait, None, "snoozed", None, None, None, 1, 0)
+            case Snoozed(wait, parked):
+                snooze = (0 if parked else wait, None, "snoozed", None, None, None, 1, 0, parked)
+                requeue[completion.id] = (completion.claim, completion.took, *snooze)
             case Released(reason, delay, looks, keeps_position):
                 due_in = None if keeps_position else delay
                 text = _storable(reason)
@@ -187,7 +197,10 @@ def completion_calls(worker: str, completions: Sequence[Completion], now: Micros
             case never:
                 assert_never(never)
     written = (("succeed", succeed), ("fail", fail), ("drop", drop), ("put_back", requeue))
-    return [(query, _batch(worker, batch, now)) for query, batch in written if batch]
+    calls: list[Call] = [(query, _batch(worker, batch, now)) for query, batch in written if batch]
+    if drop:
+        calls.append(("end_dropped_links", {"ids": list(drop), "entries": as_json(dropped_outcomes)}))
+    return calls
 
 
 def insert_permits_call(by_partition: Mapping[tuple[str, str], Mapping[str, int]], *, adopted: bool = False) -> Call:

@@ -60,6 +60,8 @@ from rota.stores.sql.gate import require_steps
 from rota.stores.sql.history import SqlHistory
 from rota.stores.sql.limits.admit import admit_jobs, reserve_starts
 from rota.stores.sql.reads import SqlReads
+from rota.stores.sql.settle import settle, settle_if_pending
+from rota.stores.sql.workflows import SqlWorkflows
 
 _PARTITIONS_PER_JOB = 20
 """Idle partitions to delete per job of the prune limit. They are small, and every new partition key creates one."""
@@ -67,7 +69,7 @@ _MAX_PRUNE_BATCHES = 50
 """Maximum number of such batches per prune, each in its own transaction: new keys may outnumber one batch."""
 
 
-class SqlStore(SqlReads, SqlHistory):
+class SqlStore(SqlReads, SqlHistory, SqlWorkflows):
     """A `Store` that keeps its jobs in a SQL database. `rota.stores.base` documents each operation."""
 
     def __init__(self, database: Database) -> None:
@@ -134,6 +136,7 @@ class SqlStore(SqlReads, SqlHistory):
     def leave(self, worker: str, now: Micros | None = None) -> None:
         self._database.set_idle(worker, False)
         self._database.transaction(lambda run: transitions.leave(run, worker, now))
+        settle_if_pending(self._database, now)
 
     def expire(self, worker: str, now: Micros | None = None) -> None:
         self._database.send([("expire", {"worker": worker, "now": now})], durable=False)
@@ -170,6 +173,7 @@ class SqlStore(SqlReads, SqlHistory):
         lease_until, current_time = self._database.read("next_lease", {"now": now})[0]
         if lease_until is not None and lease_until <= current_time:
             taken = self._database.rescue(lambda run: transitions.rescue(run, limit, now))
+            settle_if_pending(self._database, now)
             lease_until, current_time = self._database.read("next_lease", {"now": now})[0]
         return Reaped(taken, None if lease_until is None else max(0, lease_until - current_time))
 
@@ -186,7 +190,9 @@ class SqlStore(SqlReads, SqlHistory):
         return finish_result(calls, self._database.send(calls, durable=bool(ends)) if calls else [])
 
     def finish_after(self, worker: str, ends: Sequence[Completion], now: Micros | None = None) -> Settled:
-        return self._database.transaction(lambda run: transitions.finish_after(run, worker, ends, now))
+        settled = self._database.transaction(lambda run: transitions.finish_after(run, worker, ends, now))
+        settle_if_pending(self._database, now)
+        return settled
 
     def admit(self, ask: ClaimRequest, limits: Limits, now: Micros | None = None) -> AdmissionResult:
         return admit_jobs(self._database, ask, limits, now)
@@ -228,16 +234,20 @@ class SqlStore(SqlReads, SqlHistory):
         return [PauseRow(*row) for row in self._database.read("pauses", {})]
 
     def promote(self, limit: int, now: Micros | None = None) -> Promoted:
-        count = expired = 0
-        due, expiry, current_time = self._database.read("next_due", {"now": now})[0]
+        count = expired = settled = 0
+        due, expiry, current_time, pending = self._database.read("next_due", {"now": now})[0]
         if expiry is not None and expiry <= current_time:
             expired = self.cancel_expired(limit, now)
-            due, expiry, current_time = self._database.read("next_due", {"now": now})[0]
-        if due is not None and due <= current_time:
-            [[[count, *_]]] = self._database.send([("promote", {"limit": limit, "now": now})])
-            due, expiry, current_time = self._database.read("next_due", {"now": now})[0]
+            due, expiry, current_time, pending = self._database.read("next_due", {"now": now})[0]
+        if pending:
+            settled, count = settle(self._database, now)
+            due, expiry, current_time, pending = self._database.read("next_due", {"now": now})[0]
+        if due is not None and due <= current_time and count < limit:
+            [[[promoted, *_]]] = self._database.send([("promote", {"limit": limit - count, "now": now})])
+            count += promoted
+            due, expiry, current_time, pending = self._database.read("next_due", {"now": now})[0]
         waits = [max(0, at - current_time) for at in (due, expiry) if at is not None]
-        return Promoted(count, min(waits, default=None), expired)
+        return Promoted(count, 0 if pending else min(waits, default=None), expired, settled)
 
     def schedules(self, now: Micros | None = None) -> tuple[Micros, list[ScheduleRow]]:
         return sql_schedules.schedules(self._database, now)
@@ -293,6 +303,7 @@ class SqlStore(SqlReads, SqlHistory):
         if not ids:
             return []
         changes = self._database.transaction(lambda run: transitions.change(run, move, ids, now, only))
+        settle_if_pending(self._database, now)
         return [changes[job] for job in ids]
 
     def edit(self, edit: Edit, ids: Sequence[str], now: Micros | None = None, only: Collection[State] = ()) -> list[Changed]:

@@ -7,13 +7,16 @@ from collections.abc import Callable, Iterable, Sequence
 from msgspec.structs import astuple
 
 from rota._utils.clock import Micros
-from rota.model import FINAL, AttemptRow, ExportedJob, Failure, LimitState, Permits, State
+from rota.model import FINAL, AttemptRow, ExportedJob, Failure, LimitState, Link, Permits, State
+from rota.rules.dependencies import uncounted
 from rota.stores.base.dialect import Params, Row
-from rota.stores.base.gates import EXPIRY
+from rota.stores.base.gates import EXPIRY, WORKFLOWS
 from rota.stores.sql import rows
 from rota.stores.sql.database import Run, run_steps
 from rota.stores.sql.gate import require_steps
+from rota.stores.sql.links import batches
 from rota.stores.sql.rows import as_json, insert_permits_call
+from rota.stores.sql.workflows import link
 
 Read = Callable[[str, Params], list[Row]]
 
@@ -36,7 +39,21 @@ def dump(read: Read, after: str | None, limit: int) -> list[ExportedJob]:
     for job, *fields in read("dump_attempts", {"ids": ids}):
         attempts.setdefault(job, []).append(rows.attempt(fields))
     permits = _permits(read, [job.id for job, _ in jobs if job.state is State.RUNNING])
-    exported_jobs = [ExportedJob(job, tuple(attempts.get(job.id, ())), looks, permits.get(job.id, ())) for job, looks in jobs]
+    links: dict[str, list[Link]] = {}
+    for row in read("dump_links", {"ids": ids}):
+        links.setdefault(row[0], []).append(link(row))
+    tickets = {row[0]: row[1] for row in read("dump_tickets", {"ids": ids})}
+    exported_jobs = [
+        ExportedJob(
+            job,
+            tuple(attempts.get(job.id, ())),
+            looks,
+            permits.get(job.id, ()),
+            tuple(links.get(job.id, ())),
+            tickets.get(job.id),
+        )
+        for job, looks in jobs
+    ]
     return sorted(exported_jobs, key=lambda exported: exported.job.id)
 
 
@@ -57,6 +74,11 @@ def load(run: Run, jobs: Sequence[ExportedJob], now: Micros | None) -> int:
     _restore_partitions(run, unfinished, now)
     if any(exported.job.expires_at is not None for exported in unfinished):
         run_steps(run, require_steps(EXPIRY))
+    if linked := [exported for exported in new.values() if exported.links or exported.job.sequence is not None]:
+        for batch in batches([entry for exported in linked for entry in _links(exported)]):
+            run("load_links", {"entries": as_json(batch)})
+        run("adopt_linked", {"ids": [exported.job.id for exported in linked]})
+        run_steps(run, require_steps(WORKFLOWS))
     return len(new)
 
 
@@ -94,7 +116,18 @@ def _permits(read: Read, running: list[str]) -> dict[str, Permits]:
 
 
 def _fields(exported_jobs: Iterable[ExportedJob]) -> list[tuple[object, ...]]:
-    return [(*astuple(exported.job), exported.looks) for exported in exported_jobs]
+    return [(*astuple(exported.job), exported.looks, exported.ticket) for exported in exported_jobs]
+
+
+def _links(exported: ExportedJob) -> Iterable[tuple[object, ...]]:
+    """Return the rows of a job's links. Those without an outcome are new, because their parents may not be loaded yet."""
+    ended = {(each.name, each.n) for each in uncounted(exported)}
+    for position, each in enumerate(exported.links, 1):
+        if each.outcome is not None:
+            stage = "ended" if (each.name, each.n) in ended else "counted"
+        else:
+            stage = "abandoned" if each.name and exported.job.state is State.CANCELLED else "new"
+        yield (*astuple(each), stage, position if each.parent is None else None)
 
 
 def _attempt(exported: ExportedJob, attempt: AttemptRow) -> tuple[object, ...]:

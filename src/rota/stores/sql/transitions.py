@@ -11,6 +11,7 @@ from rota.stores.base.dialect import Params, Row
 from rota.stores.shared.completion import visible_state, was_requeued
 from rota.stores.sql import rows
 from rota.stores.sql.database import Run, run_steps
+from rota.stores.sql.links import retry_finished
 from rota.stores.sql.rows import as_json
 from rota.stores.sql.transactional import attempt_state
 
@@ -103,10 +104,8 @@ def change(
     finished = [job for job in eligible if before[job].final]
     match transition:
         case Transition.CANCEL:
-            if waiting:
-                _recheck_last_holders(run, waiting, now)
-                run("finalize", {"ids": waiting, "state": "cancelled", "reason": "cancelled", "now": now})
-                after |= dict.fromkeys(waiting, State.CANCELLED)
+            cancel_waiting(run, waiting, "cancelled", now)
+            after |= dict.fromkeys(waiting, State.CANCELLED)
             if running:
                 run("request_cancel", {"ids": running})
         case Transition.RETRY:
@@ -114,16 +113,16 @@ def change(
             if waiting:
                 run("retry_waiting", {"ids": waiting, "now": now})
             if finished:
-                moved += [row[0] for row in run("retry_finished", {"ids": finished, "now": now})]
+                moved += retry_finished(run, {job: before[job] for job in finished}, now)
             if moved:
                 run("notify", {})
-            after |= dict.fromkeys(moved, State.QUEUED)
+                after |= _lock_states(run, moved)
         case Transition.DELETE:
             if waiting:
                 _recheck_last_holders(run, waiting, now)
                 run("delete_waiting", {"ids": waiting})
             if finished:
-                run("delete_finished", {"ids": finished})
+                _delete_finished(run, finished)
             if eligible:
                 run("delete_attempts", {"ids": eligible})
             after |= dict.fromkeys(eligible, None)
@@ -149,10 +148,15 @@ def edit(run: Run, wanted: Edit, ids: Sequence[str], now: Micros | None, only: C
 def cancel_expired(run: Run, limit: int, now: Micros | None) -> int:
     """Cancel up to `limit` waiting jobs that have expired, and return how many."""
     ids = [row[0] for row in run("lock_expired", {"limit": limit, "now": now})]
+    cancel_waiting(run, ids, EXPIRED, now)
+    return len(ids)
+
+
+def cancel_waiting(run: Run, ids: list[str], reason: str, now: Micros | None) -> None:
+    """Cancel these jobs, which are locked and have no worker."""
     if ids:
         _recheck_last_holders(run, ids, now)
-        run("finalize", {"ids": ids, "state": "cancelled", "reason": EXPIRED, "now": now})
-    return len(ids)
+        run("finalize", {"ids": ids, "state": "cancelled", "reason": reason, "now": now})
 
 
 def adopt(run: Run, jobs: Sequence[Adopted], now: Micros | None) -> None:
@@ -221,9 +225,14 @@ def prune(run: Run, params: Params) -> int:
     """Delete the oldest jobs in one final state that are past their retention, and return how many."""
     ids = [row[0] for row in run("prunable_ids", params)]
     if ids:
-        run("delete_finished", {"ids": ids})
+        _delete_finished(run, ids)
         run("delete_attempts", {"ids": ids})
     return len(ids)
+
+
+def _delete_finished(run: Run, ids: list[str]) -> None:
+    for query in ("end_new_links", "delete_links", "delete_finished"):
+        run(query, {"ids": ids})
 
 
 def _lost(

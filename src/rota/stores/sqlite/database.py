@@ -17,6 +17,7 @@ from rota.stores.sql import migrate as sql_migrate
 from rota.stores.sql import rows
 from rota.stores.sql.database import Connection, Run, Send
 from rota.stores.sql.insert import add, resolve_skipped
+from rota.stores.sql.links import Linker
 from rota.stores.sql.store import SqlStore
 from rota.stores.sqlite import filesystem, transfer_lock
 from rota.stores.sqlite.channel import CommitWatch, DirectChannel, MemoryWatch
@@ -156,7 +157,8 @@ class SqliteDatabase:
         current_time = machine_now() if now is None else now
         if isinstance(jobs, list) and len(jobs) == 1 and not has_options(jobs[0]):
             return self._insert_one(jobs[0], current_time)
-        chunks = chunked(jobs)
+        linker = Linker()
+        chunks = chunked(linker.detach(jobs))
         first = next(chunks, None)
         if first is None:
             return []
@@ -165,7 +167,7 @@ class SqliteDatabase:
             results = add(run, first, current_time)
             for chunk in chunks:
                 results += add(run, chunk, current_time)
-            return results
+            return linker.link(run, results)
 
         return self.transaction(write)
 

@@ -174,6 +174,15 @@ where id in (select id from rota_history where rowid > (select max(rowid) from r
 select json_group_array(json_array(j.id)) as packed
 from json_each(:ends) as e cross join rota_jobs as j
 where j.id = e.key and j.worker = :worker and j.claim = json_extract(e.value, '$[0]');
+update rota_links
+set stage = 'ended', outcome = null
+where exists (select 1 from rota_links where stage in ('new', 'ended', 'abandoned'))
+  and +stage = 'new'
+  and parent in (
+      select j.id
+      from json_each(:ends) as e cross join rota_jobs as j
+      where j.id = e.key and j.worker = :worker and j.claim = json_extract(e.value, '$[0]')
+  );
 delete from rota_attempts
 where job in (
     select j.id
@@ -215,7 +224,8 @@ where rowid in (
 -- name: put_back
 -- Requeue or schedule jobs and record the attempt, if their claim is current. A job whose cancellation was requested is
 -- cancelled instead.
--- [claim, took, wait, reason, outcome, type, message, trace, excuse, looks] by id. A job without a wait keeps its due time.
+-- [claim, took, wait, reason, outcome, type, message, trace, excuse, looks, parked] by id. A job without a wait keeps its due time.
+-- A parked job is due `NEVER` if it has links to wait for.
 select json_group_array(json_array(j.id)) as packed
 from json_each(:ends) as e cross join rota_jobs as j
 where j.id = e.key and j.worker = :worker and j.claim = json_extract(e.value, '$[0]');
@@ -238,14 +248,16 @@ where rowid in (
     where j.id = e.key and j.worker = :worker and j.claim = json_extract(e.value, '$[0]') and j.cancelling
 );
 update rota_jobs
-set state = case when requeued.wait > 0 then 'scheduled' else 'queued' end,
-    due = coalesce(:now + requeued.wait, due), reason = requeued.reason,
+set state = case when requeued.wait > 0 or (requeued.parked and waits > 0) then 'scheduled' else 'queued' end,
+    due = case when requeued.parked and waits > 0 then 253370764800000000 else coalesce(:now + requeued.wait, due) end,
+    reason = requeued.reason,
     excused = excused + requeued.excuse, looks = requeued.looks, worker = null, claimed_at = null,
     expires_at = case when requeued.unstarted then expires_at end
 from (
     select key as id, json_extract(value, '$[0]') as claim, json_extract(value, '$[2]') as wait,
            json_extract(value, '$[3]') as reason, json_extract(value, '$[8]') as excuse, json_extract(value, '$[9]') as looks,
-           json_extract(value, '$[4]') = 'released' and json_extract(value, '$[1]') = 0 as unstarted
+           json_extract(value, '$[4]') = 'released' and json_extract(value, '$[1]') = 0 as unstarted,
+           json_extract(value, '$[10]') as parked
     from json_each(:ends)
 ) as requeued
 where rota_jobs.id = requeued.id and worker = :worker and rota_jobs.claim = requeued.claim
@@ -267,10 +279,12 @@ where rowid in (select rowid from rota_jobs where state = 'scheduled' and due <=
 select changes()
 
 -- name: finalize
--- Move unfinished jobs to the history in a final state.
+-- Move unfinished jobs to the history in a final state. A job that waited for other jobs gets its own due time back.
 insert into rota_history (id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, args, key,
                           key_waiting, worker, claimed_at, finished_at, took, result, reason, progress, context)
-select id, task, queue, :state, priority, due, created_at, claim, excused, max_attempts, args, key, key_waiting,
+select id, task, queue, :state, priority,
+       case when waits > 0 and due = 253370764800000000 then coalesce(not_before, created_at) else due end,
+       created_at, claim, excused, max_attempts, args, key, key_waiting,
        worker, claimed_at, :now, null, null, :reason, progress, context
 from rota_jobs
 where id in :ids;
@@ -300,7 +314,7 @@ select count(*) from rota_history where state || '' = :state and finished_at < :
 -- The most recently finished jobs in a final state.
 select id, task, queue, state, priority, due, created_at,
        claim, excused, max_attempts, args, key, worker, claimed_at, finished_at,
-       took, result, reason, progress, false, null, null, key_waiting, context
+       took, result, reason, progress, false, null, null, key_waiting, context, null, null, null, null, null, sequence
 from rota_history
 where state || '' = :state
 order by finished_at desc
@@ -641,10 +655,11 @@ where permit.key in :ids
   and exists (select 1 from rota_jobs where id = permit.key and claim = permit.value and worker is not null)
 
 -- name: load_unfinished
--- Import unfinished jobs: the fields of `JobRow` in order, and how often each was released because its task was unknown.
+-- Import unfinished jobs: the fields of `JobRow` in order, how often each was released because its task was unknown, and its
+-- ticket.
 insert into rota_jobs (id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, args, key, worker,
                        claimed_at, reason, progress, cancelling, held_limit, held_key, key_waiting, context, expires_at,
-                       replaced, max_due, looks)
+                       replaced, max_due, waits, not_before, sequence, looks, ticket)
 select json_extract(value, '$[0]'), json_extract(value, '$[1]'), json_extract(value, '$[2]'),
        case json_extract(value, '$[3]') when 'running' then 'queued' else json_extract(value, '$[3]') end,
        json_extract(value, '$[4]'), json_extract(value, '$[5]'), json_extract(value, '$[6]'), json_extract(value, '$[7]'),
@@ -652,19 +667,20 @@ select json_extract(value, '$[0]'), json_extract(value, '$[1]'), json_extract(va
        json_extract(value, '$[12]'), json_extract(value, '$[13]'), json_extract(value, '$[17]'), json_extract(value, '$[18]'),
        json_extract(value, '$[19]'), json_extract(value, '$[20][0]'), json_extract(value, '$[20][1]'),
        json_extract(value, '$[21]'), json_extract(value, '$[22]'), json_extract(value, '$[23]'), json_extract(value, '$[24]'),
-       json_extract(value, '$[25]'), json_extract(value, '$[26]')
+       json_extract(value, '$[25]'), json_extract(value, '$[26]'), json_extract(value, '$[27]'), json_extract(value, '$[28]'),
+       json_extract(value, '$[29]'), json_extract(value, '$[30]')
 from json_each(:jobs)
 
 -- name: load_finished
 -- Import finished jobs: the fields of `JobRow` in order.
 insert into rota_history (id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, args, key, worker,
-                          claimed_at, finished_at, took, result, reason, progress, key_waiting, context)
+                          claimed_at, finished_at, took, result, reason, progress, key_waiting, context, sequence)
 select json_extract(value, '$[0]'), json_extract(value, '$[1]'), json_extract(value, '$[2]'), json_extract(value, '$[3]'),
        json_extract(value, '$[4]'), json_extract(value, '$[5]'), json_extract(value, '$[6]'), json_extract(value, '$[7]'),
        json_extract(value, '$[8]'), json_extract(value, '$[9]'), json_extract(value, '$[10]'), json_extract(value, '$[11]'),
        json_extract(value, '$[12]'), json_extract(value, '$[13]'), json_extract(value, '$[14]'), json_extract(value, '$[15]'),
        json_extract(value, '$[16]'), json_extract(value, '$[17]'), json_extract(value, '$[18]'), json_extract(value, '$[21]'),
-       json_extract(value, '$[22]')
+       json_extract(value, '$[22]'), json_extract(value, '$[28]')
 from json_each(:jobs)
 
 -- name: load_attempts

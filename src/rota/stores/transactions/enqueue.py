@@ -15,9 +15,9 @@ from rota.errors import NotSupported, StoreError
 from rota.model import Inserted, NewJob, TaskRow
 from rota.stores.base import Store
 from rota.stores.base.dialect import Steps
-from rota.stores.base.gates import EXPIRY, GatedStore
+from rota.stores.base.gates import EXPIRY, WORKFLOWS, Gate, GatedStore
 from rota.stores.base.options import check_options
-from rota.stores.shared.batches import peek
+from rota.stores.shared.batches import is_linked, peek
 from rota.stores.sql.insert import insert_steps
 from rota.stores.transactions import ConnectionAdapter, WrongDatabase, arun_steps, async_adapter, run_steps, sync_adapter
 from rota.stores.transactions.locks import aconnection_lock, connection_lock
@@ -57,11 +57,10 @@ def insert_through(
 ) -> list[Inserted]:
     """Like `insert`, without the fallback for another database. `first` is the first of the jobs, which share its options."""
     with connection_lock(adapter.native):
-        gate = True
-        if _has_gate(first, adapter.system):
-            raised, may_raise = run_steps(store, adapter, _gate_steps(store))
-            gate = not (raised or _raise_gate(store, may_raise))
-        return run_steps(store, adapter, insert_steps(jobs, now(), gate=gate))
+        if gate := _gate_for(first, jobs, adapter.system):
+            raised, may_raise = run_steps(store, adapter, _gate_steps(store, gate))
+            gate = gate if raised or _raise_gate(store, gate, may_raise) else None
+        return run_steps(store, adapter, insert_steps(jobs, now(), raised=gate))
 
 
 class DeferredInsert:
@@ -105,13 +104,12 @@ async def ainsert(
     if first is not None:
         check_options(opened, first)
     async with aconnection_lock(adapter.native):
-        gate = True
-        if _has_gate(first, adapter.system):
+        if gate := _gate_for(first, jobs, adapter.system):
             from asyncio import to_thread
 
-            raised, may_raise = await arun_steps(opened, adapter, _gate_steps(opened))
-            gate = not (raised or await to_thread(_raise_gate, opened, may_raise))
-        return await arun_steps(opened, adapter, insert_steps(jobs, now(), gate=gate))
+            raised, may_raise = await arun_steps(opened, adapter, _gate_steps(opened, gate))
+            gate = gate if raised or await to_thread(_raise_gate, opened, gate, may_raise) else None
+        return await arun_steps(opened, adapter, insert_steps(jobs, now(), raised=gate))
 
 
 def declared_steps(store: Store, name: str) -> Steps[list[TaskRow] | None]:
@@ -121,15 +119,22 @@ def declared_steps(store: Store, name: str) -> Steps[list[TaskRow] | None]:
     return [TaskRow(*row) for row in (yield "declared", {"name": name})]
 
 
-def _has_gate(first: NewJob | None, system: str) -> bool:
-    """Return whether to raise a gate before the insert. A SQLite caller may hold the only write lock, and raises it itself."""
-    return first is not None and first.expiring and system == "postgresql"
+def _gate_for(first: NewJob | None, jobs: Iterable[NewJob], system: str) -> Gate | None:
+    """Return the gate to raise before the insert, if any.
+
+    The caller's transaction raises the gate itself for the later jobs of an iterator, and on SQLite, where it may hold the only
+    write lock.
+    """
+    if first is None or system != "postgresql":
+        return None
+    known = jobs if isinstance(jobs, list) else [first]
+    return WORKFLOWS if any(map(is_linked, known)) else EXPIRY if any(job.expiring for job in known) else None
 
 
-def _gate_steps(store: Store) -> Steps[tuple[bool, bool]]:
+def _gate_steps(store: Store, gate: Gate) -> Steps[tuple[bool, bool]]:
     """Return whether the gate is known to be raised, and whether the caller's connection may raise it."""
     may_read, may_write = yield from _may(store, "rota_migrations")
-    if may_read and (yield "needs", {})[0][0] >= EXPIRY.schema:
+    if may_read and (yield "needs", {})[0][0] >= gate.schema:
         return True, may_write
     return False, may_write and (yield from _may(store, "rota_workers"))[1]
 
@@ -139,12 +144,12 @@ def _may(store: Store, table: str) -> Steps[tuple[bool, bool]]:
     return (False, False) if may is None else (yield from may(table))
 
 
-def _raise_gate(store: Store, optional: bool) -> bool:
+def _raise_gate(store: Store, gate: Gate, optional: bool) -> bool:
     """Raise the gate on the store's own connection, so that the caller's transaction does not keep the gate's locks.
 
     If that is `optional`, return false when no connection is to be had at once: the caller may hold a pooler's last one.
     """
-    require = partial(cast(GatedStore, store).require, EXPIRY)
+    require = partial(cast(GatedStore, store).require, gate)
     if not optional:
         require()
         return True

@@ -24,6 +24,8 @@ from rota.testing.contract.channels import Channels
 from rota.testing.contract.claims import Claiming
 from rota.testing.contract.context import ContextPropagation
 from rota.testing.contract.debounce import Debounce
+from rota.testing.contract.dependencies import Dependencies
+from rota.testing.contract.dependency_ends import DependencyEnds
 from rota.testing.contract.edits import Editing, EditingHeld
 from rota.testing.contract.expiry import Expiry
 from rota.testing.contract.extremes import Extremes
@@ -47,7 +49,9 @@ from rota.testing.contract.queries import BoundedCounts, JobsOfLimits, Scanning
 from rota.testing.contract.races import Races
 from rota.testing.contract.schedules import Schedules
 from rota.testing.contract.search import Searching
+from rota.testing.contract.sequences import Sequences
 from rota.testing.contract.stats import Overview
+from rota.testing.contract.steps import JobSteps
 from rota.testing.contract.transactional import TransactionalCompletion
 from rota.testing.contract.transfer import Transfers
 from rota.testing.contract.transfer_lock import TransferLocks
@@ -66,6 +70,10 @@ class StoreContract(
     Keys,
     Debounce,
     Expiry,
+    Dependencies,
+    DependencyEnds,
+    JobSteps,
+    Sequences,
     Claiming,
     ManyQueues,
     Outcomes,

@@ -1,0 +1,45 @@
+"""Decisions about dependencies between jobs that all stores share."""
+
+from __future__ import annotations
+
+import re
+
+from rota.errors import JobNotFound
+from rota.model import ExportedJob, Link, State
+
+DELETED = "deleted"
+"""The reason in a link whose parent was deleted before it finished."""
+ABANDONED = "the job that enqueued it was cancelled"
+"""The reason of a job that was cancelled with the job whose step enqueued it."""
+
+_CASCADED = re.compile(r"\Adependency \S+ was cancelled: (?=dependency \S+ (?:failed|was cancelled))")
+
+
+def cancel_reason(parent: str, outcome: State, reason: str | None) -> str:
+    """Return the reason of a job whose strict parent did not succeed. It names that parent and the first cause of a cascade.
+
+    >>> cancel_reason("C", State.CANCELLED, "dependency B was cancelled: dependency A failed: it broke")
+    'dependency C was cancelled: dependency A failed: it broke'
+    """
+    summary = f"dependency {parent} {'failed' if outcome is State.FAILED else 'was cancelled'}"
+    return f"{summary}: {_CASCADED.sub('', reason)}" if reason and reason != "cancelled" else summary
+
+
+def unknown_parent(job: str, parent: str) -> JobNotFound:
+    """Return the error for an insert that names a parent which the store does not have."""
+    return JobNotFound(
+        f"job {job} cannot wait for job {parent}, so nothing was enqueued: that job was never enqueued, was deleted or is no "
+        "longer kept; enqueue both inside `app.together()`, or keep finished jobs for longer"
+    )
+
+
+def uncounted(exported: ExportedJob) -> list[Link]:
+    """Return the links with an outcome that an imported job still has to count.
+
+    An export shows only how many there are. Counting a link matters only if it cancels the job or leads to an earlier job of
+    its sequence, so those come first.
+    """
+    parents = [link for link in exported.links if link.parent is not None]
+    ended = [link for link in parents if link.outcome is not None]
+    ended.sort(key=lambda link: (not link.strict or link.outcome is State.SUCCEEDED, link.n))
+    return ended[: max(0, (exported.job.waits or 0) - (len(parents) - len(ended)))]

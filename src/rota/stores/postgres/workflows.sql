@@ -1,0 +1,104 @@
+-- Postgres's queries for dependencies, steps and sequences.
+--
+-- Settling waits for no job's lock: a task may hold one for as long as its own transaction is open.
+
+-- name: await_unlocked
+-- Like `await`, except for the jobs that are locked.
+update rota_jobs
+set awaited = true
+where id = any(array(select id from rota_jobs where id in :ids for no key update skip locked))
+returning id
+
+-- name: await_committed
+-- No-op in the caller's transaction: its lock would keep the job's worker from writing any outcome. The links stay new.
+select 1 where false
+
+-- name: await_briefly_locked
+-- If any of these jobs is unfinished, wait for about as long as a claim holds its locks, and return a row.
+select 1 from pg_sleep(case when exists (select 1 from rota_jobs where id in :ids) then 0.005 else 0 end)
+where exists (select 1 from rota_jobs where id in :ids)
+
+-- name: put_links
+-- Store links, each in the stage that its parent's state calls for: [job, name, n, parent, strict, output, awaited]. A link
+-- whose parent is gone keeps the outcome that it had. With `count`, one that has ended and cancels nothing is counted.
+insert into rota_links as l (job, name, n, parent, is_strict, output, stage, outcome, reason, result)
+select (link ->> 0)::uuid, link ->> 1, (link ->> 2)::integer, (link ->> 3)::uuid, (link ->> 4)::boolean, (link ->> 5)::boolean,
+       case when (link ->> 6)::boolean then 'open'
+            when (select true from rota_jobs where id = (link ->> 3)::uuid) then 'new'
+            when :count and (link ->> 2)::integer > 0
+                 and (h.state = 'succeeded' or (h.state is not null and not (link ->> 4)::boolean)) then 'counted'
+            else 'ended' end,
+       h.state, case when h.state <> 'succeeded' then h.reason end, case when (link ->> 5)::boolean then h.result end
+from jsonb_array_elements(:entries) as link
+left join lateral (select state, reason, result from rota_history where id = (link ->> 3)::uuid offset 0) as h on true
+on conflict (job, name, n) do update
+set parent = excluded.parent, stage = excluded.stage,
+    outcome = case when excluded.stage in ('new', 'open') then null else coalesce(excluded.outcome, l.outcome) end,
+    reason = case when excluded.stage = 'ended' and excluded.outcome is null then l.reason else excluded.reason end,
+    result = case when excluded.stage = 'ended' and excluded.outcome is null then l.result else excluded.result end
+
+-- name: lock_pending_links
+-- The links that `promote` has to settle, each with its row's address, except those that are being settled.
+select ctid::text, job, name, n, parent, is_strict, output, stage, outcome, reason
+from rota_links
+where stage in ('new', 'ended', 'abandoned')
+order by job
+limit :limit
+for update skip locked
+
+-- name: lock_linked
+-- Those of these jobs that are unfinished, each with whether it is running and whether it could be locked.
+with locked as materialized (select id, worker from rota_jobs where id in :ids for update skip locked)
+select id, worker is not null, true from locked
+union all
+select id, false, false from rota_jobs where id in :ids and id not in (select id from locked)
+
+-- name: lock_claim
+-- Whether this claim is current. The job is locked until the transaction ends.
+select 1 from rota_jobs where id in :ids and worker = :worker and claim = :number for no key update
+
+-- name: set_stage
+-- Set the stage of the links at these addresses.
+update rota_links set stage = :stage where ctid = any(:rowids::tid[])
+
+-- name: subtract_waits
+-- Count links of these jobs: the number by id.
+update rota_jobs set waits = waits - (:entries ->> (id::text))::integer where id in :ids
+
+-- name: lock_sequences
+-- Keep other transactions from adding to these sequences until this one ends, and return the isolation level. Many sequences
+-- take one lock on all, since the server has room for only a few thousand locks.
+select current_setting('transaction_isolation'),
+       case when cardinality(:names) > 100 then pg_advisory_xact_lock(hashtext('rota sequences'), scope)::text
+            else pg_advisory_xact_lock_shared(hashtext('rota sequences'), scope)::text || (
+                select count(pg_advisory_xact_lock(key))
+                from (select distinct hashtextextended(name, scope) as key from unnest(:names) as name order by 1) as sorted
+            ) end
+from (select pg_typeof(null::rota_jobs)::oid::integer as scope) as store
+
+-- name: last_tickets
+-- The last unfinished job of each of these sequences that has one, and its ticket.
+select s.name, last.id, last.ticket
+from unnest(:names) as s (name)
+cross join lateral (select id, ticket from rota_jobs where sequence = s.name order by ticket desc limit 1) as last
+
+-- name: set_tickets
+-- Give these jobs their places: [sequence, ticket] by id.
+update rota_jobs
+set sequence = (:entries -> (id::text)) ->> 0, ticket = ((:entries -> (id::text)) ->> 1)::bigint
+where id in :ids
+
+-- name: end_dropped_links
+-- Give the links whose parents `drop` has just deleted their outcomes: [state, reason, result] by id, unless
+-- the job succeeded without a result.
+update rota_links
+set outcome = coalesce((:entries -> (parent::text)) ->> 0, 'succeeded'), reason = (:entries -> (parent::text)) ->> 1,
+    result = case when output then (:entries -> (parent::text)) ->> 2 end
+where parent in :ids and stage || '' = 'ended' and outcome is null
+
+-- name: load_links
+-- Import links: [job, name, n, parent, strict, output, outcome, result, reason, stage, position].
+insert into rota_links (job, name, n, parent, is_strict, output, outcome, result, reason, stage, position)
+select (link ->> 0)::uuid, link ->> 1, (link ->> 2)::integer, (link ->> 3)::uuid, (link ->> 4)::boolean, (link ->> 5)::boolean,
+       link ->> 6, link ->> 7, link ->> 8, link ->> 9, (link ->> 10)::bigint
+from jsonb_array_elements(:entries) as link

@@ -1,0 +1,184 @@
+"""Links jobs to their parents, their predecessors in a sequence and their children: at an insert, a step or a retry."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from typing import NamedTuple, TypeVar
+
+from msgspec.structs import replace
+
+from rota._utils.clock import Micros
+from rota.errors import ConfigError
+from rota.model import Dependency, Inserted, NewJob, State
+from rota.model.workflows import AFTER
+from rota.rules.dependencies import unknown_parent
+from rota.stores.base.dialect import Steps
+from rota.stores.base.gates import WORKFLOWS
+from rota.stores.shared.batches import MAX_JOBS, is_linked
+from rota.stores.sql.database import Run, run_steps
+from rota.stores.sql.gate import require_steps
+from rota.stores.sql.rows import as_json
+
+T = TypeVar("T")
+
+_LOCK_TRIES = 4
+"""How often an insert tries to lock a parent before it leaves that to `promote`."""
+_is_id = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}").fullmatch
+
+
+class NewLink(NamedTuple):
+    job: str
+    name: str
+    n: int
+    parent: str
+    strict: bool = False
+    output: bool = False
+
+
+class Linker:
+    """Takes the links off the jobs of one insert, so that any method can insert them, and stores the links afterwards.
+
+    Both happen in one transaction, so no worker sees a job without its links.
+    """
+
+    def __init__(self) -> None:
+        self._linked: dict[str, tuple[tuple[Dependency, ...], str | None]] = {}
+
+    def detach(self, jobs: Iterable[NewJob]) -> Iterator[NewJob]:
+        """Yield the jobs without their parents and sequences."""
+        for job in jobs:
+            if is_linked(job):
+                self._linked.setdefault(job.id, (job.after, job.sequence))
+                yield replace(job, after=(), sequence=None)
+            else:
+                yield job
+
+    def link(self, run: Run, results: list[Inserted]) -> list[Inserted]:
+        """Run `steps` on the store's own connection, and return `results`."""
+        if self._linked:
+            run_steps(run, self.steps(results, callers=False))
+        return results
+
+    def steps(self, results: Sequence[Inserted], *, callers: bool, gate: bool = True) -> Steps[None]:
+        """Link the jobs that were added. `results` are in the order of the call. If this raises, roll the insert back."""
+        if not self._linked:
+            return
+        if gate:
+            yield from require_steps(WORKFLOWS)
+        order: dict[str, int] = {}
+        for result in results:
+            if not result.existed:
+                order.setdefault(result.id, len(order))
+        added: set[str] = set()
+        for batch in batches([id for id in self._linked if id in order]):
+            added.update(id for (id,) in (yield "adopt_linked", {"ids": batch}))
+        ids = sorted(added, key=order.__getitem__)
+        links = yield from _join_sequences({id: name for id in ids if (name := self._linked[id][1]) is not None})
+        for id in ids:
+            for n, each in enumerate(self._linked[id][0], 1):
+                # A parent that comes later could form a cycle.
+                if order[each.parent] >= order[id] if each.parent in order else not _is_id(each.parent):
+                    raise unknown_parent(id, each.parent)
+                links.append(NewLink(id, AFTER, n, each.parent, each.strict, each.output))
+        yield from _put_links(links, order, callers=callers)
+        for batch in batches(ids):
+            if missing := (yield "missing_parent", {"ids": batch}):
+                raise unknown_parent(*missing[0])
+            yield from _begin_waiting(batch)
+
+
+def link_children(job: str, name: str, children: Sequence[str]) -> Steps[None]:
+    """Link a running job to the jobs that its step has just inserted."""
+    links = [NewLink(job, name, n, child, output=True) for n, child in enumerate(children, 1)]
+    yield from _put_links(links, set(children), callers=False, count=False)
+    yield "add_waits", {"job_id": job, "number": len(links)}
+
+
+def retry_finished(run: Run, finished: Mapping[str, State], now: Micros | None) -> list[str]:
+    """Requeue locked, finished jobs with the children that did not succeed, and make them wait again.
+
+    Returns the ids of those of `finished` that were requeued. The others have a key that is taken.
+    """
+    retried: list[str] = []
+    sequences: dict[str, str] = {}
+    links: list[NewLink] = []
+    level = dict(finished)
+    while level:
+        names = {row[0]: row[1] for row in run("finished_sequences", {"ids": list(level)})}
+        moved = sorted(row[0] for row in run("retry_finished", {"ids": list(level), "now": now}))
+        retried += moved
+        sequences |= {id: names[id] for id in moved if id in names}
+        run("delete_steps", {"ids": [id for id in moved if level[id] is State.SUCCEEDED]})
+        run("delete_predecessors", {"ids": moved})
+        reopened = [new_link(*row) for row in run("reopen_links", {"ids": moved})]
+        links += reopened
+        children = [link.parent for link in reopened if link.name != AFTER]
+        found = run("lock_finished", {"ids": children}) if children else []
+        level = {id: State(state) for id, state in found if state != State.SUCCEEDED}
+    links += run_steps(run, _join_sequences(sequences))
+    run_steps(run, _put_links(links, (), callers=False))
+    if linked := [row[0] for row in run("linked_jobs", {"ids": retried})]:
+        run_steps(run, _begin_waiting(linked))
+    return [id for id in retried if id in finished]
+
+
+def new_link(job: str, name: str, n: int, parent: str, strict: int, output: int) -> NewLink:
+    """Convert the columns of a stored link."""
+    return NewLink(job, name, n, parent, bool(strict), bool(output))
+
+
+def links_json(links: Iterable[NewLink], awaited: Collection[str]) -> str:
+    """Return the parameter of `put_links`."""
+    return as_json([(*link, link.parent in awaited) for link in links])
+
+
+def batches(items: list[T]) -> Iterator[list[T]]:
+    return (items[at : at + MAX_JOBS] for at in range(0, len(items), MAX_JOBS))
+
+
+def _put_links(links: list[NewLink], own: Collection[str], *, callers: bool, count: bool = True) -> Steps[None]:
+    """Store links, and mark their parents as awaited where that delays nobody. This transaction has inserted `own`."""
+    for batch in batches(links):
+        parents = {link.parent for link in batch}
+        awaited: set[str] = set()
+        if inserted := [id for id in parents if id in own]:
+            awaited.update(id for (id,) in (yield "await", {"ids": inserted}))
+        for tries_left in reversed(range(1 if callers else _LOCK_TRIES)):
+            if others := list(parents - awaited):
+                awaited.update(id for (id,) in (yield "await_committed" if callers else "await_unlocked", {"ids": others}))
+            if not (tries_left and parents != awaited and (yield "await_briefly_locked", {"ids": list(parents - awaited)})):
+                break
+        yield "put_links", {"entries": links_json(batch, awaited), "count": count}
+
+
+def _begin_waiting(ids: list[str]) -> Steps[None]:
+    yield "count_waits", {"ids": ids}
+    yield "begin_waiting", {"ids": ids}
+
+
+def _join_sequences(sequences: Mapping[str, str]) -> Steps[list[NewLink]]:
+    """Put jobs at the ends of their sequences, in this order, and return the links to their predecessors."""
+    if not sequences:
+        return []
+    names = list(set(sequences.values()))
+    [[isolation, *_]] = yield "lock_sequences", {"names": names}
+    if isolation not in ("read committed", "read uncommitted"):
+        raise ConfigError(
+            f"a job with a `sequence` cannot be enqueued at the isolation level {isolation}, which may hide the job before it: "
+            "use read committed, or enqueue after your commit"
+        )
+    last: dict[str, tuple[str | None, int]] = {}
+    for batch in batches(names):
+        last |= {name: (id, ticket) for name, id, ticket in (yield "last_tickets", {"names": batch})}
+    links: list[NewLink] = []
+    for batch in batches(list(sequences)):
+        places: dict[str, tuple[str, int]] = {}
+        for id in batch:
+            name = sequences[id]
+            predecessor, ticket = last.get(name, (None, 0))
+            last[name], places[id] = (id, ticket + 1), (name, ticket + 1)
+            if predecessor is not None:
+                links.append(NewLink(id, AFTER, 0, predecessor))
+        yield "set_tickets", {"ids": batch, "entries": as_json(places)}
+    return links

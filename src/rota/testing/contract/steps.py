@@ -1,0 +1,184 @@
+"""Tests of the steps of a job, and of the children that they enqueue."""
+
+from __future__ import annotations
+
+import pytest
+
+from rota.model import Failed, Link, State, Succeeded, Transition, Waiting
+from rota.stores.base import Store
+from rota.testing.contract.helpers import (
+    BROKEN,
+    LEASE,
+    NOW,
+    OUTCOMES,
+    change,
+    claim,
+    everything,
+    finish,
+    ids,
+    join,
+    new,
+    queued,
+    row,
+    running,
+    state,
+)
+from rota.testing.contract.workflow_helpers import (
+    PARKED,
+    after,
+    finish_all,
+    is_waiting,
+    parked,
+    run_all,
+    settle,
+    with_workflows,
+)
+
+
+class JobSteps:
+    def test_steps_keep_their_order_and_their_first_value(self, store: Store) -> None:
+        store = with_workflows(store)
+        worker = join(store)
+        job = running(store, worker)
+        saved = [("z", "1"), ("a é\"'", None), ("m", '"x"')]
+        for name, value in [*saved, ("z", "2")]:
+            assert store.save_step(worker, job.id, job.claim, name, value, now=NOW)
+        assert store.steps(job.id) == [Link(job.id, name, 0, outcome=State.SUCCEEDED, result=value) for name, value in saved]
+        assert [link.name for link in store.links(job.id, 10, after=("a é\"'", 0))] == ["m", "z"]
+        assert store.waiting([job.id]) == {}
+
+    def test_step_is_fenced_by_worker_and_claim(self, store: Store) -> None:
+        store = with_workflows(store)
+        dead = join(store)
+        job = running(store, dead)
+        assert store.save_step(dead, job.id, job.claim, "first", "1", now=NOW)
+        store.lost(10, NOW + LEASE)
+        worker = join(store)
+        [again] = claim(store, worker)
+        for who, number in ((dead, job.claim), (dead, again.claim), (worker, job.claim)):
+            for name in ("first", "second"):
+                assert not store.save_step(who, job.id, number, name, "2", [new()], NOW)
+        assert [(step.name, step.result) for step in store.steps(job.id)] == [("first", "1")]
+        assert ids(everything(store)) == [job.id]
+
+    def test_parked_job_runs_again_when_its_children_have_ended(self, store: Store) -> None:
+        store = with_workflows(store)
+        worker = join(store)
+        job, children = parked(store, worker, 2)
+        claims = {each.id: each for each in claim(store, worker)}
+        finish(store, worker, claims[children[1]], Failed(BROKEN))
+        settle(store)
+        assert is_waiting(store, job.id)
+        assert store.waiting([job.id], "parts") == {job.id: Waiting(total=2, succeeded=0, failed=1, open=1)}
+        finish(store, worker, claims[children[0]], Succeeded("7"), keep=False)
+        settle(store)
+        [again] = claim(store, worker)
+        assert (again.id, again.attempt) == (job.id, 1)
+        assert store.links(job.id, 10, "parts", ("parts", 0)) == [
+            Link(job.id, "parts", 1, children[0], False, True, State.SUCCEEDED, "7"),
+            Link(job.id, "parts", 2, children[1], False, True, State.FAILED, None, "it broke"),
+        ]
+        assert store.save_step(worker, job.id, again.claim, "parts", None, [new()], NOW)
+        assert (claim(store, worker), len(store.steps(job.id))) == ([], 1)
+
+    @pytest.mark.parametrize("children", [0, 2])
+    @pytest.mark.parametrize("counted", [True, False])
+    def test_children_may_end_before_the_job_parks(self, store: Store, counted: bool, children: int) -> None:
+        store = with_workflows(store)
+        worker = join(store)
+        job = running(store, worker)
+        store.save_step(worker, job.id, job.claim, "parts", None, [new() for _ in range(children)], NOW)
+        finish_all(store, worker, claim(store, worker))
+        if counted:
+            settle(store)
+        assert state(store, job.id) is State.RUNNING
+        assert finish(store, worker, job, PARKED)
+        assert run_all(store, worker) == [[job.id]]
+
+    def test_counting_leaves_the_backoff_of_a_job_alone(self, store: Store) -> None:
+        store = with_workflows(store)
+        worker = join(store)
+        job = running(store, worker)
+        child = new()
+        store.save_step(worker, job.id, job.claim, "parts", None, [child], NOW)
+        finish(store, worker, job, OUTCOMES["again"])
+        assert run_all(store, worker) == [[child.id]]
+        assert state(store, job.id) is State.SCHEDULED
+
+    def test_followers_wait_for_grandchildren(self, store: Store) -> None:
+        store = with_workflows(store)
+        worker = join(store)
+        job, _ = parked(store, worker, 1)
+        follower = queued(store, after=after(job.id))
+        [child], grandchild = claim(store, worker), new()
+        store.save_step(worker, child.id, child.claim, "parts", None, [grandchild], NOW)
+        finish(store, worker, child, PARKED)
+        assert run_all(store, worker) == [[grandchild.id], [child.id], [job.id], [follower]]
+
+    def test_cancelling_a_job_cancels_its_descendants(self, store: Store) -> None:
+        store = with_workflows(store)
+        worker = join(store)
+        job, children = parked(store, worker, 4)
+        done, busy, nested = claim(store, worker, limit=3)
+        grandchild = new()
+        finish(store, worker, done, Succeeded())
+        store.save_step(worker, nested.id, nested.claim, "parts", None, [grandchild], NOW)
+        finish(store, worker, nested, PARKED)
+        change(store, Transition.CANCEL, job.id)
+        settle(store)
+        assert (state(store, done.id), row(store, busy.id).cancelling) == (State.SUCCEEDED, True)
+        assert {state(store, id) for id in {*children, grandchild.id} - {done.id, busy.id}} == {State.CANCELLED}
+
+    @pytest.mark.parametrize(("outcome", "keep"), [(PARKED, True), (OUTCOMES["cancelled"], False)], ids=["parks", "not kept"])
+    def test_cancelling_a_running_job_cancels_its_children(self, store: Store, outcome: Failed, keep: bool) -> None:
+        store = with_workflows(store)
+        worker = join(store)
+        job, child = running(store, worker), new()
+        change(store, Transition.CANCEL, job.id)
+        store.save_step(worker, job.id, job.claim, "parts", None, [child], NOW)
+        finish(store, worker, job, outcome, keep=keep)
+        settle(store)
+        assert state(store, child.id) is State.CANCELLED
+        assert len(store.links(job.id, 10)) == (2 if keep else 0)
+
+    def test_retry_keeps_steps_and_retries_the_children_that_did_not_succeed(self, store: Store) -> None:
+        store = with_workflows(store)
+        worker = join(store)
+        job, _ = parked(store, worker, 2)
+        good, bad = claim(store, worker)
+        finish(store, worker, good, Succeeded())
+        finish(store, worker, bad, Failed(BROKEN))
+        settle(store)
+        finish(store, worker, claim(store, worker)[0], Failed(BROKEN))
+        assert change(store, Transition.RETRY, job.id).after is State.SCHEDULED
+        assert [step.name for step in store.steps(job.id)] == ["parts"]
+        assert run_all(store, worker) == [[bad.id], [job.id]]
+        assert store.waiting([job.id]) == {job.id: Waiting(total=2, succeeded=2, failed=0, open=0)}
+
+    def test_retry_after_a_cancellation_retries_the_descendants(self, store: Store) -> None:
+        store = with_workflows(store)
+        worker = join(store)
+        job, _ = parked(store, worker, 1)
+        [child], grandchild = claim(store, worker), new()
+        store.save_step(worker, child.id, child.claim, "parts", None, [grandchild], NOW)
+        finish(store, worker, child, PARKED)
+        change(store, Transition.CANCEL, job.id)
+        settle(store)
+        change(store, Transition.RETRY, job.id)
+        assert run_all(store, worker) == [[grandchild.id], [child.id], [job.id]]
+
+    def test_retry_after_a_success_drops_the_steps(self, store: Store) -> None:
+        store = with_workflows(store)
+        worker = join(store)
+        job, children = parked(store, worker, 1)
+        run_all(store, worker)
+        assert len(store.steps(job.id)) == 1
+        assert change(store, Transition.RETRY, job.id).after is State.QUEUED
+        assert (store.links(job.id, 10), store.followers(children[0], 10)) == ([], [])
+
+    def test_retry_of_a_parked_job_does_not_start_it(self, store: Store) -> None:
+        store = with_workflows(store)
+        worker = join(store)
+        job, children = parked(store, worker, 1)
+        assert change(store, Transition.RETRY, job.id).after is State.SCHEDULED
+        assert run_all(store, worker) == [children, [job.id]]
