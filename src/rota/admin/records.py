@@ -14,6 +14,7 @@ from rota.admin.health import Stats
 from rota.admin.queues import Queue
 from rota.admin.schedules import Schedule
 from rota.model import AttemptRow, Changed, JobRow, Migration, TransferLock, WorkerRow
+from rota.model.workflows import NEVER
 from rota.rules.explain import Explanation
 from rota.rules.health import Problem
 from rota.rules.limit_status import LimitStatus
@@ -166,7 +167,7 @@ def stats_record(stats: Stats) -> Record:
                 "task": count.task,
                 "status": count.state.value,
                 "jobs": count.jobs,
-                "oldest_run_at": iso_timestamp(count.oldest),
+                "oldest_run_at": None if count.oldest == NEVER else iso_timestamp(count.oldest),
             }
             for count in stats.counts
         ],

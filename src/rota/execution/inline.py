@@ -163,8 +163,7 @@ def _registered_worker(config: InlineConfig) -> Iterator[str]:
 def _run_next(config: InlineConfig, worker: str, after: AfterHooks, history: HistoryRecorder | None) -> Event | None:
     store, clocks = config.store, config.clocks
     _rescue_orphans(config, worker, after, history)
-    while store.promote(_BATCH_SIZE, clocks.due()).count == _BATCH_SIZE:
-        pass
+    _promote(config)
     claim = _claim_next(config, worker)
     if claim is None:
         return None
@@ -175,7 +174,10 @@ def _run_next(config: InlineConfig, worker: str, after: AfterHooks, history: His
     if attempt.finishing:
         end, recorded = _reconcile_completion(config, worker, attempt, end)
     else:
-        recorded = job.id in store.finish(worker, [end], None, clocks.due()).counted
+        result = store.finish(worker, [end], None, clocks.due())
+        recorded = job.id in result.counted
+        if result.promote:
+            _promote(config)
     if recorded and history is not None:
         history.ended([(attempt, end.outcome)], [end], [job.id])
     event = ended(job, end)
@@ -185,6 +187,12 @@ def _run_next(config: InlineConfig, worker: str, after: AfterHooks, history: His
     if recorded:
         after.ended(attempt, end.outcome)
     return event
+
+
+def _promote(config: InlineConfig) -> None:
+    """Queue all jobs that are due or no longer wait for others."""
+    while config.store.promote(_BATCH_SIZE, config.clocks.due()).more:
+        pass
 
 
 def _reconcile_completion(config: InlineConfig, worker: str, attempt: Attempt, end: Completion) -> tuple[Completion, bool]:

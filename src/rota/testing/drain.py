@@ -74,7 +74,7 @@ def _next_event_time(app: Rota) -> Micros | None:
     now = app.now()
     assert now is not None
     promoted = app.store.promote(_BATCH_SIZE, now)
-    while promoted.count == _BATCH_SIZE:
+    while promoted.more:
         promoted = app.store.promote(_BATCH_SIZE, now)
     times = [None if span is None else now + span for span in (promoted.next_in, app.store.paused(now).next_in)]
     times += [worker.lease_until for worker in app.store.workers()]

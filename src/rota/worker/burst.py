@@ -51,7 +51,8 @@ class Burst:
 
     def _due(self, store: Store) -> set[State]:
         """Return the states of the due jobs in the queues that this worker serves and that are not paused."""
-        if store.promote(1, self._now()).count:
+        promoted = store.promote(1, self._now())
+        if promoted.count or promoted.next_in == 0:
             return {State.QUEUED}
         paused = store.paused(self._now()).queues
         served = (row for row in store.unfinished() if self._queues is None or row.queue in self._queues)

@@ -8,6 +8,7 @@ from hashlib import blake2b
 from itertools import chain, zip_longest
 
 import msgspec
+from msgspec.structs import replace
 
 from rota.admin.transfer.endpoints import Endpoint
 from rota.admin.transfer.history import history_differences
@@ -151,6 +152,8 @@ def _difference(one: ExportedJob | None, other: ExportedJob | None) -> str:
 
 
 def _encoded(exported: ExportedJob) -> bytes:
+    if exported.job.waits == 0:  # stores differ in whether they keep a count of zero
+        exported = replace(exported, job=replace(exported.job, waits=None))
     try:
         return _encode(exported)
     except UnicodeEncodeError as error:

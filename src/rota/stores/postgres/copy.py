@@ -23,8 +23,8 @@ _ESCAPED = {"\\": "\\\\", "\t": "\\t", "\n": "\\n", "\r": "\\r"}
 
 
 def can_copy(job: NewJob) -> bool:
-    """Return whether COPY can insert the job: it has no unique key, expiry or links."""
-    return job.key is None and job.expires is None and job.expires_at is None and not job.after and job.sequence is None
+    """Return whether COPY can insert the job: it has no unique key and does not expire."""
+    return job.key is None and job.expires is None and job.expires_at is None
 
 
 def copy(session: Session, jobs: Peekable, now: Micros) -> list[NewJob]:

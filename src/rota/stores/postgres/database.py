@@ -35,6 +35,7 @@ from rota.stores.shared.options import flag, integer, seconds, text
 from rota.stores.sql import rows
 from rota.stores.sql.database import Connection, Run, Send
 from rota.stores.sql.insert import add, all_inserted, fits_one_statement, key_order, resolve_skipped, restore_order
+from rota.stores.sql.links import Linker
 from rota.stores.sql.migrate import is_compatible, mismatch_error, pending, script
 from rota.stores.sql.store import SqlStore
 
@@ -299,22 +300,25 @@ class PostgresDatabase:
     def _insert_few(self, jobs: list[NewJob], now: Micros | None) -> list[Inserted]:
         if fits_one_statement(jobs):
             return self._insert_in_one_statement(jobs, now)
-        ordered = sorted(jobs, key=key_order)
-        return restore_order(jobs, ordered, self.transaction(lambda run: add(run, ordered, now)))
+        linker = Linker()
+        ordered = sorted(linker.detach(jobs), key=key_order)
+        return self.transaction(lambda run: linker.link(run, restore_order(jobs, ordered, add(run, ordered, now))))
 
     def _insert_sequence(self, jobs: Sequence[NewJob], now: Micros | None) -> list[Inserted]:
         """Insert in key order across all chunks. Jobs from an iterator can only be sorted within each chunk."""
-        if not any(job.key is not None for job in jobs):
-            return self._run_with_retries(lambda session: self._insert_many(session, jobs, now))
-        ordered = sorted(jobs, key=key_order)
-        return restore_order(jobs, ordered, self._run_with_retries(lambda session: self._insert_many(session, ordered, now)))
+        ordered = sorted(jobs, key=key_order) if any(job.key is not None for job in jobs) else None
+        return self._run_with_retries(lambda session: self._insert_many(session, jobs, now, ordered))
 
-    def _insert_many(self, session: Session, jobs: Iterable[NewJob], now: Micros | None) -> list[Inserted]:
+    def _insert_many(
+        self, session: Session, jobs: Iterable[NewJob], now: Micros | None, by_key: Sequence[NewJob] | None = None
+    ) -> list[Inserted]:
+        """Insert in chunks. If `by_key` is given, it has the jobs in the order in which to write them."""
         [[current_time]] = session.run("clock", {"now": now})
         with session.transaction():
             session.send([idle_timeout_call(durable=True)])
             results: list[Inserted] = []
-            remaining = Peekable(jobs)
+            linker = Linker()
+            remaining = Peekable(linker.detach(by_key or jobs))
             while (head := remaining.head) is not None:
                 if can_copy(head):
                     results += all_inserted(copy(session, remaining, current_time))
@@ -323,7 +327,7 @@ class PostgresDatabase:
                     ordered = sorted(chunk, key=key_order)
                     results += restore_order(chunk, ordered, add(session.run, ordered, current_time))
             session.run("notify", {})
-            return results
+            return linker.link(session.run, restore_order(list(jobs), by_key, results) if by_key else results)
 
     def _run_with_retries(self, func: Callable[[Session], T], tries: int = _MAX_TRIES, plan_mode: PlanMode = "custom") -> T:
         """Run a transaction, and retry it after a deadlock or serialization failure, which leaves nothing changed."""

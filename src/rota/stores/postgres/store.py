@@ -55,7 +55,7 @@ class PostgresStore(SqlStore):
                 return self._database.insert(chain(first, [following], remaining.rest), now)
             jobs = first
         for job in jobs:
-            if job.key is not None:
+            if job.key is not None or job.sequence is not None:
                 return self._patiently(lambda store: store.insert(jobs, now))
         return self._database.insert(jobs, now)
 
@@ -63,8 +63,8 @@ class PostgresStore(SqlStore):
         return self._try(lambda store: store.insert(jobs, now), _NO_WAIT if again else _BRIEF)
 
     def fire(self, before: ScheduleRow, after: ScheduleRow, job: NewJob, now: Micros | None = None) -> Inserted | None:
-        """Raises `Locked` if a transaction holds the job's key, so that other schedules need not wait."""
-        if job.key is None:
+        """Raises `Locked` if a transaction holds the job's key or sequence, so that other schedules need not wait."""
+        if job.key is None and job.sequence is None:
             return super().fire(before, after, job, now)
         return self._try(lambda store: store.fire(before, after, job, now), _BRIEF)
 

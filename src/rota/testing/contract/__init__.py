@@ -58,6 +58,7 @@ from rota.testing.contract.transfer_lock import TransferLocks
 from rota.testing.contract.unique_keys import Keys
 from rota.testing.contract.wakeups import Wakeups
 from rota.testing.contract.workers import Workers
+from rota.testing.contract.workflow_transfer import WorkflowTransfers
 
 __all__ = ["StoreContract"]
 
@@ -106,6 +107,7 @@ class StoreContract(
     LimitRaces,
     TransferLocks,
     Transfers,
+    WorkflowTransfers,
 ):
     """All contract tests. Each base class can also be used alone while a store is being written."""
 

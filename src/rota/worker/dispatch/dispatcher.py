@@ -217,6 +217,8 @@ class Dispatcher:
             self._poller.promote()
             if self.before_sleep is not None:
                 self.before_sleep()
+        elif self._poller.releasing:  # for the other workers
+            self._poller.promote()
         if not self._has_work() and not self._done():
             self._sleep(channel)
         if self._got_reply:  # not reached if claims succeed but promoting due jobs always fails
@@ -315,6 +317,8 @@ class Dispatcher:
     def _handle_reply(self, sent: PendingRequest, result: FinishResult) -> None:
         """Start the claimed jobs, report the written outcomes and update the prefetch estimate."""
         self._note_reply()
+        if result.promote:
+            self._poller.promote_now()
         request = sent.claim
         if self._limit_claims is not None:
             self._limit_claims.handle_reply(sent, result)

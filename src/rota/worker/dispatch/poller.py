@@ -69,6 +69,8 @@ class Poller:
         self._limit_opens_at: float | None = None
         """When a rate limit or cooldown next admits a job."""
         self._promote_at = 0.0
+        self.releasing = False
+        """Whether this worker has finished a job that others wait for, and `promote` has not dealt with all of them."""
         self._queues_at = 0.0
         self.should_claim = True
         """Whether there may be jobs that no claim has covered yet."""
@@ -175,17 +177,24 @@ class Poller:
         if time.monotonic() >= self._pauses_due_at:
             self._refresh_pauses()
 
+    def promote_now(self) -> None:
+        """Make the next `promote` call the store, because jobs are waiting for one that has finished."""
+        self._promote_at, self.releasing = 0.0, True
+
     def promote(self) -> None:
-        """Queue the scheduled jobs that are due, and record when the next one is."""
+        """Queue the scheduled jobs that are due or no longer wait for others, and record when the next one is."""
         now = time.monotonic()
         if now < self._promote_at:
             return
         promoted = self._store.promote(_PROMOTE_BATCH, self._now())
+        self.releasing = self.releasing and promoted.more
         if promoted.expired:
             log.warning("jobs expired before they started and were cancelled: %d", promoted.expired)
         # A due job that was not promoted is locked by someone else, so do not retry in a tight loop.
         wait = (
-            self._poll if promoted.next_in is None else max(promoted.next_in / SECOND, 0.0 if promoted.count else _LOCKED_RETRY)
+            self._poll
+            if promoted.next_in is None
+            else max(promoted.next_in / SECOND, 0.0 if promoted.count or promoted.more else _LOCKED_RETRY)
         )
         # A new job may be due sooner and notifies only idle workers, so a busy worker checks every second.
         self._promote_at = now + (
