@@ -211,12 +211,18 @@ def test_a_pooled_connection_that_went_silent_while_idle_fails_no_call(
 
 
 @pytest.mark.parametrize("kind", ["postgres", "redis"])
-def test_a_connection_that_goes_silent_while_it_is_set_up_is_given_up(proxy: FaultProxy) -> None:
+def test_threads_that_open_a_silent_store_together_fail_together(proxy: FaultProxy) -> None:
     def arm(link: Link) -> None:
         link.on_request = lambda data: link.silence() if b"set_config" in data or b"EVALSHA" in data else None
 
     proxy.on_connect = arm
-    with Rota(proxy.url, timeout=TIMEOUT) as app, pytest.raises(StoreUnavailable, match="no reply to a request"):
+    with Rota(proxy.url, timeout=TIMEOUT) as app, ThreadPoolExecutor(30) as threads:
+        began = time.monotonic()
+        for call in [threads.submit(app.stats) for _ in range(30)]:
+            with pytest.raises(StoreUnavailable, match="no reply to a request"):
+                call.result()
+        assert time.monotonic() - began < WITHIN
+        proxy.restore()
         app.stats()
 
 
@@ -250,6 +256,33 @@ def test_enqueues_wait_for_a_lock_beyond_the_timeout(proxied: Rota, url: str, po
     proxied.stats()
     wait_out_a_lock(postgres_server, url, lambda: ENQUEUES["one"](proxied), lambda: ENQUEUES["many"](proxied))
     assert proxied.stats().states[State.QUEUED] == 501
+
+
+@pytest.mark.parametrize("kind", ["postgres"])
+def test_ctrl_c_cancels_a_bulk_insert_that_waits_for_a_lock(
+    url: str, app: Rota, postgres_server: PostgresServer, request: pytest.FixtureRequest
+) -> None:
+    @app.task(name="note")
+    def note() -> None: ...
+
+    def waiting() -> bool:
+        return bool(watcher.execute("select 1 from pg_locks where not granted").fetchall())
+
+    def interrupt() -> None:
+        eventually(waiting)
+        signal.pthread_kill(main, signal.SIGINT)
+
+    app.stats()
+    previous = signal.signal(signal.SIGINT, signal.default_int_handler)  # a background job ignores the signal
+    request.addfinalizer(lambda: signal.signal(signal.SIGINT, previous))
+    main = threading.get_ident()
+    with postgres_server.connect() as watcher, postgres_server.connect() as other, other.transaction():
+        other.execute(SQL("lock table {}").format(Identifier(schema_of(url), "rota_jobs")))
+        with ThreadPoolExecutor() as threads:
+            threads.submit(interrupt)
+            with pytest.raises(KeyboardInterrupt):
+                ENQUEUES["many"](app)
+        eventually(lambda: not waiting())
 
 
 @pytest.mark.parametrize("kind", ["postgres"])

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import threading
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from pathlib import Path
@@ -11,6 +10,7 @@ from typing import Any
 from rota._utils.fork import in_child
 from rota.stores import open_store, try_to_open
 from rota.stores.base import Store
+from rota.stores.shared.lifecycle import OpeningLock
 from rota.stores.shared.url import normalize_url
 
 
@@ -46,7 +46,7 @@ class LazyStore:
 
     def _open(self, *, eagerly: bool) -> Store:
         if self._store is None:
-            with self._opening:
+            with self._attempts.attempt():
                 if self._store is None:
                     store = self.unopened()
                     try:
@@ -114,7 +114,8 @@ class LazyStore:
         self.url, self._options = url, options
 
     def _reset_lock(self) -> None:
-        self._opening = threading.Lock()
+        self._attempts = OpeningLock()
+        self._opening = self._attempts.lock
 
 
 def _absolute(url: str) -> str:

@@ -279,9 +279,11 @@ class Worker(Generic[AppT]):
                 cause = error.__cause__ if isinstance(error, ResourceError) else None
                 log.critical("the worker ends: %s", message_of(error), exc_info=cause)
         self._watchdog.dispatcher_ended(self.shutdown_timeout)
-        if self._dispatcher is not None:
-            self._dispatcher.close()  # closes the channel if the dispatcher never ran
-        self._end()
+        try:
+            if self._dispatcher is not None:
+                self._dispatcher.close()  # closes the channel if the dispatcher never ran
+        finally:
+            self._end()
         return None
 
     def _end(self) -> None:

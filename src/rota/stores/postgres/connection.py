@@ -6,7 +6,7 @@ import os
 import re
 from collections.abc import Mapping
 from contextlib import suppress
-from typing import Any, LiteralString, TypeVar
+from typing import Any, LiteralString, TypeVar, cast
 
 import psycopg
 from psycopg.abc import PQGen
@@ -30,7 +30,7 @@ select exists (
 """
 _TERMINATE: LiteralString = """
 select pg_terminate_backend(pid) from pg_stat_activity
-where pid = %(pid)s::integer and extract(epoch from backend_start)::text = %(started)s
+where pid = %(pid)s::integer and extract(epoch from backend_start) between %(at)s::float8 - 60 and %(at)s::float8
 """
 
 
@@ -44,30 +44,39 @@ class Connection(psycopg.Connection[tuple[Any, ...]]):
         if self.deadline.expired is not None:  # psycopg's cleanup would hide the cause behind "the connection is closed"
             raise self.deadline.expired
         try:
-            return super().wait(self._watch(gen), *args, **kwargs)
+            return super().wait(cast("PQGen[T]", _Watched(gen, self)), *args, **kwargs)
         except NoReply:
             self.close()
             raise
 
-    def _watch(self, gen: PQGen[T]) -> PQGen[T]:
-        """Pass the generator's waits through. psycopg resumes it several times a second, even if the socket is not ready."""
 
-        def arrived() -> bool:
-            socket = [self.pgconn.socket]
-            return any(ready(socket if wanted & Wait.R else (), socket if wanted & Wait.W else (), 0))
+class _Watched:
+    """Wraps one of psycopg's generators, and waits for the socket before psycopg does, which has no timeout.
 
-        self.deadline.restart()
-        try:
-            wanted = next(gen)
-            while True:
-                if state := (yield wanted):
-                    self.deadline.restart()
-                else:
-                    self.deadline.check(arrived)
-                wanted = gen.send(state)
-        except StopIteration as stop:
-            result: T = stop.value
-            return result
+    It is not a generator itself, because psycopg resumes it after Ctrl+C to cancel the query.
+    """
+
+    def __init__(self, gen: PQGen[object], connection: Connection) -> None:
+        self._gen = gen
+        self._connection = connection
+
+    def __next__(self) -> Wait:
+        return self._when_ready(next(self._gen))
+
+    def send(self, state: int) -> Wait:
+        return self._when_ready(self._gen.send(state))
+
+    def _when_ready(self, wanted: Wait) -> Wait:
+        socket, deadline = [self._connection.pgconn.socket], self._connection.deadline
+
+        def arrived(timeout: float = 0.0) -> bool:
+            return any(ready(socket if wanted & Wait.R else (), socket if wanted & Wait.W else (), timeout))
+
+        deadline.restart()
+        while not arrived(deadline.check(arrived)):
+            pass
+        deadline.restart()
+        return wanted
 
 
 def connect(conninfo: str, settings: Mapping[str, Any], timeout: float, location: str) -> Connection:
@@ -97,8 +106,8 @@ class Backend:
         """Whether requests may be queued in a pooler. It is assumed until the connection is set up."""
         self.pid: int | None = None
         """The process id, while it is known."""
-        self.started: str | None = None
-        """The start time of a process that serves only this connection. Unlike its id, this is never reused."""
+        self.set_up_at: float | None = None
+        """The server's time at set-up, if the process serves only this connection. One that reuses its id starts later."""
 
     def activity(self) -> Activity:
         try:
@@ -114,9 +123,9 @@ class Backend:
         return Activity.IDLE if tracked or self.pid is not None else Activity.UNKNOWN
 
     def terminate(self) -> None:
-        if self.started is not None:
+        if self.set_up_at is not None:
             with suppress(psycopg.Error):
-                self._query(_TERMINATE, {"pid": self.pid, "started": self.started})
+                self._query(_TERMINATE, {"pid": self.pid, "at": self.set_up_at})
 
     def _query(self, query: LiteralString, params: Mapping[str, object]) -> list[tuple[Any, ...]]:
         connection = _open(self._conninfo, self._settings)

@@ -107,7 +107,7 @@ class Pool:
             backend = connection.backend
             backend.pooled, backend.pid = False, row[0]
             if backend.pid == connection.info.backend_pid:  # a pooler in session mode passes it on to other clients
-                backend.started = row[1]
+                backend.set_up_at = row[1]
             return False
         self.pooler_detected = self._pooled = True
         return True
@@ -192,7 +192,7 @@ class PooledConnection:
 
 
 _SET_UP: LiteralString = """
-select pg_backend_pid(), (select extract(epoch from backend_start)::text from pg_stat_activity where pid = pg_backend_pid()),
+select pg_backend_pid(), extract(epoch from now())::float8,
        set_config('default_transaction_isolation', 'read committed', false), set_config('plan_cache_mode', %(plans)s, false),
        set_config('enable_seqscan', %(scans)s, false), set_config('enable_bitmapscan', %(scans)s, false),
        set_config('jit', 'off', false)

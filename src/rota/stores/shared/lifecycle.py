@@ -5,10 +5,38 @@ from __future__ import annotations
 import atexit
 import os
 import threading
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 from typing import Protocol
 from weakref import WeakSet
+
+from rota.errors import StoreUnavailable
+
+
+class OpeningLock:
+    """Lets one thread at a time open a store. If the store is unavailable, the threads that waited fail with it.
+
+    Otherwise each would wait for its own timeout, one after the other.
+    """
+
+    def __init__(self) -> None:
+        self.lock = threading.Lock()
+        self._failures = 0
+        self._reason = ""
+
+    @contextmanager
+    def attempt(self) -> Iterator[None]:
+        failures = self._failures
+        with self.lock:
+            if failures != self._failures and self._reason:
+                raise StoreUnavailable(self._reason)
+            self._reason = ""
+            try:
+                yield
+            except StoreUnavailable as error:
+                if type(error) is StoreUnavailable and not error.for_good:
+                    self._failures, self._reason = self._failures + 1, str(error)
+                raise
 
 
 class Once:
@@ -23,15 +51,15 @@ class Once:
     def __init__(self) -> None:
         self._done_in = 0
         """The id of the process in which the action ran; 0 if it has not run."""
-        self._lock = threading.Lock()
+        self._lock = OpeningLock()
 
     def do(self, action: Callable[[], object]) -> None:
         """Run the action unless it has run in this process. If it raises, the next call tries again."""
         if self._done_in == os.getpid():
             return
         if self._done_in:
-            self._lock = threading.Lock()  # forked child: a thread of the parent may have held the lock
-        with self._lock:
+            self._lock = OpeningLock()  # forked child: a thread of the parent may have held the lock
+        with self._lock.attempt():
             if self._done_in != os.getpid():
                 action()
                 self.done()
