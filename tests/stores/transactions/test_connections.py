@@ -325,6 +325,7 @@ def test_a_sqlalchemy_connection_that_streams_rows(postgres_shop: Shop, options:
 def test_a_connection_is_asked_once_where_it_leads(postgres_shop: Shop) -> None:
     with psycopg.connect(postgres_shop.url) as connection:
         dialect = postgres_shop.app.store.dialect()
+        dialect._address = None  # type: ignore[attr-defined]  # a connection with the store's address is never asked
         assert next(dialect.check(connection), None) is not None
         postgres_shop.send_receipt.using(connection=connection).enqueue(1)
         with pytest.raises(StopIteration):

@@ -37,12 +37,12 @@ class PostgresDialect:
         queries: Queries,
         place: str,
         read: Callable[[str, Params], list[Row]],
-        address: Address | None,
-        opened: Once,
-        home: Row | None,
+        address: Address | None = None,
+        opened: Once | None = None,
+        home: Row | None = None,
     ) -> None:
         self._address = address
-        self._opened = opened
+        self._opened = opened or Once()
         self._queries = queries
         self.place = place
         self._read = read
