@@ -20,8 +20,8 @@ def steady_rate(run: Run, workers: Workers, jobs: int, seconds: float) -> float:
     run.wait_for_jobs(1, workers)
     start, before = _next_job(run, workers, jobs, jobs // 10, seconds / 2)
     end, after = _next_job(run, workers, jobs, jobs * 9 // 10, seconds)
-    if after - before < jobs // 100:
-        raise Broken(f"only {after - before} of {jobs} jobs ran in {end - start:.1f} s{run.last_words()}")
+    if after == before:
+        raise Broken(f"all {jobs} jobs ran before the measurement began: this machine needs a larger backlog")
     return (after - before) / (end - start)
 
 

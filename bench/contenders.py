@@ -121,9 +121,9 @@ TASKIQ_UNFINISHED = """
 """Jobs that the stream's consumers have not read, or not acknowledged."""
 
 
-def celery_worker(pool: str, concurrency: int) -> tuple[str, ...]:
-    """Return the command of a Celery worker that prefetches generously and exchanges no messages with other workers."""
-    options = f"--pool {pool} --concurrency {concurrency} --prefetch-multiplier 100 --loglevel WARNING"
+def celery_worker(pool: str, concurrency: int, prefetch: int = 100) -> tuple[str, ...]:
+    """Return the command of a Celery worker that exchanges no messages with other workers."""
+    options = f"--pool {pool} --concurrency {concurrency} --prefetch-multiplier {prefetch} --loglevel WARNING"
     quiet = ("--without-gossip", "--without-mingle", "--without-heartbeat")
     return ("{bin}/celery", "--app", "peer_celery", "worker", *options.split(), *quiet)
 
@@ -206,7 +206,7 @@ CONTENDERS = (
         worker=celery_worker("solo", 1),
         unfinished="return redis.call('exists', 'celery', 'unacked')",
         settings=(
-            "solo pool (its fastest for empty tasks), --prefetch-multiplier 100, acks_late, no results, "
+            "solo pool (no hand-over to a thread or process), --prefetch-multiplier 100, acks_late, no results, "
             "no events, gossip, mingle or heartbeat, --loglevel WARNING, hiredis"
         ),
         package="celery",

@@ -22,7 +22,7 @@ They depend on the hardware, so compare the ratios. The figure in parentheses is
 
 ```console
 $ make bench        # from Throughput to Pruning, and the capacity page: about ten minutes
-$ make bench-all    # every section: about 45 minutes
+$ make bench-all    # every section, which takes several times as long
 ```
 
 The command in a section measures and updates that section alone.

@@ -91,7 +91,8 @@ SECTIONS = (
         "Jobs per second of one worker in the middle of a backlog, with the same concurrency for both libraries.\n"
         "Sync tasks run against Celery's thread pool, async tasks against gevent, and `isolated=True` against prefork.\n"
         "The I/O tasks sleep, so 100 slots allow 1,000 jobs per second and 500 slots allow 5,000.\n"
-        "Apart from the pool, Celery has the [settings below](#settings). It stores no results, while Rota records every job.",
+        "Celery runs with the [settings below](#settings), and again with its default prefetch and early acknowledgement.\n"
+        "The faster run counts. Celery stores no results, while Rota records every job.",
         "celery",
         compared=(
             Figure("100 ms of I/O, 100 threads", "io threads"),

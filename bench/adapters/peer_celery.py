@@ -9,7 +9,7 @@ import tally
 from celery import Celery
 
 app = Celery("bench", broker=script.url())
-app.conf.update(task_ignore_result=True, task_acks_late=True)
+app.conf.update(task_ignore_result=True, task_acks_late=os.environ.get("BENCH_ACK", "late") == "late")
 
 
 @app.task

@@ -1,7 +1,4 @@
-"""What jobs and workers cost a Postgres or Redis server: CPU time, connections and bytes.
-
-CPU time, unlike elapsed time, hardly depends on the clients that share the machine.
-"""
+"""What jobs and workers cost a Postgres or Redis server: CPU time, connections and bytes."""
 
 from __future__ import annotations
 

@@ -26,17 +26,29 @@ POOLS = (
 )
 
 
+CELERY_SETTINGS = ((100, "late"), (4, "early"))
+"""Prefetch multiplier and acknowledgement: tuned, and Celery's defaults. Which is faster depends on the pool."""
+
+
 def act(pool: Pool, session: Session, contender: Contender) -> None:
     if is_rota(contender):
-        jobs, configured = pool.rota_jobs, case(contender, pool.case, "--concurrency", str(pool.concurrency))
+        best = _rate(session, case(contender, pool.case, "--concurrency", str(pool.concurrency)), pool.rota_jobs)
     else:
-        worker = celery_worker(pool.celery_pool, pool.concurrency)
-        jobs, configured = pool.celery_jobs, replace(contender, worker=worker, variables={"BENCH_CASE": pool.case})
-    jobs = session.size(jobs, jobs // 2)
-    with session.run(configured) as run:
+        best = max(_rate(session, _celery(contender, pool, *settings), pool.celery_jobs) for settings in CELERY_SETTINGS)
+    session.note(contender, pool.case, best)
+
+
+def _celery(celery: Contender, pool: Pool, prefetch: int, ack: str) -> Contender:
+    worker = celery_worker(pool.celery_pool, pool.concurrency, prefetch)
+    return replace(celery, worker=worker, variables={"BENCH_CASE": pool.case, "BENCH_ACK": ack})
+
+
+def _rate(session: Session, contender: Contender, jobs: int) -> float:
+    jobs = session.size(jobs, jobs // 3)
+    with session.run(contender) as run:
         run.answers("fill", jobs)
         with run.workers() as workers:
-            session.note(contender, pool.case, steady_rate(run, workers, jobs, session.size(3, 2)))
+            return steady_rate(run, workers, jobs, session.size(3, 2))
 
 
 def _takes_part(contender: Contender) -> bool:
