@@ -159,9 +159,9 @@ CONTENDERS = (
         name="procrastinate",
         store="postgres",
         adapter="peer_procrastinate",
-        worker=("{bin}/procrastinate", "--app", "peer_procrastinate.app", "worker", "--concurrency", "10"),
+        worker=("{bin}/procrastinate", "--log-level=warning", "--app=peer_procrastinate.app", "worker", "--concurrency=10"),
         unfinished="select exists (select from procrastinate_jobs where status in ('todo', 'doing'))",
-        settings="psycopg, --concurrency 10, async tasks, tables analyzed",
+        settings="psycopg, --concurrency 10, async tasks, tables analyzed, --log-level warning",
         package="procrastinate",
         needs=("procrastinate", "psycopg[binary]"),
         # With statistics its claims are up to twice as fast; the others gain nothing from them.

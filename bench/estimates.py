@@ -13,18 +13,18 @@ CONNECTIONS = {"postgres": 100, "redis": 10_000}
 
 
 def capacity(results: Results, store: str) -> dict[str, str]:
-    """Return the estimates by label, or none if a cost is missing."""
+    """Return the estimates by label, or none if a cost is missing or was lost in noise."""
     keys = ("cpu single", "cpu batched", "cpu deleted", "cpu idle", "log single", "log deleted", "bytes")
     cost = {key: results.get(store, f"server {key}", "rota") for key in keys}
     connections = [results.get(store, f"connections {state}", "rota") for state in ("idle", "busy")]
-    if None in (*cost.values(), *connections):
+    if None in (*cost.values(), *connections) or cost["cpu idle"] <= 0:
         return {}
     single, batched = (cost[f"cpu {kind}"] + cost["cpu deleted"] for kind in ("single", "batched"))
     gigabytes = JOBS_PER_SECOND * DAY / 1e9
     return {
         "Jobs per second on half a core, one at a time": _rounded(HALF_A_CORE / single),
         "Jobs per second on half a core, in batches": _rounded(HALF_A_CORE / batched),
-        "Idle workers on a tenth of a core": _rounded(TENTH_OF_A_CORE / max(cost["cpu idle"], 1)),
+        "Idle workers on a tenth of a core": _rounded(TENTH_OF_A_CORE / cost["cpu idle"]),
         "Workers within the default connection limit": f"{CONNECTIONS[store] // max(connections):,.0f}",
         f"Stored per day at {JOBS_PER_SECOND} jobs per second": f"{_rounded(cost['bytes'] * gigabytes)} GB",
         f"Logged per day at {JOBS_PER_SECOND} jobs per second": (

@@ -151,14 +151,18 @@ class Run:
         return "".join(f"\n    {line}" for line in lines)
 
     def _patiently(self, processes: Workers, pause: float) -> Iterator[None]:
-        """Yield again and again; raises `Broken` when a worker has ended or patience has."""
-        deadline = time.monotonic() + PATIENCE
-        while time.monotonic() < deadline:
+        """Yield repeatedly. Raises `Broken` if a worker exits, or if no job runs for `PATIENCE` seconds."""
+        deadline, started = time.monotonic() + PATIENCE, self.started()
+        while True:
+            if time.monotonic() > deadline:
+                if started == self.started():
+                    break
+                deadline, started = time.monotonic() + PATIENCE, self.started()
             yield
             if any(process.poll() is not None for process in processes):
                 raise Broken(f"a worker of {self.contender.name} ended{self.last_words()}")
             time.sleep(pause)
-        raise Broken(f"{self.contender.name} did not get on in {PATIENCE:.0f} s{self.last_words()}")
+        raise Broken(f"{self.contender.name} made no progress in {PATIENCE:.0f} s{self.last_words()}")
 
 
 @contextmanager

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import statistics
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -30,6 +31,12 @@ class Server:
 
     def cpu(self) -> float:
         return cpu_seconds(self._pid)
+
+    def load(self, seconds: float) -> float:
+        """Wait, and return the share of a core that the server used meanwhile."""
+        start, cpu = time.monotonic(), self.cpu()
+        time.sleep(seconds)
+        return (self.cpu() - cpu) / (time.monotonic() - start)
 
     def connections(self) -> int:
         """Return the number of client connections, without the benchmark's own."""
@@ -79,18 +86,15 @@ def single(session: Session, contender: Contender) -> None:
     jobs = session.size(1_000, 200)
     with session.run(case(contender, "empty")) as run:
         server = Server(run)
-        start, cpu = time.monotonic(), server.cpu()
-        time.sleep(2)
-        unused = (server.cpu() - cpu) / (time.monotonic() - start)
+        unused = min(server.load(0.5) for _ in range(4))
         with run.workers(IDLE_WORKERS) as workers:
             run.answers("await_workers", IDLE_WORKERS)
             with _costs(session, run, server, "single", jobs):
                 run.answers("trickle", jobs, SINGLE_JOBS_PER_SECOND)
                 run.wait_for_jobs(jobs, workers)
             time.sleep(1.5)  # workers record their last jobs
-            start, cpu = time.monotonic(), server.cpu()
-            time.sleep(session.size(10, 5))  # a multiple of the poll interval
-            idle = (server.cpu() - cpu) / (time.monotonic() - start)
+            # Each window spans a poll. The median leaves out one in which autovacuum ran.
+            idle = statistics.median(server.load(5) for _ in range(session.size(3, 1)))
             session.note(contender, "server cpu idle", (idle - unused) / IDLE_WORKERS * 1e6)
             session.note(contender, "connections idle", server.connections() / IDLE_WORKERS)
 
