@@ -8,8 +8,9 @@ from msgspec import Struct
 
 from rota._utils.clock import Micros
 from rota.admin.counts import all_counts, unfinished_counts
+from rota.admin.stalls import stalled_workers
 from rota.model import Count, Filter, State, TransferLock, WorkerRow
-from rota.rules.health import Problem, due_counts, expired_workers, problems, since_resume
+from rota.rules.health import Problem, ProblemKind, due_counts, expired_workers, problems, since_resume
 from rota.stores.base import Feature, Store, supports
 from rota.stores.base.contention import contended
 from rota.stores.shared.resumes import resume_times
@@ -90,6 +91,7 @@ def check(
         declared,
         health.names,
         locked=locked,
+        stalls=[] if lock is not None or ProblemKind.STALLED in ignore else stalled_workers(store, counts, workers, current),
     )
     return [problem for problem in found if problem.name not in ignore]
 

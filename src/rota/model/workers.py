@@ -38,7 +38,7 @@ class WorkerRow(Struct, frozen=True):
     host: str
     pid: int
     queues: list[str] | None
-    """The queues that it serves, or `None` for all."""
+    """The queues that it serves, or `None` for all. Empty while it only finishes its running jobs."""
     tasks: list[str]
     concurrency: int
     lease: Micros
@@ -55,6 +55,10 @@ class WorkerRow(Struct, frozen=True):
     def fallen(self) -> bool:
         """Whether the row represents a crashed worker, which has no slots and claims no jobs."""
         return self.concurrency == 0
+
+    def serves(self, queue: str) -> bool:
+        """Return whether the worker claims jobs from this queue."""
+        return self.queues is None or queue in self.queues
 
 
 class ClaimRequest(Struct, frozen=True):
@@ -90,6 +94,8 @@ class ClaimRequest(Struct, frozen=True):
     """If positive, claim no further job once the claimed jobs' arguments are about this large. A store may ignore this."""
     skip_paused: bool = False
     """Whether to leave out those of the queues that are paused now. A store may ignore this: workers also poll for pauses."""
+    skip_tasks: Mapping[str, tuple[str, ...]] = {}
+    """By queue, the tasks whose jobs stay queued for other workers. Sent only with `Feature.ROLLING_DEPLOYS`."""
 
     def may_be_cut(self, args: Iterable[str]) -> bool:
         """Return whether `max_bytes` may have ended a claim of jobs with these arguments. A character has up to four bytes."""

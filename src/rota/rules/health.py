@@ -13,6 +13,7 @@ from rota._utils.clock import SECOND, Micros
 from rota.errors import ConfigError
 from rota.model import FINAL, Count, PauseRow, ScheduleRow, State, StoreWarning, TransferLock, WorkerRow
 from rota.rules.schedules import overdue
+from rota.rules.stalls import Stall
 
 _DUE = frozenset({State.QUEUED, State.HELD})
 _MAX_LISTED = 10
@@ -38,6 +39,8 @@ class ProblemKind(StrEnum):
     """Jobs are waiting in a queue that no live worker serves."""
     FALLEN = "fallen"
     """An embedded worker crashed. It is waiting to be restarted, or was restarted recently."""
+    STALLED = "stalled"
+    """A live worker has claimed nothing for a minute, although it has free slots and could run jobs that are due."""
     SCHEDULE = "schedule"
     """A scheduled run is at least a minute overdue, or no worker is alive to start a new schedule."""
     WAITING = "waiting"
@@ -93,6 +96,7 @@ def problems(
     declared: Collection[tuple[str, str]] = (),
     names: Mapping[str, StoreWarning] | None = None,
     locked: Mapping[tuple[str, str], Sequence[Micros]] | None = None,
+    stalls: Sequence[Stall] = (),
 ) -> list[Problem]:
     """Return all problems, the most serious kind first.
 
@@ -113,6 +117,7 @@ def problems(
     waiting = due_counts(counts, now)
     found = _expired_leases([worker for worker in expired_workers(workers, now) if running.get(worker.id)], running, now)
     found += _crashed_workers(leased, now)
+    found += map(_stalled, stalls)
     found += _unserved_queues(waiting, live)
     # A job with an unknown task is released repeatedly with backoff, so between claims it is scheduled.
     found += _unknown_tasks([count for count in counts if count.state in _DUE or count.state is State.SCHEDULED], live)
@@ -172,6 +177,15 @@ def _crashed_workers(workers: Sequence[WorkerRow], now: Micros) -> list[Problem]
             Problem(ProblemKind.FALLEN, f"the embedded worker {worker.name} crashed ({worker.trouble}); {since}: see its log")
         )
     return found
+
+
+def _stalled(stall: Stall) -> Problem:
+    queues = _join_names(sorted({repr(count.queue) for count in stall.waiting}))
+    text = (
+        f"worker {stall.worker.name} has claimed no job for a minute, although {stall.free_slots} of its "
+        f"{stall.worker.concurrency} slots are free and jobs that it can run are due on {queues}: see its log, or restart it"
+    )
+    return Problem(ProblemKind.STALLED, text, sum(count.jobs for count in stall.waiting))
 
 
 def _unserved_queues(waiting: Sequence[Count], live: Sequence[WorkerRow]) -> list[Problem]:

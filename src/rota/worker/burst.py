@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import logging
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 
 from rota._utils.clock import Micros
+from rota.admin.counts import unfinished_counts
 from rota.model import State
 from rota.stores.base import Store
 
@@ -31,15 +32,18 @@ class Burst:
         self.report: Callable[[str], None] = lambda _state: None
         """Receives each change of state: `busy`, `idle` or `done`."""
 
-    def step(self, store: Store, idle: bool, claim: Callable[[], None]) -> None:
+    def step(
+        self, store: Store, idle: bool, claim: Callable[[], None], skipped: Mapping[str, Sequence[str]] | None = None
+    ) -> None:
         """Stop the worker if it is `idle` and no job is due. Call `claim` if there are jobs to claim.
 
-        `idle` means that no job, claim, outcome or hook is in progress in this worker.
+        `idle` means that no job, claim, outcome or hook is in progress in this worker. `skipped` has the tasks that it
+        leaves to other workers, by queue.
         """
         if not idle:
             self._enter("busy")
         elif (began := time.monotonic()) >= self._check_at:
-            due = self._due(store)
+            due = self._due(store, skipped or {})
             now = time.monotonic()
             self._check_at = now + max(CHECK_INTERVAL / 2, 5 * (now - began))  # counting many scheduled jobs is slow
             self._enter("busy" if due else "done" if self.may_exit else "idle")
@@ -49,14 +53,18 @@ class Burst:
                 self._logged_held = True
                 log.info("burst: waiting for due jobs that a limit holds")
 
-    def _due(self, store: Store) -> set[State]:
+    def _due(self, store: Store, skipped: Mapping[str, Sequence[str]]) -> set[State]:
         """Return the states of the due jobs in the queues that this worker serves and that are not paused."""
         promoted = store.promote(1, self._now())
         if promoted.count or promoted.next_in == 0:
             return {State.QUEUED}
         paused = store.paused(self._now()).queues
-        served = (row for row in store.unfinished() if self._queues is None or row.queue in self._queues)
-        return {row.state for row in served if row.queue not in paused} & {State.QUEUED, State.HELD}
+        if skipped:
+            jobs = {(row.queue, row.state) for row in unfinished_counts(store) if row.task not in skipped.get(row.queue, ())}
+        else:
+            jobs = {(row.queue, row.state) for row in store.unfinished()}
+        served = {state for queue, state in jobs if queue not in paused and (self._queues is None or queue in self._queues)}
+        return served & {State.QUEUED, State.HELD}
 
     def _enter(self, state: str) -> None:
         if self._state in (state, "done"):

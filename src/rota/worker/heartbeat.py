@@ -11,6 +11,7 @@ import threading
 import time
 from collections import deque
 from collections.abc import Callable, Sequence
+from typing import cast
 
 from rota._utils.clock import SECOND
 from rota.codec import kind_and_message, message_of
@@ -21,7 +22,8 @@ from rota.execution.history import HistoryRecorder
 from rota.execution.hook_relay import HookRelay
 from rota.execution.limit_changes import PermitBackfill, StaleHolds
 from rota.model import HeartbeatResult, Report
-from rota.stores.base import Store
+from rota.stores.base import Feature, Store, supports
+from rota.stores.base.workers import RollingDeployStore
 from rota.tasks import events
 from rota.tasks.app_protocol import App
 from rota.tasks.task import declarations
@@ -36,6 +38,8 @@ from rota.worker.waiting import WaitingSlots
 log = logging.getLogger("rota")
 _BUSY_INTERVAL = 1.0
 """Seconds between heartbeats while jobs run. This is roughly the latency of cancellation and progress updates."""
+_RETIRE_AFTER = 1.0
+"""Seconds into a shutdown after which the store learns of it. Most shutdowns are over by then."""
 _RESCUE_BATCH = 500
 """Maximum number of orphaned jobs to rescue in one call."""
 
@@ -77,6 +81,7 @@ class Heartbeat:
         self._clock_offset = time.time() - self._last_heartbeat_at
         self._rescue_at = 0.0
         self._waiting = WaitingSlots(slots)
+        self._retired_as: str | None = None
         self.stepped_at = time.monotonic()
 
     @property
@@ -142,6 +147,8 @@ class Heartbeat:
                 self._rescue_at = now + self._interval
             self._last_heartbeat_at = now
             self._next_heartbeat_at = now + self._interval
+        if now - self._registration.stopped_claiming_at >= _RETIRE_AFTER:
+            self._retire()
         while self._dead:
             self._store.expire(self._dead[0], self._app.now())
             self._rescue_at = now
@@ -155,6 +162,13 @@ class Heartbeat:
         if not self._stopping.is_set():
             for each in self._limit_changes:
                 each.step()  # after the wait: a starting worker has more urgent work
+
+    def _retire(self) -> None:
+        """Withdraw from all queues, so that neither other workers nor health checks expect this one to claim."""
+        worker = self._registration.id
+        if worker != self._retired_as and supports(self._store, Feature.ROLLING_DEPLOYS):
+            cast(RollingDeployStore, self._store).retire(worker)
+            self._retired_as = worker
 
     def _clock_jumped(self) -> bool:
         """Return whether the machine slept or its clock jumped forward. If so, send a heartbeat soon and delay the rescue.

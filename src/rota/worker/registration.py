@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import os
 import socket
 import time
@@ -44,6 +45,11 @@ class Registration:
         """Whether the store no longer knows this worker, so that the heartbeat thread must rejoin."""
         self.renewed_at = 0.0
         """When the lease was last renewed, from `time.monotonic`."""
+        self.stopped_claiming_at = math.inf
+
+    def stop_claiming(self) -> None:
+        """Record that a shutdown has begun. Any thread may call this."""
+        self.stopped_claiming_at = min(self.stopped_claiming_at, time.monotonic())
 
     @property
     def id(self) -> str:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import math
 import os
 import sys
 import threading
@@ -38,11 +39,19 @@ class Shutdown:
         return self._begun.is_set()
 
     def begin(self, release_in: float) -> None:
-        """Stop claiming, and release unfinished jobs in `release_in` seconds. A later call can only shorten that time."""
+        """Stop claiming, and release unfinished jobs in `release_in` seconds. A later call can only shorten that time.
+
+        With infinity the worker drains: running jobs are not asked to stop.
+        """
         at = time.monotonic() + release_in
         self._release_at = at if self._release_at is None else min(at, self._release_at)
         self._begun.set()
         self.interrupt_backoff.set()
+
+    @property
+    def draining(self) -> bool:
+        """Whether the shutdown has no deadline."""
+        return self._release_at == math.inf
 
     def wait(self, seconds: float) -> None:
         """Sleep for this long, or until shutdown begins."""
@@ -55,6 +64,8 @@ class Shutdown:
     def step(self) -> None:
         """Release waiting jobs and ask running ones to stop. After the deadline, interrupt and release those too."""
         release_jobs(self._slots, self._slots.take_waiting(), "the worker shuts down")
+        if self.draining:
+            return
         for attempt in list(self._slots.in_flight):
             attempt.request_stop(SHUTDOWN)
         if not self.past_deadline():

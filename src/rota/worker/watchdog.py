@@ -54,9 +54,9 @@ class ShutdownWatchdog:
                 threading.Thread(target=copy_context().run, args=(self._watch,), name="rota-shutdown", daemon=True).start()
 
     def dispatcher_ended(self, shutdown_timeout: float) -> None:
-        """Stop watching the dispatcher. If it ended without a request, the time for the cleanup starts now."""
+        """Stop watching the dispatcher. If it ended without a deadline, the time for the cleanup starts now."""
         self._dispatcher_ended.set()
-        if not self._shutdown.begun:
+        if not self._shutdown.begun or self._shutdown.draining:
             self.begin(shutdown_timeout)
 
     def run(self, *calls: Callable[[], object]) -> bool:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import math
 import signal
 import threading
 import time
@@ -202,12 +203,16 @@ class Worker(Generic[AppT]):
             self.app.runtime.release(self._environment)
 
     def request_stop(self, handback_in: float) -> None:
-        """Stop claiming, and release the jobs that are still running in `handback_in` seconds. Returns immediately."""
+        """Stop claiming, and release the jobs that are still running in `handback_in` seconds. Returns immediately.
+
+        With `math.inf`, running jobs finish undisturbed: `should_stop` stays false.
+        """
         if not self._stopping.is_set():
             running = len(self._slots.in_flight) - self._slots.waiting
             hint = "; send another signal to release them immediately" if self._signals else ""
             with suppress(Exception):  # a logging failure must not prevent the stop
-                log.info("stopping: %d running, with %g s to finish%s", running, handback_in, hint)
+                limit = "no deadline" if math.isinf(handback_in) else f"{handback_in:g} s"
+                log.info("stopping: %d running, with %s to finish%s", running, limit, hint)
             self.signs.stopping()
         self._release_in = handback_in
         self._stopping.set()
@@ -309,7 +314,9 @@ class Worker(Generic[AppT]):
         sleep = self._poll if self.burst is None else min(self._poll, CHECK_INTERVAL)
         dispatcher = Dispatcher(self.app, store, self._slots, self._wakeup, self._registration, poller, sleep, self.signs)
         if (burst := self.burst) is not None:
-            dispatcher.before_sleep = lambda: burst.step(store, self._idle(dispatcher), dispatcher.notify)
+            dispatcher.before_sleep = lambda: burst.step(
+                store, self._idle(dispatcher), dispatcher.notify, poller.foreign.by_queue
+            )
         dispatcher.hooks.context = self._environment.context
         self._heartbeat = Heartbeat(
             self.app,

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import signal
+
 import pytest
 
 from rota import Rota, State
 from support.execution_log import account, lines
-from support.workers import eventually
+from support.workers import eventually, has_exited
 from worker.supervisor.conftest import PATIENCE, Yard
 
 LEAK = """
@@ -74,3 +76,24 @@ def test_what_is_due_while_its_successor_cannot_start_goes_on_working(yard: Yard
     (yard.folder / "shop.py").write_text(good)
     eventually(lambda: [row.pid for row in app.workers()] not in ([], [first]), within=PATIENCE)
     assert parent.stopped() == 0
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("end", ["finish", "SIGTERM", "SIGHUP"])
+def test_a_recycled_process_keeps_its_job_until_it_ends_or_a_signal_comes(yard: Yard, app: Rota, end: str) -> None:
+    parent = yard.start("--max-jobs", "1", "--shutdown-timeout", "0")
+    [first] = yard.working(1)
+    long = app.named("until").enqueue(str(yard.folder / "go"))
+    eventually(lambda: long.refresh().status is State.RUNNING)
+    app.named("quick").enqueue()
+    eventually(lambda: [row.queues for row in app.workers() if row.pid == first] == [[]])
+    assert app.named("quick").enqueue().wait(60).status is State.SUCCEEDED
+    eventually(lambda: len({row.pid for row in app.workers()} | set(yard.loaded())) == 3)  # recycled once more
+    assert [(row.state, row.claim) for row in app.store.get([long.id])] == [(State.RUNNING, 1)]
+    if end == "finish":
+        (yard.folder / "go").touch()
+    else:
+        parent.send(getattr(signal, end))
+    eventually(lambda: has_exited(first))
+    assert [record.outcome for record in app.store.attempts(long.id)][:1] == ([] if end == "finish" else ["released"])
+    assert (long.refresh().status is State.SUCCEEDED) == (end == "finish")

@@ -34,7 +34,7 @@ from rota.rules.health import NAMES
 @app_or_url_options
 @click.pass_context
 def check(ctx: click.Context, max_wait: float | None, max_pause: float | None, ignore: tuple[str, ...], as_json: bool) -> None:
-    """Check for expired leases, queues that no worker serves, unknown tasks, overdue schedules and jobs that wait too long.
+    """Check for expired leases, stalled workers, unserved queues, unknown tasks, overdue schedules and jobs that wait too long.
 
     Each line starts with the name that --ignore accepts. For a store warning, the name follows in brackets.
 

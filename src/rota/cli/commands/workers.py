@@ -80,7 +80,7 @@ def worker_cells(worker: WorkerRow, now: Micros) -> dict[str, Cell | str]:
         "worker": Cell(worker.name, bold=True),
         "host": worker.host,
         "pid": str(worker.pid),
-        "queues": "all" if worker.queues is None else ", ".join(worker.queues),
+        "queues": "all" if worker.queues is None else ", ".join(worker.queues) or "none",
         "slots": str(worker.concurrency),
         "since": elapsed(worker.started_at, now),
         "lease": _lease_cell(worker, now),

@@ -37,6 +37,8 @@ class Feature(Enum):
     """Honouring `NewJob.expires` and `NewJob.expires_at`."""
     DEBOUNCE = ("debounce",)
     """Honouring `NewJob.replace` and `NewJob.max_delay`."""
+    ROLLING_DEPLOYS = ("retire",)
+    """Honouring `ClaimRequest.skip_tasks`, and recording that a worker has stopped claiming."""
     WORKFLOWS = ("links", "steps", "followers", "waiting", "save_step")
     """Dependencies between jobs, steps and sequences."""
 

@@ -68,3 +68,11 @@ class WorkerRegistry(Protocol):
         A job whose cancellation was requested is cancelled instead, and is included in the count.
         """
         ...
+
+
+class RollingDeployStore(Protocol):
+    """The optional role behind `Feature.ROLLING_DEPLOYS`. Such a store also honours `ClaimRequest.skip_tasks`."""
+
+    def retire(self, worker: str) -> None:
+        """Record that a worker only finishes its jobs: its row lists no queues from now on. An unknown worker is ignored."""
+        ...

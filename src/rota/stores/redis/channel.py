@@ -137,7 +137,7 @@ class RedisChannel:
             return
         if self._subscribed_worker != ask.worker:
             self._subscribe(ask.worker)
-        self._client.run("offer", ask.worker, ask.queues, ask.skip_paused)
+        self._client.run("offer", ask.worker, [queue for queue in ask.queues if queue not in ask.skip_tasks], ask.skip_paused)
         self._offered, self._offered_at = ask, monotonic()
 
     def _subscribe(self, worker: str) -> None:
@@ -194,9 +194,9 @@ def finish_arguments(worker: str, ends: Sequence[Completion], ask: ClaimRequest 
     cooldowns = [(*partition, end.closes_for) for end in ends for partition in end.closes]
     if ask is None or ask.limit <= 0 or not ask.queues or ask.ample is not None:
         return worker, *records.encode_completions(ends), (), 0, cooldowns
-    handover = () if ask.handover is None else ((ask.handover.names, ask.handover.limits),)
+    handover = None if ask.handover is None else (ask.handover.names, ask.handover.limits)
     claim = (list(dict.fromkeys(ask.queues)), ask.limit, cooldowns, ask.max_bytes, ask.skip_paused)
-    return worker, *records.encode_completions(ends), *claim, *handover
+    return worker, *records.encode_completions(ends), *claim, handover, ask.skip_tasks or None
 
 
 def finish_result(ends: Sequence[Completion], reply: object) -> tuple[frozenset[str], list[Claimed], dict[str, Permits]]:

@@ -179,6 +179,7 @@ class Admitter:
             request.starts,
             request.max_bytes,
             request.skip_paused,
+            request.skip_tasks or None,
         )
         return _candidates(self._client.run("candidates", *arguments, now=now))
 

@@ -14,6 +14,7 @@ _FOLDER = Path(__file__).with_name("scripts")
 _PRELUDE = (
     *("base", "write_buffer", "waitlists", "counters", "partitions", "finalize", "jobs"),
     *("claims", "workers", "gates", "new_jobs", "expiry", "limits", "handover", "search", "repair", "schedules", "history"),
+    "skipping",
 )
 """The prelude files in dependency order."""
 

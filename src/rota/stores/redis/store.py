@@ -189,6 +189,9 @@ class RedisStore(RedisReads, RedisHistory):
     def rest(self, worker: str, asleep: bool) -> None:
         self._ready().run("set_idle", worker, asleep)
 
+    def retire(self, worker: str) -> None:
+        self._ready().run("retire_worker", worker)
+
     def workers(self) -> list[WorkerRow]:
         return records.workers(self._ready().run("workers"))
 

@@ -13,7 +13,7 @@ from rota.stores.sql import rows
 from rota.stores.sql.database import Database
 from rota.stores.sql.limits.handover import handover_calls
 
-_CLAIMS = frozenset({"claim", "claim_after", "claim_merged"})
+_CLAIMS = frozenset({"claim", "claim_after", "claim_merged", "claim_skipping"})
 
 
 class SqlChannel:
@@ -96,9 +96,7 @@ def round_trip_calls(
     if completions:
         calls.append(("links_pending", {}))
     if request is not None and request.limit > 0 and request.queues and request.ample is None:
-        nothing_queued = (
-            not calls and database.reads_before_locking and not database.read("has_queued", {"queues": list(request.queues)})
-        )
+        nothing_queued = not calls and database.reads_before_locking and not database.read(*rows.has_queued_call(request))
         if not nothing_queued:
             calls.append(rows.claim_call(request, now, database.scans_dead_rows))
     return calls

@@ -65,6 +65,10 @@ values (:id, :name, :host, :pid, :served, :tasks, :concurrency, :lease, :version
 on conflict do nothing
 returning id
 
+-- name: retire
+-- Record that a worker serves no queue any more.
+update rota_workers set queues = '[]' where id = :worker
+
 -- name: workers
 -- Every registered worker, oldest first.
 select id, name, host, pid, queues, tasks, concurrency, lease, version, started_at, lease_until, asleep, trouble, limits

@@ -78,6 +78,8 @@ def claim_call(request: ClaimRequest, now: Micros | None, scans_dead_rows: bool)
     """Return the claim query. If claims scan dead rows, it resumes after the last claimed job when that is known."""
     params = {"worker": request.worker, "limit": request.limit, "now": now} | claim_bounds(request)
     queues = list(dict.fromkeys(request.queues))
+    if request.skip_tasks:
+        return "claim_skipping", params | {"queues": queues, "skip": as_json(request.skip_tasks)}
     behind = request.behind if scans_dead_rows else {}
     if len(queues) >= _MERGE_FROM:
         positions = {queue: (last.priority, last.due, last.id) for queue, last in behind.items()}
@@ -91,7 +93,16 @@ def candidates_call(request: ClaimRequest, limit: int, now: Micros | None) -> Ca
     """Return the query for the first queued jobs, which a claim under limits then admits or holds."""
     queues = list(dict.fromkeys(request.queues))
     params = {"queues": queues, "limit": limit, "now": now} | claim_bounds(request)
+    if request.skip_tasks:
+        return "candidates_skipping", params | {"skip": as_json(request.skip_tasks)}
     return ("candidates_merged", params | {"positions": None}) if len(queues) >= _MERGE_FROM else ("candidates", params)
+
+
+def has_queued_call(request: ClaimRequest) -> Call:
+    """Return the query that shows, without a lock, whether the claim would find a job."""
+    if request.skip_tasks:
+        return "has_queued_skipping", {"queues": list(request.queues), "skip": as_json(request.skip_tasks)}
+    return "has_queued", {"queues": list(request.queues)}
 
 
 def claim_bounds(request: ClaimRequest) -> dict[str, object]:

@@ -163,6 +163,9 @@ class SqlStore(SqlReads, SqlHistory, SqlWorkflows):
     def rest(self, worker: str, asleep: bool) -> None:
         self._database.set_idle(worker, asleep)
 
+    def retire(self, worker: str) -> None:
+        self._database.send([("retire", {"worker": worker})], durable=False)
+
     def workers(self) -> list[WorkerRow]:
         asleep = self._database.idle_workers()
         known = [rows.worker(row) for row in self._database.read("workers", {})]

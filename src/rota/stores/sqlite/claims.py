@@ -12,7 +12,9 @@ from rota.stores.sqlite.queries import Cursor
 
 _SINGLE_QUEUE = {"claim": "claim_one_queue", "candidates": "candidates_one_queue"}
 """The queries that read the head of several queues, and their variants for one queue."""
-FIRST_QUEUED = frozenset({*_SINGLE_QUEUE, "claim_merged", "candidates_merged"})
+_SKIPPING = {"claim_skipping": "claim_merged", "candidates_skipping": "candidates_merged"}
+"""The queries that skip tasks, and those that read the jobs once their row ids are known."""
+FIRST_QUEUED = frozenset({*_SINGLE_QUEUE, *_SKIPPING, "claim_merged", "candidates_merged"})
 """Each selects jobs with its first statement. A claim then updates the same jobs."""
 _SELECT, _UPDATE = slice(1), slice(1, None)
 _MAX_INLINE = 65_536
@@ -26,7 +28,9 @@ def first_queued(cursor: Cursor, query: str, given: Mapping[str, Any]) -> list[R
     The select leaves out any arguments above an equal share of `max_bytes`, so only then can the jobs be too large together.
     """
     params = {**without_paused(cursor, given), "max_inline": min(_MAX_INLINE, given["max_bytes"] // given["limit"])}
-    if query not in _SINGLE_QUEUE:
+    if query in _SKIPPING:
+        query, [[params["rowids"]]] = _SKIPPING[query], cursor.run("first_skipping", params)
+    elif query not in _SINGLE_QUEUE:
         [[params["rowids"]]] = cursor.run("merge_queues", params)
     elif len(params["queues"]) == 1:
         query, [params["queue"]] = _SINGLE_QUEUE[query], params["queues"]

@@ -26,6 +26,7 @@ from rota.testing.contract.context import ContextPropagation
 from rota.testing.contract.debounce import Debounce
 from rota.testing.contract.dependencies import Dependencies
 from rota.testing.contract.dependency_ends import DependencyEnds
+from rota.testing.contract.deploys import RollingDeploys
 from rota.testing.contract.edits import Editing, EditingHeld
 from rota.testing.contract.expiry import Expiry
 from rota.testing.contract.extremes import Extremes
@@ -88,6 +89,7 @@ class StoreContract(
     Editing,
     EditingHeld,
     Pausing,
+    RollingDeploys,
     Schedules,
     Pruning,
     Extremes,

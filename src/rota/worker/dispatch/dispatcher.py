@@ -107,6 +107,7 @@ class Dispatcher:
     def stop(self, release_in: float) -> None:
         """Stop claiming, and release unfinished jobs in `release_in` seconds. A later call may shorten that time."""
         self._shutdown.begin(release_in)
+        self._registration.stop_claiming()
         self._wakeup.notify()
 
     def fail(self, reason: str) -> None:

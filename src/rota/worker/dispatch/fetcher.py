@@ -25,6 +25,7 @@ from rota.worker.slots import Slots
 _MIN_PIPELINED_BATCH = 100
 """Outcomes needed to send a request while another is pending. A smaller batch costs more than it gains."""
 _TOO_LATE = Released("it would have waited too long for a slot", keeps_position=True)
+_FOREIGN = Released("it was left to a worker that knows its task", keeps_position=True)
 
 
 class PendingRequest(Struct, frozen=True):
@@ -150,7 +151,11 @@ class Fetcher:
                 self._release(self._slots.take_waiting(late))
         if len(known) < len(claimed):
             unknown = [job for job in claimed if job.task not in tasks]
-            rejected += [(Attempt.unknown(job, worker), unknown_task_outcome(job, tasks)) for job in unknown]
+            foreign = self._poller.foreign
+            foreign.learn(unknown)
+            for job in unknown:
+                outcome = _FOREIGN if foreign.covers(job.queue, job.task) else unknown_task_outcome(job, tasks)
+                rejected.append((Attempt.unknown(job, worker), outcome))
         return rejected
 
     def release_overdue(self) -> None:

@@ -6,10 +6,13 @@ import logging
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 
+from msgspec.structs import replace
+
 from rota._utils.clock import SECOND, Micros
 from rota.model import AdmissionResult, Claimed, ClaimRequest
 from rota.rules.prefetch import MAX_CLAIM_BYTES
 from rota.stores.base import Store
+from rota.worker.dispatch.foreign_tasks import ForeignTasks
 from rota.worker.registration import Registration
 
 log = logging.getLogger("rota")
@@ -23,6 +26,8 @@ _MAX_REMEMBERED_QUEUES = 100
 """Maximum number of such queues. Each makes a claim slightly more expensive."""
 _LOCKED_RETRY = 0.05
 """Seconds before retrying due jobs that another transaction has locked."""
+_QUIET_FACTOR = 4
+"""A claim that skips jobs may pass a large backlog. Notifications then wait for this many times its duration."""
 _PROMOTE_BATCH = 500
 """Maximum number of scheduled jobs to promote in one call."""
 
@@ -72,6 +77,8 @@ class Poller:
         self.releasing = False
         """Whether this worker has finished a job that others wait for, and `promote` has not dealt with all of them."""
         self._queues_at = 0.0
+        self.foreign = ForeignTasks(store, registration)
+        self._requested_at = self._quiet_until = 0.0
         self.should_claim = True
         """Whether there may be jobs that no claim has covered yet."""
         self.notifications = 0
@@ -89,7 +96,7 @@ class Poller:
     def update(self) -> None:
         """Process notifications and expired timers."""
         now = time.monotonic()
-        if self._notified:
+        if self._notified and now >= self._quiet_until:
             self._notified = False
             self.notifications += 1
             self.should_claim = True
@@ -109,7 +116,11 @@ class Poller:
             return None
         if time.monotonic() - self._paused_as_of >= _REFRESH_INTERVAL:
             self._refresh_pauses()
-        return self._request(size, self._claim_cursor())
+        request = self._request(size, self._claim_cursor())
+        if skip := self.foreign.current():
+            self._requested_at = time.monotonic()
+            return replace(request, skip_tasks=skip)
+        return request
 
     def rescan(self) -> None:
         """Claim from the start of the queues again, where released jobs are."""
@@ -127,7 +138,7 @@ class Poller:
 
     def request_on_notify(self, size: int) -> ClaimRequest | None:
         """Return the claim to send as soon as the store notifies this worker."""
-        return self._request(size, {}) if size > 0 and self.asleep else None
+        return self._request(size, {}) if size > 0 and self.asleep and not self.foreign.by_queue else None
 
     def after_claim(self, request: ClaimRequest, claimed: Sequence[Claimed]) -> None:
         """Decide from a claim's result whether more jobs remain, and mark the worker asleep or awake in the store."""
@@ -139,6 +150,8 @@ class Poller:
         self._full_claims = 0
         now = time.monotonic()
         self.should_claim = False
+        if request.skip_tasks:
+            self._quiet_until = now + min(_QUIET_FACTOR * (now - self._requested_at), _REFRESH_INTERVAL)
         if not claimed:  # the notification may be for an earlier scheduled job, a new queue or a pause
             self._promote_at = now
             self._refresh_pauses_by(max(now, self._paused_as_of + _LOCKED_RETRY))
@@ -205,6 +218,8 @@ class Poller:
     def next_at(self) -> float:
         """Return the time of the poller's next timer."""
         times = [self._promote_at, self._pauses_due_at, *self._poll_times[:1]]
+        if self._notified and self._quiet_until:
+            times.append(self._quiet_until)
         return min(times if self._limit_opens_at is None else [*times, self._limit_opens_at])
 
     def _request(self, size: int, behind: Mapping[str, Claimed]) -> ClaimRequest:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import os
 import signal
 import subprocess
@@ -166,6 +167,14 @@ class Child:
         at = time.monotonic() + within
         self.kill_at = at if self.kill_at is None else min(self.kill_at, at)
         self.send(word)
+
+    def drain(self) -> None:
+        """Ask it to stop claiming and to exit when its running jobs have ended, however long they take."""
+        self.stop("stop drain", math.inf)
+
+    @property
+    def draining(self) -> bool:
+        return self.kill_at == math.inf
 
     def kill(self) -> None:
         self.killed = True

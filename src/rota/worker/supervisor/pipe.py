@@ -2,12 +2,13 @@
 
 Pipes work on every platform, and end of file shows a child that its supervisor is gone, whatever the cause. Each message is a
 line. From the child: `alive`, `led`, `beat`, `joined ID`, `ended N`, `live [PROBLEM]`, `failing PROBLEM`, `burst STATE`.
-To the child: `stop`, `now`, `dead ID`, `finish`.
+To the child: `stop [drain]`, `now`, `dead ID`, `finish`.
 """
 
 from __future__ import annotations
 
 import logging
+import math
 import os
 import signal
 import sys
@@ -136,7 +137,7 @@ class SupervisorPipe:
                 word, _, rest = line.decode().strip().partition(" ")
                 match word:
                     case "stop":
-                        self._stop(None)
+                        self._stop(math.inf if rest == "drain" else None)
                     case "now":
                         self._stop(0.0)
                     case "finish" if self._burst is not None:

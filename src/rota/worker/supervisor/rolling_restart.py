@@ -35,6 +35,10 @@ class RollingRestart:
         self.current = next(iter(self._due))
         return self.current, self._due.pop(self.current)
 
+    def includes(self, slot: Slot) -> bool:
+        """Return whether a rolling restart has yet to replace this slot's process."""
+        return slot in self._rolling
+
     def done(self, slot: Slot) -> bool:
         """Record that the slot's new process has joined. Return whether that completes a rolling restart."""
         if self.current is slot:

@@ -185,7 +185,7 @@ class Supervisor:
         if slot.replacement is child:
             previous, slot.child, slot.replacement = slot.child, child, None
             if previous is not None:
-                self._retire(previous)
+                self._retire(previous, recycled=not self._restarts.includes(slot))
         if slot.replacement is None and self._restarts.done(slot):
             log.info("rolling restart: done, every worker is a new process")
             self._notifier.ready(_workers(len(self._slots)))
@@ -198,6 +198,8 @@ class Supervisor:
         slot = self._slots[child.number - 1]
         if child in self._leaving:
             self._leaving.discard(child)
+            if child.draining and child.status != 0:
+                log.error("%s %s while it finished its jobs", child, child.describe_exit())
             if self._reloading and not self._leaving:
                 self._reloaded()
         elif self._signals:
@@ -285,7 +287,7 @@ class Supervisor:
     def _kill_hung(self) -> None:
         """Kill processes that send no liveness signal, or that are stalled while another makes progress."""
         silence = self._config.silence
-        watched = [child for slot in self._slots for child in slot.children if not child.killed]
+        watched = [child for child in self._children() if not child.killed and (child.draining or child not in self._leaving)]
         healthy = [child for child in watched if child.is_progressing(min(silence / 2, _PROGRESS_WINDOW))]
         for child in watched:
             quiet, stalled = child.silent_for(), child.stalled_for(child not in healthy and bool(healthy))
@@ -309,10 +311,13 @@ class Supervisor:
                 self._notifier.ready("rolling restart failed: a new worker did not start")
             slot.no_recycle_until = time.monotonic() + 30.0
 
-    def _retire(self, child: Child) -> None:
-        """Gracefully shut down a process that has been replaced."""
+    def _retire(self, child: Child, recycled: bool) -> None:
+        """Shut down a process that has been replaced. Recycling has no deadline, or a long job could restart forever."""
         self._leaving.add(child)
-        child.stop("stop", self._config.shutdown_timeout + self._config.grace)
+        if recycled:
+            child.drain()
+        else:
+            child.stop("stop", self._config.shutdown_timeout + self._config.grace)
 
     def _signalled(self, number: int) -> None:
         if number == getattr(signal, "SIGHUP", None) and (not self._terminal or has_terminal()):
@@ -327,6 +332,8 @@ class Supervisor:
         self._notifier.reloading("rolling restart")
         for slot in self._slots:
             slot.deaths, slot.no_recycle_until = 0, 0.0
+        for child in [each for each in self._leaving if each.draining]:
+            self._retire(child, recycled=False)
         self._restarts.begin(self._slots)
 
     def _stop(self) -> None:
@@ -351,10 +358,10 @@ class Supervisor:
         self._reloading = True
         self._restarts = RollingRestart()
         for slot in self._slots:
-            for child in slot.children:
-                self._leaving.add(child)
-                child.stop("now", self._config.grace)
+            self._leaving.update(slot.children)
             slot.child = slot.replacement = slot.start_at = None
+        for child in self._leaving:
+            child.stop("now", self._config.grace)
         if not self._leaving:
             self._reloaded()
 

@@ -1,5 +1,5 @@
 -- Requeue held jobs that may be able to start, and return the first queued jobs: [now, worker, queues, limit, names, sizes,
--- overrides, max_passes, slots, boosts, starts, max_bytes, skip_paused].
+-- overrides, max_passes, slots, boosts, starts, max_bytes, skip_paused, skip_tasks].
 --
 -- `names` lists the limits that the worker knows. `sizes` maps each to its concurrency or its interval between starts, with
 -- `overrides` (text by name) applied. At most `max_passes` recheck passes run. Other workers are notified if more jobs are
@@ -14,6 +14,7 @@
 local worker, queues, limit, names, sizes, overrides, max_passes, slots, boosts, starts = unpack(input, 2, 11)
 local max_bytes = input[12] > 0 and input[12] or math.huge
 if input[13] then queues = unpaused(queues) end
+local skip = input[14]
 
 local MAX_PARTITIONS, MAX_PER_QUEUE, MAX_REQUEUED = 100, 200, 1000 -- per pass; per partition and queue; per call
 
@@ -133,7 +134,7 @@ end
 while #partitions > 0 and passes < max_passes and requeued < MAX_REQUEUED do
   partitions = recheck_partitions(partitions) and due_partitions(names, worker, MAX_PARTITIONS) or {}
 end
-should_notify = other_queues or requeued > math.max(slots, starts)
+should_notify = other_queues or requeued > (skip and 0 or math.max(slots, starts))
 if (#partitions > 0 and passes < max_passes) or limit == 0 then
   return done(build_reply(#partitions > 0, {}))
 end
@@ -142,9 +143,14 @@ end
 -- are removed.
 local function first_queued(quota)
   local jobs, missing, bytes = {}, false, 0
-  local ids, taken = peek_waitlists('queued', queues, quota)
+  local ids, taken, keys
+  if skip then
+    ids, keys = peek_skipping(worker, queues, quota, skip)
+  else
+    ids, taken = peek_waitlists('queued', queues, quota)
+  end
   fetch(ids)
-  for _, id in ipairs(ids) do
+  for number, id in ipairs(ids) do
     local job = load(id)
     if job then
       local args = job[ARGS]
@@ -153,7 +159,7 @@ local function first_queued(quota)
       bytes = bytes + (args and #args or 0)
       if bytes >= max_bytes then break end
     else
-      for key in pairs(taken) do call('ZREM', key, id) end
+      for key in pairs(taken or {[keys[number]] = 1}) do call('ZREM', key, id) end
       drop_missing(id)
       missing = true
     end

@@ -1,12 +1,12 @@
 -- Record the outcomes of attempts and claim jobs: [now, worker, succeeded, ends, queues, limit, cooldowns, max_bytes,
--- skip_paused, handover].
+-- skip_paused, handover, skip_tasks].
 --
 -- `succeeded` is [ids, claims, tooks, results] for successful attempts whose jobs are kept. Every other completion is in `ends`
 -- as [id, claim, outcome, took, keep, wait, excuse, looks, reason, result, kind, message, trace]. A cooldown is [name, key,
 -- duration]. With `handover`, only jobs that take over the freed permits are claimed. Returns the ids of stale completions, the
 -- claimed jobs and, after a handover, the partition of each.
 
-local worker, succeeded, ends, queues, limit, cooldowns, max_bytes, skip_paused, handover = unpack(input, 2, 10)
+local worker, succeeded, ends, queues, limit, cooldowns, max_bytes, skip_paused, handover, skip = unpack(input, 2, 11)
 if skip_paused then queues = unpaused(queues) end
 local bytes_left = max_bytes and max_bytes > 0 and max_bytes or math.huge
 local running = running_key(worker)
@@ -135,10 +135,16 @@ end
 if limit > 0 and call('HEXISTS', WORKERS, worker) == 1 then
   repeat
     local wanted = limit - #claimed
-    local ids, taken = peek_waitlists('queued', queues, wanted)
-    local fitting = claim(ids)
-    if fitting < #ids then taken = select(2, peek_waitlists('queued', queues, fitting)) end
-    for key, first in pairs(taken) do call('ZREMRANGEBYRANK', key, 0, first - 1) end
+    local ids, taken, keys
+    if skip then
+      ids, keys = peek_skipping(worker, queues, wanted, skip)
+      for number = 1, claim(ids) do call('ZREM', keys[number], ids[number]) end
+    else
+      ids, taken = peek_waitlists('queued', queues, wanted)
+      local fitting = claim(ids)
+      if fitting < #ids then taken = select(2, peek_waitlists('queued', queues, fitting)) end
+      for key, first in pairs(taken) do call('ZREMRANGEBYRANK', key, 0, first - 1) end
+    end
   until #ids < wanted or #claimed == limit or bytes_left <= 0
 end
 return done(array(2) .. pack(stale) .. list(claimed))

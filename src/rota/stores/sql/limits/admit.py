@@ -20,7 +20,7 @@ from rota.stores.shared.batches import MAX_RECHECKS, MAX_STEPS, REQUEUE_FACTOR
 from rota.stores.sql.database import Database, Send
 from rota.stores.sql.limits.claim import claim, partition_update_calls, time_until_available
 from rota.stores.sql.limits.usage import RECHECK_INTERVAL, AdmissionContext, count_usage, lock_partitions, partitions_json
-from rota.stores.sql.rows import as_json
+from rota.stores.sql.rows import as_json, has_queued_call
 
 _PARTITION_BATCH = 100
 """Maximum number of partitions that one transaction rechecks."""
@@ -82,8 +82,8 @@ def reserve_starts(database: Database, jobs: Mapping[str, Sequence[Partition]], 
 
 def _has_work(database: Database, context: AdmissionContext) -> bool:
     """Return whether there are jobs to claim or partitions to recheck, without taking a lock."""
-    queues = list(context.request.queues)
-    return bool((queues and database.read("has_queued", {"queues": queues})) or database.read(*context.any_partition_due))
+    request = context.request
+    return bool((request.queues and database.read(*has_queued_call(request))) or database.read(*context.any_partition_due))
 
 
 def release_held_jobs(context: AdmissionContext, multipliers: Mapping[Partition, int], send: Send, commit: Send) -> bool:
@@ -142,6 +142,8 @@ def release_held_jobs(context: AdmissionContext, multipliers: Mapping[Partition,
     calls += [("delete_permits", {"permit_ids": permit_ids}) for permit_ids in locked.stale_permits]
     queues = [queue for result in send(calls)[:released] for (queue,) in result]
     other_queues = not set(context.request.queues).issuperset(queues)
-    if other_queues or len(queues) > max(context.request.starts, min(context.request.slots, context.request.limit)):
+    request = context.request
+    own = 0 if request.skip_tasks else max(request.starts, min(request.slots, request.limit))
+    if other_queues or len(queues) > own:
         commit([("notify", {})])
     return other_queues

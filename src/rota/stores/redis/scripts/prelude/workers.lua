@@ -48,6 +48,9 @@ local function release_job(worker, id, reason)
   return true
 end
 
+-- Where a worker's claims resume after the jobs that they skip.
+local function cursors_key(worker) return base .. ':skipped:' .. worker end
+
 -- Delete a worker that has no running jobs left.
 local function delete_worker(worker)
   call('HDEL', WORKERS, worker)
@@ -56,5 +59,6 @@ local function delete_worker(worker)
   call('ZREM', LEASES, worker)
   call('SREM', IDLE_WORKERS, worker)
   call('HDEL', OFFERS, worker)
+  call('DEL', cursors_key(worker))
   recheck_all()
 end

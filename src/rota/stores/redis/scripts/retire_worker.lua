@@ -1,0 +1,11 @@
+-- Record that a worker serves no queue any more: [now, worker].
+
+local QUEUES = 4
+local worker = input[2]
+local packed = call('HGET', WORKERS, worker)
+if packed then
+  local row = cmsgpack.unpack(packed)
+  row[QUEUES] = {}
+  call('HSET', WORKERS, worker, record(unpack(row, 1, WORKER_FIELDS)))
+end
+return done(pack(nil))

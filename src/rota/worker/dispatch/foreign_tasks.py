@@ -1,0 +1,68 @@
+"""Tracks the tasks that this worker does not know and another live worker does, so that claims leave their jobs alone."""
+
+from __future__ import annotations
+
+import logging
+import math
+import time
+from collections.abc import Mapping, Sequence
+
+from rota.errors import StoreUnavailable
+from rota.model import Claimed, WorkerRow
+from rota.stores.base import Feature, Store, supports
+from rota.worker.registration import Registration
+
+log = logging.getLogger("rota")
+_REFRESH_INTERVAL = 2.0
+"""Seconds for which the list of workers is reused. Rescues remove dead workers from it when their lease expires."""
+_REFRESH_ON_UNKNOWN = 0.1
+"""The same when a job of an unknown task has been claimed: its worker may have just started."""
+
+
+class ForeignTasks:
+    """Used only by the dispatcher thread. It costs nothing until the worker claims a job of an unknown task."""
+
+    def __init__(self, store: Store, registration: Registration) -> None:
+        self._store = store
+        self._supported = supports(store, Feature.ROLLING_DEPLOYS)
+        self._known = frozenset(registration.row.tasks)
+        self._workers: Sequence[WorkerRow] = ()
+        self._read_at = -math.inf
+        self.by_queue: Mapping[str, tuple[str, ...]] = {}
+        """The tasks to skip, for the queues in which a foreign job has been seen."""
+
+    def current(self) -> Mapping[str, tuple[str, ...]]:
+        """Return the tasks that the next claim skips, by queue."""
+        if self.by_queue and time.monotonic() - self._read_at >= _REFRESH_INTERVAL:
+            self._read_workers()
+            self._select(set(self.by_queue))
+        return self.by_queue
+
+    def learn(self, unknown: Sequence[Claimed]) -> None:
+        """Find out whether other workers can run these jobs. Does not raise in an outage: the jobs must still be released."""
+        if not self._supported:
+            return
+        if time.monotonic() - self._read_at >= _REFRESH_ON_UNKNOWN:
+            try:
+                self._read_workers()
+            except StoreUnavailable:
+                return
+        before = self.by_queue
+        self._select({*before, *(job.queue for job in unknown)})
+        for queue in self.by_queue.keys() - before.keys():
+            log.info("queue %r: leaving the jobs of tasks that this worker does not know to the workers that do", queue)
+
+    def covers(self, queue: str, task: str) -> bool:
+        """Return whether claims skip such jobs."""
+        return task in self.by_queue.get(queue, ())
+
+    def _read_workers(self) -> None:
+        self._workers = [worker for worker in self._store.workers() if not worker.fallen]
+        self._read_at = time.monotonic()
+
+    def _select(self, queues: set[str]) -> None:
+        self.by_queue = {
+            queue: tuple(sorted(tasks))
+            for queue in queues
+            if (tasks := {task for worker in self._workers if worker.serves(queue) for task in worker.tasks} - self._known)
+        }
