@@ -17,6 +17,8 @@ from rota import Rota, State
 from rota._utils.clock import SECOND, machine_now
 from rota.stores import open_store
 from rota.stores.base.gates import EXPIRY
+from rota.testing.contract.helpers import join, running
+from rota.testing.contract.workflow_helpers import with_workflows
 from support.newer_schema import GO_ON, migrated
 from support.workers import eventually
 
@@ -126,3 +128,21 @@ def test_a_later_migration_keeps_the_required_version(shared_url: str) -> None:
         shut_out(app)
     migrated(shared_url, GO_ON)
     assert needs() == EXPIRY.schema
+
+
+@SERVED
+@pytest.mark.slow
+@pytest.mark.parametrize("feature", ["after", "sequence", "step"])
+def test_workflows_shut_out_an_older_worker(app: Rota, old_worker: Start, feature: str) -> None:
+    app.store.pause("new")  # the older worker serves all queues
+    worker = old_worker()
+    parent = app.send("endless")
+    eventually(lambda: parent.refresh().status is State.RUNNING)
+    if feature == "step":
+        own = join(app.store, machine_now())
+        job = running(app.store, own, machine_now(), queue="new")
+        assert with_workflows(app.store).save_step(own, job.id, job.claim, "one", "1")
+    else:
+        app.named("quick").using(**{feature: parent if feature == "after" else "s"}).enqueue()
+    assert "install a newer Rota here" in worker.communicate(timeout=60)[1]
+    assert parent.refresh().status is State.QUEUED

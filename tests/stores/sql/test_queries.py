@@ -59,7 +59,7 @@ ONLY_POSTGRES = {
 }
 
 
-@pytest.mark.parametrize("file", ["sql/queries.sql", "sqlite/queries.sql", "postgres/queries.sql", "postgres/health.sql"])
+@pytest.mark.parametrize("file", sorted(file.relative_to(FOLDER).as_posix() for file in FOLDER.glob("*/*.sql")))
 def test_every_query_has_a_sentence(file: str) -> None:
     text = (FOLDER / file).read_text()
     for name, comment in re.findall(r"^-- name: (\w+)\n(.*)\n", text, re.MULTILINE):

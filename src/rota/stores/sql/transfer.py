@@ -31,7 +31,9 @@ def dump(read: Read, after: str | None, limit: int) -> list[ExportedJob]:
 
     Ids and sizes are read first, so that a batch of large jobs does not exhaust memory.
     """
-    ids = _within_size_limit(read("dump_ids", {"after": after or _MIN_ID, "limit": limit}))
+    found = read("dump_ids", {"after": after or _MIN_ID, "limit": limit})
+    link_sizes = {row[0]: row[1] for row in read("link_sizes", {"ids": [id for id, _ in found]})}
+    ids = _within_size_limit([(id, size + link_sizes.get(id, 0)) for id, size in found])
     if not ids:
         return []
     jobs = [(rows.job(fields), looks) for *fields, looks in read("dump", {"ids": ids})]

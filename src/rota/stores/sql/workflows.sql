@@ -44,6 +44,13 @@ from rota_links as l
 where job in :ids
 order by job, coalesce((select position from rota_links where job = l.job and name = l.name and n = 0), 0), n
 
+-- name: link_sizes
+-- The approximate size of each of these jobs' links.
+select job, cast(sum(200 + coalesce(length(result), 0) + coalesce(length(reason), 0)) as bigint)
+from rota_links
+where job in :ids
+group by job
+
 -- name: dump_tickets
 -- The places of these jobs in their sequences.
 select id, ticket from rota_jobs where id in :ids and sequence is not null

@@ -73,7 +73,7 @@ class WorkflowTransfers:
         good, bad = exported(State.SUCCEEDED), exported(State.FAILED)
 
         def waiting_for(*parents: ExportedJob) -> ExportedJob:
-            job = exported(State.SCHEDULED, due=NEVER, waits=1, not_before=NOW)
+            job = exported(State.SCHEDULED, key=None, due=NEVER, waits=1, not_before=NOW)
             links = [Link(job.job.id, AFTER, n, each.job.id, True, False, each.job.state) for n, each in enumerate(parents, 1)]
             return replace(job, links=links)
 
