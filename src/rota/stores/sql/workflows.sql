@@ -74,12 +74,14 @@ group by job
 
 -- name: adopt_linked
 -- Mark those of these jobs as having links that were just inserted, and return their ids. A resent job is marked already.
-update rota_jobs set waits = 0 where id in :ids and waits is null returning id || ''
+update rota_jobs set waits = 0 where id in :ids and waits is null
+returning id || ''
 
 -- name: await
 -- Mark those of these jobs that are unfinished as awaited, and return their ids. The row is written even if it has the mark, so
 -- that a transaction with an older snapshot cannot finish the job without seeing its new links.
-update rota_jobs set awaited = true where id in :ids returning id || ''
+update rota_jobs set awaited = true where id in :ids
+returning id || ''
 
 -- name: unfinished_ids
 -- Those of these jobs that are unfinished.
