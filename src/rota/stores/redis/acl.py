@@ -14,7 +14,7 @@ from rota.stores.redis.script_loader import command
 
 _COMMANDS_BY_ARITY = (
     "del exists get hgetall hkeys hlen hrandfield hvals mget scard smembers subscribe zcard",
-    "hdel hexists hget hmget hscan hstrlen mset publish rpush sadd set setnx sismember srem sscan zrank zrem zscan zscore",
+    "hdel hexists hget hmget hscan mset publish rpush sadd set setnx sismember srem sscan zrank zrem zscan zscore",
     "hincrby hset lrange zadd zcount zrange zrangebylex zrangebyscore zremrangebyrank zrevrange zrevrangebylex zunionstore",
 )
 """Commands grouped by the number of arguments after the key or channel. The server checks arity before permissions."""

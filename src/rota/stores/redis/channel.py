@@ -8,6 +8,7 @@ from time import monotonic
 
 import redis
 from msgspec import Struct, msgpack
+from msgspec.structs import replace
 
 from rota._utils.clock import Micros
 from rota._utils.wakeup import Wakeup
@@ -35,6 +36,7 @@ class FinishReply(Struct, array_like=True, frozen=True):
     """The reply of `scripts/finish_and_claim.lua`."""
 
     stale: list[str]
+    promote: bool
     claimed: list[records.JobReply]
     partitions: list[tuple[str, str]] = []
 
@@ -104,8 +106,8 @@ class RedisChannel:
                 reply = self._requests.read()
             except redis.exceptions.NoScriptError:  # the server's script cache was flushed
                 reply = self._resend(request)
-        counted, claimed, permits = finish_result(request.ends, reply)
-        return FinishResult(counted, [*self._take_delivered(request.worker), *claimed], permits)
+        result = finish_result(request.ends, reply)
+        return replace(result, claimed=[*self._take_delivered(request.worker), *result.claimed])
 
     def wait(self, timeout: float, bell: Wakeup, when_rung: ClaimRequest | None = None) -> bool:
         with self._client.connections.errors:
@@ -199,11 +201,12 @@ def finish_arguments(worker: str, ends: Sequence[Completion], ask: ClaimRequest 
     return worker, *records.encode_completions(ends), *claim, handover, ask.skip_tasks or None
 
 
-def finish_result(ends: Sequence[Completion], reply: object) -> tuple[frozenset[str], list[Claimed], dict[str, Permits]]:
-    """Decode the reply of `finish_and_claim.lua` into the fields of a `FinishResult`."""
+def finish_result(ends: Sequence[Completion], reply: object) -> FinishResult:
+    """Decode the reply of `finish_and_claim.lua`."""
     assert isinstance(reply, bytes)
     found = _decode_reply(reply)
     counted = frozenset(end.id for end in ends)
     claimed = [records.claimed(each) for each in found.claimed]
     permits: dict[str, Permits] = {job.id: (partition,) for job, partition in zip(claimed, found.partitions, strict=False)}
-    return counted.difference(map(records.canonical_id, found.stale)) if found.stale else counted, claimed, permits
+    counted = counted.difference(map(records.canonical_id, found.stale)) if found.stale else counted
+    return FinishResult(counted, claimed, permits, promote=found.promote)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Container, Iterable, Sequence
 from itertools import chain
 
 import redis
@@ -11,13 +11,14 @@ from msgspec import msgpack
 from rota._utils.clock import Micros
 from rota.errors import StoreError
 from rota.model import Inserted, NewJob
+from rota.rules.dependencies import unknown_parent
 from rota.stores.redis import records
-from rota.stores.redis.client import MAX_PER_SCRIPT, Client
+from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
 from rota.stores.redis.script_loader import command, load_command, script
 from rota.stores.shared.batches import chunked
 from rota.stores.shared.collisions import IdCollision, check_repeats
 
-_SECONDS_PER_JOB = 0.0005
+SECONDS_PER_JOB = 0.0005
 """Extra reply timeout per job of a large batch, in seconds: twenty times what a job takes on an unloaded server."""
 _SPOOL_BYTES = 64 * 1024 * 1024
 """Bytes of a large insert that are buffered in memory. Larger inserts are buffered in a temporary file."""
@@ -37,7 +38,11 @@ def insert(client: Client, jobs: Iterable[NewJob], now: Micros | None) -> list[I
         return _insert_many(client, chain([first, second], chunks), now)
     check_repeats(first, {})
     heads, single, groups = records.encode_jobs(first)
-    return _results([job.id for job in first], client.run("insert", single, groups, now=now, packed=heads))
+    reply = client.run("insert", single, groups, now=now, packed=heads)
+    match msgpack.decode(reply):
+        case [-1, int(number), int(link)]:
+            raise unknown_parent(first[number].id, first[number].after[link].parent)
+    return _results([job.id for job in first], reply)
 
 
 def _insert_plain(client: Client, job: NewJob, now: Micros | None) -> bool:
@@ -55,25 +60,42 @@ def _insert_many(client: Client, chunks: Iterable[Sequence[NewJob]], now: Micros
     ids: list[list[str]] = []
     sizes: list[int] = []
     seen: dict[str, int] = {}
+    links = 0
     with SpooledTemporaryFile(_SPOOL_BYTES) as spool:
         for chunk in chunks:
+            _check_parents(client, chunk, seen)
             check_repeats(chunk, seen)
+            links += sum(len(job.after) for job in chunk)
             ids.append([job.id for job in chunk])
             heads, single, groups = records.encode_jobs(chunk)
             if _any_taken(client, ids[-1]):
                 _check(client.run("insert", single, groups, True, now=now, packed=heads))
             try:
-                sizes.append(spool.write(client.encode_call("insert", single, groups, now=now, packed=heads)))
+                sizes.append(spool.write(client.encode_call("insert", single, groups, False, True, now=now, packed=heads)))
             except OSError as error:
                 raise StoreError(
                     f"a large batch of jobs cannot be buffered in a temporary file ({error}), so nothing was enqueued: set "
                     "TMPDIR to a writable directory with free space, or enqueue smaller batches"
                 ) from error
         spool.seek(0)
-        found = _transaction(client, map(spool.read, sizes), _SECONDS_PER_JOB * len(seen))
+        found = transaction(client, "insert", map(spool.read, sizes), SECONDS_PER_JOB * (len(seen) + links))
     for reply in found:  # another process may have taken an id since the check
         _check(reply, f"up to {MAX_PER_SCRIPT} jobs of this batch were not enqueued, and the others were")
     return [inserted for chunk, reply in zip(ids, found, strict=True) for inserted in _results(chunk, reply)]
+
+
+def _check_parents(client: Client, chunk: Sequence[NewJob], seen: Container[str]) -> None:
+    """Raise `JobNotFound` for a parent that is neither stored nor earlier in the insert."""
+    earlier: set[str] = set()
+    outside: dict[str, str] = {}
+    for job in chunk:
+        outside.update((link.parent, job.id) for link in job.after if link.parent not in earlier and link.parent not in seen)
+        earlier.add(job.id)
+    prefix = client.key("job:")
+    for batch in batched(outside):
+        if client.send(b"EXISTS", *[prefix + records.compact_id(id).encode() for id in batch]) != len(batch):
+            parent = next((id for id in batch if not _any_taken(client, [id])), batch[0])
+            raise unknown_parent(outside[parent], parent)
 
 
 def _any_taken(client: Client, ids: Sequence[str]) -> bool:
@@ -81,10 +103,10 @@ def _any_taken(client: Client, ids: Sequence[str]) -> bool:
     return bool(client.send(b"EXISTS", *[prefix + records.compact_id(id).encode() for id in ids]))
 
 
-def _transaction(client: Client, calls: Iterable[bytes], extra_timeout: float) -> list[bytes]:
-    """Run these calls of the insert script in one MULTI/EXEC transaction."""
+def transaction(client: Client, name: str, calls: Iterable[bytes], extra_timeout: float) -> list[bytes]:
+    """Run these calls of the named script in one MULTI/EXEC transaction."""
     with client.connections.borrow() as connection:
-        connection.request(load_command(script("insert")))
+        connection.request(load_command(script(name)))
         connection.request(command(b"MULTI"))
         try:
             for call in calls:

@@ -64,6 +64,10 @@ class Fields(Struct, array_like=True, frozen=True, gc=False):
     expires_at: Micros | None = None
     replaced: int | None = None
     max_due: Micros | None = None
+    waits: int | None = None
+    not_before: Micros | None = None
+    sequence: str | None = None
+    linked: bool | None = None
 
 
 Texts = list[str] | None
@@ -99,7 +103,7 @@ _heartbeat = msgpack.Decoder(tuple[bool, list[str], list[str], int | None]).deco
 _Rescued = tuple[str, str, str, int, str, State, str]
 """[id, task, queue, attempt, worker, state, worker's name]"""
 _rescued = msgpack.Decoder(tuple[list[_Rescued], Micros | None]).decode
-_promoted = msgpack.Decoder(tuple[int, Micros | None, int]).decode
+_promoted = msgpack.Decoder(tuple[int, Micros | None, int, int]).decode
 _pauses = msgpack.Decoder(tuple[Micros, list[tuple[str, tuple[Micros, Micros | None, str]]]]).decode
 _key_holders = msgpack.Decoder(list[int | str]).decode
 _attempt = msgpack.Decoder(Attempt).decode
@@ -125,8 +129,9 @@ def canonical_id(id: str) -> str:
 
 
 def is_plain(job: NewJob) -> bool:
-    """Return whether a job can take the fast path: no unique key, no expiry, and no text that may be stored out of line."""
+    """Return whether a job can take the fast path: no unique key, expiry or link, and no text that may go out of line."""
     simple = job.key is None and job.context is None and job.expires is None and job.expires_at is None
+    simple = simple and not job.after and job.sequence is None
     return simple and len(job.args) <= _MAX_PLAIN_ARGS and exact_digits(job.run_at) is None
 
 
@@ -157,7 +162,8 @@ def encode_jobs(jobs: Sequence[NewJob]) -> tuple[bytes, list[tuple[object, ...]]
 def encode_job(job: NewJob) -> tuple[object, ...]:
     """Encode one new job as a script argument."""
     head = (compact_id(job.id), job.task, job.queue, job.args, job.priority, job.run_at, job.delay, job.max_attempts)
-    options = (job.expires, job.expires_at, job.replace, job.max_delay)
+    after = [(compact_id(link.parent), link.strict, link.output) for link in job.after] or None
+    options = (job.expires, job.expires_at, job.replace, job.max_delay, after, job.sequence)
     return (*head, job.key, job.key_waiting, job.context, exact_digits(job.run_at), *options)
 
 
@@ -201,8 +207,8 @@ def _encode_completion(end: Completion) -> tuple[object, ...]:
             return (*head, "cancelled", end.took, end.keep, None, None, None, text, None, None, text)
         case Again(failure, wait):
             return (*head, "again", end.took, True, wait, 0, 0, storable(failure.reason), None, *_failure_fields(failure))
-        case Snoozed(wait):
-            return (*head, "snoozed", end.took, True, wait, 1, 0)
+        case Snoozed(wait, parked):
+            return (*head, "snoozed", end.took, True, -1 if parked else wait, 1, 0)
         case Released(reason, wait, looks, keeps_position):
             text = storable(reason)
             return (*head, "released", end.took, True, None if keeps_position else wait, 1, looks, text, None, None, text)
@@ -311,6 +317,9 @@ def row(reply: JobReply) -> JobRow:
         expires_at=job.expires_at,
         replaced=job.replaced,
         max_due=job.max_due,
+        waits=job.waits,
+        not_before=job.not_before,
+        sequence=job.sequence,
     )
     if reply.claim is None:
         return row

@@ -12,8 +12,9 @@ from msgspec import Struct
 _FOLDER = Path(__file__).with_name("scripts")
 
 _PRELUDE = (
-    *("base", "write_buffer", "waitlists", "counters", "partitions", "finalize", "jobs"),
-    *("claims", "workers", "gates", "new_jobs", "expiry", "limits", "handover", "search", "repair", "schedules", "history"),
+    *("base", "write_buffer", "waitlists", "counters", "partitions", "finalize", "links", "jobs"),
+    *("claims", "workers", "gates", "dependencies", "transitions", "settle", "new_jobs"),
+    *("expiry", "limits", "handover", "search", "repair", "schedules", "history"),
     "skipping",
 )
 """The prelude files in dependency order."""
@@ -21,6 +22,10 @@ _PRELUDE = (
 _COMMENT = re.compile(r"--[^\n]*\n?")
 _DEFINITION = re.compile(r"^local (?:function )?(\w+(?:, \w+)*)", re.MULTILINE)
 """Matches the names that a prelude block defines."""
+_NUMBERS = re.compile(r"^local ([A-Z_]+(?:, [A-Z_]+)*) = (\d+(?:, \d+)*)(?: --.*)?$", re.MULTILINE)
+"""Matches a definition of integer constants."""
+_CONSTANT = re.compile(r"--.*|'(?:\\.|[^'\\])*'|\b[A-Z_]+\b")
+"""Matches the name of a constant. It also matches comments and strings, so that names in those are passed over."""
 _IMPLICIT = {
     "lock_error": ("Read-only.", "Runs under a transfer lock.", "Checks the transfer lock itself."),
     "oom_bypass": ("Read-only.", "Allocates memory."),
@@ -41,8 +46,16 @@ class Script(Struct, frozen=True):
 def script(name: str) -> Script:
     """Assemble the script in the file of this name."""
     own = (_FOLDER / f"{name}.lua").read_text("utf-8")
-    text = f"{_prelude_for(own)}\n\n{own}".encode()
+    text = _inline_numbers(f"{_prelude_for(own)}\n\n{own}").encode()
     return Script(name, text, sha1(text, usedforsecurity=False).hexdigest().encode())
+
+
+def _inline_numbers(text: str) -> str:
+    """Replace integer constants by their values, because Lua allows a script only 200 local variables."""
+    values: dict[str, str] = {}
+    for names, numbers in _NUMBERS.findall(text):
+        values.update(zip(names.split(", "), numbers.split(", "), strict=True))
+    return _CONSTANT.sub(lambda found: values.get(found[0], found[0]), _NUMBERS.sub("", text))
 
 
 def _prelude_for(text: str) -> str:

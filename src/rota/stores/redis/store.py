@@ -64,6 +64,7 @@ from rota.stores.redis.pool import Connections, Timeouts
 from rota.stores.redis.reads import RedisReads
 from rota.stores.redis.repair import Repair
 from rota.stores.redis.url import read_url
+from rota.stores.redis.workflows import RedisWorkflows
 from rota.stores.shared.completion import has_succeeded
 from rota.stores.shared.deadline import DEFAULT_TIMEOUT
 from rota.stores.shared.lifecycle import Once
@@ -102,7 +103,7 @@ def open_redis(
     return RedisStore(address.shown, Client(Connections(address, timeouts, max_size), name), migrate)
 
 
-class RedisStore(RedisReads, RedisHistory):
+class RedisStore(RedisReads, RedisHistory, RedisWorkflows):
     """A `Store` that keeps jobs in Redis. `rota.stores.base` documents each operation's guarantees."""
 
     def __init__(self, url: str, client: Client, migrates: bool) -> None:
@@ -208,9 +209,7 @@ class RedisStore(RedisReads, RedisHistory):
     def finish(
         self, worker: str, ends: Sequence[Completion], ask: ClaimRequest | None = None, now: Micros | None = None
     ) -> FinishResult:
-        return FinishResult(
-            *finish_result(ends, self._ready().run("finish_and_claim", *finish_arguments(worker, ends, ask), now=now))
-        )
+        return finish_result(ends, self._ready().run("finish_and_claim", *finish_arguments(worker, ends, ask), now=now))
 
     def finish_after(self, worker: str, ends: Sequence[Completion], now: Micros | None = None) -> Settled:
         """Redis joins no task's transaction, so none is open. `done` lists the jobs that had already succeeded."""

@@ -9,7 +9,7 @@ from msgspec import msgpack
 from rota._utils.clock import Micros
 from rota.errors import StoreError
 from rota.model import AttemptRow, ExportedJob, TaskRow, TransferLock
-from rota.stores.redis import records
+from rota.stores.redis import records, workflows
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client
 from rota.stores.redis.records import JobReply
 from rota.stores.shared import transfer_lock
@@ -46,7 +46,7 @@ def dump(client: Client, after: str | None, limit: int) -> list[ExportedJob]:
     while True:
         start, dumped = _dumped(client.run("dump", start, min(limit, MAX_PER_SCRIPT), _MAX_REPLY_BYTES))
         if dumped or start is None:
-            return [_exported(reply, attempts) for reply, attempts in dumped]
+            return [_exported(client, reply, attempts) for reply, attempts in dumped]
 
 
 def load(client: Client, id: str, jobs: Sequence[ExportedJob], now: Micros | None) -> int:
@@ -69,15 +69,17 @@ def declarations(client: Client) -> list[TaskRow]:
     return records.tasks(client.run("declarations", None))
 
 
-def _exported(reply: JobReply, attempts: Sequence[records.Attempt]) -> ExportedJob:
+def _exported(client: Client, reply: JobReply, attempts: Sequence[records.Attempt]) -> ExportedJob:
     job = records.row(reply)
     permits = tuple(sorted((name, key) for name, key in reply.fields.permits or reply.permits or ()))
     looks = 0 if job.state.final else reply.fields.looks or 0
-    return ExportedJob(job, tuple(map(records.attempt_row, attempts)), looks, permits)
+    links = workflows.exported_links(client, job.id) if reply.fields.linked else ()
+    ticket = None if job.sequence is None else workflows.ticket(client, job.id, job.sequence)
+    return ExportedJob(job, tuple(map(records.attempt_row, attempts)), looks, permits, links, ticket)
 
 
 def _encode_job(exported: ExportedJob) -> tuple[object, ...]:
-    """Return [id, fields, attempts], with the field order of `scripts/prelude/base.lua`."""
+    """Return [id, fields, attempts, links, ticket], with the field order of `scripts/prelude/base.lua`."""
     job = exported.job
     return (
         records.compact_id(job.id),
@@ -86,8 +88,11 @@ def _encode_job(exported: ExportedJob) -> tuple[object, ...]:
             *(job.state, job.due, job.worker, job.claimed_at, job.finished_at, job.took, job.key, job.key_waiting or None),
             *(exported.looks or None, job.context, job.result, job.reason, job.progress, job.cancelling or None, job.held_by),
             *(exported.places or None, records.exact_digits(job.due), job.expires_at, job.replaced, job.max_due),
+            *(job.waits, job.not_before, job.sequence, bool(exported.links) or None),
         ),
         [_attempt(each) for each in exported.attempts],
+        workflows.encode_links(exported),
+        exported.ticket,
     )
 
 

@@ -3,20 +3,21 @@
 --
 -- `succeeded` is [ids, claims, tooks, results] for successful attempts whose jobs are kept. Every other completion is in `ends`
 -- as [id, claim, outcome, took, keep, wait, excuse, looks, reason, result, kind, message, trace]. A cooldown is [name, key,
--- duration]. With `handover`, only jobs that take over the freed permits are claimed. Returns the ids of stale completions, the
--- claimed jobs and, after a handover, the partition of each.
+-- duration]. With `handover`, only jobs that take over the freed permits are claimed. Returns the ids of stale completions,
+-- whether to promote, the claimed jobs and, after a handover, the partition of each.
 
 local worker, succeeded, ends, queues, limit, cooldowns, max_bytes, skip_paused, handover, skip = unpack(input, 2, 11)
 if skip_paused then queues = unpaused(queues) end
 local bytes_left = max_bytes and max_bytes > 0 and max_bytes or math.huge
 local running = running_key(worker)
 local stale, claimed = {}, {}
+caller_promotes = true
 call('HDEL', OFFERS, worker) -- the worker is awake and claims what it can run
 
 local function finish(id, job, outcome, took, keep, wait, excuse, looks, reason, result, kind, message, trace)
   if FINAL[outcome] and not keep then
     unindex_job(id, job)
-    delete_job(id, job)
+    delete_job(id, job, outcome, result, reason)
     return
   end
   if outcome ~= 'succeeded' then record_attempt(id, job, outcome, took, kind, message, trace) end
@@ -52,6 +53,7 @@ local function finish_plain()
   local history, ended_at, moved, released = finished_key('succeeded'), pack(now), {}, {}
   for first = 1, #ids, 1000 do
     local last = math.min(first + 999, #ids)
+    local awaited = is_anything_awaited() and call('HMGET', AWAITED, unpack(ids, first, last))
     for offset, packed in ipairs(call('HMGET', running, unpack(ids, first, last))) do
       local number = first + offset - 1
       local id, claim, result = ids[number], claims[number], results[number]
@@ -67,6 +69,7 @@ local function finish_plain()
         remove_running(running, id)
         add(history, now, id)
         moved[head] = (moved[head] or 0) + 1
+        if awaited and awaited[offset] then end_links(id, 'succeeded', result) end
       else
         ends[#ends + 1] = {id, claim, 'succeeded', tooks[number], true, nil, nil, nil, nil, result}
       end
@@ -107,7 +110,7 @@ local function claim(ids)
     elseif packed then
       local job = load(id)
       claimed[#claimed + 1] = claim_job(worker, id, job, template)
-      if job[ARGS] == true then bytes_left = bytes_left - call('HSTRLEN', texts_key(id), ARGS) end
+      if job[ARGS] == true then bytes_left = bytes_left - #claimed[#claimed] end
       if bytes_left <= 0 then
         fitting = number
         break
@@ -130,7 +133,7 @@ if #ends > 0 then finish_rest() end
 for _, each in ipairs(cooldowns or {}) do start_cooldown(partition_name(each), each[3]) end
 if handover then
   local passed, permits = hand_over(worker, queues, limit, handover)
-  return done(array(3) .. pack(stale) .. list(passed) .. pack(permits))
+  return done(array(4) .. pack(stale, has_link_work) .. list(passed) .. pack(permits))
 end
 if limit > 0 and call('HEXISTS', WORKERS, worker) == 1 then
   repeat
@@ -147,4 +150,4 @@ if limit > 0 and call('HEXISTS', WORKERS, worker) == 1 then
     end
   until #ids < wanted or #claimed == limit or bytes_left <= 0
 end
-return done(array(2) .. pack(stale) .. list(claimed))
+return done(array(3) .. pack(stale, has_link_work) .. list(claimed))

@@ -1,13 +1,13 @@
--- Insert jobs: [now, jobs, batches, dry_run]. A job that is already stored is left unchanged, and one whose unique key is held
+-- Insert jobs: [now, jobs, batches, dry_run, parents_checked]. A job that is already stored is left unchanged, and one whose unique key is held
 -- is not added. If an id belongs to a different job, nothing is added and the result is that id. A dry run only checks for
 -- that.
 --
 -- Each of `jobs` is from `records.encode_job`. `batches` has plain jobs grouped by their common fields, as [task,
 -- queue, priority, run_at, delay, ids, lengths], with no repeated id. ARGV[2] is the concatenation of their headers (the packed
 -- fields before CREATED), which have the given lengths. Returns a flat list of indexes into `jobs` and the ids that hold those
--- jobs' keys. Allocates memory.
+-- jobs' keys; or, if a parent is unknown, -1 and the indexes of the job and the parent. Allocates memory.
 
-local jobs, batches, dry_run = input[2], input[3], input[4]
+local jobs, batches, dry_run, parents_checked = unpack(input, 2, 5)
 
 local heads, head_at = ARGV[2], 1
 
@@ -33,6 +33,16 @@ local function collision()
   end
 end
 
+local function unknown_parent()
+  local earlier = {}
+  for number, new in ipairs(jobs) do
+    for n, link in ipairs(not job_cache[new[1]] and new[17] or {}) do
+      if not earlier[link[1]] and not load(link[1]) then return {-1, number - 1, n - 1} end
+    end
+    earlier[new[1]] = true
+  end
+end
+
 local function add_plain(task, queue, priority, run_at, delay, ids, lengths)
   local due = run_at or now + delay
   local state = due > now and 'scheduled' or 'queued'
@@ -55,6 +65,8 @@ end
 
 local collided = collision()
 if collided or dry_run then return done(pack(collided or {})) end
+local unknown = not parents_checked and unknown_parent()
+if unknown then return done(pack(unknown)) end
 for _, each in ipairs(batches) do add_plain(unpack(each, 1, 7)) end
 local holders = {}
 for number, new in ipairs(jobs) do

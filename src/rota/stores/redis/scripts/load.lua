@@ -1,5 +1,6 @@
--- Import jobs from another store, all or none: [now, lock_id, jobs], where a job is [id, fields, attempts]. Existing ids are
--- left unchanged. Returns the number of new jobs; or the id of an unfinished job that holds a needed unique key; or nil if the
+-- Import jobs from another store, all or none: [now, lock_id, jobs], where a job is [id, fields, attempts, links, ticket].
+-- Existing ids are left unchanged.
+-- Returns the number of new jobs; or the id of an unfinished job that holds a needed unique key; or nil if the
 -- store does not have this lock. Runs under a transfer lock. Allocates memory.
 
 local lock_id, jobs = input[2], input[3]
@@ -21,9 +22,21 @@ for _, each in ipairs(jobs) do
   end
 end
 
+-- `promote` looks at the parents, because they may be loaded later.
+local function load_links(id, job, links, ticket)
+  require_version(WORKFLOWS_VERSION)
+  if job[SEQUENCE] and not FINAL[job[STATE]] then call('ZADD', sequence_key(job[SEQUENCE]), ticket or 0, id) end
+  for _, each in ipairs(links) do
+    local name, n, link, uncounted = unpack(each)
+    add_link(id, name, n, link)
+    if uncounted or not link[OUTCOME] then add_link_work(uncounted and COUNT or ARM, id, link_field(name, n)) end
+    if not link[OUTCOME] and name ~= '' and job[STATE] == 'cancelled' then add_link_work(ABANDON, id, link[PARENT]) end
+  end
+end
+
 local added = 0
 for _, each in ipairs(jobs) do
-  local id, job, attempts = unpack(each)
+  local id, job, attempts, links, ticket = unpack(each, 1, 5)
   if fresh[id] then
     fresh[id] = nil
     if job[EXPIRES] then require_version(EXPIRY_VERSION) end
@@ -31,6 +44,7 @@ for _, each in ipairs(jobs) do
     if not FINAL[job[STATE]] then acquire_key(id, job) end
     if job[KEY] then add(KEY_INDEX, 0, key_member(job[KEY], id)) end
     for _, attempt in ipairs(attempts) do call('RPUSH', attempts_key(id), record(unpack(attempt, 1, 9))) end
+    if job[LINKED] or job[SEQUENCE] then load_links(id, job, links, ticket) end
     add(ALL, 0, id)
     if job[STATE] == 'running' and call('HEXISTS', WORKERS, job[WORKER]) == 0 then
       call('SADD', IMPORTED_WORKERS, job[WORKER])

@@ -1,8 +1,19 @@
--- Cancel up to `limit` expired jobs, and queue up to `limit` scheduled jobs that are due, earliest first: [now, limit]. Returns
--- the fields of `Promoted`.
+-- Cancel up to `limit` expired jobs, settle as many links, and queue as many scheduled jobs that are due, earliest first: [now,
+-- limit]. Returns the fields of `Promoted`.
 
-local promoted, expired = 0, cancel_expired(input[2])
-local due = call('ZRANGEBYSCORE', SCHEDULED, '-inf', now, 'LIMIT', 0, input[2])
+local expired = cancel_expired(input[2])
+local settled, promoted = settle(input[2])
+flush()
+
+-- Return up to `limit` scheduled jobs due by this time, leaving out those that wait for their parents.
+local function scheduled_by(time, limit, ...)
+  local never = string.format('(%.0f', NEVER)
+  local found = call('ZRANGEBYSCORE', SCHEDULED, '-inf', time < NEVER and time or never, 'LIMIT', 0, limit, ...)
+  if #found > 0 or time <= NEVER then return found end
+  return call('ZRANGEBYSCORE', SCHEDULED, never, time, 'LIMIT', 0, limit, ...)
+end
+
+local due = scheduled_by(now, input[2])
 fetch(due)
 for _, id in ipairs(due) do
   local job = load(id)
@@ -19,6 +30,7 @@ for _, id in ipairs(due) do
 end
 
 flush()
-local function first(key) return tonumber(call('ZRANGE', key, 0, 0, 'WITHSCORES')[2]) or math.huge end
-local next_at = math.min(first(SCHEDULED), first(EXPIRING))
-return done(record(promoted, next_at < math.huge and math.max(0, next_at - now) or nil, expired))
+local function score(found) return tonumber(found[2]) or math.huge end
+local next_at = math.min(score(scheduled_by(2 ^ 63, 1, 'WITHSCORES')), score(call('ZRANGE', EXPIRING, 0, 0, 'WITHSCORES')))
+if (settled > 0 or has_link_work) and call('EXISTS', LINK_WORK) == 1 then next_at = now end
+return done(record(promoted, next_at < math.huge and math.max(0, next_at - now) or nil, expired, settled))

@@ -40,6 +40,7 @@ for _, id in ipairs(ids) do
   else
     remove(ALL, id)
     call('DEL', texts_key(id), attempts_key(id))
+    delete_links(id)
     missing = missing + 1
   end
 end

@@ -21,7 +21,7 @@ end
 local function save(id, job)
   local state = job[STATE]
   job[PLAIN] = (state == 'queued' or state == 'scheduled') and not (job[KEY] or job[PARTITION] or job[PERMITS])
-    and not (job[EXPIRES] or job[REPLACED])
+    and not (job[EXPIRES] or job[REPLACED] or job[LINKED] or job[SEQUENCE])
     and job[ARGS] ~= true and job[CONTEXT] ~= true and job[REASON] ~= true and job[PROGRESS] ~= true
   job.parts = nil
   local last = FIELDS
@@ -156,8 +156,10 @@ local function drop_key(id, job)
   end
 end
 
--- Delete an unindexed job with its texts and attempts.
-local function delete_job(id, job)
+-- Delete an unindexed job with its texts, attempts and links. An unfinished job ends with this outcome, by default cancelled.
+local function delete_job(id, job, outcome, result, reason)
+  if not FINAL[job[STATE]] then end_workflow(id, job, outcome or 'cancelled', result, outcome and reason or 'deleted') end
+  if job[LINKED] then delete_links(id) end
   drop_key(id, job)
   remove(ALL, id)
   job_cache[id], unsaved[id] = false, nil
@@ -168,6 +170,7 @@ end
 local function drop_missing(id)
   remove(ALL, id)
   call('DEL', texts_key(id), attempts_key(id))
+  delete_links(id)
   mark_damaged()
 end
 
@@ -181,6 +184,7 @@ end
 local function finish_job(id, job, state, reason, took)
   unindex_job(id, job)
   release_key(job)
+  end_workflow(id, job, state, job[RESULT], reason)
   set_text(id, job, REASON, reason)
   job[STATE], job[FINISHED], job[TOOK] = state, now, took
   job[CANCELLING], job[LOOKS], job[PARTITION], job[EXPIRES], job[REPLACED], job[MAX_DUE] = nil, nil, nil, nil, nil, nil
@@ -188,13 +192,15 @@ local function finish_job(id, job, state, reason, took)
   save(id, job)
 end
 
--- Requeue a running job and save it. It is due after `wait`, or keeps its position in the queue if `wait` is nil.
+-- Requeue a running job and save it. It is due after `wait`, or keeps its position in the queue if `wait` is nil. A `wait` of
+-- -1 lasts until its links are counted.
 local function requeue(id, job, reason, wait)
   unindex_job(id, job)
   set_text(id, job, REASON, reason)
   job[WORKER], job[CLAIMED] = nil, nil
   job[STATE] = wait and wait > 0 and 'scheduled' or 'queued'
-  if wait then job[DUE] = now + wait end
+  if wait then job[DUE] = now + math.max(wait, 0) end
+  if wait == -1 and (job[WAITS] or 0) > 0 then make_waiting(job) end
   index_job(id, job)
   save(id, job)
 end

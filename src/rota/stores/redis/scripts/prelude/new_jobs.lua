@@ -12,11 +12,13 @@ local function replace_holder(id, new, args, context, expires, max_delay)
     save(id, job)
     return nil
   end
+  local waiting = is_waiting(job)
   unindex_job(id, job)
   job[MAX_DUE] = max_delay and job[CREATED] + max_delay
   local due = math.min(new[DUE], job[MAX_DUE] or new[DUE])
   job[DUE], job[EXACT] = due > now and due or math.min(due, job[DUE]), new[EXACT]
   job[STATE] = due > now and 'scheduled' or 'queued'
+  if waiting then make_waiting(job) end
   job[EXPIRES] = expires and math.max(due, now) + expires or new[EXPIRES]
   job[QUEUE], job[PRIORITY], job[MAX_ATTEMPTS] = new[QUEUE], new[PRIORITY], new[MAX_ATTEMPTS]
   job[REPLACED], job[EXCUSED], job[LOOKS], job[PARTITION] = (job[REPLACED] or 0) + 1, job[CLAIM], nil, nil
@@ -31,7 +33,7 @@ end
 -- Insert a job given as `records.encode_job` returns it, unless its id exists or its key is held. Returns the key's holder.
 local function add_one(new)
   local id, task, queue, args, priority, run_at, delay, max_attempts, key, key_waiting, context, exact = unpack(new, 1, 12)
-  local expires, expires_at, replace, max_delay = unpack(new, 13, 16)
+  local expires, expires_at, replace, max_delay, after, sequence = unpack(new, 13, 18)
   if load(id) then return nil end
   if expires or expires_at then require_version(EXPIRY_VERSION) end
   local job = {}
@@ -45,6 +47,7 @@ local function add_one(new)
   set_text(id, job, ARGS, args)
   set_text(id, job, CONTEXT, context)
   job[STATE] = job[DUE] > now and 'scheduled' or 'queued'
+  if after or sequence then link_new_job(id, job, after, sequence) end
   acquire_key(id, job)
   if key then add(KEY_INDEX, 0, key_member(key, id)) end
   add(ALL, 0, id)

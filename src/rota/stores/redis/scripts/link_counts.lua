@@ -1,0 +1,5 @@
+-- Return the counters of each job's links, as a flat list of fields and values: [now, ids]. Read-only.
+
+local reply = {}
+for number, id in ipairs(input[2]) do reply[number] = pack(call('HGETALL', link_counts_key(id))) end
+return done(list(reply))

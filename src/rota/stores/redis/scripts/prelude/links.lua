@@ -1,0 +1,137 @@
+-- The links of jobs to their parents and steps; see `rota.stores.base.workflows`.
+
+local WORKFLOWS_VERSION = 3
+
+-- The due time of a job that waits for its parents. It is exact as a Lua number.
+local NEVER = 253370764800 * 1000000
+
+local function is_waiting(job) return job[DUE] == NEVER and (job[WAITS] or 0) > 0 end
+
+-- A job's links are a hash, whose fields are the link's name, NUL and its number. Each value is an array of these fields.
+local PARENT, STRICT, OUTPUT, OUTCOME, LINK_RESULT, LINK_REASON = 1, 2, 3, 4, 5, 6
+
+local function links_key(id) return base .. ':links:' .. id end
+
+-- For each name of a job's links: the name, NUL and `order` (of steps), `last` (number), `total`, `succeeded` or `failed`.
+local function link_counts_key(id) return base .. ':link_counts:' .. id end
+
+-- The links to a parent, in lexicographic order. Each member is the follower's id and the link's field.
+local function followers_key(id) return base .. ':followers:' .. id end
+
+-- The unfinished jobs of a sequence, by their place in it.
+local function sequence_key(name) return base .. ':sequence:' .. name end
+
+-- The unfinished jobs that a link waits for.
+local AWAITED = base .. ':awaited'
+
+-- What `promote` has to do. Each member is one of these letters, a job's id and a link's field; for ABANDON, the child's id.
+local LINK_WORK, COUNT, ARM, RETRY_CHILD, ABANDON = base .. ':link_work', 'c', 'a', 'r', 'x'
+
+-- Whether the caller promotes after this script, whether the script left it work, and whether AWAITED exists (nil if unread).
+local caller_promotes, has_link_work, any_awaited = false, false, nil
+
+local function add_link_work(kind, id, rest)
+  call('ZADD', LINK_WORK, now, kind .. id .. rest)
+  has_link_work = true
+  if not caller_promotes then notify() end
+end
+
+local function link_field(name, n) return name .. '\0' .. n end
+
+local function link_name(field) return field:sub(1, field:find('\0', 1, true) - 1) end
+
+local function load_link(id, field)
+  local packed = call('HGET', links_key(id), field)
+  return packed and cmsgpack.unpack(packed)
+end
+
+local function save_link(id, field, link) call('HSET', links_key(id), field, record(unpack(link, 1, LINK_REASON))) end
+
+local function count_outcome(id, field, outcome, by)
+  if not outcome then return end
+  call('HINCRBY', link_counts_key(id), link_name(field) .. (outcome == 'succeeded' and '\0succeeded' or '\0failed'), by)
+end
+
+-- Store a link's outcome, or clear it if `outcome` is nil.
+local function set_outcome(id, field, link, outcome, result, reason)
+  count_outcome(id, field, link[OUTCOME], -1)
+  count_outcome(id, field, outcome, 1)
+  link[OUTCOME], link[LINK_RESULT], link[LINK_REASON] = outcome, link[OUTPUT] and result or nil, reason
+  if outcome == 'succeeded' then link[LINK_REASON] = nil end
+  save_link(id, field, link)
+end
+
+-- Store a new link. The links of one name must be added in the order of their numbers.
+local function add_link(id, name, n, link)
+  local field, counts = link_field(name, n), link_counts_key(id)
+  save_link(id, field, link)
+  if n > 0 then call('HSET', counts, name .. '\0last', n) end
+  if link[PARENT] then
+    call('ZADD', followers_key(link[PARENT]), 0, id .. field)
+    call('HINCRBY', counts, name .. '\0total', 1)
+    count_outcome(id, field, link[OUTCOME], 1)
+  else
+    call('HSET', counts, name .. '\0order', call('HLEN', links_key(id)))
+  end
+end
+
+local function remove_link(id, field, link)
+  call('HDEL', links_key(id), field)
+  if link[PARENT] then
+    call('ZREM', followers_key(link[PARENT]), id .. field)
+    call('HINCRBY', link_counts_key(id), link_name(field) .. '\0total', -1)
+    count_outcome(id, field, link[OUTCOME], -1)
+  end
+end
+
+-- Call `visit(field, link)` for each link of a job.
+local function each_link(id, visit)
+  local found = call('HGETALL', links_key(id))
+  for at = 1, #found, 2 do visit(found[at], cmsgpack.unpack(found[at + 1])) end
+end
+
+local function delete_links(id)
+  each_link(id, function (field, link)
+    if link[PARENT] then call('ZREM', followers_key(link[PARENT]), id .. field) end
+  end)
+  call('DEL', links_key(id), link_counts_key(id))
+end
+
+local function is_anything_awaited()
+  if any_awaited == nil then any_awaited = call('EXISTS', AWAITED) == 1 end
+  return any_awaited
+end
+
+-- Copy a parent's outcome to the links that wait for it. A `result` or `reason` of `true` is stored out of line.
+local function end_links(parent, outcome, result, reason)
+  if not is_anything_awaited() or call('HDEL', AWAITED, parent) == 0 then return end
+  if result == true then result = call('HGET', texts_key(parent), RESULT) end
+  if reason == true then reason = call('HGET', texts_key(parent), REASON) end
+  for _, member in ipairs(call('ZRANGE', followers_key(parent), 0, -1)) do
+    local id, field = member:sub(1, 32), member:sub(33)
+    local link = load_link(id, field)
+    if link and not link[OUTCOME] then
+      set_outcome(id, field, link, outcome, result, reason)
+      add_link_work(COUNT, id, field)
+    end
+  end
+end
+
+-- Apply the end of an unfinished job to its followers, its sequence and the children of its steps.
+local function end_workflow(id, job, outcome, result, reason)
+  end_links(id, outcome, result, reason)
+  if job[SEQUENCE] then call('ZREM', sequence_key(job[SEQUENCE]), id) end
+  if not job[LINKED] then return end
+  if is_waiting(job) then job[DUE] = job[NOT_BEFORE] or now end
+  job[WAITS], job[NOT_BEFORE] = nil, nil
+  if outcome ~= 'cancelled' then return end
+  each_link(id, function (field, link)
+    if link[PARENT] and not link[OUTCOME] and link_name(field) ~= '' then add_link_work(ABANDON, id, link[PARENT]) end
+  end)
+end
+
+-- Make an unindexed job wait for its links. Its due time, if still to come, applies afterwards.
+local function make_waiting(job)
+  job[NOT_BEFORE] = job[DUE] > now and job[DUE] or nil
+  job[STATE], job[DUE] = 'scheduled', NEVER
+end

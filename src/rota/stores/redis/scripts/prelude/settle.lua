@@ -1,0 +1,88 @@
+-- Counting the links whose parents have ended, which releases or cancels their jobs.
+
+-- The same as `rota.rules.dependencies.cancel_reason`.
+local function cancel_reason(link)
+  local id, reason = link[PARENT], link[LINK_REASON]
+  local parent = table.concat({id:sub(1, 8), id:sub(9, 12), id:sub(13, 16), id:sub(17, 20), id:sub(21)}, '-')
+  local summary = 'dependency ' .. parent .. (link[OUTCOME] == 'failed' and ' failed' or ' was cancelled')
+  if not reason or reason == '' or reason == 'cancelled' then return summary end
+  local cause = reason:match('^dependency %S+ was cancelled: (dependency %S+ failed.*)')
+    or reason:match('^dependency %S+ was cancelled: (dependency %S+ was cancelled.*)')
+  return summary .. ': ' .. (cause or reason)
+end
+
+-- Return whether this queued the job.
+local function count_link(id, field)
+  local job, link = load(id), load_link(id, field)
+  if not job or FINAL[job[STATE]] or not link or not link[OUTCOME] then return false end
+  if link[STRICT] and link[OUTCOME] ~= 'succeeded' then
+    cancel_job(id, job, cancel_reason(link))
+    return false
+  end
+  local waiting = is_waiting(job)
+  if field == link_field('', 0) and job[SEQUENCE] then link_predecessor(id, job) end
+  job[WAITS] = (job[WAITS] or 0) > 1 and job[WAITS] - 1 or nil
+  local released = waiting and not job[WAITS]
+  if released then
+    unindex_job(id, job)
+    job[DUE], job[NOT_BEFORE] = math.max(now, job[NOT_BEFORE] or now), nil
+    job[STATE] = job[DUE] > now and 'scheduled' or 'queued'
+    index_job(id, job)
+  end
+  save(id, job)
+  return released and job[STATE] == 'queued'
+end
+
+-- Make a link wait for its parent, which with `retry` is first retried if it has not succeeded. Returns whether that queued it.
+local function arm_link(id, field, retry)
+  local link = load_link(id, field)
+  if not link or link[OUTCOME] then return false end
+  local parent = retry and load(link[PARENT])
+  local retried = parent and FINAL[parent[STATE]] and parent[STATE] ~= 'succeeded' and load(id)[STATE] ~= 'cancelled'
+  if retried then retry_job(link[PARENT], parent) end
+  local outcome, result, reason = await_parent(link[PARENT], link[OUTPUT])
+  if outcome then
+    set_outcome(id, field, link, outcome, result, reason)
+    add_link_work(COUNT, id, field)
+  end
+  return retried and parent[STATE] == 'queued'
+end
+
+local function abandon_child(id, child)
+  local owner, job = load(id), load(child)
+  if job and (not owner or owner[STATE] == 'cancelled') then cancel_job(child, job, 'the job that enqueued it was cancelled') end
+end
+
+-- Look at a few awaited jobs for one that ended without telling its links: its key was deleted, or an older process ended it.
+local function check_awaited()
+  if not is_anything_awaited() then return end
+  for _, parent in ipairs(call('HRANDFIELD', AWAITED, 8)) do
+    local job = load(parent)
+    if not job or FINAL[job[STATE]] then end_links(parent, await_parent(parent, true)) end
+  end
+end
+
+-- Do up to `limit` items of LINK_WORK, including those that they cause. Returns how many, and how many jobs that queued.
+local function settle(limit)
+  check_awaited()
+  local settled, queued = 0, 0
+  while settled < limit do
+    local members = call('ZRANGE', LINK_WORK, 0, limit - settled - 1)
+    if #members == 0 then break end
+    call('ZREMRANGEBYRANK', LINK_WORK, 0, #members - 1)
+    for _, member in ipairs(members) do
+      local kind, id, rest = member:sub(1, 1), member:sub(2, 33), member:sub(34)
+      local started
+      if kind == COUNT then
+        started = count_link(id, rest)
+      elseif kind == ABANDON then
+        abandon_child(id, rest)
+      elseif load(id) then
+        started = arm_link(id, rest, kind == RETRY_CHILD)
+      end
+      if started then queued = queued + 1 end
+    end
+    settled = settled + #members
+  end
+  return settled, queued
+end

@@ -1,0 +1,45 @@
+"""What only Redis must get right about dependencies and steps."""
+
+from contextlib import closing
+
+import pytest
+
+from rota.model import State, Transition, Waiting
+from rota.stores import open_store
+from rota.stores.redis.records import compact_id
+from rota.testing.contract.helpers import NOW, change, join, new, queued, row, running, state
+from rota.testing.contract.workflow_helpers import after, parked, run_all, settle
+
+
+@pytest.fixture
+def store(server, keys):
+    with closing(open_store(server.url())) as store:
+        yield store
+
+
+def test_a_parent_whose_key_was_deleted_does_not_leave_its_followers_waiting(store, keys):
+    parent = queued(store, sequence="s")
+    follower, successor = queued(store, after=after(parent)), queued(store, sequence="s")
+    keys.delete(f"{{rota}}:job:{compact_id(parent)}")
+    settle(store)
+    assert row(store, follower).reason == f"dependency {parent} was cancelled: deleted"
+    assert state(store, successor) is State.QUEUED
+
+
+def test_children_beyond_one_script_are_added_once(store):
+    worker = join(store)
+    job = running(store, worker)
+    for count in (2_000, 3_000):
+        assert store.save_step(worker, job.id, job.claim, "parts", None, [new() for _ in range(count)], NOW)
+    assert store.waiting([job.id]) == {job.id: Waiting(2_000, 0, 0, 2_000)}
+    assert sum(count.jobs for count in store.counts()) == 2_001
+
+
+def test_no_key_of_a_workflow_outlives_its_jobs(store, keys):
+    worker = join(store)
+    job, _ = parked(store, worker, 2)
+    queued(store, after=after(job.id), sequence="s")
+    change(store, Transition.DELETE, queued(store, after=after(job.id), sequence="s"))
+    run_all(store, worker)
+    store.prune({State.SUCCEEDED: 0}, 100, NOW + 1)
+    assert [key for key in keys.scan_iter() if any(word in key for word in ("link", "follow", "await", "sequence"))] == []
