@@ -103,6 +103,7 @@ class Trial:
 
     def drain(self) -> None:
         """Wait until all is done, or cancelled where there would be too much to wait for."""
+        eventually(lambda: sum(line.word == "start" and self.ids[line.job] == "spaced" for line in lines(self.ledger)) > 1)
         for job, task in self.ids.items():
             if task == "spaced" and self.app.get(job).status in (State.QUEUED, State.HELD):
                 self.app.get(job).cancel()  # eight a second would take too long to end
