@@ -14,6 +14,8 @@ from rota.stores.sql import queries
 FOLDER = Path(str(files(rota.stores)))
 
 ONLY_SQLITE = {
+    "first_skipping",
+    "has_queued_skipping",
     "candidates_one_queue",
     "claim_one_queue",
     "claim_waiting",
@@ -28,6 +30,11 @@ ONLY_SQLITE = {
     "has_transfer_lock",
 }
 ONLY_POSTGRES = {
+    "candidates_skipping",
+    "claim_skipping",
+    "lock_wait_limit",
+    "locked_jobs",
+    "may",
     "begin",
     "idle_timeout",
     "claim_after",

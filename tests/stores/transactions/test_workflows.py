@@ -39,8 +39,9 @@ def test_links_commit_and_roll_back_with_the_transaction(shop: Shop, on: Callabl
 
     on(use)
     assert shop.found() == ([7], [1, 2, 3, 4])
-    numbers = {job.id: argument(job) for job in shop.app.jobs()}
-    assert [numbers[id] for (id,) in run_all(shop.app.store, join(shop.app.store))] == [1, 2, 3, 4]
+    for number in (1, 2, 3, 4):
+        assert [argument(job) for job in shop.app.jobs() if job.status is State.QUEUED] == [number]
+        shop.app.run_one()
 
 
 def test_only_a_later_job_of_a_generator_has_links(postgres_shop: Shop) -> None:

@@ -44,10 +44,10 @@ def _cancel_and_leave(store: Store, worker: str, job: Claimed) -> None:
 
 
 _RUNNING_ENDS: Mapping[str, tuple[Callable[[Store, str, Claimed], object], State, str]] = {
-    "failed": (lambda *job: finish(*job, Failed(BROKEN)), State.FAILED, "it broke"),
-    "failed and not kept": (lambda *job: finish(*job, Failed(BROKEN), keep=False), State.FAILED, "it broke"),
-    "cancelled": (lambda *job: finish(*job, OUTCOMES["cancelled"]), State.CANCELLED, "not wanted"),
-    "cancelled and not kept": (lambda *job: finish(*job, OUTCOMES["cancelled"], keep=False), State.CANCELLED, "not wanted"),
+    "failed": (partial(finish, outcome=Failed(BROKEN)), State.FAILED, "it broke"),
+    "failed and not kept": (partial(finish, outcome=Failed(BROKEN), keep=False), State.FAILED, "it broke"),
+    "cancelled": (partial(finish, outcome=OUTCOMES["cancelled"]), State.CANCELLED, "not wanted"),
+    "cancelled and not kept": (partial(finish, outcome=OUTCOMES["cancelled"], keep=False), State.CANCELLED, "not wanted"),
     "released while cancelling": (_cancel_and_release, State.CANCELLED, "cancelled while running"),
     "left while cancelling": (_cancel_and_leave, State.CANCELLED, "cancelled while running"),
     "lost on its last attempt": (lambda store, *_: store.lost(10, NOW + LEASE), State.FAILED, "worker lost"),
