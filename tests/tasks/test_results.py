@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import threading
 import time
+from collections.abc import Sized
 from dataclasses import dataclass
 from datetime import UTC, date, datetime, timedelta
 from decimal import Decimal
@@ -14,7 +15,16 @@ from uuid import UUID
 
 import pytest
 
-from rota import ArgumentsError, ConfigError, JobFailed, JobNotFound, ResultError, ResultNotKept, Rota, WaitTimeout
+from rota import (
+    ConfigError,
+    JobFailed,
+    JobNotFound,
+    ResultError,
+    ResultNotKept,
+    Rota,
+    WaitTimeout,
+    register_type,
+)
 from rota.worker import Worker
 
 
@@ -101,15 +111,56 @@ def test_a_result_that_cannot_be_stored_does_not_undo_the_work(app: Rota, caplog
     assert "the result of body" in caplog.text
 
 
-def test_a_return_annotation_that_cannot_be_stored_is_rejected_before_a_job_runs(app: Rota) -> None:
-    def report() -> threading.Thread: ...  # type: ignore[empty-body]
+@pytest.mark.parametrize("annotation", ["OnlyForTypeCheckers[int]", list[threading.Thread], Sized], ids=str)
+def test_a_return_annotation_that_cannot_be_stored_warns_once_and_keeps_plain_json(
+    app: Rota, caplog: pytest.LogCaptureFixture, annotation: object
+) -> None:
+    def report(plain: bool) -> object:
+        return [] if plain else threading.Thread()
 
-    app.task(name="discarded")(report).enqueue()
-    kept = app.task(name="kept", keep_result=True)(report)
-    with pytest.raises(ArgumentsError, match=r"the result is annotated with Thread.* without keep_result=True"):
-        kept.enqueue()
-    with pytest.raises(ConfigError, match="the result is annotated with Thread"):
-        Worker(app)
+    report.__annotations__["return"] = annotation
+    task = app.task(name="report", keep_result=True)(report)
+    plain, other = task.enqueue(True), task.enqueue(False)
+    Worker(app)
+    assert caplog.text.count("only plain JSON results are kept") == 1
+    app.drain()
+    assert plain.result() == []
+    with pytest.raises(ResultNotKept, match=r"^report succeeded, but the result was dropped"):
+        other.result()
+
+
+def test_a_result_class_that_cannot_be_stored_stops_only_its_own_task(app: Rota, caplog: pytest.LogCaptureFixture) -> None:
+    ran: list[str] = []
+
+    def report(who: str) -> threading.Thread:
+        ran.append(who)
+        return threading.Thread()
+
+    kept = app.task(name="kept", keep_result=True, max_attempts=1)(report)
+    discarded = app.task(name="discarded")(report)
+    Worker(app)
+    assert "without keep_result=True. Until then, its jobs fail without running" in caplog.text
+    job = kept.enqueue("kept")
+    discarded.enqueue("discarded")
+    app.drain()
+    assert ran == ["discarded"]
+    with pytest.raises(JobFailed, match=r"did not run.* the result is annotated with Thread"):
+        job.result()
+
+
+def test_a_result_class_may_be_registered_after_the_first_enqueue(app: Rota) -> None:
+    class Report:
+        def __init__(self, text: str) -> None:
+            self.text = text
+
+    def report() -> Report:
+        return Report("fine")
+
+    report.__annotations__["return"] = Report
+    job = app.task(name="report", keep_result=True)(report).enqueue()
+    register_type(Report, encode=lambda value: value.text, decode=Report)
+    app.drain()
+    assert job.result().text == "fine"
 
 
 def test_a_job_that_failed_has_its_reason_for_a_result(app: Rota) -> None:

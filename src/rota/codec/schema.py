@@ -88,15 +88,29 @@ def schema_of(function: Callable[..., Any], name: str) -> ArgumentSchema:
 
 def result_converter(function: Callable[..., Any], name: str) -> Converter:
     """Return the converter for the function's return value, or for the awaited value of a coroutine function."""
+    if signature_of(function, name).return_annotation is Parameter.empty:
+        return ANY
+    kind = _result_type(function, name)
+    return converter_for(kind, f"{name}: the result") or Native(kind, _RESULT_ADVICE)
+
+
+def returns_concrete_class(function: Callable[..., Any], name: str) -> bool:
+    """Return whether the return annotation is one class, and not an interface that plain JSON values may implement."""
+    try:
+        kind = _result_type(function, name)
+    except ArgumentsError:
+        return False
+    return isinstance(kind, type) and not inspect.isabstract(kind) and typing.Protocol not in kind.__bases__
+
+
+def _result_type(function: Callable[..., Any], name: str) -> Any:
     annotation = signature_of(function, name).return_annotation
     if annotation is Parameter.empty:
-        return ANY
+        return Any
     kind = _resolve(function, "return", annotation, f"{name}: the return annotation")
     if get_origin(kind) in (Coroutine, Awaitable):
         kind = get_args(kind)[-1]
-    if kind in (typing.NoReturn, typing.Never):
-        kind = None
-    return converter_for(kind, f"{name}: the result") or Native(kind, _RESULT_ADVICE)
+    return None if kind in (typing.NoReturn, typing.Never) else kind
 
 
 _RESULT_ADVICE = "return a value of the annotated type, or change the annotation"

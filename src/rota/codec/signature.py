@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from inspect import Parameter
@@ -12,7 +13,7 @@ from msgspec import UNSET, Raw
 from msgspec.json import Decoder
 from msgspec.structs import asdict, astuple
 
-from rota.codec.converters.base import Converter, Native, to_raw
+from rota.codec.converters.base import ANY, Converter, Native, to_raw
 from rota.codec.json_values import check_size, encode_json, encoding_error, user_cause
 from rota.codec.mismatch import describe_mismatch
 from rota.codec.pending import Pending, slots_of, split_payload
@@ -25,10 +26,13 @@ from rota.codec.schema import (
     VARKW,
     ArgumentSchema,
     result_converter,
+    returns_concrete_class,
     schema_of,
     signature_of,
 )
 from rota.errors import ArgumentsError, ConfigError
+
+log = logging.getLogger("rota")
 
 _SAFE_LENGTH = sys.int_info.str_digits_check_threshold
 """A payload up to this length (640) cannot contain an integer too long to parse, however low Python's limit is set."""
@@ -41,7 +45,7 @@ class Signature:
     arguments are not stored, so the defaults of the code that runs the job apply.
 
     Construction is cheap. Annotations are resolved on first use, so they may contain forward references. With
-    `keep_result`, the return annotation is checked along with the parameters.
+    `keep_result`, a return annotation that cannot be stored logs a warning then, and results are stored as plain JSON.
 
     >>> def send(order_id: int, lang: str = "en") -> None: ...
     >>> signature = Signature(send)
@@ -51,7 +55,7 @@ class Signature:
     ((), {'order_id': 42, 'lang': 'de'})
     """
 
-    __slots__ = ("_function", "_keep_result", "_name", "_result", "_schema")
+    __slots__ = ("_function", "_keep_result", "_name", "_result", "_result_impossible", "_schema")
 
     def __init__(self, function: Callable[..., Any], keep_result: bool = False) -> None:
         self._function = function
@@ -59,9 +63,10 @@ class Signature:
         self._name: str = getattr(function, "__qualname__", type(function).__qualname__).rpartition("<locals>.")[2]
         self._schema: ArgumentSchema | None = None
         self._result: Converter | None = None
+        self._result_impossible = False
 
     def check(self) -> None:
-        """Resolve the annotations now. Raises `ConfigError`, naming the annotation, if one is not serializable."""
+        """Resolve the annotations now. Raises `ConfigError`, naming the parameter, if one is not serializable."""
         try:
             self._resolve()
         except ArgumentsError as error:
@@ -110,6 +115,13 @@ class Signature:
             return (), found
         return (), {name: value for name, value in found.items() if value is not UNSET}
 
+    def decode_to_run(self, text: str) -> tuple[tuple[Any, ...], dict[str, Any]]:
+        """Like `decode`, but also raise `ArgumentsError` if the result must be kept and no return value could be stored."""
+        call = self.decode(text)
+        if self._result_impossible and (problem := self._result_problem()):
+            raise ArgumentsError(f"the task did not run, because no result of it can be stored: {problem}")
+        return call
+
     def encode_each(
         self, args: Sequence[Any], kwargs: Mapping[str, Any]
     ) -> tuple[tuple[Any, ...], dict[str, Any], frozenset[str]]:
@@ -146,21 +158,33 @@ class Signature:
 
     def encode_result(self, value: object) -> str:
         """Encode a return value. Raises `ArgumentsError` if it would not survive the round trip."""
-        return bytes(_dump(self._result or self._resolve_result(), value, f"{self._name}: the result")).decode()
+        return bytes(_dump(self._result or self._result_or_plain(), value, f"{self._name}: the result")).decode()
 
     def decode_result(self, text: str) -> Any:
         """Decode a stored result. Raises `ArgumentsError` if it does not match the return annotation."""
         path = f"{self._name}: the stored result does not fit the return annotation: result"
-        return _load(self._result or self._resolve_result(), text.strip().encode(errors="surrogatepass"), path)
+        return _load(self._result or self._result_or_plain(), text.strip().encode(errors="surrogatepass"), path)
 
     def _resolve(self) -> ArgumentSchema:
-        if self._schema is None and self._keep_result:
-            try:
-                self._resolve_result()
-            except ArgumentsError as error:
-                raise ArgumentsError(f"{error}; or declare the task without keep_result=True") from error.__cause__
-        self._schema = self._schema or schema_of(self._function, self._name)
+        if self._schema is None:
+            schema = schema_of(self._function, self._name)
+            if self._keep_result and (problem := self._result_problem()):
+                self._result_impossible = returns_concrete_class(self._function, self._name)
+                effect = "its jobs fail without running" if self._result_impossible else "only plain JSON results are kept"
+                log.warning("%s. Until then, %s", problem, effect)
+            self._schema = schema
         return self._schema
+
+    def _result_problem(self) -> str | None:
+        try:
+            self._resolve_result()
+        except ArgumentsError as error:
+            return f"{error}; or declare the task without keep_result=True"
+        return None
+
+    def _result_or_plain(self) -> Converter:
+        """The fallback is not cached: a forward reference may be defined, or a type registered, after the first use."""
+        return ANY if self._keep_result and self._result_problem() else self._resolve_result()
 
     def _resolve_result(self) -> Converter:
         self._result = self._result or result_converter(self._function, self._name)

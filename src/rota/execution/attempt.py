@@ -242,7 +242,7 @@ def perform(attempt: Attempt) -> Outcome:
     try:
         if (text := attempt.job.args).startswith(PENDING_PREFIX):
             text = filled_arguments(attempt.task.client, attempt.job)
-        args, kwargs = attempt.task.signature.decode(text)
+        args, kwargs = attempt.task.signature.decode_to_run(text)
         value = copy_context().run(_call, attempt, args, kwargs)
         check_awaited(attempt.task, value)
     except BaseException as error:  # noqa: BLE001  # a task's SystemExit is an ordinary failure and must not stop the worker
@@ -261,7 +261,7 @@ async def aperform(attempt: Attempt) -> Outcome:
     try:
         if (text := attempt.job.args).startswith(PENDING_PREFIX):
             text = await in_new_thread(lambda: filled_arguments(attempt.task.client, attempt.job))
-        args, kwargs = attempt.task.signature.decode(text)
+        args, kwargs = attempt.task.signature.decode_to_run(text)
         job = CurrentJob(attempt.job, attempt)
         enter(job)
         if attempt.job.context is not None:
