@@ -84,6 +84,15 @@ def test_held_jobs_are_no_stall(store: Store) -> None:
     assert stalls(store) == []
 
 
+@pytest.mark.parametrize("store_url", ["sqlite", "postgres"], indirect=True)
+def test_a_job_that_waits_for_another_is_no_stall(store_url: str) -> None:
+    with Rota(store_url) as app:
+        app.named("mail").using(after=app.send("other")).enqueue()
+        now = app.store.vitals().now
+        worker(app.store, now)
+        assert stalls(app.store, now + 120 * SECOND) == []
+
+
 def test_a_job_that_is_claimed_between_the_readings_is_no_stall(store: Store, monkeypatch: pytest.MonkeyPatch) -> None:
     id = worker(store)
     queued(store, task="mail")

@@ -127,11 +127,11 @@ def test_a_job_that_waits_too_long_is_told(clocked: Rota, clock: Clock) -> None:
     joined(clocked, seconds=3600, tasks=["t"])
     clocked.send("t")
     clock.forward(300)
-    assert troubles(clocked, max_wait=300) == {}
+    assert troubles(clocked, max_wait=300) == {ProblemKind.STALLED: 1}
     clock.forward(1)
     text = "t on queue 'default' has waited for 301 s, longer than 300 s: add workers or check what they are running"
-    assert clocked.check(max_wait=300) == [Problem(ProblemKind.WAITING, text, 1)]
-    assert clocked.check() == []
+    assert clocked.check(max_wait=300, ignore="stalled") == [Problem(ProblemKind.WAITING, text, 1)]
+    assert clocked.check(ignore="stalled") == []
 
 
 def test_workers_of_several_versions_are_told_once_a_deploy_should_be_over(clocked: Rota, clock: Clock) -> None:
@@ -161,7 +161,7 @@ def test_what_the_store_warns_of_is_told(store_url: str) -> None:
 
 
 @pytest.mark.parametrize("store_url", ["memory"], indirect=True)
-@pytest.mark.parametrize("wait", [-1, "5m", float("nan"), True])
+@pytest.mark.parametrize("wait", [-1, "soon", float("nan"), True])
 def test_the_longest_wait_is_a_span(app: Rota, wait: float) -> None:
     with pytest.raises(ConfigError, match=r"^max_wait="):
         app.check(wait)

@@ -45,10 +45,10 @@ class RollingDeploys:
 
     def test_a_job_behind_many_skipped_ones_is_claimed(self, store: Store) -> None:
         _need(store)
-        put(store, *(new("new") for _ in range(12_000)))
+        put(store, *(new("new") for _ in range(6_000)))
         wanted = queued(store, NOW + 1, task="old")
         request = ClaimRequest(join(store), ("default",), 5, skip_tasks=SKIP)
-        assert [job.id for _ in range(3) for job in store.claim(request, NOW + SECOND)] == [wanted]
+        assert [job.id for _ in range(5) for job in store.claim(request, NOW + SECOND)] == [wanted]
 
     def test_an_unregistered_worker_claims_nothing_when_it_skips(self, store: Store) -> None:
         _need(store)

@@ -13,7 +13,7 @@ end
 -- Append the first `limit` jobs of a waitlist that are not of these tasks to `found`. One call passes a bounded number of jobs.
 -- The hash `cursors` remembers for a few seconds where a long run of skipped jobs ended, and the next call resumes there.
 local function scan_skipping(found, key, priority, tasks, limit, cursors)
-  local MAX_SKIPPED, MIN_REMEMBERED, REMEMBER_FOR = 10000, 1000, 5 * 1000000
+  local MAX_SKIPPED, MIN_REMEMBERED, REMEMBER_FOR = 2000, 500, 5 * 1000000
   if now - tonumber(call('HGET', cursors, 'since') or now) > REMEMBER_FOR then call('DEL', cursors) end
   local resume = call('HGET', cursors, key)
   local from = (resume and call('ZRANK', key, resume) or -1) + 1
