@@ -14,13 +14,14 @@ from werkzeug.middleware.dispatcher import DispatcherMiddleware
 
 from dashboard.shop import PAGES, Shop
 from guestbook.browser.visits import Visits, accessible
-from rota import Rota
+from rota import Rota, outputs
 from rota.cli.demo.sample_history import write_sample_history
 from rota.dashboard import Access, Dashboard
 from rota.dashboard.server import serving
 from rota.dashboard.views import bulk
 from support import redis_servers
 from support.app_helpers import states
+from support.workflows import Flow
 
 SCREENS = {"desktop": {"width": 1280, "height": 800}, "phone": {"width": 320, "height": 640}}
 
@@ -227,3 +228,27 @@ def test_the_keyboard_and_the_theme_switch(page: Page, url: str) -> None:
     click(page, "Switch between light and dark")
     page.reload()
     expect(page.locator("html")).to_have_css("color-scheme", "dark")
+
+
+def test_a_workflow_is_followed_through_its_graph_and_retried(visits: Visits, memory: Rota) -> None:
+    flow = Flow(memory)
+    flow.broken = {5}
+    root = flow.checkout.enqueue()
+    parts = flow.square.enqueue_many([(n,) for n in range(4, 16)])
+    total = flow.total.using(after=root).enqueue(outputs(parts))
+    last = flow.square.using(after=root).enqueue(total.output)
+    memory.drain()
+    page = visits.page(viewport=SCREENS["phone"])
+    with served(memory) as url:
+        page.goto(f"{url}/jobs/{last.id}")
+        usable(page)
+        page.set_viewport_size(SCREENS["desktop"])
+        page.locator("#graph").get_by_role("link", name="flow.square: 12 jobs, 11 succeeded").click()
+        expect(page).to_have_url(f"{url}/jobs/{parts[1].id}")  # a group leads to its failed job
+        flow.broken = set()
+        click(page, "Retry with followers")
+        reports(page, "Retried 1 job and 2 followers.")
+        memory.drain()
+        expect(page.locator(f"#node-{total.id} .detail")).to_have_text("Waits for 1 job")
+        page.goto(f"{url}/jobs/{root.id}")
+        usable(page)

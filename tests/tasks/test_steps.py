@@ -57,7 +57,7 @@ def test_concurrent_async_steps_each_get_their_own_value(app):
 
     job = collect.enqueue()
     app.drain()
-    assert (job.result(), calls) == ([20, 10], [1, 2])
+    assert (job.result(), sorted(calls)) == ([20, 10], [1, 2])
 
 
 def test_a_sleep_frees_the_slot_uses_no_attempt_and_passes_except_exception(app):

@@ -9,6 +9,7 @@ from rota._utils.clock import Micros
 from rota.admin.health import transfer_lock_of
 from rota.admin.limits import list_limits
 from rota.admin.queues import active_pauses
+from rota.admin.waits import wait_of
 from rota.errors import ArgumentsError
 from rota.model import Filter, JobRow, State
 from rota.rules.explain import Explanation, explain
@@ -34,7 +35,7 @@ def explanation(store: Store, registry: LimitRegistry | None, job: JobRow, now: 
     pause = next((pause for pause in pauses if pause.queue == job.queue), None)
     locking = contended(store) if job.key is not None and job.state is not State.RUNNING else None
     locked = locking is not None and bool(locking.locked_jobs(job.id))
-    return explain(job, current, store.workers(), partition, holders, ahead, pause, lock, locked)
+    return explain(job, current, store.workers(), partition, holders, ahead, pause, lock, locked, wait_of(store, job, current))
 
 
 def _blocking_partition(store: Store, registry: LimitRegistry | None, job: JobRow, now: Micros | None) -> LimitStatus | None:

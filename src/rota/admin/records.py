@@ -9,11 +9,15 @@ import json
 from collections.abc import Sequence
 from typing import Any
 
+from msgspec.structs import asdict
+
 from rota._utils.clock import SECOND, Micros, to_datetime
 from rota.admin.health import Stats
 from rota.admin.queues import Queue
 from rota.admin.schedules import Schedule
-from rota.model import AttemptRow, Changed, JobRow, Migration, TransferLock, WorkerRow
+from rota.admin.waits import SavedStep
+from rota.codec.pending import readable_payload
+from rota.model import AttemptRow, Changed, JobRow, Migration, TransferLock, Waiting, WorkerRow
 from rota.model.workflows import NEVER
 from rota.rules.explain import Explanation
 from rota.rules.health import Problem
@@ -37,7 +41,7 @@ def job_record(row: JobRow) -> Record:
         "kwargs": kwargs,
         "context": decode_payload(row.context),
         "created_at": iso_timestamp(row.created_at),
-        "run_at": iso_timestamp(row.due),
+        "run_at": None if row.blocked else iso_timestamp(row.due),
         "started_at": iso_timestamp(row.claimed_at),
         "finished_at": iso_timestamp(row.finished_at),
         "expires_at": iso_timestamp(row.expires_at),
@@ -49,6 +53,22 @@ def job_record(row: JobRow) -> Record:
         "worker": row.worker,
         "cancelling": row.cancelling,
         "held_by": None if row.held_by is None else {"limit": row.held_by[0], "key": _partition_key(row.held_by[1])},
+        "waits_for": row.waits if row.blocked else None,
+        "sequence": row.sequence,
+    }
+
+
+def waiting_record(jobs: Waiting | None) -> Record | None:
+    return None if jobs is None else asdict(jobs)
+
+
+def step_record(step: SavedStep) -> Record:
+    return {
+        "name": step.name,
+        "kind": step.kind,
+        "value": decode_payload(step.value),
+        "until": iso_timestamp(step.until),
+        "jobs": waiting_record(step.jobs),
     }
 
 
@@ -112,12 +132,13 @@ def queue_record(queue: Queue) -> Record:
 
 
 def explanation_record(explanation: Explanation) -> Record:
+    wait = explanation.wait
     return {
         "id": explanation.id,
         "task": explanation.task,
         "queue": explanation.queue,
         "status": explanation.status.value,
-        "run_at": iso_timestamp(explanation.due),
+        "run_at": None if explanation.blocked else iso_timestamp(explanation.due),
         "sentences": explanation.sentences,
         "limit": None if explanation.room is None else limit_record(explanation.room),
         "holders": explanation.holders,
@@ -125,6 +146,7 @@ def explanation_record(explanation: Explanation) -> Record:
         "paused": explanation.pause is not None,
         "paused_until": None if explanation.pause is None else iso_timestamp(explanation.pause.until),
         "moved": None if explanation.seal is None else _transfer_record(explanation.seal),
+        "wait": wait and {"jobs": waiting_record(wait.jobs), "step": wait.step, "predecessor": wait.predecessor},
     }
 
 
@@ -219,8 +241,8 @@ def decode_payload(text: str | None) -> Any:
 
 
 def split_arguments(text: str) -> tuple[Any, Any]:
-    """Return a job's positional and keyword arguments."""
-    payload = decode_payload(text)
+    """Return a job's positional and keyword arguments, with a description in place of another job's output."""
+    payload = decode_payload(readable_payload(text))
     if not isinstance(payload, dict):
         return [payload], {}
     return payload.pop("*", []), payload

@@ -149,9 +149,9 @@ class AdminMethods(BaseApp):
 
     acancel = async_variant(cancel)
 
-    def retry(self, id: str) -> Job[Any]:
+    def retry(self, id: str, *, followers: bool = False) -> Job[Any]:
         """Queue a job to run now, with a full set of attempts; see `Job.retry`."""
-        return Job[Any](self._client, id).retry()
+        return Job[Any](self._client, id).retry(followers=followers)
 
     aretry = async_variant(retry)
 

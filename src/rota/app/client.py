@@ -12,6 +12,7 @@ import msgspec
 from rota._utils.clock import machine_now
 from rota._utils.ids import is_id
 from rota.admin.explain import explanation
+from rota.admin.followers import retry_with_followers
 from rota.admin.jobs import change, edit
 from rota.app.batcher import AsyncBatcher
 from rota.app.defaults import TaskDefaults
@@ -185,6 +186,10 @@ class Client:
     def change(self, move: Transition, ids: Sequence[str]) -> list[Changed]:
         self._check_can_change()
         return change(self.app.store, move, ids, self.app.settings.kept, self.app.now())
+
+    def retry_with_followers(self, id: str) -> Changed:
+        self._check_can_change()
+        return retry_with_followers(self.app.store, [id], self.app.now())[0][0]
 
     def edit(self, wanted: Edit, ids: Sequence[str]) -> list[Changed]:
         self._check_can_change()

@@ -88,6 +88,27 @@ def split_payload(text: str, value_for: Callable[[Slot], Any]) -> tuple[list[Any
     return args, kwargs
 
 
+def readable_payload(text: str) -> str:
+    """Return the payload with a description in place of each pending argument.
+
+    >>> readable_payload('{"$outputs":[{"argument":"parts","link":1,"count":2}],"parts":null,"n":7}')
+    '{"parts":"<outputs of 2 jobs>","n":7}'
+    """
+    if not slots_of(text):
+        return text
+    try:
+        args, kwargs = split_payload(text, describe_slot)
+    except msgspec.MsgspecError:
+        return text
+    return encode_json({"*": args, **kwargs} if args else kwargs).decode()
+
+
+def describe_slot(slot: Slot) -> str:
+    if slot.count is None:
+        return repr(Pending())
+    return "<outputs of 1 job>" if slot.count == 1 else f"<outputs of {slot.count:,} jobs>"
+
+
 def fill_payload(text: str, results: Mapping[int, str]) -> str:
     """Return the payload with its pending arguments replaced by these JSON results, which are by link number.
 

@@ -10,6 +10,7 @@ from typing import Any
 
 from rota.admin import Explanation
 from rota.app import Rota
+from rota.codec.pending import readable_payload
 from rota.errors import ConfigError
 from rota.model import JobRow
 
@@ -47,7 +48,7 @@ class Redactor:
 
     def arguments(self, job: JobRow) -> Any:
         """Return a job's redacted arguments. Positional ones are judged by their parameter, if the app has the task."""
-        found = self.payload(job.args)
+        found = self.payload(readable_payload(job.args))
         if job.task in self._app.tasks and isinstance(found, dict) and isinstance(unnamed := found.get("*"), list):
             names, rest = self._parameters(job.task)
             names = [name for name in names if name not in found]
@@ -55,6 +56,10 @@ class Redactor:
                 if self._is_secret(names[index] if index < len(names) else rest):
                     unnamed[index] = REDACTED
         return found
+
+    def step(self, name: str, text: str) -> Any:
+        """Return a step's redacted value. Its name counts as its key."""
+        return REDACTED if self._is_secret(name) else self.payload(text)
 
     def matches(self, job: JobRow, text: str) -> bool:
         """Return whether an argument's name or visible value contains the text, in any case."""

@@ -72,11 +72,15 @@ def stored_result(task: Any, alias: str, row: JobRow, attempts: Sequence[Attempt
     elif row.state is State.FAILED and not errors:
         errors.append(_error(Failure("Exception", row.reason or "the job failed")))
     starts = [max(start, enqueued) for start in starts]  # the store's clock may be behind the caller's
-    deferred = row.claim == 0 and row.due > row.created_at
+    deferred = row.claim == 0 and row.earliest > row.created_at
     args, kwargs = decode_call(row.args)
     result = TaskResult(
         task=unvalidated_copy(
-            task, backend=alias, queue_name=row.queue, priority=row.priority, run_after=_datetime(row.due if deferred else None)
+            task,
+            backend=alias,
+            queue_name=row.queue,
+            priority=row.priority,
+            run_after=_datetime(row.earliest if deferred else None),
         ),
         id=row.id,
         status=_STATUSES[row.state],

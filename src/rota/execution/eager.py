@@ -65,6 +65,9 @@ class EagerJobClient:
     def change(self, move: Transition, ids: Sequence[str]) -> list[Changed]:
         raise NotSupported(f"eager mode stores no jobs, so none can be changed ({move}): enqueue it again instead")
 
+    def retry_with_followers(self, id: str) -> Changed:
+        return self.change(Transition.RETRY, [id])[0]
+
     def edit(self, wanted: Edit, ids: Sequence[str]) -> list[Changed]:
         raise NotSupported("eager mode stores no jobs, so none can be edited: enqueue it again instead")
 

@@ -10,7 +10,7 @@ from msgspec import Struct
 from rota._utils.clock import Micros
 from rota.model.outcomes import Failure
 from rota.model.states import State
-from rota.model.workflows import Dependency
+from rota.model.workflows import NEVER, Dependency
 
 
 class NewJob(Struct, frozen=True, gc=False):
@@ -154,6 +154,16 @@ class JobRow(Struct, frozen=True):
     def attempt(self) -> int:
         """The number of attempts so far, including a running one."""
         return self.claim - self.excused
+
+    @property
+    def blocked(self) -> bool:
+        """Whether the job waits for other jobs, so that `due` is not a real time."""
+        return self.due == NEVER and self.waits is not None
+
+    @property
+    def earliest(self) -> Micros:
+        """The due time or, while the job waits for other jobs, the earliest time at which it may start."""
+        return (self.not_before or self.created_at) if self.blocked else self.due
 
 
 class AttemptRow(Struct, frozen=True):

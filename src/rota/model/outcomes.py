@@ -64,6 +64,8 @@ class Snoozed(Struct, frozen=True):
     wait: Micros
     parked: bool = False
     """Whether it waits for the jobs that its steps enqueued. If they have all been counted, it is queued immediately."""
+    reason: str | None = None
+    """What a suspended job waits for. It is logged, and not stored."""
 
 
 class Released(Struct, frozen=True):

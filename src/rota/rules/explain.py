@@ -11,8 +11,10 @@ from msgspec import Struct
 from rota._utils.clock import SECOND, Micros, to_datetime
 from rota.model import JobRow, PauseRow, State, TransferLock, WorkerRow
 from rota.model.jobs import EXPIRED
+from rota.rules.dependencies import first_cause
 from rota.rules.limit_status import LimitStatus
 from rota.rules.prefetch import is_starting
+from rota.rules.waits import Wait, wait_sentences
 
 _MAX_LISTED = 10
 """The most running jobs that an explanation lists for a full limit."""
@@ -30,7 +32,7 @@ class Explanation(Struct, frozen=True):
     queue: str
     status: State
     due: Micros
-    """When the job became or becomes due."""
+    """When the job became or becomes due. While it waits for other jobs, the earliest time at which it may start."""
     sentences: list[str]
     room: LimitStatus | None = None
     """The limit partition that holds the job or, for a queued job, a full partition that would hold it."""
@@ -42,6 +44,10 @@ class Explanation(Struct, frozen=True):
     """The pause of its queue, if the job is waiting."""
     seal: TransferLock | None = None
     """The store's transfer lock, with the source and target of the transfer. No job can run while it is set."""
+    wait: Wait | None = None
+    """The jobs that it waits for, or the step in which it sleeps."""
+    blocked: bool = False
+    """Whether it waits for other jobs."""
 
     def __str__(self) -> str:
         return "\n".join(self.sentences)
@@ -57,15 +63,17 @@ def explain(
     pause: PauseRow | None = None,
     seal: TransferLock | None = None,
     locked: bool = False,
+    wait: Wait | None = None,
 ) -> Explanation:
     """Explain a job's state.
 
     `room` is the full limit partition that holds the job or would hold it, `pause` is its queue's pause, and `seal` is the
     store's transfer lock. Under a transfer lock, the explanation suggests no action that the store would refuse. `locked`
-    means that an open transaction has locked the job.
+    means that an open transaction has locked the job, and `wait` is what a scheduled job waits for.
     """
     if seal is None:
         text = [
+            *_dependencies(job, wait),
             *_sentences(job, now, workers, room, holders, ahead, pause, locked),
             _LOCKED if locked else "",
             _debounce(job),
@@ -74,7 +82,16 @@ def explain(
     else:
         text = _locked_sentences(seal, job, now, workers, pause)
     sentences = [each for each in text if each]
-    return Explanation(job.id, job.task, job.queue, job.state, job.due, sentences, room, list(holders), ahead, pause, seal)
+    return Explanation(
+        job.id, job.task, job.queue, job.state, job.earliest, sentences, room, list(holders), ahead, pause, seal, wait,
+        job.blocked,
+    )  # fmt: skip
+
+
+def _dependencies(job: JobRow, wait: Wait | None) -> list[str]:
+    if wait is None:
+        return []
+    return wait_sentences(wait, job.sequence) if job.blocked else [f"It sleeps in the step {wait.step!r}."]
 
 
 def _sentences(
@@ -115,6 +132,8 @@ def _sentences(
             return [_finished(job, now), f"Fix the cause, then run it again with rota jobs retry {job.id}."]
         case State.CANCELLED if job.reason == EXPIRED:
             return [_finished(job, now), f"It did not start in time. To run it anyway, use rota jobs retry {job.id}."]
+        case State.CANCELLED if (cause := first_cause(job)) is not None:
+            return [_finished(job, now), f"To run it after that job, use rota jobs retry {cause} --followers."]
         case State.SUCCEEDED | State.CANCELLED:
             return [_finished(job, now)]
         case _:
@@ -129,6 +148,8 @@ def _locked_sentences(
     why = f"{where}; that is why it does not run here, with or without workers."
     paused = "" if pause is None else f"{_describe_pause(pause, now)}."
     match job.state:
+        case State.SCHEDULED if job.blocked:
+            return [why, "It waits for other jobs.", _due(job, now), paused]
         case State.SCHEDULED:
             return [why, _due(job, now) if job.due > now else _waiting(job, now), _last_attempt(job), paused]
         case State.QUEUED:
@@ -145,6 +166,8 @@ def _locked_sentences(
 
 
 def _due(job: JobRow, now: Micros) -> str:
+    if job.blocked:
+        return f"It starts at {_format_time(job.earliest)} at the earliest." if job.earliest > now else ""
     if job.due > now:
         return f"It is due at {_format_time(job.due)}, in {_format_duration(job.due - now)}."
     return (
@@ -162,7 +185,7 @@ def _expiry(job: JobRow, now: Micros) -> str:
     at = _format_time(job.expires_at)
     if job.expires_at <= now:
         return f"It expired {_format_duration(now - job.expires_at)} ago, at {at}: the next worker to poll cancels it."
-    if job.expires_at <= job.due:
+    if job.expires_at <= job.earliest:
         return f"It expires at {at}, before it is due, so it will not run."
     return f"It expires at {at}, in {_format_duration(job.expires_at - now)}, unless it has started."
 

@@ -52,7 +52,7 @@ def decide(end: End, job: Claimed, policy: RetryPolicy, dice: float, limits: Seq
         case Raised(Snooze() as snooze, _):
             return Snoozed(snooze.wait)
         case Raised(Suspend() as suspend, _):
-            return Snoozed(suspend.wait, suspend.parked)
+            return Snoozed(suspend.wait, suspend.parked, str(suspend))
         case Raised(Abandon(), failure):
             return Failed(failure)
         case Raised(Retry() as retry, failure) if retry.limit:

@@ -38,6 +38,7 @@ class EventKind(StrEnum):
     AGAIN = "again"
     """An attempt failed and a retry is scheduled."""
     SNOOZED = "snoozed"
+    """The job snoozed, or was suspended in a step; see `reason`."""
     RELEASED = "released"
     """The job was released unfinished, without using an attempt; see `reason`."""
     CANCELLED = "cancelled"
@@ -65,6 +66,8 @@ class Event(Struct, frozen=True):
                 return f"ran {self.task}"
             case EventKind.FAILED | EventKind.AGAIN:
                 return f"failed {self.task} on attempt {self.attempt}: {self.reason}"
+            case EventKind.SNOOZED if self.reason is not None:
+                return f"suspended {self.task}{f' for {self.wait / SECOND:g} s' if self.wait else ''}: {self.reason}"
             case EventKind.SNOOZED:
                 return f"snoozed {self.task} for {(self.wait or 0) / SECOND:g} s"
             case EventKind.RELEASED:
@@ -148,8 +151,8 @@ def _parts(outcome: Outcome) -> tuple[EventKind, Micros | None, str | None]:
             return EventKind.FAILED, None, failure.reason
         case Again(failure, wait):
             return EventKind.AGAIN, wait, failure.reason
-        case Snoozed(wait):
-            return EventKind.SNOOZED, wait, None
+        case Snoozed(wait, parked, why):
+            return EventKind.SNOOZED, None if parked else wait, why
         case Released(reason, wait):
             return EventKind.RELEASED, wait, reason
         case Cancelled(reason):

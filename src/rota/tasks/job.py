@@ -16,7 +16,7 @@ from rota.codec.json_values import brief
 from rota.errors import JobFailed, JobNotFound, MoveRefused, ResultNotKept, WaitTimeout
 from rota.model import TRANSITIONS, AttemptRow, Changed, Edit, JobRow, Progress, State, Transition, Waiting
 from rota.rules.explain import Explanation
-from rota.rules.options import edit_of
+from rota.rules.options import check_flag, edit_of
 from rota.tasks.current_job import attempt_of, running_job
 from rota.tasks.outputs import Output
 
@@ -30,6 +30,7 @@ class JobClient(Protocol):
     def rows(self, ids: Sequence[str]) -> list[JobRow]: ...
     def attempts_of(self, id: str) -> list[AttemptRow]: ...
     def change(self, move: Transition, ids: Sequence[str]) -> list[Changed]: ...
+    def retry_with_followers(self, id: str) -> Changed: ...
     def edit(self, wanted: Edit, ids: Sequence[str]) -> list[Changed]: ...
     def read_result(self, task: str, text: str) -> Any: ...
     def explain(self, id: str) -> Explanation: ...
@@ -103,7 +104,8 @@ class Job(Generic[R_co]):
 
     @property
     def run_at(self) -> datetime:
-        return to_datetime(self.row.due)
+        """When the job is due or, while it waits for other jobs, the earliest time at which it may start."""
+        return to_datetime(self.row.earliest)
 
     @property
     def created_at(self) -> datetime:
@@ -219,9 +221,9 @@ class Job(Generic[R_co]):
     def explain(self) -> Explanation:
         """Explain why the job is waiting, where it runs, or how it ended. Print the result or read its fields.
 
-        It reports when the job is due, which limit holds it and which jobs fill that limit, whether any live worker serves its
-        queue and knows its task, and how many queued jobs are ahead of it. During or after a transfer to another store, it
-        reports the transfer first and omits the workers. Raises `JobNotFound`.
+        It reports when the job is due, which jobs it waits for, which limit holds it and which jobs fill that limit, whether
+        any live worker serves its queue and knows its task, and how many queued jobs are ahead of it. During or after a
+        transfer to another store, it reports the transfer first and omits the workers. Raises `JobNotFound`.
         """
         return self._client.explain(self.id)
 
@@ -241,19 +243,22 @@ class Job(Generic[R_co]):
     async def acancel(self) -> State:
         return await self._client.in_thread(self.cancel, may_wait=True)
 
-    def retry(self) -> Self:
+    def retry(self, *, followers: bool = False) -> Self:
         """Queue the job to run now, with a full set of attempts.
 
-        A job that waits for other jobs keeps waiting. Raises `MoveRefused` if it is running, or if another unfinished job has
-        its unique key.
+        A job that waits for other jobs keeps waiting. With `followers`, the jobs that were cancelled because of this one are
+        retried too, through all levels. Raises `MoveRefused` if it is running, or if another unfinished job has its unique key.
         """
-        changed = self._change(Transition.RETRY)
+        if check_flag("followers", followers):
+            changed = self._after_change(self._client.retry_with_followers(self.id))
+        else:
+            changed = self._change(Transition.RETRY)
         if changed.after not in (State.QUEUED, State.SCHEDULED) or changed.before is State.RUNNING:
             raise MoveRefused(_refusal_message("retried", changed))
         return self
 
-    async def aretry(self) -> Self:
-        return await self._client.in_thread(self.retry, may_wait=True)
+    async def aretry(self, *, followers: bool = False) -> Self:
+        return await self._client.in_thread(lambda: self.retry(followers=followers), may_wait=True)
 
     def delete(self) -> None:
         """Delete the job and its attempts from the store. Raises `MoveRefused` if it is running."""

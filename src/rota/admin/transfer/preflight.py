@@ -2,14 +2,22 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+
 from rota.admin.transfer.endpoints import Endpoint
-from rota.errors import ConfigError, StoreError
-from rota.model import Filter, TransferLock
-from rota.stores.base import Store
+from rota.errors import ConfigError, NotSupported, StoreError
+from rota.model import ExportedJob, Filter, TransferLock
+from rota.stores.base import Feature, Store, supports
 from rota.stores.shared.transfer_lock import abandoned_error, check_acquirable
 
 _SAMPLE_SIZE = 100
 _LOCATIONS = "file, schema or prefix"
+_FEATURES: dict[Feature, tuple[str, Callable[[ExportedJob], object]]] = {
+    Feature.WORKFLOWS: ("dependencies, steps or sequences", lambda each: each.links or each.job.sequence),
+    Feature.EXPIRY: ("expiry", lambda each: each.job.expires_at),
+    Feature.DEBOUNCE: ("debounce", lambda each: each.job.replaced is not None),
+}
+"""The features that a target may lack, each with its name and a test of whether a job uses it."""
 
 
 def check(source: Endpoint, target: Endpoint) -> TransferLock | None:
@@ -24,6 +32,7 @@ def check(source: Endpoint, target: Endpoint) -> TransferLock | None:
             raise StoreError(f"nothing else can be moved to {target.location}: {_locked_target_reason(incoming)}")
         source.check_idle()
         _check_empty(source, target)
+        _check_features(source, target)
         return None
     if not outgoing.leaving:
         raise StoreError(f"nothing can be moved from {source.location} yet: {outgoing.words}")
@@ -91,6 +100,18 @@ def _locked_target_reason(lock: TransferLock) -> str:
     if not lock.done:
         return lock.words
     return f"it keeps the jobs that were moved from it to {lock.target}. Name another {_LOCATIONS}, or delete this one first"
+
+
+def _check_features(source: Endpoint, target: Endpoint) -> None:
+    """Raise if a job uses a feature that the target would drop. Reads the jobs only if the target lacks one."""
+    lacking = [each for feature, each in _FEATURES.items() if not supports(target.store, feature)]
+    for page in source.pages() if lacking else ():
+        for name, uses in lacking:
+            if (found := next(filter(uses, page), None)) is not None:
+                raise NotSupported(
+                    f"{target.location} does not support {name}, which job {found.job.id} ({found.job.task}) uses: move to "
+                    "another store, or let such jobs finish and delete them first"
+                )
 
 
 def _check_empty(source: Endpoint, target: Endpoint) -> None:

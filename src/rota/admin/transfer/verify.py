@@ -147,7 +147,7 @@ def _difference(one: ExportedJob | None, other: ExportedJob | None) -> str:
     names = [name for name in one.job.__struct_fields__ if getattr(one.job, name) != getattr(other.job, name)]
     pairs = enumerate(zip_longest(one.attempts, other.attempts), start=1)
     names += [f"attempt {number}" for number, (expected, actual) in pairs if expected != actual]
-    names += [name for name in ("looks", "places") if getattr(one, name) != getattr(other, name)]
+    names += [name for name in ("looks", "places", "links", "ticket") if getattr(one, name) != getattr(other, name)]
     return f"the job {one.job.id} differs in {', '.join(names)}"
 
 

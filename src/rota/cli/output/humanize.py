@@ -24,9 +24,11 @@ COLOURS = {
 
 
 def job_timing(row: JobRow, now: Micros) -> str:
-    """Describe how long ago a job finished, how long it has waited or run, or how long until it is due."""
+    """Describe how long ago a job finished, how long it has waited or run, or when it is due."""
     if row.finished_at is not None:
         return f"{elapsed(row.finished_at, now)} ago"
+    if row.blocked:
+        return f"after {plural(row.waits or 1)}"
     if row.state is State.SCHEDULED and row.due > now:  # once it is due, the next worker to poll queues it
         return f"in {elapsed(now, row.due)}"
     if row.state is State.RUNNING and row.claimed_at is not None:

@@ -19,6 +19,7 @@ from rota._utils.clock import Micros
 from rota._utils.ids import is_id
 from rota.admin import Search, change_matching, count_jobs
 from rota.admin import jobs as admin_jobs
+from rota.admin.followers import retry_with_followers
 from rota.codec.json_values import brief
 from rota.dashboard import forms
 from rota.dashboard.formats import plural
@@ -77,6 +78,8 @@ def _confirmation(page: Page, values: MultiDict[str, str], problem: str | None =
 
 def change(page: Page) -> Response:
     values = page.request.form
+    if values.get("action") == "retry-followers":
+        return _retry_with_followers(page)
     action = _action(values)
     try:
         edit = forms.edit(values) if action is Transition.EDIT else None
@@ -110,6 +113,21 @@ def _change_selected(page: Page, action: Transition, edit: Edit | None) -> Respo
     gone = any(each.after is None or (each.after.final and each.after not in page.app.settings.kept) for each in changed)
     target = "jobs" if gone and values.get("from") == "job" else _back(values)
     return page.redirect(target, message, succeeded=len(changed) == len(ids))
+
+
+def _retry_with_followers(page: Page) -> Response:
+    ids, only = _ids(page.request.form), (State.FAILED, State.CANCELLED)
+    given, revived = (
+        [each.id for each in results if admin_jobs.was_applied(Transition.RETRY, each)]
+        for results in retry_with_followers(page.store, ids, page.app.now(), only)
+    )
+    followers = plural(len(revived), "follower")
+    if given or revived:
+        page.audit(Transition.RETRY, f"retried {plural(len(given))} with {followers}: {', '.join(given or ids)}")
+    message = f"Retried {plural(len(ids))} and {followers}."
+    if len(given) < len(ids):
+        message = _summary(Transition.RETRY, len(given), len(ids)) + (f" Retried {followers}." if revived else "")
+    return page.redirect(_back(page.request.form), message, succeeded=len(given) == len(ids))
 
 
 def _change_matching(page: Page, action: Transition, edit: Edit | None) -> Response:

@@ -5,16 +5,19 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable
 
-import msgspec
 from werkzeug.wrappers import Response
 
 from rota._utils.ids import is_id
 from rota.admin import Search, SearchPage, finished_counts, search_jobs
 from rota.admin.explain import explanation
+from rota.admin.graph import graph_of
+from rota.admin.waits import steps_of
 from rota.dashboard import forms
+from rota.dashboard.graph import draw, progress_of
 from rota.dashboard.page import Page
 from rota.errors import ConfigError
-from rota.model import TRANSITIONS, JobRow, Progress, State, Transition
+from rota.model import TRANSITIONS, State, Transition
+from rota.rules.dependencies import cancelled_by
 from rota.tasks.job import not_found
 
 PAGE_SIZE = 50
@@ -66,6 +69,9 @@ def show(page: Page, id: str) -> Response:
     if not rows:
         raise not_found(id)
     job, attempts = rows[0], page.store.attempts(id)
+    graph = graph_of(page.store, job)
+    steps, earlier_steps = steps_of(page.store, job)
+    around = [] if graph is None else [member.row for row in graph.rows for node in row for member in node.members]
     return page.render(
         "job.html",
         job=job,
@@ -73,7 +79,11 @@ def show(page: Page, id: str) -> Response:
         attempts=attempts[-_MAX_ATTEMPTS:],
         omitted=max(0, len(attempts) - _MAX_ATTEMPTS),
         progress=progress_of(job),
-        actions=actions_for([job.state]),
+        actions=[action for action in actions_for([job.state]) if not (job.blocked and action is Transition.RETRY)],
+        graph=graph and draw(graph),
+        steps=steps,
+        earlier_steps=earlier_steps,
+        revives=job.state in (State.FAILED, State.CANCELLED) and any(row and cancelled_by(row) == id for row in around),
     )
 
 
@@ -81,10 +91,3 @@ def actions_for(states: Iterable[State]) -> list[Transition]:
     """Return the actions that at least one of these states allows."""
     present = set(states)
     return [action for action in ACTIONS if not present.isdisjoint(TRANSITIONS[action])]
-
-
-def progress_of(job: JobRow) -> Progress | None:
-    try:
-        return None if job.progress is None else msgspec.json.decode(job.progress, type=Progress)
-    except msgspec.MsgspecError:
-        return None

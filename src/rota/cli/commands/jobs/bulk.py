@@ -72,7 +72,7 @@ def bulk_change(app: Rota, change: Change, where: Where, options: BulkOptions) -
         _print_dry_run(change.transition, counts, options.as_json)
         return
     if total and not options.yes:
-        _confirm(f"{change.transition.capitalize()} {plural(total)} ({format_state_counts(counts)}) in {app.store.url}?")
+        confirm(f"{change.transition.capitalize()} {plural(total)} ({format_state_counts(counts)}) in {app.store.url}?")
     steps: list[Step] = []
     try:
         if total:
@@ -105,7 +105,7 @@ def count_matching(app: Rota, where: Where, before: str | None) -> dict[State, i
     app.jobs(status=where.states, queue=where.queue, task=where.task, key=where.key, limit=1)  # raises for an unknown queue
     counts = dict.fromkeys(State, 0)
     if where.key is not None or before is not None:  # the store's counts cannot be filtered by key or id
-        for job in _matching_jobs(app, where, before):
+        for job in matching_jobs(app, where, before):
             counts[job.state] += 1
         return counts
     if where.task is None and not any(state.final for state in where.states):
@@ -118,7 +118,7 @@ def count_matching(app: Rota, where: Where, before: str | None) -> dict[State, i
     return counts
 
 
-def _matching_jobs(app: Rota, where: Where, before: str | None) -> Iterator[JobRow]:
+def matching_jobs(app: Rota, where: Where, before: str | None) -> Iterator[JobRow]:
     while found := app.jobs(
         status=where.states, queue=where.queue, task=where.task, key=where.key, limit=BATCH_SIZE, before=before
     ):
@@ -134,7 +134,7 @@ def _print_dry_run(transition: Transition, counts: dict[State, int], as_json: bo
         echo(f"would {transition} {plural(total)} ({format_state_counts(counts)})" if total else "no matching jobs")
 
 
-def _confirm(question: str) -> None:
+def confirm(question: str) -> None:
     if not click.confirm(visible(question)):
         echo("nothing was changed")
         raise click.exceptions.Exit(1)

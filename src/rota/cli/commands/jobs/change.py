@@ -9,11 +9,13 @@ from typing import Any
 import click
 
 from rota._utils.ids import is_id
+from rota.admin.followers import retry_with_followers
 from rota.admin.jobs import where
 from rota.admin.records import changed_record
 from rota.app import Rota
 from rota.cli.commands.jobs.bulk import PAST_TENSE, BulkOptions, Change, bulk_change
 from rota.cli.commands.jobs.filters import filter_options, filter_options_with, given_filters, resolve_id
+from rota.cli.commands.jobs.followers import print_dry_run, retry_matching
 from rota.cli.loader.options import app_or_url_options, open_existing_app
 from rota.cli.output.console import echo
 from rota.cli.output.json import write_json
@@ -50,6 +52,7 @@ def _change_options(command: Callable[..., None]) -> Callable[..., None]:
 
 
 @click.command(short_help="Retry jobs now, with a full set of attempts.")
+@click.option("--followers", is_flag=True, help="Also retry the jobs that were cancelled because of these, through all levels.")
 @filter_options
 @_change_options
 def retry(ctx: click.Context, **options: Any) -> None:
@@ -61,6 +64,7 @@ def retry(ctx: click.Context, **options: Any) -> None:
     \b
     Examples:
       rota jobs retry 0198c0de-0000-7000-8000-000000000000
+      rota jobs retry 9f3a61 --followers
       rota jobs retry --queue mail --dry-run
       rota jobs retry --status failed --task shop.tasks.send_receipt --yes
     """
@@ -143,6 +147,7 @@ def _change(
     dry_run: bool,
     yes: bool,
     as_json: bool,
+    followers: bool = False,
     **_: Any,
 ) -> None:
     filters = given_filters(ctx)
@@ -155,18 +160,28 @@ def _change(
         raise click.UsageError(f"no jobs selected to {change.transition}: pass their ids, or a filter such as {example}")
     app = open_existing_app(ctx)
     if ids:
-        change_by_ids(ctx, app, change, [resolve_id(app, id) for id in ids], dry_run, as_json)
+        change_by_ids(ctx, app, change, [resolve_id(app, id) for id in ids], dry_run, as_json, followers)
         return
     matching = where(filters["status"] or _DEFAULT_STATES[change.transition], filters["queue"], filters["task"], filters["key"])
-    bulk_change(app, change, matching, BulkOptions(yes, dry_run, before and resolve_id(app, before), as_json))
+    options = BulkOptions(yes, dry_run, before and resolve_id(app, before), as_json)
+    if followers:
+        retry_matching(app, matching, options)
+    else:
+        bulk_change(app, change, matching, options)
 
 
-def change_by_ids(ctx: click.Context, app: Rota, change: Change, ids: Sequence[str], dry_run: bool, as_json: bool) -> None:
+def change_by_ids(
+    ctx: click.Context, app: Rota, change: Change, ids: Sequence[str], dry_run: bool, as_json: bool, followers: bool = False
+) -> None:
     """Change these jobs, or with `dry_run` print what would happen. Exits with status 1 if a change was refused."""
+    if dry_run and followers:
+        print_dry_run(app, {row.id: row.state for row in app.store.get([id for id in ids if is_id(id)])}, as_json)
+        return
     if dry_run:
         _print_dry_run(app, change.transition, ids, as_json)
         return
-    changed = change.apply_to_ids(app, ids)
+    given, revived = retry_with_followers(app.store, ids, app.now()) if followers else (change.apply_to_ids(app, ids), [])
+    changed = [*given, *revived]
     if as_json:
         write_json({"changed": [changed_record(each) for each in changed], "next": None})
     else:
@@ -193,7 +208,7 @@ def _refused(transition: Transition, changed: Changed) -> bool:
         return True
     match transition:
         case Transition.RETRY:
-            return changed.before is State.RUNNING or changed.after is not State.QUEUED
+            return changed.before is State.RUNNING or changed.after not in (State.QUEUED, State.SCHEDULED)
         case Transition.CANCEL:
             return changed.before in FINAL
         case Transition.EDIT:
@@ -207,6 +222,8 @@ def _describe_result(transition: Transition, changed: Changed) -> str:
         return "there is no such job: it never existed, was deleted, or was purged after its retention period"
     if not _refused(transition, changed):
         cancelling = transition is Transition.CANCEL and changed.after is State.RUNNING
+        if transition is Transition.RETRY and changed.after is State.SCHEDULED:
+            return f"retried (was {changed.before}); it waits for other jobs"
         if transition is Transition.EDIT:
             return f"edited (was {changed.before}, is {changed.after})"
         return (

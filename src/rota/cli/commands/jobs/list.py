@@ -7,20 +7,30 @@ from collections.abc import Mapping
 import click
 
 from rota._utils.clock import SECOND, Micros
-from rota.admin.records import attempt_record, decode_payload, iso_timestamp, job_record, split_arguments
+from rota.admin.records import (
+    attempt_record,
+    decode_payload,
+    iso_timestamp,
+    job_record,
+    split_arguments,
+    step_record,
+    waiting_record,
+)
+from rota.admin.waits import SavedStep, parents_of, steps_of
 from rota.app import Rota
 from rota.cli.commands.jobs import change
 from rota.cli.commands.jobs.explain import explain
 from rota.cli.commands.jobs.filters import filter_options, given_filters, resolve_id
 from rota.cli.loader.options import app_or_url_options, current_time, open_existing_app, target_arguments
 from rota.cli.output.console import echo, styled
-from rota.cli.output.humanize import COLOURS, elapsed, job_timing, short_id
+from rota.cli.output.humanize import COLOURS, elapsed, job_timing, plural, short_id
 from rota.cli.output.json import write_json
 from rota.cli.output.tables import Cell, Column, name_column, screen_width, write_table
 from rota.cli.params import format_duration
+from rota.codec.pending import readable_payload, slots_of
 from rota.codec.text import clean
 from rota.codec.text import show as preview
-from rota.model import AttemptRow, JobRow, State
+from rota.model import AttemptRow, JobRow, Link, State, Waiting
 from rota.rules.prefetch import is_starting
 
 _COLUMNS = (
@@ -32,6 +42,7 @@ _COLUMNS = (
     Column("when"),
     Column("what", flexible=True, drop=1),
 )
+_MAX_PARENTS = 10
 _MAX_VALUE_LENGTH = 4_000
 """Characters of a value that `show` prints. `--json` does not truncate."""
 
@@ -105,7 +116,7 @@ def _details(row: JobRow) -> str:
     """Return the limit that holds the job, or the reason its last attempt ended, or else its arguments."""
     if row.held_by is not None and row.state is State.HELD:
         return f"by {' '.join(part for part in row.held_by if part)}"
-    return row.reason or preview(row.args, 200)
+    return row.reason or preview(readable_payload(row.args), 200)
 
 
 @jobs.command("show", short_help="Show one job in detail.")
@@ -114,7 +125,7 @@ def _details(row: JobRow) -> str:
 @app_or_url_options
 @click.pass_context
 def show(ctx: click.Context, id: str, as_json: bool) -> None:
-    """Show a job's arguments, propagated context, attempts with their errors and tracebacks, progress and result.
+    """Show a job's arguments, propagated context, parents, steps, attempts with their tracebacks, progress and result.
 
     ID is the job's id, or at least its last four characters, as shown in log lines.
 
@@ -126,11 +137,16 @@ def show(ctx: click.Context, id: str, as_json: bool) -> None:
     app = open_existing_app(ctx)
     job = app.get(resolve_id(app, id))
     row, attempts = job.row, job.attempts()
+    parents, links, predecessor = parents_of(app.store, row)
+    steps, earlier = steps_of(app.store, row)
     if as_json:
-        write_json(job_record(row) | {"attempts": [attempt_record(each) for each in attempts]})
+        workflow = {"parents": waiting_record(parents), "steps": [step_record(each) for each in steps]}
+        write_json(job_record(row) | {"attempts": [attempt_record(each) for each in attempts]} | workflow)
         return
     names = {worker.id: worker.name for worker in app.workers()}
     _print_job(row, names, current_time(app), target_arguments(ctx))
+    _print_parents(row, parents, links, predecessor)
+    _print_steps(steps, earlier)
     for each in attempts:
         _print_attempt(each, names)
 
@@ -148,9 +164,12 @@ def _print_job(row: JobRow, names: Mapping[str, str], now: int, target: str) -> 
     if row.held_by is not None:
         _print_field("held by", f"{row.held_by[0]}{f', key {row.held_by[1]}' if row.held_by[1] else ''}")
     _print_field("attempts", f"{row.attempt} of {row.max_attempts}")
+    if row.blocked:
+        _print_field("waits for", plural(row.waits or 1))
     timestamps = {
         "enqueued": row.created_at,
-        "due": row.due,
+        "due": None if row.blocked else row.due,
+        "earliest": row.earliest if row.blocked and row.earliest > now else None,
         "due by": row.max_due,
         "expires": row.expires_at,
         "claimed" if is_starting(row, now) else "started": row.claimed_at,
@@ -187,8 +206,38 @@ def _print_arguments(row: JobRow) -> None:
         _print_field("arguments", "none")
         return
     names = [*(str(number) for number in range(1, len(args) + 1)), *kwargs]
+    pending = {slot.argument if isinstance(slot.argument, str) else str(slot.argument + 1) for slot in slots_of(row.args)}
     for index, (name, each) in enumerate(zip(names, [*args, *kwargs.values()], strict=True)):
-        _print_field("arguments" if index == 0 else "", f"{name} = {each!r}")
+        _print_field("arguments" if index == 0 else "", f"{name} = {each if name in pending else repr(each)}")
+
+
+def _print_parents(row: JobRow, parents: Waiting | None, links: list[Link], predecessor: Link | None) -> None:
+    if row.sequence is not None:
+        _print_field("sequence", row.sequence + ("" if predecessor is None else f", after {predecessor.parent}"))
+    if parents is None:
+        return
+    _print_field("parents", _format_counts(parents))
+    for link in links[:_MAX_PARENTS]:
+        _print_field("", f"{link.parent}  {link.outcome or 'unfinished'}{', passes its output' if link.output else ''}")
+    if parents.total > _MAX_PARENTS:
+        _print_field("", f"and {parents.total - _MAX_PARENTS} more")
+
+
+def _print_steps(steps: list[SavedStep], earlier: int) -> None:
+    lines = [f"{plural(earlier, 'earlier step')} not shown"] if earlier else []
+    for step in steps:
+        if step.jobs is not None:
+            lines.append(f"{step.name}: gather of {_format_counts(step.jobs)}")
+        elif step.until is not None:
+            lines.append(f"{step.name}: sleep until {iso_timestamp(step.until)}")
+        else:
+            lines.append(f"{step.name} = {preview(step.value or 'null', 200)}")
+    for index, line in enumerate(lines):
+        _print_field("steps" if index == 0 else "", line)
+
+
+def _format_counts(jobs: Waiting) -> str:
+    return f"{plural(jobs.total)}: {jobs.succeeded} succeeded, {jobs.failed} failed or cancelled, {jobs.open} unfinished"
 
 
 def _print_context(values: object) -> None:

@@ -1,0 +1,101 @@
+"""What a scheduled job waits for besides its due time, in words, and the order of a graph of jobs."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Mapping
+
+import msgspec
+from msgspec import Struct
+
+from rota._utils.clock import Micros
+from rota.model import Link, Waiting
+from rota.model.workflows import NEVER
+
+_MAX_LISTED = 5
+
+
+class Wait(Struct, frozen=True):
+    """The jobs or the step that a job waits for."""
+
+    jobs: Waiting | None = None
+    """The counts of its parents, or of the jobs of `step`."""
+    step: str | None = None
+    """The step in which it is suspended: a gather if there are `jobs`, otherwise a sleep."""
+    unfinished: list[str] = []
+    """The ids of some of those jobs that have not finished."""
+    broken: str | None = None
+    """The id of a parent that had to succeed and did not."""
+    predecessor: str | None = None
+    """The id of the unfinished job before it in its sequence."""
+
+
+def wait_sentences(wait: Wait, sequence: str | None) -> list[str]:
+    """Explain why a job is still waiting for other jobs.
+
+    >>> wait_sentences(Wait(Waiting(total=10, succeeded=6, failed=1, open=3), unfinished=["A", "B"]), None)
+    ['It waits for 3 of 10 jobs (6 succeeded, 1 did not): A, B and 1 more.']
+    """
+    if wait.broken is not None:
+        return [f"Job {wait.broken}, which it waits for, did not succeed: the next worker to poll cancels it."]
+    sentences = []
+    if (jobs := wait.jobs) is not None and jobs.open:
+        step = "" if wait.step is None else f" of the step {wait.step!r}"
+        ended = f" ({jobs.succeeded:,} succeeded, {jobs.failed:,} did not)" if jobs.failed else ""
+        listed = wait.unfinished[:_MAX_LISTED]
+        more = f" and {jobs.open - len(listed):,} more" if jobs.open > len(listed) else ""
+        names = f": {', '.join(listed)}{more}" if listed else ""
+        amount = "1 job" if jobs.total == 1 else f"{jobs.open:,} of {jobs.total:,} jobs"
+        sentences.append(f"It waits for {amount}{step}{ended}{names}.")
+    if wait.predecessor is not None:
+        sentences.append(f"It waits for job {wait.predecessor}, which is before it in the sequence {sequence!r}.")
+    return sentences or ["The jobs that it waited for have finished: the next worker to poll releases it."]
+
+
+def wake_time(step: Link) -> Micros | None:
+    """Return the time at which a step ends, if it is a sleep."""
+    until = _only_field(step, "until")
+    return until if until is not None and 10**15 < until < NEVER else None  # a smaller number is a function's value
+
+
+def gathered(step: Link) -> int | None:
+    """Return the number of jobs that a step enqueued, if its value is that of a gather."""
+    return _only_field(step, "jobs")
+
+
+def _only_field(step: Link, name: str) -> int | None:
+    if step.result is None or len(step.result) > 50:
+        return None
+    try:
+        value = msgspec.json.decode(step.result, type=dict[str, int])
+    except msgspec.MsgspecError:
+        return None
+    return value.get(name) if len(value) == 1 else None
+
+
+def levels(edges: Mapping[str, Collection[str]]) -> list[list[str]]:
+    """Arrange the keys of `edges` in levels, each before all the keys that it points to.
+
+    A retried job joins its sequence behind its former successors, which can make a cycle. It is broken at the oldest job.
+
+    >>> levels({"a": ["b", "c"], "b": ["c"], "c": []})
+    [['a'], ['b'], ['c']]
+    """
+    incoming: defaultdict[str, int] = defaultdict(int)
+    for targets in edges.values():
+        for target in targets:
+            incoming[target] += 1
+    left, result = set(edges), []
+    level = [id for id in edges if not incoming[id]]
+    while left:
+        level = level or [min(left)]
+        result.append(level)
+        left.difference_update(level)
+        following = []
+        for id in level:
+            for target in edges[id]:
+                incoming[target] -= 1
+                if not incoming[target] and target in left:
+                    following.append(target)
+        level = following
+    return result

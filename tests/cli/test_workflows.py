@@ -1,0 +1,76 @@
+"""Jobs that wait for other jobs or in a step, as the commands show and retry them."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+
+import pytest
+
+from cli.conftest import Call
+from rota import Rota, outputs
+from support.workflows import Flow
+
+
+@pytest.fixture
+def flow(url: str) -> Iterator[Flow]:
+    with Rota(url) as app:
+        yield Flow(app)
+
+
+def test_a_waiting_job_has_no_due_time_and_is_not_due(flow: Flow, call: Call) -> None:
+    parts = flow.square.enqueue_many([(n,) for n in range(7)])
+    flow.app.drain()
+    parts += flow.square.using(delay=3600).enqueue_many([(7,), (8,), (9,)])
+    job = flow.total.enqueue(outputs(parts))
+    flow.app.drain()
+    assert job.explain().sentences[0] == f"It waits for 3 of 10 jobs: {', '.join(each.id for each in parts[7:])}."
+    assert re.search(r"after 3 jobs +parts=.<outputs of 10 jobs>", call("jobs"))
+    shown = call("jobs", "show", job.id)
+    assert "parts = <outputs of 10 jobs>" in shown
+    assert "10 jobs: 7 succeeded, 0 failed or cancelled, 3 unfinished" in shown
+    record = call.json("jobs", "show", job.id)
+    assert (record["run_at"], record["waits_for"], record["parents"]["open"]) == (None, 3, 3)
+    assert call.json("stats")["oldest_wait"] is None
+    assert [queue.due for queue in flow.app.queues()] == [0, 0]
+    assert call.json("check", "--max-wait", "0")["problems"] == []
+    for command in (("jobs",), ("jobs", "show", job.id), ("jobs", "explain", job.id), ("stats",), ("queues",)):
+        assert not re.search(r"9999-01|\$outputs", call(*command) + call(*command, "--json")), command
+    assert "it waits for other jobs" in call("jobs", "retry", job.id)
+
+
+def test_a_job_names_its_predecessor_apart_from_its_parents(flow: Flow) -> None:
+    first, parent = flow.square.using(sequence="a:7").enqueue(1), flow.square.enqueue(2)
+    second = flow.square.using(sequence="a:7", delay=3600, expires=60).enqueue(parent.output)
+    assert second.explain().sentences[:2] == [
+        f"It waits for 1 job: {parent.id}.",
+        f"It waits for job {first.id}, which is before it in the sequence 'a:7'.",
+    ]
+    assert "at the earliest" in str(second.explain())
+    assert "will not run" not in str(second.explain())
+    assert round((second.run_at - second.created_at).total_seconds()) == 3600
+
+
+def test_a_suspended_job_names_its_step(flow: Flow, call: Call) -> None:
+    job = flow.checkout.enqueue()
+    (event,) = flow.app.drain(["default"])
+    assert str(event) == "suspended flow.checkout: waits for 2 of the 2 jobs of the step 'labels'"
+    assert "It waits for 2 of 2 jobs of the step 'labels': " in str(job.explain())
+    assert str(flow.app.drain()[-1]) == "suspended flow.checkout for 86400 s: sleeps in the step 'cool off'"
+    assert "It sleeps in the step 'cool off'.\nIt is due at" in str(job.explain())
+    assert [step["kind"] for step in call.json("jobs", "show", job.id)["steps"]] == ["step", "gather", "sleep"]
+    assert "labels: gather of 2 jobs: 2 succeeded" in call("jobs", "show", job.id)
+
+
+@pytest.mark.parametrize("by", ["id", "filter"])
+def test_retry_with_followers(flow: Flow, call: Call, by: str) -> None:
+    flow.broken = {2, 3}
+    parts = flow.square.enqueue_many([(2,), (3,)])
+    last = flow.square.enqueue(flow.total.enqueue(outputs(parts)).output)
+    flow.app.drain()
+    flow.broken = set()
+    command = ["jobs", "retry", "--followers", *([each.id for each in parts] if by == "id" else ["--status", "failed", "-y"])]
+    assert call(*command, "--dry-run") == "would retry 2 jobs and 2 followers\n"
+    assert [each["before"] for each in call.json(*command)["changed"]] == ["failed", "failed", "cancelled", "cancelled"]
+    flow.app.drain()
+    assert last.result() == 169

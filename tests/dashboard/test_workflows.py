@@ -1,0 +1,74 @@
+"""A job's graph and steps, and the retry of its followers."""
+
+from __future__ import annotations
+
+import re
+
+from werkzeug.test import TestResponse
+
+from dashboard.shop import client_of, elements, submit, text
+from rota import Rota, outputs
+from support.workflows import Flow
+
+
+def nodes(response: TestResponse) -> list[str]:
+    """Return the second line of each node, from the top."""
+    return re.findall(r'<text class="detail"[^>]*>([^<]*)<', response.text)
+
+
+def test_wide_fan_outs_are_collapsed(memory: Rota) -> None:
+    flow, client = Flow(memory), client_of(memory)
+    root = flow.square.enqueue(1)
+    parts = flow.square.using(after=root).enqueue_many([(n,) for n in range(140)])
+    memory.drain()
+    parts += flow.square.using(after=root, delay=3600).enqueue_many([(n,) for n in range(10)])
+    total = flow.total.enqueue(outputs(parts))
+    memory.drain()
+    page = client.get(f"/jobs/{total.id}")
+    assert nodes(page) == ["Succeeded", "140 of 150 succeeded", "Waits for 10 jobs"]
+    assert "It waits for 10 of 150 jobs" in text(page)
+    assert "<outputs of 150 jobs>" in text(page)
+    assert "Run now" not in text(page)
+    assert nodes(client.get(f"/jobs/{root.id}")) == ["Succeeded", "100 of 100+ succeeded", "Waits for 10 jobs"]
+    for path in (f"/jobs/{total.id}", "/jobs", "/queues", "/", "/metrics"):
+        assert not re.search(r"9999-01|\$outputs|2\.53\d*e\+11", client.get(path).text), path
+    assert "after 10 jobs" in text(client.get("/jobs"))
+    assert "Workflow" not in text(client.get(f"/jobs/{flow.square.enqueue(1).id}"))
+
+
+def test_a_long_chain_is_cut_and_a_deleted_parent_keeps_its_outcome(memory: Rota) -> None:
+    flow, client = Flow(memory), client_of(memory)
+    first = flow.square.enqueue(1)
+    memory.drain()
+    chain = [flow.square.enqueue(first.output)]
+    for _ in range(9):
+        chain.append(flow.square.enqueue(chain[-1].output))
+    first.delete()
+    page = client.get(f"/jobs/{chain[5].id}")
+    assert (len(nodes(page)), "The workflow has more jobs" in text(page)) == (7, True)
+    assert "no longer stored Succeeded" in text(client.get(f"/jobs/{chain[0].id}"))
+
+
+def test_steps_are_listed_as_text_and_redacted(memory: Rota) -> None:
+    job = Flow(memory).checkout.enqueue("<marquee>")
+    memory.named("<marquee>").using(after=job).enqueue()
+    memory.drain()
+    page = client_of(memory).get(f"/jobs/{job.id}")
+    assert '<marquee> Saved {"payment": "p-1", "token": "[redacted]"}' in text(page)
+    assert "labels Succeeded 2 of 2 jobs succeeded cool off Sleeping" in text(page)
+    assert "marquee" not in {tag for tag, _ in elements(page)}
+
+
+def test_a_job_is_retried_with_its_followers(memory: Rota) -> None:
+    flow, client = Flow(memory), client_of(memory)
+    flow.broken = {2}
+    root = flow.square.enqueue(2)
+    last = flow.square.enqueue(flow.square.enqueue(root.output).output)
+    memory.drain()
+    flow.broken = set()
+    page = client.get(f"/jobs/{root.id}")
+    assert "Retry with followers" in text(page)
+    assert "Retried 1 job and 2 followers." in text(submit(client, page, action="retry-followers"))
+    memory.drain()
+    assert last.result() == 256
+    assert "Retried 0 of 1 job" in text(submit(client, page, action="retry-followers"))  # the page is stale
