@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import math
 import socket
+from collections.abc import Callable
 from datetime import UTC, datetime
 from pathlib import Path
+from typing import Any
 
 import pytest
 
-from rota import Cron, Rota
+from rota import ConfigError, Cron, Rota
 from rota._utils.clock import LONGEST, SECOND, to_datetime
 from rota._utils.wakeup import ready
 from rota.retries import Exponential
@@ -51,3 +53,38 @@ def test_a_schedule_ends_with_the_calendar() -> None:
 def test_infinite_backoff_settings_give_a_delay() -> None:
     assert Exponential(0, factor=math.inf).wait(2, ValueError(), 0.5) == 0
     assert Exponential(math.inf, cap=math.inf, jitter=1).wait(2, ValueError(), 0) == 1
+
+
+OPTIONS: dict[str, Callable[[Rota, Any], object]] = {
+    "delay": lambda app, value: app.named("a").using(delay=value),
+    "run_at": lambda app, value: app.named("a").using(run_at=value),
+    "priority": lambda app, value: app.named("a").using(priority=value),
+    "concurrency": lambda app, value: Worker(app, concurrency=value),
+    "queues": lambda app, value: Worker(app, queues=value),
+    "max_payload": lambda app, value: Rota("memory://", max_payload=value),
+    "clock": lambda app, value: Rota("memory://", clock=value),
+    "factor": lambda app, value: Exponential(1, factor=value),
+    "jitter": lambda app, value: Exponential(1, jitter=value),
+}
+
+
+@pytest.mark.parametrize("option", OPTIONS)
+def test_an_integer_that_is_too_long_to_print_is_a_config_error(option: str) -> None:
+    with Rota("memory://") as app, pytest.raises(ConfigError, match=f"{option}=<a negative integer of over"):
+        OPTIONS[option](app, -(10**5000))
+
+
+@pytest.mark.parametrize("kind", ["sqlite", "postgres", "redis"])
+def test_a_worker_name_that_a_store_would_reject_is_escaped(
+    kind: str, request: pytest.FixtureRequest, tmp_path: Path, caplog: pytest.LogCaptureFixture
+) -> None:
+    with fresh_url(kind, request, tmp_path) as url, Rota(url) as app:
+        job = app.task(name="answer", keep_result=True)(lambda: 42).enqueue()
+        worker = Worker(app, name="a\0b\udcff")
+        worker.start()
+        try:
+            assert job.wait("1 minute").result() == 42
+            assert [each.name for each in app.workers()] == [r"a\x00b\udcff"]
+        finally:
+            worker.stop()
+    assert "has a NUL" in caplog.text

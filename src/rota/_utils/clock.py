@@ -7,6 +7,7 @@ from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
 
 from rota._utils.durations import parse_duration
+from rota._utils.text import safe_repr
 from rota.errors import ConfigError
 
 Micros = int
@@ -40,13 +41,19 @@ def to_timestamp(when: datetime, name: str) -> Micros:
     Raises `ConfigError`, naming the argument `name`, for a naive `datetime`: its meaning would depend on the machine.
     """
     if not isinstance(when, datetime):
-        raise ConfigError(f"{name}={when!r} is not a datetime: pass an aware datetime, for example datetime.now(timezone.utc)")
+        raise ConfigError(
+            f"{name}={safe_repr(when)} is not a datetime: pass an aware datetime, for example datetime.now(timezone.utc)"
+        )
     if when.utcoffset() is None:
-        raise ConfigError(f"{name}={when!r} has no time zone: pass an aware datetime, for example datetime.now(timezone.utc)")
+        raise ConfigError(
+            f"{name}={safe_repr(when)} has no time zone: pass an aware datetime, for example datetime.now(timezone.utc)"
+        )
     try:
         return (when.astimezone(UTC) - _EPOCH) // _MICRO
     except OverflowError:
-        raise ConfigError(f"{name}={when!r} is outside the years 1 to 9999 in UTC: pass a time in that range") from None
+        raise ConfigError(
+            f"{name}={safe_repr(when)} is outside the years 1 to 9999 in UTC: pass a time in that range"
+        ) from None
 
 
 def to_datetime(micros: Micros) -> datetime:
@@ -73,9 +80,9 @@ def to_duration(length: Duration, name: str) -> Micros:
         except ValueError as error:
             raise ConfigError(f"{name}={error}") from None
     if isinstance(seconds, bool) or not isinstance(seconds, int | float):
-        raise ConfigError(f"{name}={length!r} is not a duration: pass seconds, a timedelta or text such as '5min'")
+        raise ConfigError(f"{name}={safe_repr(length)} is not a duration: pass seconds, a timedelta or text such as '5min'")
     if not seconds >= 0:  # also true of NaN
-        raise ConfigError(f"{name}={length!r} is negative or not a number: pass zero or more seconds")
+        raise ConfigError(f"{name}={safe_repr(length)} is negative or not a number: pass zero or more seconds")
     if seconds >= LONGEST / SECOND:
         return LONGEST
     return round(seconds * SECOND)

@@ -92,3 +92,11 @@ def exit_forked_child(task: str, job: str, succeeded: bool) -> NoReturn:
         with suppress(Exception):
             stream.flush()
     os._exit(0 if succeeded else 1)
+
+
+def load_fork_hooks() -> None:
+    """Import the standard module that registers fork hooks on first use, as in `asyncio.to_thread`.
+
+    If one job imports it while another is forking, only its second hook runs, and releases a lock that it never acquired.
+    """
+    import concurrent.futures.thread  # noqa: F401

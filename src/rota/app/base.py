@@ -9,6 +9,7 @@ from datetime import timedelta
 from typing import Any, ParamSpec, TypeVar, overload
 
 from rota._utils.clock import Clock, Micros, to_duration, to_timestamp
+from rota._utils.text import safe_repr
 from rota._utils.threads import in_new_thread
 from rota.app.async_methods import async_variant
 from rota.app.client import Client
@@ -67,7 +68,7 @@ class BaseApp:
     ) -> None:
         url = _url(url)
         if clock is not None and not callable(clock):
-            raise ConfigError(f"clock={clock!r}: pass a function that returns an aware datetime")
+            raise ConfigError(f"clock={safe_repr(clock)}: pass a function that returns an aware datetime")
         check_flag("eager", eager)
         check_flag("history", history)
         self.settings = settings(keep_succeeded, keep_failed, keep_cancelled, max_payload, history)

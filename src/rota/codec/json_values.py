@@ -11,6 +11,7 @@ from typing import Any
 
 import msgspec
 
+from rota._utils.text import safe_repr
 from rota.codec.registry import registration_of
 from rota.codec.subclasses import as_builtin
 from rota.errors import ArgumentsError, PayloadTooLarge
@@ -94,10 +95,7 @@ def brief(value: object) -> str:
     """Return a `repr` of at most 60 characters, or a placeholder if `repr` raises."""
     if isinstance(value, str | bytes):
         value = value[:60]
-    try:
-        shown = repr(value)
-    except Exception as error:  # noqa: BLE001  # a value's own repr may raise anything
-        return f"<{type(value).__name__} whose repr raised {type(error).__name__}>"
+    shown = safe_repr(value)
     return shown if len(shown) <= 60 else f"{shown[:59]}…"
 
 

@@ -148,6 +148,11 @@ class Signature:
                 return parameter
         return None
 
+    def has_parameter(self, name: str) -> bool:
+        """Return whether the function has a parameter that can be passed by this name."""
+        parameter = (self._schema or self._resolve()).signature.parameters.get(name)
+        return parameter is not None and parameter.kind in (NAMED, KEYWORD_ONLY)
+
     def check_result(self) -> None:
         """Raise `ArgumentsError` if the return annotation is not serializable."""
         self._resolve_result()

@@ -230,6 +230,8 @@ def check_queues(queues: Sequence[str] | None) -> list[str] | None:
     """Validate and return a list of queue names. `None` means all queues."""
     if isinstance(queues, str):
         raise ConfigError(f"queues={brief(queues)}: pass a list of names, for example [{brief(queues)}]")
+    if queues is not None and not isinstance(queues, Iterable):
+        raise ConfigError(f"queues={brief(queues)}: pass a list of names, or None for all queues")
     return None if queues is None else [check_name("queue", queue) for queue in queues]
 
 

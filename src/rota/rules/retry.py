@@ -11,6 +11,7 @@ from typing import Protocol
 
 from rota._utils.clock import LONGEST, SECOND, Micros, to_duration
 from rota._utils.clock import Duration as Duration
+from rota._utils.text import safe_repr
 from rota.errors import ConfigError, RotaError
 
 MONTH = 30 * 86_400.0
@@ -82,7 +83,9 @@ def check_durations(policy: str, **numbers: Duration) -> None:
 def check_jitter(policy: str, jitter: float) -> None:
     """Raise `ConfigError` if the policy's jitter is not a number from 0 to 1."""
     if isinstance(jitter, bool) or not isinstance(jitter, int | float) or not 0 <= jitter <= 1:
-        raise ConfigError(f"{policy}(jitter={jitter!r}): pass a fraction from 0 to 1; 0.2 varies delays by 20 % either way")
+        raise ConfigError(
+            f"{policy}(jitter={safe_repr(jitter)}): pass a fraction from 0 to 1; 0.2 varies delays by 20 % either way"
+        )
 
 
 DEFAULT: RetryPolicy = Polynomial()

@@ -8,6 +8,7 @@ from dataclasses import KW_ONLY, dataclass, field
 from datetime import timedelta
 
 from rota._utils.clock import Micros, to_duration
+from rota._utils.text import safe_repr
 from rota.codec import clean, failure_of
 from rota.errors import ConfigError
 from rota.rules.retry import (
@@ -44,7 +45,9 @@ class Exponential:
         check_durations("Exponential", base=self.base, cap=self.cap)
         check_jitter("Exponential", self.jitter)
         if isinstance(self.factor, bool) or not isinstance(self.factor, int | float) or not self.factor >= 1:
-            raise ConfigError(f"Exponential(factor={self.factor!r}): delays must not shrink, so factor must be 1 or more")
+            raise ConfigError(
+                f"Exponential(factor={safe_repr(self.factor)}): delays must not shrink, so factor must be 1 or more"
+            )
 
     def wait(self, attempt: int, error: BaseException, dice: float) -> Micros:
         base, cap = in_seconds(self.base), in_seconds(self.cap)

@@ -9,6 +9,7 @@ from datetime import timedelta
 from msgspec import Struct
 
 from rota._utils.clock import SECOND, Micros, to_duration
+from rota._utils.text import safe_repr
 from rota.errors import ConfigError
 from rota.model import FINAL, State
 
@@ -37,7 +38,7 @@ def settings(
 ) -> Settings:
     """Validate the settings. Raises `ConfigError`, naming the invalid setting."""
     if isinstance(max_payload, bool) or not isinstance(max_payload, int) or max_payload < 2:
-        raise ConfigError(f"max_payload={max_payload!r}: pass a number of bytes, for example {MAX_PAYLOAD}")
+        raise ConfigError(f"max_payload={safe_repr(max_payload)}: pass a number of bytes, for example {MAX_PAYLOAD}")
     given = {State.SUCCEEDED: keep_succeeded, State.FAILED: keep_failed, State.CANCELLED: keep_cancelled}
     keep = {state: to_duration(age, f"keep_{state}") for state, age in given.items() if age is not None}
     return Settings(keep, frozenset(state for state in FINAL if keep.get(state) != 0), history)

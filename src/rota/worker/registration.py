@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import logging
 import math
 import os
+import re
 import socket
 import time
 from collections.abc import Sequence
@@ -12,7 +14,10 @@ from uuid import uuid4
 import msgspec
 
 from rota._utils.clock import SECOND, Micros
+from rota.codec.text import escape
 from rota.model import WorkerRow
+
+log = logging.getLogger("rota")
 
 
 class Registration:
@@ -31,7 +36,7 @@ class Registration:
         host = socket.gethostname()
         self.row = WorkerRow(
             id=_new_id(),
-            name=name or f"{host}:{os.getpid()}",
+            name=_storable(name) if name else f"{host}:{os.getpid()}",
             host=host,
             pid=os.getpid(),
             queues=None if queues is None else list(queues),
@@ -77,3 +82,12 @@ class Registration:
 def _new_id() -> str:
     # Unlike job ids, worker ids need not sort by time, so this avoids importing the library for time-ordered ids.
     return str(uuid4())
+
+
+def _storable(name: object) -> str:
+    """Return a worker's name in a form that every store accepts. It is only a label, so it is escaped rather than refused."""
+    text = name if isinstance(name, str) else str(name)
+    if text.isprintable() or not re.search("[\0\ud800-\udfff]", text):
+        return text
+    log.warning("the worker name %r has a NUL or a byte that is not UTF-8, so it is stored as %s", text, escape(text))
+    return escape(text)

@@ -16,7 +16,9 @@ from typing import TYPE_CHECKING, Any, Generic, TypeVar
 from msgspec import structs
 
 from rota._utils.clock import SECOND, to_duration
+from rota._utils.fork import load_fork_hooks
 from rota._utils.signals import install_handler, reset_sigterm_in_forks, stop_signals
+from rota._utils.text import safe_repr
 from rota._utils.version import __version__
 from rota._utils.wakeup import Wakeup
 from rota.codec import kind_and_message, message_of
@@ -92,7 +94,7 @@ class Worker(Generic[AppT]):
         self.app = app
         self.queues = check_queues(queues)
         if isinstance(concurrency, bool) or not isinstance(concurrency, int) or concurrency < 1:
-            raise ConfigError(f"concurrency={concurrency!r}: must be an integer of at least 1")
+            raise ConfigError(f"concurrency={safe_repr(concurrency)}: must be an integer of at least 1")
         if self.queues == []:
             raise ConfigError("queues=[]: name the queues to serve, or leave it out to serve all")
         self.concurrency = concurrency = min(concurrency, MAX_INT32)
@@ -183,6 +185,7 @@ class Worker(Generic[AppT]):
         if self._started:
             raise ConfigError("this worker has already been started: create a new one")
         reset_sigterm_in_forks(running_job)
+        load_fork_hooks()
         if self._environment is None:
             self._environment, self._owns_environment = self.app.runtime.acquire(), True
         self._threads.context = self._environment.context

@@ -11,6 +11,7 @@ from typing import Any
 import click
 from msgspec import Raw
 
+from rota._utils.text import parse_bool
 from rota.admin.records import job_record
 from rota.app import Rota
 from rota.cli.loader.options import app_or_url_options, open_app
@@ -93,6 +94,7 @@ def send(
         raise click.UsageError("a job in memory:// would be lost when this command exits: use a persistent store")
     if args and name in app.tasks:
         signature = app.tasks[name].signature
+        _warn_named_arguments(signature, args)
         positional = [_as_annotated(signature, index, arg, positional[index]) for index, arg in enumerate(args)]
     job = _enqueue(app, name, positional, named, options)
     if job.existed:
@@ -123,8 +125,16 @@ def _warn_unknown_task(app: Rota, name: str) -> None:
     echo(f"rota: unknown task {name!r}: the job will wait until a worker declares it{suggestion}", err=True)
 
 
+def _warn_named_arguments(signature: Signature, args: tuple[str, ...]) -> None:
+    """Warn about `name=value`, which looks like a keyword argument but is sent as a positional string."""
+    for arg in args:
+        name, equals, _ = arg.partition("=")
+        if equals and signature.has_parameter(name):
+            echo(f"""rota: {arg!r} is a positional argument; to set {name}, use --kwargs '{{"{name}": …}}'""", err=True)
+
+
 def _as_annotated(signature: Signature, position: int, text: str, parsed: Any) -> Any:
-    """Return the argument's text if its parameter accepts that but not its JSON value, and otherwise the JSON value."""
+    """Return the first reading that the parameter accepts: the JSON value, the text, or a word such as `True` or `None`."""
     parameter = signature.parameter_at(position)
 
     def accepts(value: Any) -> bool:
@@ -138,7 +148,10 @@ def _as_annotated(signature: Signature, position: int, text: str, parsed: Any) -
             return False
         return True
 
-    return text if not isinstance(parsed, str) and not accepts(parsed) and accepts(text) else parsed
+    readings = [parsed] if isinstance(parsed, str) else [parsed, text]
+    if (flag := parse_bool(text)) is not None or text == "None":
+        readings.append(flag)
+    return next(filter(accepts, readings), parsed)
 
 
 def _json_or_text(arg: str) -> Any:

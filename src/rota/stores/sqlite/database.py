@@ -233,7 +233,7 @@ def _path(url: str) -> Path:
     if not slashes or parts.netloc or parts.query or parts.fragment or not parts.path.strip("/"):
         raise invalid
     if parts.path == "/:memory:":
-        raise ConfigError(f"{url!r} is not supported: for an in-memory store, write memory://")
+        raise ConfigError("'sqlite:///:memory:' is not supported: for an in-memory store, write memory://")
     path = Path(unquote(parts.path[1:]))
     if url.endswith(('"', "'")) and url.count(url[-1]) % 2 and not path.exists():
         raise ConfigError("the SQLite URL ends with a quote that was not opened: remove it")
