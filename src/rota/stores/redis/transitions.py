@@ -26,7 +26,8 @@ def change(
     if transition not in (Transition.CANCEL, Transition.RETRY, Transition.DELETE):
         raise ValueError(f"{transition} is not a change that can be requested: use cancel, retry or delete")
     changes: dict[str, Changed] = {}
-    for batch in batched(dict.fromkeys(ids), _STEP):
+    # Retried jobs rejoin their sequences oldest first, or a job could stand ahead of its own parent.
+    for batch in batched(sorted(set(ids)) if transition is Transition.RETRY else dict.fromkeys(ids), _STEP):
         reply = client.run("change", transition.value, [compact_id(id) for id in batch], _states(only), now=now)
         changes |= _changes(batch, reply)
     return [changes[id] for id in ids]

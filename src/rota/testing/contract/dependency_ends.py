@@ -193,6 +193,16 @@ class DependencyEnds:
         change(store, Transition.RETRY, follower)
         assert run_all(store, worker) == [[follower]]
 
+    def test_retried_follower_sees_the_success_of_a_parent_that_is_not_kept(self, store: Store) -> None:
+        store = with_workflows(store)
+        worker = join(store)
+        parent = job_in(store, State.FAILED, worker)
+        follower = queued(store, after=after(parent.id))
+        settle(store)
+        store.change(Transition.RETRY, [parent.id, follower], NOW)
+        finish(store, worker, claim(store, worker)[0], Succeeded(), keep=False)
+        assert run_all(store, worker) == [[follower]]
+
     def test_follower_is_inserted_while_its_parent_ends(self, store: Store) -> None:
         store = with_workflows(store)
         worker = join(store)

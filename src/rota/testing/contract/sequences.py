@@ -89,6 +89,19 @@ class Sequences:
         assert run_all(store, worker) == [[second], [first.id], [third]]
         assert change(store, Transition.RETRY, second).after is State.QUEUED
 
+    @pytest.mark.parametrize("together", [True, False])
+    def test_retried_follower_never_blocks_its_parent(self, store: Store, together: bool) -> None:
+        store = with_workflows(store)
+        worker = join(store)
+        parent = running(store, worker, sequence="s")
+        follower = queued(store, sequence="s", after=after(parent.id))
+        finish(store, worker, parent, OUTCOMES["failed"])
+        settle(store)
+        for batch in [[follower, parent.id]] if together else [[follower], [parent.id]]:
+            store.change(Transition.RETRY, batch, NOW)
+        assert run_all(store, worker) == ([[parent.id], [follower]] if together else [[parent.id]])
+        assert row(store, follower).state.final
+
     def test_resent_or_skipped_job_takes_no_place(self, store: Store) -> None:
         store = with_workflows(store)
         first, second = new(sequence="s", key="k"), new(sequence="s")

@@ -26,4 +26,5 @@ for _, id in ipairs(ids) do
   end
   reply[#reply + 1] = record(before, job and job[STATE] or nil)
 end
+arm_reopened_links(1000)
 return done(list(reply))

@@ -65,8 +65,11 @@ local function drop_steps(id)
   end
 end
 
--- Make a finished, unindexed job that is retried wait again for the parents that had not succeeded. They are looked at by
--- `promote`, because they may be retried too.
+-- The links that this script has reopened, each as [kind of work, job, field].
+local reopened_links = {}
+
+-- Make a finished, unindexed job that is retried wait again for the parents that had not succeeded. They are looked at later, by
+-- `arm_reopened_links` or `promote`, because they may be retried too.
 local function link_again(id, job)
   if job[LINKED] and job[STATE] == 'succeeded' then drop_steps(id) end
   each_link(id, function (field, link)
@@ -76,7 +79,9 @@ local function link_again(id, job)
     job[WAITS] = (job[WAITS] or 0) + 1
     if link[OUTCOME] and not load(link[PARENT]) then return add_link_work(COUNT, id, field) end
     set_outcome(id, field, link)
-    add_link_work(link_name(field) == '' and ARM or RETRY_CHILD, id, field)
+    local kind = link_name(field) == '' and ARM or RETRY_CHILD
+    add_link_work(kind, id, field)
+    reopened_links[#reopened_links + 1] = {kind, id, field}
   end)
   if job[SEQUENCE] then join_sequence(id, job) end
 end

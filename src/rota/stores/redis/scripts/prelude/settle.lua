@@ -48,6 +48,24 @@ local function arm_link(id, field, retry)
   return retried and parent[STATE] == 'queued'
 end
 
+-- Complete this script's retries: retry up to `limit` children, and then look at the parents. If that waited for `promote`, a
+-- parent could meanwhile end without a trace, or be retried and join a sequence behind its follower.
+local function arm_reopened_links(limit)
+  local function arm(kind, id, field)
+    call('ZREM', LINK_WORK, kind .. id .. field)
+    arm_link(id, field, kind == RETRY_CHILD)
+  end
+  for _, each in ipairs(reopened_links) do -- a child's retry adds to the list
+    if each[1] == RETRY_CHILD and limit > 0 then
+      limit = limit - 1
+      arm(unpack(each))
+    end
+  end
+  for _, each in ipairs(reopened_links) do
+    if each[1] == ARM then arm(unpack(each)) end
+  end
+end
+
 local function abandon_child(id, child)
   local owner, job = load(id), load(child)
   if job and (not owner or owner[STATE] == 'cancelled') then cancel_job(child, job, 'the job that enqueued it was cancelled') end
