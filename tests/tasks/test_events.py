@@ -19,10 +19,11 @@ LINES: list[tuple[Outcome, EventKind, str, int]] = [
     (Snoozed(1_500_000), EventKind.SNOOZED, "snoozed ship for 1.5 s", logging.INFO),
     (Released("the worker was shut down"), EventKind.RELEASED, "handed back ship: the worker was shut down", logging.INFO),
     (Cancelled(), EventKind.CANCELLED, "cancelled ship on attempt 2", logging.INFO),
+    (Cancelled("expired"), EventKind.CANCELLED, "cancelled ship: it expired before it started", logging.INFO),
 ]
 
 
-@pytest.mark.parametrize(("outcome", "kind", "line", "level"), LINES, ids=[str(kind) for _, kind, _, _ in LINES])
+@pytest.mark.parametrize(("outcome", "kind", "line", "level"), LINES, ids=[line for _, _, line, _ in LINES])
 def test_each_outcome_has_its_line_and_level(
     outcome: Outcome, kind: EventKind, line: str, level: int, caplog: pytest.LogCaptureFixture
 ) -> None:

@@ -25,6 +25,7 @@ from rota.model import (
     State,
     Succeeded,
 )
+from rota.model.jobs import EXPIRED
 
 log = logging.getLogger("rota")
 
@@ -72,6 +73,8 @@ class Event(Struct, frozen=True):
                 return f"snoozed {self.task} for {(self.wait or 0) / SECOND:g} s"
             case EventKind.RELEASED:
                 return f"handed back {self.task}: {self.reason}"
+            case EventKind.CANCELLED if self.reason == EXPIRED:
+                return f"cancelled {self.task}: it expired before it started"
             case EventKind.CANCELLED:
                 return f"cancelled {self.task} on attempt {self.attempt}"
             case EventKind.LOST:
