@@ -148,7 +148,7 @@ def _as_annotated(signature: Signature, position: int, text: str, parsed: Any) -
             return False
         return True
 
-    readings = [parsed] if isinstance(parsed, str) else [parsed, text]
+    readings: list[Any] = [parsed] if isinstance(parsed, str) else [parsed, text]
     if (flag := parse_bool(text)) is not None or text == "None":
         readings.append(flag)
     return next(filter(accepts, readings), parsed)
