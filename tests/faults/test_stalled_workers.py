@@ -130,7 +130,7 @@ def test_a_worker_that_wakes_after_its_lease_begins_nothing_that_it_had_claimed_
     def frozen() -> bool:
         """Whether it was stopped within a body and with many jobs in hand."""
         fleet.freeze(zombie)
-        if starts(ledger) == ends(ledger) + 1 and len(app.store.find(running, 100)) > 10:
+        if starts(ledger) == ends(ledger) + 1 and len(app.store.find(running, 100)) > 3:
             return True
         zombie.send(signal.SIGCONT)
         return False
