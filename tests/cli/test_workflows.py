@@ -31,10 +31,18 @@ def test_a_waiting_job_has_no_due_time_and_is_not_due(flow: Flow, call: Call) ->
     assert "10 jobs: 7 succeeded, 0 failed or cancelled, 3 unfinished" in shown
     record = call.json("jobs", "show", job.id)
     assert (record["run_at"], record["waits_for"], record["parents"]["open"]) == (None, 3, 3)
+    assert " 0 due" in call("top", "--once")
     assert call.json("stats")["oldest_wait"] is None
     assert [queue.due for queue in flow.app.queues()] == [0, 0]
     assert call.json("check", "--max-wait", "0")["problems"] == []
-    for command in (("jobs",), ("jobs", "show", job.id), ("jobs", "explain", job.id), ("stats",), ("queues",)):
+    for command in (
+        ("jobs",),
+        ("jobs", "show", job.id),
+        ("jobs", "explain", job.id),
+        ("stats",),
+        ("queues",),
+        ("top", "--once"),
+    ):
         assert not re.search(r"9999-01|\$outputs", call(*command) + call(*command, "--json")), command
     assert "it waits for other jobs" in call("jobs", "retry", job.id)
 

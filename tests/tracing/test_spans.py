@@ -20,6 +20,7 @@ from rota.tracing import instrument
 from support.app_helpers import claimed
 from support.hook_helpers import bodies
 from support.workers import eventually, working
+from support.workflows import Flow
 
 
 def linked(span):
@@ -146,6 +147,13 @@ def test_a_snooze_is_no_error(memory, provider, spans):
     wait.enqueue()
     memory.drain()
     assert [span.status.status_code for span in spans("process")] == [StatusCode.UNSET]
+
+
+def test_a_suspended_attempt_is_no_error(memory, provider, spans):
+    instrument(memory, tracer_provider=provider)
+    Flow(memory).checkout.enqueue()
+    memory.drain()
+    assert [span.status.status_code for span in spans("process")] == [StatusCode.UNSET] * 4  # a gather, its two jobs, a sleep
 
 
 def test_a_cancellation_is_no_error(memory, provider, spans):

@@ -69,17 +69,19 @@ def show(page: Page, id: str) -> Response:
     if not rows:
         raise not_found(id)
     job, attempts = rows[0], page.store.attempts(id)
+    explained = explanation(page.store, page.app.limiting, job, page.app.now())
     graph = graph_of(page.store, job)
     steps, earlier_steps = steps_of(page.store, job)
     around = [] if graph is None else [member.row for row in graph.rows for node in row for member in node.members]
     return page.render(
         "job.html",
         job=job,
-        explanation=explanation(page.store, page.app.limiting, job, page.app.now()),
+        explanation=explained,
         attempts=attempts[-_MAX_ATTEMPTS:],
         omitted=max(0, len(attempts) - _MAX_ATTEMPTS),
         progress=progress_of(job),
-        actions=[action for action in actions_for([job.state]) if not (job.blocked and action is Transition.RETRY)],
+        # A retry skips neither a dependency nor a sleep.
+        actions=[action for action in actions_for([job.state]) if not (explained.wait and action is Transition.RETRY)],
         graph=graph and draw(graph),
         steps=steps,
         earlier_steps=earlier_steps,

@@ -15,6 +15,7 @@ from rota.codec.json_values import brief
 from rota.errors import ArgumentsError, ConfigError, NotSupported
 from rota.model import JobRow, State
 from rota.tasks.job import Job
+from rota.testing.assertions.dependencies import comparable, has_outputs, parents_of
 from rota.testing.assertions.matching import Expected, Target, arguments_by_name, check_names, convert_arguments
 from rota.testing.assertions.messages import describe_uncertain, expect_none, expect_nothing, expect_one, uncertain_matches
 from rota.testing.assertions.queries import ALL, arows_of, check_app, check_kept, connection_of, pending_jobs, rows_of
@@ -47,7 +48,8 @@ def enqueued(
     >>> app.close()
     """
     expected, states = _parse_filter(app, task, status)
-    found = rows_of(app, connection_of(app, expected), None if expected is None else expected.task, states)
+    parents = has_outputs(args) or (expected is not None and expected.needs_parents)
+    found = rows_of(app, connection_of(app, expected), None if expected is None else expected.task, states, parents=parents)
     return _filter_jobs(app, found, expected, args, queue)
 
 
@@ -61,7 +63,10 @@ async def aenqueued(
 ) -> list[Job[Any]]:
     """Async variant of `enqueued`. Required for async connections."""
     expected, states = _parse_filter(app, task, status)
-    found = await arows_of(app, connection_of(app, expected), None if expected is None else expected.task, states)
+    parents = has_outputs(args) or (expected is not None and expected.needs_parents)
+    found = await arows_of(
+        app, connection_of(app, expected), None if expected is None else expected.task, states, parents=parents
+    )
     return _filter_jobs(app, found, expected, args, queue)
 
 
@@ -75,7 +80,7 @@ def assert_enqueued(task: Target, /, *args: Any, **kwargs: Any) -> Job[Any]:
     __tracebackhide__ = True
     expected = Expected.of(task, args, kwargs)
     app, connection = expected.app, connection_of(expected.app, expected)
-    found = rows_of(app, connection, expected.task)
+    found = rows_of(app, connection, expected.task, parents=expected.needs_parents)
     return expect_one(expected, found, [] if found else rows_of(app, connection), pending_jobs(app, connection))
 
 
@@ -84,7 +89,7 @@ async def aassert_enqueued(task: Target, /, *args: Any, **kwargs: Any) -> Job[An
     __tracebackhide__ = True
     expected = Expected.of(task, args, kwargs)
     app, connection = expected.app, connection_of(expected.app, expected)
-    found = await arows_of(app, connection, expected.task)
+    found = await arows_of(app, connection, expected.task, parents=expected.needs_parents)
     return expect_one(expected, found, [] if found else await arows_of(app, connection), pending_jobs(app, connection))
 
 
@@ -98,7 +103,9 @@ def assert_not_enqueued(task: Target, /, *args: Any, **kwargs: Any) -> None:
     __tracebackhide__ = True
     expected = Expected.of(task, args, kwargs)
     app, connection = expected.app, connection_of(expected.app, expected)
-    expect_none(expected, rows_of(app, connection, expected.task), pending_jobs(app, connection))
+    expect_none(
+        expected, rows_of(app, connection, expected.task, parents=expected.needs_parents), pending_jobs(app, connection)
+    )
 
 
 async def aassert_not_enqueued(task: Target, /, *args: Any, **kwargs: Any) -> None:
@@ -106,7 +113,9 @@ async def aassert_not_enqueued(task: Target, /, *args: Any, **kwargs: Any) -> No
     __tracebackhide__ = True
     expected = Expected.of(task, args, kwargs)
     app, connection = expected.app, connection_of(expected.app, expected)
-    expect_none(expected, await arows_of(app, connection, expected.task), pending_jobs(app, connection))
+    expect_none(
+        expected, await arows_of(app, connection, expected.task, parents=expected.needs_parents), pending_jobs(app, connection)
+    )
 
 
 def assert_nothing_enqueued(app: Rota) -> None:
@@ -148,7 +157,8 @@ def _filter_jobs(
         task = None if expected is None else app.tasks.get(expected.task)
         if task is not None:
             args = convert_arguments(task, args)
-        pairs = [(row, arguments_by_name(app, row.task, row.args)) for row in matches]
+        args = {name: comparable(value) for name, value in args.items()}
+        pairs = [(row, arguments_by_name(app, row.task, row.args, parents_of(row))) for row in matches]
         if expected is None:
             check_names(app, args, (arguments for _, arguments in pairs))
         as_json = encode_arguments(args)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from inspect import Parameter
@@ -15,16 +15,24 @@ from rota.app import Rota
 from rota.app.client import Client
 from rota.codec import encode_untyped
 from rota.codec.json_values import brief, decode_hook
+from rota.codec.pending import slots_of, split_payload
 from rota.errors import ArgumentsError, ConfigError
-from rota.model import JobRow
+from rota.model import Dependency, JobRow, State
 from rota.rules.options import Options, changed, explicit_options
+from rota.tasks.calls import job_with_outputs
 from rota.tasks.named_task import NamedTask
+from rota.tasks.outputs import Output
 from rota.tasks.task import BoundTask, Task
+from rota.testing.assertions.dependencies import after_option, output_for, parents_of, with_outputs
 from rota.testing.assertions.values import diff_lines, encode_arguments, encode_value, equivalent, format_arguments, short_repr
 
-_COMPARED = ("queue", "priority", "delay", "run_at", "key", "key_until", "max_attempts", "expires", "replace", "max_delay")
+_COMPARED = (
+    *("queue", "priority", "delay", "run_at", "key", "key_until", "max_attempts", "expires", "replace", "max_delay"),
+    *("after", "when", "sequence"),
+)
 _REQUEUED = "no longer known, because the job was requeued"
 _REPLACED = "no longer known, because a later call replaced the job"
+_WAITED = "no longer known, because the job waited for other jobs"
 _CLAIMED = "no longer known, because the job was claimed"
 
 
@@ -90,9 +98,18 @@ class Expected:
             raise ConfigError(
                 f"{brief(target)} is not a task: pass a task of your app, optionally with .using(…), or app.named(…)"
             )
-        payload = _payload(app, name, args, kwargs or {}) if args or kwargs else None
-        arguments = {} if payload is None else arguments_by_name(app, name, payload)
+        payload, parents = _payload(app, name, args, kwargs or {}) if args or kwargs else (None, ())
+        arguments = {} if payload is None else arguments_by_name(app, name, payload, parents)
         return cls(app, name, payload, arguments, options, given, target._connection, encode_arguments(arguments))
+
+    @property
+    def has_outputs(self) -> bool:
+        return self.payload is not None and bool(slots_of(self.payload))
+
+    @property
+    def needs_parents(self) -> bool:
+        """Whether the jobs must be read with their parents."""
+        return self.has_outputs or not self.given.isdisjoint(("after", "when", "delay", "run_at"))
 
     def __str__(self) -> str:
         inside = "…" if self.payload is None else format_arguments(self.arguments)
@@ -103,8 +120,8 @@ class Expected:
         """Return how a job of this task differs from the expected one. Empty if it matches."""
         found = (
             []
-            if self.payload in (None, row.args)
-            else self._argument_differences(arguments_by_name(self.app, self.task, row.args))
+            if self.payload in (None, row.args) and not self.has_outputs
+            else self._argument_differences(arguments_by_name(self.app, self.task, row.args, parents_of(row)))
         )
         for name in _COMPARED:
             if name in self.given:
@@ -138,6 +155,10 @@ class Expected:
                 return _timestamp(self.options.run_at)
             case "key_until":
                 return _until(self.options.key_waiting or self.options.replace)
+            case "after":
+                return after_option(self.options.after or ())
+            case "when":
+                return _when(self.options.after or ())
             case _:
                 return getattr(self.options, name)
 
@@ -156,6 +177,12 @@ def _enqueued_option(name: str, row: JobRow) -> tuple[bool, object]:
     match name:
         case "delay" | "run_at" if row.claim > 0 and not _in_first_claim(row):
             return False, _REQUEUED
+        case "delay" | "run_at" | "expires" if _was_released(row):
+            return False, _WAITED
+        case "after":
+            return True, after_option(parents_of(row))
+        case "when":
+            return True, _when(parents_of(row))
         case "key" if row.key is None and row.key_waiting and row.claim > 0:
             return False, _CLAIMED
         case "expires" | "expires_at" | "replace" | "max_delay" if row.claim > 0 or row.state.final:
@@ -163,7 +190,7 @@ def _enqueued_option(name: str, row: JobRow) -> tuple[bool, object]:
         case "delay" if row.replaced:
             return False, _REPLACED
         case "expires":
-            return True, _seconds(row.expires_at, row.due)
+            return True, _seconds(row.expires_at, row.earliest)
         case "expires_at":
             return True, _timestamp(row.expires_at)
         case "replace":
@@ -171,9 +198,9 @@ def _enqueued_option(name: str, row: JobRow) -> tuple[bool, object]:
         case "max_delay":
             return True, _seconds(row.max_due, row.created_at)
         case "delay":
-            return True, (row.due - row.created_at) / SECOND
+            return True, (row.earliest - row.created_at) / SECOND
         case "run_at":
-            return True, to_datetime(row.due).isoformat()
+            return True, to_datetime(row.earliest).isoformat()
         case "key_until":
             return True, _until(row.key_waiting)
         case _:
@@ -193,6 +220,16 @@ def _in_first_claim(row: JobRow) -> bool:
     return (row.claim, row.excused) == (1, 0) and row.claimed_at is not None
 
 
+def _was_released(row: JobRow) -> bool:
+    """Whether the job may have become due when the jobs that it waited for finished, rather than at its own time."""
+    linked = bool(parents_of(row)) or row.sequence is not None or row.waits is not None
+    return linked and row.state is not State.SCHEDULED and row.due > row.created_at
+
+
+def _when(parents: Iterable[Dependency]) -> str:
+    return "succeeded" if all(each.strict for each in parents) else "ended"
+
+
 def _until(key_waiting: bool) -> str:
     return "started" if key_waiting else "finished"
 
@@ -204,25 +241,33 @@ def _app(client: object) -> Rota:
     return app
 
 
-def _payload(app: Rota, task: str, args: tuple[Any, ...], kwargs: Mapping[str, Any]) -> str:
-    known = app.tasks.get(task)
-    if known is None:
-        return encode_untyped(args, kwargs, app.max_payload)
-    return known.signature.encode(args, kwargs, app.max_payload)
+def _payload(app: Rota, task: str, args: tuple[Any, ...], kwargs: Mapping[str, Any]) -> tuple[str, Sequence[Dependency]]:
+    """Return a call's payload, and the parents whose outputs it receives."""
+    signature = None if (known := app.tasks.get(task)) is None else known.signature
+    if job := job_with_outputs(app._client, task, (args, kwargs), Options(), signature):
+        return job.args, job.after
+    return (encode_untyped if signature is None else signature.encode)(args, kwargs, app.max_payload), ()
 
 
-def arguments_by_name(app: Rota, task: str, text: str) -> Mapping[str, object]:
+def arguments_by_name(app: Rota, task: str, text: str, parents: Sequence[Dependency] = ()) -> Mapping[str, object]:
     """Decode a job's arguments. If the task is declared in this app, key them by parameter name and include defaults."""
     known = app.tasks.get(task)
     if known is not None:
         try:
-            return _flatten_kwargs(known, known.signature.by_name(text))
+            return with_outputs(known, _flatten_kwargs(known, known.signature.by_name(text)), text, parents)
         except ArgumentsError:  # sent by name, with arguments that the task does not accept
             pass
     plain = msgspec.json.decode(text)
+    if slots_of(text):
+        args, kwargs = split_payload(text, lambda slot: output_for(slot, parents))
+        plain = {"*": [_decoded(each) for each in args]} | {name: _decoded(each) for name, each in kwargs.items()}
     by_position = plain.pop("*", []) if isinstance(plain, dict) else [plain]
     numbered: dict[str, object] = {f"argument {number}": value for number, value in enumerate(by_position, 1)}
     return numbered | (plain if isinstance(plain, dict) else {})
+
+
+def _decoded(value: object) -> object:
+    return msgspec.json.decode(value) if isinstance(value, msgspec.Raw) else value
 
 
 def convert_arguments(task: Task[..., Any, Any], args: Mapping[str, object]) -> Mapping[str, object]:
@@ -265,7 +310,7 @@ def _convert(task: Task[..., Any, Any], name: str, value: object) -> object:
     if not _takes(task, name):
         takes = ", ".join(schema.names) or "none"
         raise ArgumentsError(f"{task.name} has no parameter {name!r}: its parameters are {takes}")
-    if name not in schema.names or schema.signature.parameters[name].kind is Parameter.VAR_KEYWORD:
+    if isinstance(value, Output) or name not in schema.names or schema.signature.parameters[name].kind is Parameter.VAR_KEYWORD:
         return value
     try:
         if name in schema.converters:

@@ -7,6 +7,7 @@ from typing import Any
 from rota.app import Rota
 from rota.model import JobRow
 from rota.tasks.job import Job
+from rota.testing.assertions.dependencies import parents_of
 from rota.testing.assertions.matching import Difference, Expected, arguments_by_name
 from rota.testing.assertions.queries import check_kept
 from rota.testing.assertions.values import format_arguments
@@ -106,7 +107,8 @@ def _describe_differences(app: Rota, compared: Pairs) -> list[str]:
 
 
 def _describe_job(app: Rota, row: JobRow) -> str:
-    return f"{row.task}({format_arguments(arguments_by_name(app, row.task, row.args))}) on queue {row.queue!r}, {row.state}"
+    arguments = arguments_by_name(app, row.task, row.args, parents_of(row))
+    return f"{row.task}({format_arguments(arguments)}) on queue {row.queue!r}, {row.state}"
 
 
 def _count_jobs(number: int) -> str:

@@ -6,15 +6,19 @@ import sys
 from collections.abc import Callable, Iterable
 
 from rota._utils.clock import Micros
+from rota.admin.waits import workflows_of
 from rota.app import Rota
 from rota.codec.json_values import brief
 from rota.errors import ConfigError, NotSupported
-from rota.model import FINAL, Filter, JobRow, NewJob, State
+from rota.execution.inputs import each_link
+from rota.model import AFTER, FINAL, Filter, JobRow, Link, NewJob, State
 from rota.stores.base.dialect import Steps
 from rota.stores.sql import rows
+from rota.stores.sql.workflows import link
 from rota.stores.transactions import WrongDatabase, arun_steps, async_adapter, run_steps, sync_adapter
 from rota.stores.transactions.enqueue import DeferredInsert
 from rota.stores.transactions.scope import ConnectionScope
+from rota.testing.assertions.dependencies import LinkedRow, linked
 from rota.testing.assertions.matching import Expected
 
 ALL = tuple(State)
@@ -48,26 +52,33 @@ def connection_of(app: Rota, expected: Expected | None = None) -> object:
     return expected.connection if expected is not None and expected.connection is not None else scope and scope.connection
 
 
-def rows_of(app: Rota, connection: object, task: str | None = None, states: tuple[State, ...] = ALL) -> list[JobRow]:
-    """Return all jobs, or those of one task, oldest first, as the connection sees them."""
+def rows_of(
+    app: Rota, connection: object, task: str | None = None, states: tuple[State, ...] = ALL, *, parents: bool = False
+) -> list[JobRow]:
+    """Return all jobs, or those of one task, oldest first, as the connection sees them. `parents` reads theirs too."""
     if connection is None:
-        return _stored_jobs(app, task, states)
+        return _stored_jobs(app, task, states, parents)
     adapter = sync_adapter(connection, "assert_enqueued")
     try:
-        return run_steps(app.holding.open_for_transaction(), adapter, _find_steps(task, states))
+        return run_steps(app.holding.open_for_transaction(), adapter, _find_steps(task, states, parents))
     except (WrongDatabase, NotSupported):
         callbacks: Callable[[], list[object]] | None = getattr(adapter, "pending_callbacks", None)
         if callbacks is None:
             raise
         deferred = _deferred_jobs(app, callbacks())
-        return _stored_jobs(app, task, states) + [row for row in deferred if row.state in states and task in (None, row.task)]
+        wanted = [row for row in deferred if row.state in states and task in (None, row.task)]
+        return _stored_jobs(app, task, states, parents) + wanted
 
 
-async def arows_of(app: Rota, connection: object, task: str | None = None, states: tuple[State, ...] = ALL) -> list[JobRow]:
+async def arows_of(
+    app: Rota, connection: object, task: str | None = None, states: tuple[State, ...] = ALL, *, parents: bool = False
+) -> list[JobRow]:
     if connection is None:
-        return await app._client.in_thread(lambda: _stored_jobs(app, task, states))
+        return await app._client.in_thread(lambda: _stored_jobs(app, task, states, parents))
     adapter = async_adapter(connection, "assert_enqueued")
-    return await arun_steps(await app._client.in_thread(app.holding.open_for_transaction), adapter, _find_steps(task, states))
+    return await arun_steps(
+        await app._client.in_thread(app.holding.open_for_transaction), adapter, _find_steps(task, states, parents)
+    )
 
 
 def pending_jobs(app: Rota, connection: object) -> list[JobRow]:
@@ -93,7 +104,7 @@ def _deferred_jobs(app: Rota, callbacks: Iterable[object]) -> list[JobRow]:
 
 def _as_row(new: NewJob, now: Micros) -> JobRow:
     due = now + new.delay if new.run_at is None else new.run_at
-    return JobRow(
+    return LinkedRow(
         new.id,
         new.task,
         new.queue,
@@ -107,24 +118,40 @@ def _as_row(new: NewJob, now: Micros) -> JobRow:
         args=new.args,
         key=new.key,
         key_waiting=new.key_waiting,
+        sequence=new.sequence,
+        parents=new.after,
     )
 
 
-def _stored_jobs(app: Rota, task: str | None, states: tuple[State, ...]) -> list[JobRow]:
+def _stored_jobs(app: Rota, task: str | None, states: tuple[State, ...], parents: bool) -> list[JobRow]:
     found: list[JobRow] = []
     page = app.store.find(Filter(states, task=task), _PAGE)
     while page:
         found += page
         page = app.store.find(Filter(states, task=task), _PAGE, page[-1].id) if len(page) == _PAGE else []
+    if parents and (flows := workflows_of(app.store)) is not None:
+        found = [linked(row, each_link(flows, row.id, AFTER)) for row in found]
     return found[::-1]
 
 
-def _find_steps(task: str | None, states: tuple[State, ...]) -> Steps[list[JobRow]]:
+def _find_steps(task: str | None, states: tuple[State, ...], parents: bool) -> Steps[list[JobRow]]:
     found: list[JobRow] = []
     before: str | None = None
     while True:
         page = yield "find", rows.find_params(Filter(states, task=task), _PAGE, before)
         found += [rows.job(row) for row in page]
         if len(page) < _PAGE:
-            return found[::-1]
+            break
         before = found[-1].id
+    for index, row in enumerate(found if parents else ()):
+        found[index] = linked(row, (yield from _link_steps(row.id)))
+    return found[::-1]
+
+
+def _link_steps(job: str) -> Steps[list[Link]]:
+    found: list[Link] = []
+    while True:
+        page = yield "named_links", {"job_id": job, "name": AFTER, "number": found[-1].n if found else 0, "limit": _PAGE}
+        found += [link(row) for row in page]
+        if len(page) < _PAGE:
+            return found
