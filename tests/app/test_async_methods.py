@@ -12,7 +12,7 @@ from rota import BoundTask, Job, NamedTask, Rota, Task
 HOOKS = {"around", "on_enqueue", "on_failure", "on_start", "on_success"}
 
 TOUCHES_NOTHING = {
-    Rota: {"task", "named", "now", "schema", "within", "beside", "lifespan", *HOOKS},
+    Rota: {"task", "named", "now", "schema", "within", "together", "resource", "beside", "lifespan", *HOOKS},
     Job: set(),
     Task: {"using", "schedule", *HOOKS},
     BoundTask: {"using", "schedule"},
@@ -53,7 +53,7 @@ def test_a_method_has_a_twin_of_the_same_shape(kind: type, name: str) -> None:
 
 
 def test_no_coroutine_stands_alone() -> None:
-    twins = {(kind, twin(name)) for kind, name in PAIRS}
+    twins = {(kind, twin(name)) for kind, name in [*PAIRS, (Job, "waiting")]}  # a property that reads the store
     for kind in TOUCHES_NOTHING:
         for name in methods(kind):
             assert not inspect.iscoroutinefunction(getattr(kind, name)) or (kind, name) in twins

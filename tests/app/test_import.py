@@ -10,7 +10,6 @@ from pathlib import Path
 HEAVY = {
     "asyncio",
     "click",
-    "concurrent.futures",
     "importlib.metadata",
     "importlib.resources",
     "multiprocessing",

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import signal
-import subprocess
 import sys
 import threading
 from contextlib import suppress
@@ -15,6 +14,8 @@ def kill_tree(pid: int) -> None:
     """Kill the process group that `pid` leads. On Linux and Windows, also kill descendants that left the group."""
     if sys.platform == "win32":
         taskkill = Path(os.environ.get("SYSTEMROOT", r"C:\Windows"), "System32", "taskkill.exe")
+        import subprocess  # slow to import, and needed only on Windows
+
         with suppress(OSError, subprocess.TimeoutExpired):
             subprocess.run([taskkill, "/F", "/T", "/PID", str(pid)], capture_output=True, check=False, timeout=10)
     elif hasattr(os, "killpg"):
