@@ -19,7 +19,7 @@ class WorkflowStore(Protocol):
     - `promote` counts finished links, a bounded number per call, and `next_in` is zero while more remain. It queues a job whose
       last link was counted, or schedules it for `not_before`. It cancels a job whose strict parent did not succeed, with that
       parent's id and reason. `FinishResult.promote` asks the worker for this call, and `Promoted.settled` shows progress.
-    - Cancelling a job cancels the unfinished jobs that its steps enqueued.
+    - Cancelling or deleting an unfinished job cancels the unfinished jobs that its steps enqueued.
     - A manual retry or edit never skips a wait: a new time becomes `not_before`. A retry waits again for the parents that had
       not succeeded, retries the jobs of its steps that had not, and joins its sequence at the end. It keeps the steps of a job
       that failed or was cancelled, and drops those of a job that succeeded.

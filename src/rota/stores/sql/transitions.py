@@ -120,6 +120,7 @@ def change(
         case Transition.DELETE:
             if waiting:
                 _recheck_last_holders(run, waiting, now)
+                run("abandon_children", {"ids": waiting})
                 run("delete_waiting", {"ids": waiting})
             if finished:
                 _delete_finished(run, finished)

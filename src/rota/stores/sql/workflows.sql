@@ -126,6 +126,10 @@ where parent in :ids and stage = 'new'
 -- Delete the links of these finished jobs. An abandoned link is deleted once its parent has been cancelled.
 delete from rota_links where job in :ids and stage <> 'abandoned'
 
+-- name: abandon_children
+-- Make the deletion of these unfinished jobs cancel the children of their steps, which the trigger does for a cancelling job.
+update rota_jobs set cancelling = true where id in :ids and waits > 0
+
 -- name: delete_steps
 -- Delete the steps of these jobs, and the links to their children.
 delete from rota_links where job in :ids and name > ''

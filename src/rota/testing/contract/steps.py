@@ -115,7 +115,8 @@ class JobSteps:
         finish(store, worker, child, PARKED)
         assert run_all(store, worker) == [[grandchild.id], [child.id], [job.id], [follower]]
 
-    def test_cancelling_a_job_cancels_its_descendants(self, store: Store) -> None:
+    @pytest.mark.parametrize("move", [Transition.CANCEL, Transition.DELETE])
+    def test_removing_a_job_cancels_its_descendants(self, store: Store, move: Transition) -> None:
         store = with_workflows(store)
         worker = join(store)
         job, children = parked(store, worker, 4)
@@ -124,7 +125,7 @@ class JobSteps:
         finish(store, worker, done, Succeeded())
         store.save_step(worker, nested.id, nested.claim, "parts", None, [grandchild], NOW)
         finish(store, worker, nested, PARKED)
-        change(store, Transition.CANCEL, job.id)
+        change(store, move, job.id)
         settle(store)
         assert (state(store, done.id), row(store, busy.id).cancelling) == (State.SUCCEEDED, True)
         assert {state(store, id) for id in {*children, grandchild.id} - {done.id, busy.id}} == {State.CANCELLED}
