@@ -101,6 +101,16 @@ SECTIONS = (
         ),
     ),
     Section(
+        "Workflows",
+        "Time from the first enqueue call to the first line of the last task, on an idle worker. The median of three counts.\n"
+        "Each job of the chain receives its predecessor's result, and the fan-in's callback receives all results as a list.\n"
+        "Celery runs a `chain` and a `chord` with its Redis result backend, and stores only the results that the chord needs.\n"
+        "It runs with the [settings below](#settings), and again with its default prefetch and early acknowledgement.\n"
+        "The faster run counts.",
+        "workflows",
+        compared=(Figure("Chain of 100", "chain", "{:,.0f} ms"), Figure("Fan-in of 1,000", "fan-in", "{:,.0f} ms")),
+    ),
+    Section(
         "Rate limits",
         "The rate at which two workers drain a backlog, over three seconds.\n"
         "A distant store is behind a relay that adds at least 2 ms to each round trip.",
@@ -184,6 +194,23 @@ SECTIONS = (
             Figure("20,000 jobs, 2 workers", "throughput 20000 x2"),
         ),
         rota_only=(Figure("20,000 jobs of an async task, 1 worker", "throughput 20000 x1 async"),),
+    ),
+    Section(
+        "Large fan-in",
+        "The cost for each member of a fan-in, which stays level if time and memory grow linearly.\n"
+        "Time runs from the first enqueue call to the callback's first line. A run fails unless the callback runs once.\n"
+        "Process memory is the growth of the peak resident memory of the enqueueing process and the worker together.",
+        "fan-in",
+        rota_only=tuple(
+            Figure(f"{label}, {members} members", f"{key} {size} fan-in", unit)
+            for label, key, unit in (
+                ("Time", "time", MICROSECONDS),
+                ("Process memory", "memory", BYTES),
+                ("Server memory", "server memory", BYTES),
+            )
+            for members, size in (("10,000", "small"), ("100,000", "large"))
+        ),
+        unit="Per member",
     ),
     Section(
         "Django tasks",

@@ -103,6 +103,8 @@ REDIS = (
         )
         for share in ("p50", "p95")
     ),
+    Target("redis", "Time of a chain of 100 vs. Celery", "chain", None, 0.5, "chain", "celery"),
+    Target("redis", "Time of a fan-in of 1,000 vs. Celery", "fan-in", None, 0.5, "fan-in", "celery"),
     Target("redis", "Idle worker's time between polls, in seconds", "idle pause", 4.9),
     bounded("redis", "Memory per queued job, in bytes", "bytes a job", 500),
     bounded("redis", "Memory per succeeded job, in bytes", "bytes a finished job", 500),
@@ -135,6 +137,10 @@ def on_all(store: str) -> tuple[Target, ...]:
             store, "Throughput with a limit that is never reached vs. none", "under a limit never full", 0.5, "without a limit"
         ),
         *(bounded(store, f"Time of `{name}` in a large store, in ms", f"read {name}", 300) for name in READS),
+        *(
+            Target(store, f"{label} per member, 100,000 vs. 10,000", f"{key} large fan-in", None, 1.5, f"{key} small fan-in")
+            for label, key in (("Time", "time"), ("Process memory", "memory"), ("Server memory", "server memory"))
+        ),
         bounded(store, "Idle worker's CPU, in % of one core", "idle cpu", 0.5),
     )
 

@@ -120,6 +120,22 @@ def ping(send: Callable[[int], object], n: int) -> None:
         arrived(sent, returned, slots)
 
 
+def workflow(send: Callable[[int], object], size: int, repeats: int) -> None:
+    """Time workflows of `size` jobs on a running worker, after a small one. The last task stamps their number."""
+    slots = worker_slots()
+    for jobs in (WARM_UP, *[size] * repeats):
+        time.sleep(0.05)  # the worker records the last job
+        slots[SENT] = 0
+        start = time.monotonic_ns()
+        send(jobs)
+        while not slots[SENT]:
+            time.sleep(0.002)
+        if slots[SENT] != jobs:
+            raise SystemExit(f"the last task received the results of {slots[SENT]} of {jobs} jobs")
+        if jobs == size:
+            answer(start=start, end=slots[SEEN])
+
+
 async def aping(send: Callable[[int], Awaitable[object]], n: int) -> None:
     slots = worker_slots()
     for pause in pauses(n):

@@ -25,6 +25,7 @@ from bench.measures import (
     reads,
     scaling,
     throughput,
+    workflows,
 )
 from bench.session import Measure
 
@@ -33,6 +34,7 @@ MEASURES: tuple[Measure, ...] = (
     *enqueue.MEASURES,
     latency.MEASURE,
     *pools.MEASURES,
+    *workflows.MEASURES,
     *delivery.MEASURES,
     queues.MEASURE,
     herd.MEASURE,
@@ -54,5 +56,8 @@ MEASURES: tuple[Measure, ...] = (
 )
 
 NAMES = tuple(dict.fromkeys(measure.name for measure in MEASURES))
-DEFAULT = ("throughput", "enqueue", "latency", "celery", "rate", "concurrency", "queues", "herd", "heavy", "prune", "capacity")
+DEFAULT = (
+    *("throughput", "enqueue", "latency", "celery", "workflows"),
+    *("rate", "concurrency", "queues", "herd", "heavy", "prune", "capacity"),
+)
 """What `make bench` measures, in about ten minutes."""
