@@ -130,6 +130,7 @@ end
 
 if #succeeded > 0 then finish_plain() end
 if #ends > 0 then finish_rest() end
+if #succeeded_links > 0 then count_succeeded_links() end
 for _, each in ipairs(cooldowns or {}) do start_cooldown(partition_name(each), each[3]) end
 if handover then
   local passed, permits = hand_over(worker, queues, limit, handover)

@@ -22,13 +22,14 @@ for _, each in ipairs(jobs) do
   end
 end
 
--- `promote` looks at the parents, because they may be loaded later.
+-- `promote` looks at the parents, because they may be loaded later. They are marked as awaited now, in case one ends first.
 local function load_links(id, job, links, ticket)
   require_version(WORKFLOWS_VERSION)
   if job[SEQUENCE] and not FINAL[job[STATE]] then call('ZADD', sequence_key(job[SEQUENCE]), ticket or 0, id) end
   for _, each in ipairs(links) do
     local name, n, link, uncounted = unpack(each)
     add_link(id, name, n, link)
+    if not link[OUTCOME] then call('HSET', AWAITED, link[PARENT], 1) end
     if uncounted or not link[OUTCOME] then add_link_work(uncounted and COUNT or ARM, id, link_field(name, n)) end
     if not link[OUTCOME] and name ~= '' and job[STATE] == 'cancelled' then add_link_work(ABANDON, id, link[PARENT]) end
   end

@@ -102,6 +102,9 @@ local function is_anything_awaited()
   return any_awaited
 end
 
+-- The first links to parents that have succeeded in this script, each as [job, field]. A predecessor in a sequence is left out.
+local succeeded_links = {}
+
 -- Copy a parent's outcome to the links that wait for it. A `result` or `reason` of `true` is stored out of line.
 local function end_links(parent, outcome, result, reason)
   if not is_anything_awaited() or call('HDEL', AWAITED, parent) == 0 then return end
@@ -113,6 +116,9 @@ local function end_links(parent, outcome, result, reason)
     if link and not link[OUTCOME] then
       set_outcome(id, field, link, outcome, result, reason)
       add_link_work(COUNT, id, field)
+      if outcome == 'succeeded' and #succeeded_links < 100 and field ~= link_field('', 0) then
+        succeeded_links[#succeeded_links + 1] = {id, field}
+      end
     end
   end
 end

@@ -11,16 +11,8 @@ local function cancel_reason(link)
   return summary .. ': ' .. (cause or reason)
 end
 
--- Return whether this queued the job.
-local function count_link(id, field)
-  local job, link = load(id), load_link(id, field)
-  if not job or FINAL[job[STATE]] or not link or not link[OUTCOME] then return false end
-  if link[STRICT] and link[OUTCOME] ~= 'succeeded' then
-    cancel_job(id, job, cancel_reason(link))
-    return false
-  end
-  local waiting = is_waiting(job)
-  if field == link_field('', 0) and job[SEQUENCE] then link_predecessor(id, job) end
+-- Count one link of a job, which it releases if it was `waiting` only for that. Returns whether this queued the job.
+local function count_down(id, job, waiting)
   job[WAITS] = (job[WAITS] or 0) > 1 and job[WAITS] - 1 or nil
   local released = waiting and not job[WAITS]
   if released then
@@ -31,6 +23,30 @@ local function count_link(id, field)
   end
   save(id, job)
   return released and job[STATE] == 'queued'
+end
+
+-- Count `succeeded_links` without waiting for `promote`, so that the worker which finished a parent can claim its follower.
+local function count_succeeded_links()
+  for _, each in ipairs(succeeded_links) do
+    local id, job = each[1], load(each[1])
+    call('ZREM', LINK_WORK, COUNT .. id .. each[2])
+    if job and not FINAL[job[STATE]] then count_down(id, job, is_waiting(job)) end
+  end
+  flush()
+  has_link_work = call('EXISTS', LINK_WORK) == 1
+end
+
+-- Return whether this queued the job.
+local function count_link(id, field)
+  local job, link = load(id), load_link(id, field)
+  if not job or FINAL[job[STATE]] or not link or not link[OUTCOME] then return false end
+  if link[STRICT] and link[OUTCOME] ~= 'succeeded' then
+    cancel_job(id, job, cancel_reason(link))
+    return false
+  end
+  local waiting = is_waiting(job)
+  if field == link_field('', 0) and job[SEQUENCE] then link_predecessor(id, job) end
+  return count_down(id, job, waiting)
 end
 
 -- Make a link wait for its parent, which with `retry` is first retried if it has not succeeded. Returns whether that queued it.
