@@ -231,7 +231,7 @@ def test_a_sequence_keeps_its_order_through_a_retry(app):
 
 
 BAD_CALLS = {
-    "an unknown parent": (JobNotFound, "no job", lambda t, job: t.using(after=[job, new_id()]).enqueue(1)),
+    "an unknown parent": (JobNotFound, "never enqueued", lambda t, job: t.using(after=[job, new_id()]).enqueue(1)),
     "a task as a parent": (ConfigError, "after=", lambda t, job: t.using(after=[t])),
     "a misspelt when": (ConfigError, "when=", lambda t, job: t.using(after=job, when="done")),
     "when alone": (ConfigError, "pass after=", lambda t, job: t.using(when="ended")),
@@ -240,6 +240,8 @@ BAD_CALLS = {
     "a schedule": (ConfigError, "periodic", lambda t, job: t.using(after=job).schedule("* * * * *", 1)),
     "a nested output": (ArgumentsError, "whole argument", lambda t, job: t.enqueue([job.output])),
     "an output in a string": (ArgumentsError, "no value yet", lambda t, job: t.enqueue(f"{job.output}")),
+    "a part of an output": (AttributeError, "no value yet", lambda t, job: t.enqueue(job.output.real)),
+    "a job for its output": (ArgumentsError, "job.output", lambda t, job: t.enqueue(job)),
     "too many arguments": (ArgumentsError, "cannot be called", lambda t, job: t.enqueue(job.output, 2)),
     "outputs of one job": (ArgumentsError, "list of jobs", lambda t, job: outputs(job)),
     "outputs of ids": (ArgumentsError, "pass the jobs", lambda t, job: outputs([job.id])),

@@ -175,6 +175,7 @@ MISTAKES = {
     "a called function": ("without calling it", lambda job, t: job.step("a", 5)),
     "an async function": ("await job.astep", lambda job, t: job.step("a", asyncio.sleep, 0)),
     "a value without a JSON form": ("ran, but its value cannot be saved", lambda job, t: job.step("a", lambda: object())),
+    "a value without its annotation": ("annotate the function's result", lambda job, t: job.step("a", lambda: timedelta(1))),
     "an annotation without a JSON form": ("could not be saved", lambda job, t: job.step("a", _lock)),
     "children with a key": ("cannot have `key`", lambda job, t: job.gather("a", t.using(key="k"), [(1,)])),
     "children in a sequence": ("cannot have `sequence`", lambda job, t: job.gather("a", t.using(sequence="s"), [(1,)])),

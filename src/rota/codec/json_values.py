@@ -148,6 +148,8 @@ def _reason(value: Any, error: BaseException) -> str:
         return str(error)
     if isinstance(error, TypeError):
         hint = "pass an identifier (an id, a name) or its data instead, or see rota.register_type"
+        if (type(value).__module__, type(value).__name__) == ("rota.tasks.job", "Job"):  # a layer above this one
+            hint = "use job.id to refer to it, or as an argument, job.output or rota.outputs(jobs) to receive results"
         return f"it is {describe_type(value)}, which is not JSON serializable; {hint}"
     return f"{type(error).__name__}: {brief(str(error))}"
 

@@ -28,6 +28,12 @@ class Pending:
     def __repr__(self) -> str:
         return "<output of another job>"
 
+    def __getattr__(self, name: str) -> NoReturn:
+        raise AttributeError(
+            f"a job's output has no value yet, so it has no attribute {name!r}: pass it unchanged as a whole argument of "
+            "another job, and read the attribute in that job's task"
+        )
+
     def _refuse(self, *_: object) -> NoReturn:
         raise ArgumentsError(
             "a job's output has no value yet: pass it unchanged as a whole argument of another job, or call "

@@ -140,7 +140,8 @@ class Steps:
             text = codec.encode_result(value)
             check_size(text.encode(), self._client.max_payload, "its value")
         except ArgumentsError as error:  # another attempt would repeat the function's effects and fail again
-            raise Abandon(f"the step {name!r} ran, but its value cannot be saved: {error}") from error
+            problem = str(error).replace("annotate the parameter", "annotate the function's result")
+            raise Abandon(f"the step {name!r} ran, but its value cannot be saved: {problem}") from error
         self._save(name, text)
         return _decode(name, codec, text)
 
