@@ -146,3 +146,17 @@ def test_workflows_shut_out_an_older_worker(app: Rota, old_worker: Start, featur
         app.named("quick").using(**{feature: parent if feature == "after" else "s"}).enqueue()
     assert "install a newer Rota here" in worker.communicate(timeout=60)[1]
     assert parent.refresh().status is State.QUEUED
+
+
+@SERVED
+@pytest.mark.slow
+def test_an_older_worker_never_runs_a_job_of_a_workflow(app: Rota, old_worker: Start) -> None:
+    old_worker()
+    assert app.send("quick").wait(60).status is State.SUCCEEDED  # the worker is idle, and has not had another heartbeat
+    with app.together():
+        parent = app.send("quick")
+        follower = app.named("quick").using(after=parent).enqueue()
+    assert "install a newer Rota here" in old_worker().communicate(timeout=60)[1]
+    assert [job.refresh().row.claim for job in (parent, follower)] == [0, 0]
+    app.task(lambda: None, name="quick")
+    assert [job.id for job in app.drain()] == [parent.id, follower.id]

@@ -1,13 +1,15 @@
-"""Workers release the followers of a job without waiting for a poll."""
+"""Workers release the followers of a job without waiting for a poll, and never before its batch is complete."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from rota import Rota, State
+from rota import Rota, State, outputs
 from rota.worker import Worker
+from support.workers import working
 
 
 @pytest.fixture
@@ -49,3 +51,19 @@ def test_a_cascade_is_followed_to_its_end(app: Rota, how: str) -> None:
         worker.start()
         worker.wait()
     assert (last.refresh().status, callback.refresh().status) == (State.CANCELLED, State.SUCCEEDED)
+
+
+def test_a_batch_is_invisible_to_workers_while_it_is_built(app: Rota) -> None:
+    ran: list[int] = []
+    member = app.task(lambda number: ran.append(number) or number, name="member", keep_result=True)
+    callback = app.task(lambda numbers: numbers, name="callback", keep_result=True)
+    probe = app.task(lambda: None, name="probe")
+    with working(app), ThreadPoolExecutor(1) as elsewhere:
+        with app.together():
+            first = member.enqueue(1)
+            assert elsewhere.submit(probe.enqueue).result().wait(30).status is State.SUCCEEDED
+            assert ran == []
+            both = callback.enqueue(outputs([first, member.enqueue(2)]))
+            single = callback.enqueue(outputs([first]))
+            none = callback.enqueue(outputs([]))
+        assert [job.wait(30).result() for job in (both, single, none)] == [[1, 2], [1], []]

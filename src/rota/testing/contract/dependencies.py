@@ -14,6 +14,7 @@ from rota.model import Completion, Edit, Inserted, Link, NewJob, State, Succeede
 from rota.model.workflows import AFTER
 from rota.stores.base import Store
 from rota.testing.contract.helpers import (
+    LEASE,
     MINUTE,
     NOW,
     OUTCOMES,
@@ -190,6 +191,24 @@ class Dependencies:
         settle(store, NOW + MINUTE)
         assert is_waiting(store, follower)
         assert run_all(store, worker) == [[parent.id], [follower]]
+
+    def test_parent_that_runs_twice_counts_once(self, store: Store) -> None:
+        store = with_workflows(store)
+        dead = join(store)
+        stale = running(store, dead)
+        slow = queued(store, queue="other")
+        follower = queued(store, after=after(stale.id, slow, output=True))
+        assert store.lost(10, NOW + LEASE).lost
+        worker = join(store)
+        [current] = claim(store, worker)
+        assert not finish(store, dead, stale, Succeeded("1"))
+        for _ in range(2):  # the reply was lost
+            finish(store, worker, current, Succeeded("2"))
+            settle(store)
+        change(store, Transition.RETRY, stale.id)
+        assert run_all(store, worker) == [[stale.id]]
+        assert is_waiting(store, follower)
+        assert [link.result for link in store.links(follower, 10)] == ["2", None]
 
     def test_retry_and_edit_never_skip_a_wait(self, store: Store) -> None:
         store = with_workflows(store)
