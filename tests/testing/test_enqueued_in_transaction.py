@@ -23,6 +23,7 @@ from rota.testing import (
     enqueued,
 )
 from support.stores import fresh_url
+from support.workflows import Flow
 from testing.conftest import Shop
 
 
@@ -66,6 +67,16 @@ def test_a_job_of_an_open_transaction_is_seen_on_its_connection_alone(
     within.enqueue(43)
     connection.commit()
     assert_enqueued(shop.send_receipt, 43)
+
+
+def test_parents_are_read_through_the_connection(own: tuple[Shop, sqlite3.Connection | psycopg.Connection]) -> None:
+    shop, connection = own
+    square = Flow(shop.app).square
+    with shop.app.within(connection):
+        one, other = square.enqueue(1), square.enqueue(2)
+        job = square.using(after=other).enqueue(one.output)
+        assert assert_enqueued(square.using(after=other), one.output) == job
+        assert_not_enqueued(square, other.output)
 
 
 def test_connections_that_are_awaited_see_theirs(tmp_path: Path) -> None:

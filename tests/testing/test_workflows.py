@@ -2,10 +2,7 @@
 
 from __future__ import annotations
 
-import sqlite3
 from collections.abc import Iterator
-from contextlib import closing
-from pathlib import Path
 
 import pytest
 
@@ -62,17 +59,6 @@ def test_after_when_sequence_and_delay_are_compared(rota_app: Rota, rota_clock: 
     rota_app.drain()
     with pytest.raises(AssertionError, match="delay: no longer known, because the job waited for other jobs"):
         assert_not_enqueued(square.using(delay=0), 2)
-
-
-def test_parents_are_read_through_the_callers_connection(tmp_path: Path) -> None:
-    with Rota(f"sqlite:///{tmp_path}/shop.db") as app, closing(sqlite3.connect(tmp_path / "shop.db")) as connection:
-        app.migrate()
-        square = Flow(app).square
-        with app.within(connection):
-            one, other = square.enqueue(1), square.enqueue(2)
-            job = square.using(after=other).enqueue(one.output)
-            assert assert_enqueued(square.using(after=other), one.output) == job
-            assert_not_enqueued(square, other.output)
 
 
 def test_drain_through_wakes_a_sleeping_job_and_runs_its_followers(rota_app: Rota) -> None:
