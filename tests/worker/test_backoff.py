@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import threading
+import time
 
 import pytest
 
@@ -11,7 +12,7 @@ from rota.model import State, TransferLock
 from rota.worker import Worker, backoff
 from support.postgres_servers import PostgresServer
 from support.redis_servers import RedisServer
-from support.workers import eventually
+from support.workers import eventually, working
 
 
 def test_a_long_outage_is_logged_ever_more_rarely(monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture) -> None:
@@ -73,3 +74,21 @@ def test_a_worker_exits_if_postgres_rejects_its_user(postgres_server: PostgresSe
         worker.start()
         assert worker.wait(60)
     assert "only a restart reads new ones" in str(worker.trouble)
+
+
+def test_a_stalled_worker_does_not_report_a_store_outage(caplog: pytest.LogCaptureFixture) -> None:
+    caplog.set_level("INFO", "rota")
+    with Rota("memory://") as app:
+
+        @app.task
+        def quick() -> None: ...
+
+        with working(app, lease=3600) as worker:
+            quick.enqueue().wait(30)
+            worker._registration.renewed_at -= 7200
+            job = quick.enqueue()
+            eventually(lambda: "claims are suspended" in caplog.text)
+            worker._registration.renewed_at = time.monotonic()
+            assert job.wait(30).status is State.SUCCEEDED
+            eventually(lambda: "claims have resumed" in caplog.messages)
+    assert "the store is" not in caplog.text

@@ -23,6 +23,7 @@ _ALWAYS_LOGGED = 10
 """Consecutive tries that are all logged. Later ones are logged if the error is new, or the outage has doubled in length."""
 _MAX_SILENCE = 3600.0
 _MAX_REMEMBERED = 20
+_STORE_IS_BACK = "the store is back"
 
 
 class Backoff:
@@ -40,10 +41,13 @@ class Backoff:
         self._logged: set[str] = set()
         self._interrupt = interrupt
         self._max_delay = max_delay
+        self._recovery = _STORE_IS_BACK
         self._tries = 0
 
-    def log_and_wait(self, problem: str, error: BaseException | None) -> None:
-        """Log the problem, then sleep until the next try or an interrupt."""
+    def log_and_wait(self, problem: str, error: BaseException | None, recovery: str = _STORE_IS_BACK) -> None:
+        """Log the problem, then sleep until the next try or an interrupt. `reset` logs the first problem's `recovery`."""
+        if not self._tries:
+            self._recovery = recovery
         now = time.monotonic()
         self._check_login(error, now)
         detail = f": {message_of(error)}" if error is not None else ""
@@ -65,7 +69,7 @@ class Backoff:
     def reset(self) -> None:
         """Start the delays over after a successful call to the store."""
         if self._tries:
-            log.info("the store is back")
+            log.info(self._recovery)
             self._tries = 0
             self._rejected_since = None
 

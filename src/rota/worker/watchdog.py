@@ -17,8 +17,8 @@ log = logging.getLogger("rota")
 
 _GRACE = 4.0
 """Seconds past the shutdown timeout in which to interrupt and release jobs and to leave the store."""
-_FORCED_GRACE = 2.25
-"""The same after a second signal."""
+_FORCED_GRACE, _FORCED_IDLE_GRACE = 2.25, 1.25
+"""The same after a second signal, with and without running jobs. These have a second to stop before the store is called."""
 _CALL_GRACE, _LATE_CALL_GRACE = 1.0, 0.15
 """Seconds that a cleanup call gets at least, before and after the store has failed to respond in time."""
 _TICK = 0.1
@@ -33,6 +33,7 @@ class ShutdownWatchdog:
     """
 
     def __init__(self, slots: Slots, stepped_at: Callable[[], float], end: Callable[[], None]) -> None:
+        self._slots = slots
         self._shutdown = Shutdown(slots)
         self._stepped_at = stepped_at
         self._end = end
@@ -47,7 +48,8 @@ class ShutdownWatchdog:
         with self._lock:
             first = not self._shutdown.begun
             self._shutdown.begin(release_in)
-            grace = _GRACE if first or release_in else _FORCED_GRACE
+            forced = _FORCED_GRACE if self._slots.in_flight else _FORCED_IDLE_GRACE
+            grace = _GRACE if first or release_in else forced
             self._give_up_at = min(self._give_up_at, time.monotonic() + release_in + grace)
         if first and not self._dispatcher_ended.is_set():
             with suppress(RuntimeError):  # no thread can be started: the connections' own deadlines still apply
@@ -91,7 +93,7 @@ class ShutdownWatchdog:
         return ended
 
     def _watch(self) -> None:
-        while not self._dispatcher_ended.wait(_TICK):
+        while not self._dispatcher_ended.wait(min(_TICK, max(0.0, self._give_up_at - time.monotonic()))):
             if time.monotonic() - self._stepped_at() > _STALL:
                 self._shutdown.step()
             if time.monotonic() >= self._give_up_at:

@@ -375,7 +375,7 @@ class Worker(Generic[AppT]):
             bounded(self._dispatcher.hooks.close)
         elif self._dispatcher is not None:
             self._dispatcher.hooks.close()
-        self._threads.join(0.2)
+        self._threads.join(0.0 if self._watchdog.gave_up else 0.2)  # a thread that the store blocks does not end
         if not self._slots.lingering:
             bounded(store.close)
         with suppress(Exception):  # as above

@@ -43,6 +43,10 @@ _TRANSACTION_GRACE = 2.0
 """Seconds past the shutdown deadline to wait for jobs' open transactions."""
 
 
+class _LeaseExpired(StoreUnavailable):
+    """Retried like an outage, but logged differently, because the store may be healthy."""
+
+
 class Dispatcher:
     """The loop that connects the slots to the store.
 
@@ -154,10 +158,12 @@ class Dispatcher:
             if self._shutdown.past_deadline() and self._backoff.tries >= 3:
                 log.warning("the store is away during shutdown: jobs are requeued when the lease expires")
                 return False
-            if self.failed is None:
-                self._backoff.log_and_wait("the store is away", error)
-            else:  # the fatal error, such as a store transfer, is already logged
+            if self.failed is not None:  # the fatal error, such as a store transfer, is already logged
                 self._backoff.wait()
+            elif isinstance(error, _LeaseExpired):
+                self._backoff.log_and_wait("claims are suspended", error, "claims have resumed")
+            else:
+                self._backoff.log_and_wait("the store is away", error)
             self._shutdown.interrupt_backoff.clear()  # a stop cuts one wait short; later tries back off again
         except SchemaMismatch as error:
             self._drop_channel()
@@ -313,7 +319,7 @@ class Dispatcher:
     def _check_lease(self) -> None:
         """Reject claims if this process stalled for longer than its lease: another worker may have run those jobs."""
         if self._registration.lease_expired:
-            raise StoreUnavailable("this worker stalled for longer than its lease and is checking which jobs it still holds")
+            raise _LeaseExpired("this worker stalled for longer than its lease and is checking which jobs it still holds")
 
     def _handle_reply(self, sent: PendingRequest, result: FinishResult) -> None:
         """Start the claimed jobs, report the written outcomes and update the prefetch estimate."""
