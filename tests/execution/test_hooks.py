@@ -11,7 +11,6 @@ import pytest
 
 from execution import hooked, hooked_around
 from rota import ConfigError, CurrentJob, Rota, current_job
-from support.app_helpers import careless
 from support.hook_helpers import arounds, bodies, said, work
 
 
@@ -155,9 +154,11 @@ def test_around_sees_a_body_fail_that_returns_what_nobody_awaited(here: Rota) ->
             heard.append(str(error))
             raise
 
-    async def nothing() -> None: ...
+    class Later:
+        def __await__(self) -> Iterator[None]:
+            yield
 
-    task = here.task(name="t", max_attempts=1)(careless(nothing))
+    task = here.task(name="t", max_attempts=1)(lambda: Later())
     assert work(here, task).startswith("failed: t is synchronous")
     assert len(heard) == 1
 
