@@ -102,7 +102,7 @@ SECTIONS = (
     ),
     Section(
         "Workflows",
-        "Time from the first enqueue call to the first line of the last task, on an idle worker. The median of three counts.\n"
+        "Time from the first enqueue call to the first line of the last task, on an idle worker: the median of three.\n"
         "Each job of the chain receives its predecessor's result, and the fan-in's callback receives all results as a list.\n"
         "Celery runs a `chain` and a `chord` with its Redis result backend, and stores only the results that the chord needs.\n"
         "It runs with the [settings below](#settings), and again with its default prefetch and early acknowledgement.\n"

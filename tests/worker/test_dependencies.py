@@ -67,3 +67,13 @@ def test_a_batch_is_invisible_to_workers_while_it_is_built(app: Rota) -> None:
             single = callback.enqueue(outputs([first]))
             none = callback.enqueue(outputs([]))
         assert [job.wait(30).result() for job in (both, single, none)] == [[1, 2], [1], []]
+
+
+def test_a_follower_in_another_queue_wakes_its_worker(app: Rota) -> None:
+    increment = app.task(lambda number: number + 1, name="increment", keep_result=True)
+    with working(app, queues=["a"], poll=600), working(app, queues=["b"], poll=600):
+        with app.together():
+            last = increment.using(queue="a").enqueue(0)
+            for queue in "aabbababba":
+                last = increment.using(queue=queue).enqueue(last.output)
+        assert last.wait(30).result() == 11

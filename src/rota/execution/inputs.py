@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
+from itertools import islice
 
 from rota._utils.clock import SECOND
 from rota.codec.pending import fill_payload, slots_of
@@ -16,13 +17,13 @@ from rota.tasks.enqueuer import Enqueuer
 _PAGE = 500
 
 
-def each_link(store: WorkflowStore, job: str, name: str) -> Iterator[Link]:
+def each_link(store: WorkflowStore, job: str, name: str, page_size: int = _PAGE) -> Iterator[Link]:
     """Yield a job's links of this name to its parents, in order, reading them in pages."""
     last = 0
     while True:
-        page = store.links(job, _PAGE, name, (name, last))
+        page = store.links(job, page_size, name, (name, last))
         yield from page
-        if len(page) < _PAGE:
+        if len(page) < page_size:
             return
         last = page[-1].n
 
@@ -44,9 +45,7 @@ def filled_arguments(client: Enqueuer, job: Claimed) -> str:
     results: dict[int, str] = {}
     size = len(job.args.encode())
     with suspended_if_unavailable():
-        for link in each_link(client.workflow_store(), job.id, AFTER):
-            if link.n > needed:
-                break
+        for link in islice(each_link(client.workflow_store(), job.id, AFTER, min(needed, _PAGE)), needed):
             if link.result is None:
                 why = link.reason or "its task may lack keep_result=True"
                 raise Abandon(f"{job.task} needs the output of job {link.parent}, which left no result: {why}")

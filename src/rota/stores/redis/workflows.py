@@ -32,6 +32,8 @@ class RedisWorkflows(ABC):
 
     def links(self, job: str, limit: int, name: str | None = None, after: tuple[str, int] | None = None) -> list[Link]:
         client = self._ready()
+        if limit == 1 and after is not None and after[0] == name and after[1] >= 0:  # a chain's read, in one round trip
+            return list(_read_links(client, job, [(after[0], after[1] + 1)]))
         [counters] = _read_counters(client, [job])
         places = _places(counters, sorted(counters if name is None else counters.keys() & {name}), after)
         return list(islice(_read_links(client, job, places, min(limit + 1, MAX_PER_SCRIPT)), limit))

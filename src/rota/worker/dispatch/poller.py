@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from msgspec.structs import replace
 
 from rota._utils.clock import SECOND, Micros
+from rota.codec.pending import PENDING_PREFIX
 from rota.model import AdmissionResult, Claimed, ClaimRequest
 from rota.rules.prefetch import MAX_CLAIM_BYTES
 from rota.stores.base import Store
@@ -76,6 +77,9 @@ class Poller:
         self._promote_at = 0.0
         self.releasing = False
         """Whether this worker has finished a job that others wait for, and `promote` has not dealt with all of them."""
+        self._in_chain = False
+        """Whether the latest job received an output without `promote`. Its completion may then release the next to claim."""
+        self._was_asked_to_promote = False
         self._queues_at = 0.0
         self.foreign = ForeignTasks(store, registration)
         self._requested_at = self._quiet_until = 0.0
@@ -112,7 +116,7 @@ class Poller:
 
     def claim_request(self, size: int, finishing: bool) -> ClaimRequest | None:
         """Return the claim to send, if any. An idle worker is notified of new jobs, so it need not claim after each job."""
-        if size <= 0 or not (self.should_claim or (finishing and not self.asleep)):
+        if size <= 0 or not (self.should_claim or (finishing and (self._in_chain or not self.asleep))):
             return None
         if time.monotonic() - self._paused_as_of >= _REFRESH_INTERVAL:
             self._refresh_pauses()
@@ -142,6 +146,9 @@ class Poller:
 
     def after_claim(self, request: ClaimRequest, claimed: Sequence[Claimed]) -> None:
         """Decide from a claim's result whether more jobs remain, and mark the worker asleep or awake in the store."""
+        if claimed:
+            self._in_chain = not self._was_asked_to_promote and claimed[-1].args.startswith(PENDING_PREFIX)
+            self._was_asked_to_promote = False
         if len(claimed) >= request.limit or request.may_be_cut(job.args for job in claimed):
             self._cursor = {**self._cursor, **{job.queue: job for job in claimed}}  # jobs arrive in claim order
             self._after_full()
@@ -193,6 +200,7 @@ class Poller:
     def promote_now(self) -> None:
         """Make the next `promote` call the store, because jobs are waiting for one that has finished."""
         self._promote_at, self.releasing = 0.0, True
+        self._was_asked_to_promote = True
 
     def promote(self) -> None:
         """Queue the scheduled jobs that are due or no longer wait for others, and record when the next one is."""

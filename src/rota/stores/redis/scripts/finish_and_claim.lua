@@ -130,9 +130,10 @@ end
 
 if #succeeded > 0 then finish_plain() end
 if #ends > 0 then finish_rest() end
-if #succeeded_links > 0 then count_succeeded_links() end
+local followers = #succeeded_links > 0 and count_succeeded_links()
 for _, each in ipairs(cooldowns or {}) do start_cooldown(partition_name(each), each[3]) end
 if handover then
+  if followers and #followers > 0 then notify() end
   local passed, permits = hand_over(worker, queues, limit, handover)
   return done(array(4) .. pack(stale, has_link_work) .. list(passed) .. pack(permits))
 end
@@ -150,5 +151,8 @@ if limit > 0 and call('HEXISTS', WORKERS, worker) == 1 then
       for key, first in pairs(taken) do call('ZREMRANGEBYRANK', key, 0, first - 1) end
     end
   until #ids < wanted or #claimed == limit or bytes_left <= 0
+end
+for number = 1, followers and #followers or 0 do
+  if load(followers[number])[STATE] == 'queued' then notify() end
 end
 return done(array(3) .. pack(stale, has_link_work) .. list(claimed))

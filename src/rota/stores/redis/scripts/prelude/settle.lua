@@ -26,14 +26,20 @@ local function count_down(id, job, waiting)
 end
 
 -- Count `succeeded_links` without waiting for `promote`, so that the worker which finished a parent can claim its follower.
+-- Returns the jobs that this queued, for which the caller must notify unless it claims them.
 local function count_succeeded_links()
+  local queued = {}
   for _, each in ipairs(succeeded_links) do
     local id, job = each[1], load(each[1])
     call('ZREM', LINK_WORK, COUNT .. id .. each[2])
-    if job and not FINAL[job[STATE]] then count_down(id, job, is_waiting(job)) end
+    local notified = should_notify
+    if job and not FINAL[job[STATE]] and count_down(id, job, is_waiting(job)) then
+      queued[#queued + 1], should_notify = id, notified
+    end
   end
   flush()
   has_link_work = call('EXISTS', LINK_WORK) == 1
+  return queued
 end
 
 -- Return whether this queued the job.
