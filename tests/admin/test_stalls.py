@@ -9,9 +9,10 @@ import pytest
 
 from rota import Rota
 from rota._utils.clock import SECOND
+from rota.admin.explain import explanation
 from rota.admin.health import check
 from rota.admin.queues import resume
-from rota.model import Completion, Succeeded
+from rota.model import Completion, Filter, State, Succeeded
 from rota.stores.base import Store
 from rota.testing.contract.helpers import NOW, claim, join, queued
 from rota.testing.contract.limit_helpers import admit_all, job, mail
@@ -98,3 +99,19 @@ def test_a_job_that_is_claimed_between_the_readings_is_no_stall(store: Store, mo
     queued(store, task="mail")
     monkeypatch.setattr("rota.admin.stalls.time", type("Time", (), {"sleep": lambda _: claim(store, id, now=LATER)}))
     assert stalls(store) == []
+
+
+def test_an_explanation_names_a_stalled_worker_instead_of_blaming_full_slots(store: Store) -> None:
+    queued(store, task="mail")
+    claim(store, busy := worker(store, name="busy", concurrency=1), 1)
+    worker(store)
+    queued(store, task="mail")
+    [waiting] = store.find(Filter((State.QUEUED,)), 10)
+    no_slot = "It is next in its queue, waiting for a free worker slot."
+    stalled = "Worker w1 has a free slot but has claimed no job for a minute: see its log, or restart it."
+    assert explanation(store, None, waiting, NOW + 59 * SECOND).sentences[1:] == [no_slot]
+    assert explanation(store, None, waiting, LATER).sentences[1:] == [no_slot, stalled]
+    store.retire(busy)
+    assert explanation(store, None, waiting, LATER).sentences[1:] == [stalled]
+    store.pause("default", None, None, now=NOW)
+    assert stalled not in explanation(store, None, waiting, LATER).sentences

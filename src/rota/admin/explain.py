@@ -2,18 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 
 from rota._utils.clock import Micros
 from rota.admin.health import transfer_lock_of
 from rota.admin.limits import list_limits
 from rota.admin.queues import active_pauses
+from rota.admin.stalls import stalled_workers
 from rota.admin.waits import wait_of
 from rota.errors import ArgumentsError
-from rota.model import Filter, JobRow, State
+from rota.model import Count, Filter, JobRow, State, WorkerRow
 from rota.rules.explain import Explanation, explain
 from rota.rules.limit_status import LimitStatus
+from rota.rules.stalls import Stall
 from rota.stores.base import Store
 from rota.stores.base.contention import contended
 from rota.tasks.limits import LimitRegistry
@@ -35,7 +37,15 @@ def explanation(store: Store, registry: LimitRegistry | None, job: JobRow, now: 
     pause = next((pause for pause in pauses if pause.queue == job.queue), None)
     locking = contended(store) if job.key is not None and job.state is not State.RUNNING else None
     locked = locking is not None and bool(locking.locked_jobs(job.id))
-    return explain(job, current, store.workers(), partition, holders, ahead, pause, lock, locked, wait_of(store, job, current))
+    workers = store.workers()
+    stalls = [] if lock is not None or locked or job.blocked else _stalls(store, job, workers, current)
+    return explain(job, current, workers, partition, holders, ahead, pause, lock, locked, wait_of(store, job, current), stalls)
+
+
+def _stalls(store: Store, job: JobRow, workers: Sequence[WorkerRow], now: Micros) -> list[Stall]:
+    """Return the stalled workers that could run the job. Reads nothing unless it has been due for a minute."""
+    own = Count(queue=job.queue, task=job.task, state=job.state, jobs=1, oldest=job.due)
+    return stalled_workers(store, [own], workers, now)
 
 
 def _blocking_partition(store: Store, registry: LimitRegistry | None, job: JobRow, now: Micros | None) -> LimitStatus | None:

@@ -14,10 +14,11 @@ from rota.model.jobs import EXPIRED
 from rota.rules.dependencies import first_cause
 from rota.rules.limit_status import LimitStatus
 from rota.rules.prefetch import is_starting
+from rota.rules.stalls import Stall
 from rota.rules.waits import Wait, wait_sentences
 
 _MAX_LISTED = 10
-"""The most running jobs that an explanation lists for a full limit."""
+"""The most running jobs of a full limit, or stalled workers, that an explanation lists."""
 _LOCKED = (
     "An open transaction has enqueued with its key and so locked it: it cannot start until that transaction ends "
     "(see pg_stat_activity)."
@@ -64,17 +65,20 @@ def explain(
     seal: TransferLock | None = None,
     locked: bool = False,
     wait: Wait | None = None,
+    stalls: Sequence[Stall] = (),
 ) -> Explanation:
     """Explain a job's state.
 
     `room` is the full limit partition that holds the job or would hold it, `pause` is its queue's pause, and `seal` is the
     store's transfer lock. Under a transfer lock, the explanation suggests no action that the store would refuse. `locked`
-    means that an open transaction has locked the job, and `wait` is what a scheduled job waits for.
+    means that an open transaction has locked the job, `wait` is what a scheduled job waits for, and `stalls` are the
+    stalled workers that could run it.
     """
     if seal is None:
         text = [
             *_dependencies(job, wait),
-            *_sentences(job, now, workers, room, holders, ahead, pause, locked),
+            *_sentences(job, now, workers, room, holders, ahead, pause, locked or _all_stalled(job, now, workers, stalls)),
+            _stalled(stalls),
             _LOCKED if locked else "",
             _debounce(job),
             _expiry(job, now),
@@ -102,7 +106,7 @@ def _sentences(
     holders: Sequence[str],
     ahead: int | None,
     pause: PauseRow | None,
-    locked: bool,
+    stuck: bool,
 ) -> list[str]:
     paused = "" if pause is None else _paused(pause, now)
     match job.state:
@@ -116,7 +120,7 @@ def _sentences(
                 _last_attempt(job),
                 paused,
                 *full,
-                trouble or ("" if paused or locked else _position(ahead)),
+                trouble or ("" if paused or stuck else _position(ahead)),
             ]
         case State.HELD:
             return [
@@ -228,6 +232,22 @@ def _position(ahead: int | None) -> str:
     return f"It is waiting for a free worker slot behind {_format_jobs(ahead)} with a higher priority or an earlier due time."
 
 
+def _all_stalled(job: JobRow, now: Micros, workers: Sequence[WorkerRow], stalls: Sequence[Stall]) -> bool:
+    able = {
+        worker.id for worker in workers if worker.lease_until > now and worker.serves(job.queue) and job.task in worker.tasks
+    }
+    return bool(stalls) and able <= {stall.worker.id for stall in stalls}
+
+
+def _stalled(stalls: Sequence[Stall]) -> str:
+    if not stalls:
+        return ""
+    names = _join_names([stall.worker.name for stall in stalls])
+    if len(stalls) == 1:
+        return f"Worker {names} has a free slot but has claimed no job for a minute: see its log, or restart it."
+    return f"Workers {names} have free slots but have claimed no job for a minute: see their logs, or restart them."
+
+
 def _unserved(job: JobRow, now: Micros, workers: Sequence[WorkerRow]) -> str:
     """Explain why no live worker would claim the job, or return an empty string if one would."""
     live = [worker for worker in workers if worker.lease_until > now]
@@ -264,10 +284,12 @@ def _limit_sentences(job: JobRow, now: Micros, limit: LimitStatus | None, holder
 
 
 def _list_holders(holders: Sequence[str]) -> str:
-    if not holders:
-        return ""
-    more = f" and {len(holders) - _MAX_LISTED} more" if len(holders) > _MAX_LISTED else ""
-    return f", {', '.join(holders[:_MAX_LISTED])}{more}"
+    return f", {_join_names(holders)}" if holders else ""
+
+
+def _join_names(names: Sequence[str]) -> str:
+    more = f" and {len(names) - _MAX_LISTED} more" if len(names) > _MAX_LISTED else ""
+    return f"{', '.join(names[:_MAX_LISTED])}{more}"
 
 
 def _running(job: JobRow, now: Micros, workers: Sequence[WorkerRow]) -> str:
