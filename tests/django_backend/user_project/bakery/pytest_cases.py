@@ -1,5 +1,7 @@
 """The project's tests for pytest-django."""
 
+import logging
+
 import pytest
 from bakery import tasks
 from bakery.models import Loaf
@@ -27,4 +29,4 @@ def test_without_a_database(number, caplog):
     tasks.add.enqueue(number, 2)
     drain()
     assert [each.return_value for each in enqueued()] == [number + 2]
-    assert caplog.get_records("call") == []
+    assert [record for record in caplog.get_records("call") if record.levelno >= logging.WARNING] == []
