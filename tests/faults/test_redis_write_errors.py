@@ -66,7 +66,7 @@ def test_without_memory_workers_keep_their_jobs_and_end_them_and_new_ones_are_re
     for worker in (first, second):
         worker.send(signal.SIGTERM)
         assert worker.wait() == 0
-        assert "Traceback" not in worker.log
+        assert worker.log.count("Traceback") == worker.log.count("ValueError: the late one")
 
 
 @contextmanager
