@@ -273,4 +273,6 @@ def test_nothing_piles_up_while_the_server_is_away_and_each_firing_is_one_job(ap
         frail_redis.start()
         grown(lambda: len(app.jobs(limit=1_000)), len(app.jobs(limit=1_000)) + 2)
     moments = sorted(job.row.due for job in app.jobs(limit=1_000))
-    assert moments == list(range(moments[0], app.schedules()[0].next_at, SECOND))
+    runs = range(moments[0], app.schedules()[0].next_at, SECOND)
+    exact = [moment for moment in moments if moment in runs]  # a job that was released at shutdown has a new due time
+    assert (len(moments), len(set(exact))) == (len(runs), len(exact))

@@ -144,3 +144,25 @@ def test_no_migration_is_of_what_cannot_be_in_a_transaction() -> None:
     for kind in ("sqlite", "postgres"):
         for _, name, text in queries.migrations(kind):
             assert not [statement for statement in queries.statements(text) if apart.search(statement)], name
+
+
+def test_a_migration_does_not_deadlock_with_a_transaction_that_uses_its_tables_in_another_order(
+    url: str, postgres_server: PostgresServer, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(migrate, "_LOCK_TRIES", 400)  # however slow this test's own thread is
+    script = "-- Older processes go on.\n"
+    script += "alter table rota_history add column colour text;\nalter table rota_jobs add column colour text;\n"
+    ran: list[list[str]] = []
+    with Rota(url) as app, psycopg.connect(postgres_server.url()) as worker:
+        app.migrate()
+        schema = sql.Identifier(schema_of(url))
+        worker.execute(sql.SQL("select 1 from {}.rota_jobs").format(schema))
+        with newer(script), Rota(url) as late:
+            migration = threading.Thread(target=lambda: ran.append(late.migrate()))
+            migration.start()
+            waiting = "select 1 from pg_locks where not granted and pg_backend_pid() = any(pg_blocking_pids(pid))"
+            eventually(lambda: worker.execute(waiting).fetchone())
+            worker.execute(sql.SQL("select 1 from {}.rota_history").format(schema))
+            worker.commit()
+            migration.join()
+    assert ran == [["0999_later"]]

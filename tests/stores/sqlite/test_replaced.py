@@ -174,7 +174,9 @@ def test_the_callers_connection_to_a_renamed_file_is_refused(web: Rota, path: Pa
 WRITER = """
 import sys, rota
 with rota.Rota(sys.argv[1]) as app:
-    accepted = 0
+    print(app.send("task").id, flush=True)
+    input()
+    accepted = 1
     while accepted < 300:
         try:
             print(app.send("task").id, flush=True)
@@ -188,11 +190,16 @@ with rota.Rota(sys.argv[1]) as app:
 @pytest.mark.slow
 @pytest.mark.parametrize("suffixes", [("-wal",), ("-shm",), ("-wal", "-shm")])
 def test_busy_writers_recover_from_a_deleted_log(web: Rota, path: Path, suffixes: tuple[str, ...]) -> None:
-    writers = [subprocess.Popen([sys.executable, "-c", WRITER, web.url], stdout=subprocess.PIPE, text=True) for _ in range(3)]
+    command = [sys.executable, "-c", WRITER, web.url]
+    writers = [subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) for _ in range(3)]
     try:
+        accepted = [writer.stdout.readline().strip() for writer in writers]  # each has the files open
+        for writer in writers:
+            writer.stdin.write("go\n")
+            writer.stdin.flush()
         eventually(lambda: len(web.jobs(limit=100)) == 100)
         delete(path, *suffixes)
-        accepted = [id for writer in writers for id in writer.communicate(timeout=60)[0].split()]
+        accepted += [id for writer in writers for id in writer.communicate(timeout=60)[0].split()]
     finally:
         for writer in writers:
             writer.kill()

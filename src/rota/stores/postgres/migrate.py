@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 import psycopg
 
@@ -19,6 +19,8 @@ log = logging.getLogger("rota")
 
 _LOCK_TIMEOUT = 5.0
 """Seconds that a migration waits for a table lock. Other users of the table queue behind it meanwhile."""
+_LOCK_TRIES, _TRY_MILLISECONDS = 12, 150
+"""The tries to lock all tables at once. Their waits are far shorter than Postgres's `deadlock_timeout` of a second."""
 _WAITS = (3.0, 12.0, 45.0)
 """Seconds of each wait for another migrating process. A warning is logged after each but the last."""
 
@@ -60,8 +62,27 @@ class Migrator:
             self._execute(f"create schema {session.queries.quoted}")
         if not has_tables:
             self._script(migrate.TABLE)
+        self._lock_tables(migrate.locked_tables("postgres", session.run("version", {})[0][0] or 0))
         session.run("set_lock_timeout", {"timeout": f"{_LOCK_TIMEOUT}s"})
         return migrate.migrate(session.run, self._script, "postgres")
+
+    def _lock_tables(self, tables: Mapping[str, bool]) -> None:
+        """Try to take all table locks first, releasing them and starting again whenever one is not granted quickly.
+
+        Taken one by one, they could deadlock with a worker that uses the same tables in another order. If no try succeeds, the
+        statements wait for their own locks and report the holder.
+        """
+        names = list(tables)
+        for _ in range(_LOCK_TRIES if len(names) > 1 else 0):
+            try:
+                with self._session.transaction():  # a savepoint, whose rollback releases the locks
+                    self._session.run("set_lock_timeout", {"timeout": f"{_TRY_MILLISECONDS}ms"})
+                    for name in names:
+                        mode = "access exclusive" if tables[name] else "share row exclusive"
+                        self._execute(f"lock table {self._session.queries.table(name)} in {mode} mode")
+                return
+            except psycopg.errors.LockNotAvailable:
+                names.sort(key=name.__ne__)  # next time, wait for the busy table while holding none
 
     def _script(self, text: str) -> None:
         for statement in queries.statements(text):

@@ -59,7 +59,9 @@ class Session:
     def _pin_backend(self) -> None:
         """Set up a transaction behind a pooler, and note its backend: psycopg's statements lack the marker that finds it."""
         connection = self._pipeline.driver()
-        [(connection.backend.pid,)] = connection.execute(f"select pg_backend_pid(); {SET_LOCAL}").fetchall()
+        cursor = connection.execute(f"{SET_LOCAL}; select pg_backend_pid()")
+        cursor.nextset()
+        [(connection.backend.pid,)] = cursor.fetchall()
 
     def driver(self) -> psycopg.Connection[tuple[object, ...]]:
         """Return the psycopg connection, for statements that are not named queries."""

@@ -132,6 +132,19 @@ def locks(text: str, sizes: Mapping[str, int]) -> list[str]:
     return list(dict.fromkeys(lines))
 
 
+def locked_tables(dialect: str, after: int) -> dict[str, bool]:
+    """Return the existing tables whose writes the scripts after this version block, and for each whether reads are too."""
+    new: set[str] = set()
+    tables: dict[str, bool] = {}
+    for version, _, text in queries.migrations(dialect):
+        for statement in queries.statements(text) if version > after else ():
+            if found := _CREATE_TABLE.match(statement):
+                new.add(found[1])
+            elif (table := table_of(statement)) and table not in new and not _SET_OPTIONS.match(statement):
+                tables[table] = tables.get(table, False) or statement.startswith("alter")
+    return tables
+
+
 def table_of(statement: str) -> str | None:
     """Return the table that a statement locks, or `None` if it is not known."""
     found = [match for pattern in (_CREATE_INDEX, _CREATE_TRIGGER, _MODIFY_TABLE) if (match := pattern.match(statement))]
