@@ -21,7 +21,7 @@ Task functions are empty unless stated, so the figures show the queue's own over
 They depend on the hardware, so compare the ratios. The figure in parentheses is Rota's divided by that library's.
 
 ```console
-$ make bench        # from Throughput to Pruning, and the capacity page: about ten minutes
+$ make bench        # from Throughput to Pruning, and the capacity page: about fifteen minutes
 $ make bench-all    # every section, which takes several times as long
 ```
 

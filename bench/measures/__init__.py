@@ -60,4 +60,4 @@ DEFAULT = (
     *("throughput", "enqueue", "latency", "celery", "workflows"),
     *("rate", "concurrency", "queues", "herd", "heavy", "prune", "capacity"),
 )
-"""What `make bench` measures, in about ten minutes."""
+"""What `make bench` measures, in about fifteen minutes."""

@@ -11,7 +11,7 @@ from support import pgbouncer, redis_versions, system_postgres, tiers
 
 
 def test_the_rules_name_existing_files() -> None:
-    paths = (*tiers.PROCESS_TESTS, *tiers.STORE_INDEPENDENT, *tiers.STORE_DEPENDENT, tiers.CONTRACT)
+    paths = (*tiers.PROCESS_TESTS, *tiers.LONG_TESTS, *tiers.STORE_INDEPENDENT, *tiers.STORE_DEPENDENT, tiers.CONTRACT)
     assert [path for path in paths if not (tiers.TESTS / path).exists()] == []
     assert [name for name in tiers.CONTRACT_IN_MEMORY if not find_spec(f"rota.testing.contract.{name}")] == []
 

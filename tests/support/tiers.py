@@ -27,6 +27,30 @@ PROCESS_TESTS = (
 )
 """These start and kill processes. They are slow, except those with the `smoke` marker."""
 
+LONG_TESTS = (
+    "admin/transfer/",
+    "cli/test_maintenance.py",
+    "cli/test_move.py",
+    "cli/test_output.py",
+    "cli/test_top.py",
+    "docs/test_examples.py",
+    "guestbook/",
+    "mail/test_server_faults.py",
+    "stores/postgres/test_stalled_clients.py",
+    "stores/redis/test_search.py",
+    "stores/sqlite/test_forks.py",
+    "stores/sqlite/test_replaced.py",
+    "stores/test_state_machine.py",
+    "stores/transactions/test_completion.py",
+    "stores/transactions/test_drivers.py",
+    "stores/transactions/test_workflows.py",
+    "support/test_redis_servers.py",
+    "worker/test_blocked_loop.py",
+    "worker/test_store_calls.py",
+    "worker/test_wide_limits.py",
+)
+"""Each of these takes ten seconds or more in all, mostly by repeating a case for many drivers or faults. They are slow."""
+
 STORE_INDEPENDENT = ("admin/", "app/", "cli/", "execution/", "guestbook/", "mail/", "tasks/", "testing/", "worker/")
 """These run on one store (or one pair of stores) in the quick tier, and on the others in the slow tier."""
 
@@ -35,11 +59,9 @@ STORE_DEPENDENT = (
     "app/test_unique_key_races.py",
     "execution/test_transactional_completion.py",
     "tasks/test_limits.py",
-    "worker/test_wide_limits.py",
     "worker/test_limits.py",
     "worker/test_lost_leases.py",
     "worker/test_pausing.py",
-    "worker/test_store_calls.py",
     "worker/test_transactional_completion.py",
     "worker/test_wakeups.py",
 )
@@ -61,7 +83,7 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
         if (
             _fetches(item)
             or _repeats_contract(item)
-            or (path.startswith(PROCESS_TESTS) and not item.get_closest_marker("smoke"))
+            or (path.startswith(PROCESS_TESTS + LONG_TESTS) and not item.get_closest_marker("smoke"))
         ):
             item.add_marker(pytest.mark.slow)
         elif path.startswith(STORE_INDEPENDENT) and _stores(item) and not item.get_closest_marker("slow"):
