@@ -177,7 +177,7 @@ class ThreadLoop(EventLoop):
 
 
 class CallerLoop(EventLoop):
-    """A loop that runs in the thread of whoever waits for it, so that coroutines see that thread's state.
+    """An event loop that runs in the calling thread, so that coroutines see its thread-local state.
 
     Concurrent callers take turns: one runs the loop, for all of them, until its own coroutine has ended.
     """
