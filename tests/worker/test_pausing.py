@@ -62,6 +62,30 @@ def test_a_pause_until_a_moment_ends_by_itself(app: Rota) -> None:
         assert (job.row.claimed_at or 0) >= end
 
 
+def test_a_pause_that_ends_while_a_claim_is_pending_is_followed_by_another_claim(
+    app: Rota, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    @app.task(queue="mail")
+    def quick() -> None: ...
+
+    with working(app, **SELDOM, queues=["mail"]) as worker:
+        quick.enqueue().wait(PATIENCE)
+        poller, fetcher = worker._dispatcher._poller, worker._dispatcher._fetcher
+        eventually(lambda: poller.asleep and len(poller._poll_times) == 1)
+        app.pause("mail", until=1.5)
+        job = quick.enqueue()
+        eventually(lambda: knows(worker, "mail") or job.refresh().status is State.SUCCEEDED)
+        observe_claim = fetcher.observe_claim
+
+        def after_the_pause(*reply: Any) -> None:
+            eventually(lambda: poller.check_pauses(jobs_wait=False) or not poller.paused)
+            observe_claim(*reply)
+
+        monkeypatch.setattr(fetcher, "observe_claim", after_the_pause)
+        worker._dispatcher.notify()
+        assert job.wait(PATIENCE).status is State.SUCCEEDED
+
+
 def test_a_pause_that_was_there_before_the_worker_is_heeded(app: Rota) -> None:
     @app.task
     def quick() -> None: ...

@@ -192,7 +192,7 @@ class Fetcher:
         self._prefetch = self._prefetch.with_queues(len(request.queues))
         self._poller.after_claim(request, claimed)
         if notifications < self._poller.notifications:
-            self._poller.should_claim = True  # a job announced since then may have arrived after this claim ran
+            self._poller.should_claim = True  # a job may have become available after this claim ran
 
     def _release(self, attempts: list[Attempt]) -> None:
         """Release prefetched jobs, and discard the throughput estimate, which no longer holds."""

@@ -86,7 +86,7 @@ class Poller:
         self.should_claim = True
         """Whether there may be jobs that no claim has covered yet."""
         self.notifications = 0
-        """The number of notifications processed."""
+        """How often the poller has learned that there may be new jobs. A claim covers only those from before it was sent."""
 
     def notify(self) -> None:
         """Signal that there may be new jobs. Any thread may call this."""
@@ -102,8 +102,7 @@ class Poller:
         now = time.monotonic()
         if self._notified and now >= self._quiet_until:
             self._notified = False
-            self.notifications += 1
-            self.should_claim = True
+            self._expect_jobs()
             self._promote_at = min(self._promote_at, now + _REFRESH_INTERVAL)
             self._refresh_pauses_by(self._paused_as_of + _REFRESH_INTERVAL)  # the notification may also be for a pause
         if self._limit_opens_at is not None and now >= self._limit_opens_at:
@@ -112,7 +111,8 @@ class Poller:
         if self._poll_times and now >= self._poll_times[0]:
             self._poll_times = self._poll_times[1:] or [now + self._poll]
             # Held jobs are not queued, so only a claim shows whether their limit admits them.
-            self.should_claim = self.should_claim or self._limits or self._anything_queued()
+            if self._limits or self._anything_queued():
+                self._expect_jobs()
 
     def claim_request(self, size: int, finishing: bool) -> ClaimRequest | None:
         """Return the claim to send, if any. An idle worker is notified of new jobs, so it need not claim after each job."""
@@ -221,7 +221,8 @@ class Poller:
         self._promote_at = now + (
             0.0 if promoted.count == _PROMOTE_BATCH else min(wait, self._poll if self.asleep else _REFRESH_INTERVAL)
         )
-        self.should_claim = self.should_claim or promoted.count > 0
+        if promoted.count:
+            self._expect_jobs()
 
     def next_at(self) -> float:
         """Return the time of the poller's next timer."""
@@ -229,6 +230,11 @@ class Poller:
         if self._notified and self._quiet_until:
             times.append(self._quiet_until)
         return min(times if self._limit_opens_at is None else [*times, self._limit_opens_at])
+
+    def _expect_jobs(self) -> None:
+        """Make a claim due, whatever a pending one returns."""
+        self.notifications += 1
+        self.should_claim = True
 
     def _request(self, size: int, behind: Mapping[str, Claimed]) -> ClaimRequest:
         """The store checks for pauses too: this worker may not have learned of one yet."""
@@ -276,7 +282,8 @@ class Poller:
         self._paused_as_of = now = time.monotonic()
         self._pauses_due_at = float("inf") if found.next_in is None else now + max(found.next_in / SECOND, _LOCKED_RETRY)
         if found.queues != self.paused:
-            self.should_claim = self.should_claim or not found.queues >= self.paused
+            if not found.queues >= self.paused:
+                self._expect_jobs()
             self.paused = found.queues
             self._select_queues()
 
