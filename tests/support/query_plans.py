@@ -85,6 +85,9 @@ HOT: Mapping[str, Mapping[str, object]] = {
     "throughput": {"span": 2_000_000, "now": None},
     "latest": {"state": "failed", "limit": 5},
     "delete_attempts": {"ids": IDS},
+    "delete_finished": {"ids": IDS},
+    "delete_links": {"ids": IDS},
+    "end_new_links": {"ids": IDS},
     "attempts": {"ids": IDS[:1]},
     "prunable_ids": {"state": "succeeded", "age": 86_400_000_000, "limit": 1000, "now": None},
     "find_key": {

@@ -10,13 +10,14 @@ from collections.abc import Iterator
 import pytest
 
 from rota._utils.ids import new_id
-from rota.model import ClaimRequest, Completion, NewJob, Succeeded, WorkerRow
+from rota.model import ClaimRequest, Completion, NewJob, State, Succeeded, WorkerRow
 from rota.stores import open_store
 from rota.stores.postgres.database import PostgresDatabase
 from rota.stores.postgres.session import Session
 from rota.stores.sql.store import SqlStore
 from support.postgres_servers import PostgresServer
 from support.query_plans import HOT_ON_POSTGRES
+from support.workers import eventually
 
 
 def database_of(store: object) -> PostgresDatabase:
@@ -131,3 +132,29 @@ def test_a_claim_takes_each_queue_in_the_order_of_its_index(session: Session, qu
 
 def test_plans_are_made_for_the_tables_as_they_are(session: Session) -> None:
     assert session.driver().execute("show plan_cache_mode").fetchone() == ("force_custom_plan",)
+
+
+def test_pruning_reads_only_its_batch_although_the_table_was_never_analyzed(planner: PostgresServer) -> None:
+    with planner.schema() as url:
+        store = open_store(url)
+        store.open()
+        database = database_of(store)
+        table = database._queries.table("rota_history")
+
+        def run(statement: str) -> list[tuple[object, ...]]:
+            with database._pool.session(database._queries) as session:
+                cursor = session.driver().execute(statement)
+                return cursor.fetchall() if cursor.description else []
+
+        run(f"alter table {table} set (autovacuum_enabled = false)")
+        worker = WorkerRow(new_id(), "w", "h", 1, None, [], 1, 600_000_000, "1")
+        store.join(worker)
+        store.insert(NewJob(new_id(), "t", "q", "[]") for _ in range(10_000))
+        claimed = store.claim(ClaimRequest(worker.id, ("q",), 10_000))
+        store.finish(worker.id, [Completion(job.id, job.claim, Succeeded()) for job in claimed], None)
+        assert store.prune({State.SUCCEEDED: 0}, 1_000) == {State.SUCCEEDED: 1_000}
+        store.close()  # a backend reports its counts when it exits
+        counts = f"select seq_tup_read + idx_tup_fetch from pg_stat_user_tables where relid = '{table}'::regclass"
+        [(rows_read,)] = eventually(lambda: run(f"{counts} and n_tup_del > 0"))
+        store.close()
+    assert rows_read < 3_000

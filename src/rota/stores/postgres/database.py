@@ -193,14 +193,14 @@ class PostgresDatabase:
     def send(self, calls: Sequence[Call], durable: bool = True) -> list[list[Row]]:
         return self._run_with_retries(lambda session: session.send(calls, durable), plan_mode="generic")
 
-    def transaction(self, func: Callable[[Run], T]) -> T:
+    def transaction(self, func: Callable[[Run], T], *, index_scans: bool = False) -> T:
         def attempt(session: Session) -> T:
             tx = Transaction(session, durable=True)
             result = func(tx.run)
             tx.commit()
             return result
 
-        return self._run_with_retries(attempt)
+        return self._run_with_retries(attempt, plan_mode="generic" if index_scans else "custom")
 
     def rescue(self, func: Callable[[Run], list[Lost]]) -> list[Lost]:
         def with_lock_timeout(run: Run) -> list[Lost]:

@@ -87,8 +87,11 @@ class Database(Protocol):
         """Run the calls as one transaction in one round trip. If not `durable`, a power failure may undo all of it."""
         ...
 
-    def transaction(self, func: Callable[[Run], T]) -> T:
-        """Run `func` in a transaction. It may be retried, so it must have no other side effects."""
+    def transaction(self, func: Callable[[Run], T], *, index_scans: bool = False) -> T:
+        """Run `func` in a transaction. It may be retried, so it must have no other side effects.
+
+        With `index_scans`, its queries use indexes whatever the planner's statistics say.
+        """
         ...
 
     def rescue(self, func: Callable[[Run], list[Lost]]) -> list[Lost]:

@@ -322,7 +322,9 @@ class SqlStore(SqlReads, SqlHistory, SqlWorkflows):
             if left > 0 and not (
                 self._database.reads_before_locking and not self._database.read("prunable_ids", params | {"limit": 1})
             ):
-                deleted[state] = self._database.transaction(partial(transitions.prune, params=params | {"limit": left}))
+                # The statistics of a fast-growing table lag behind, and would make each batch read all finished jobs.
+                batch = partial(transitions.prune, params=params | {"limit": left})
+                deleted[state] = self._database.transaction(batch, index_scans=True)
                 left -= deleted[state]
         for _ in range(_MAX_PRUNE_BATCHES):
             if not self._database.read("idle_partitions", {"limit": 1, "now": now}):

@@ -119,7 +119,7 @@ class SqliteDatabase:
         self.open()
         return self._engine.write(lambda cursor: [_run(cursor, query, params) for query, params in calls], durable)
 
-    def transaction(self, func: Callable[[Run], T]) -> T:
+    def transaction(self, func: Callable[[Run], T], *, index_scans: bool = False) -> T:
         self.open()
         return self._engine.write(lambda cursor: func(cursor.run), durable=True)
 
