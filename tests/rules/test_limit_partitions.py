@@ -13,7 +13,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from rota.errors import ArgumentsError
-from rota.rules.limit_partitions import KEY_LIMIT, BadKey, Partition, bind_arguments, key_text, partitions_of
+from rota.rules.limit_partitions import KEY_LIMIT, BadKey, Partition, argument_binder, bind_arguments, key_text, partitions_of
 from rota.rules.limits import Limit, limits_of
 
 
@@ -159,3 +159,22 @@ loop.append(loop)
 def test_instances_sort_so_that_locks_are_taken_in_one_order() -> None:
     ones = [Partition("b"), Partition("a", "2"), Partition("a"), Partition("a", "1")]
     assert [f"{instance}" for instance in sorted(ones)] == ["a", "a [1]", "a [2]", "b"]
+
+
+@pytest.mark.parametrize(
+    "function",
+    [lambda: ..., lambda a, b: ..., lambda a, b=2, *, c=3: ..., lambda a, *, c: ..., lambda a, /, b=2, *more, **rest: ...],
+    ids=["none", "required", "defaults", "keyword-only", "variadic"],
+)
+def test_the_shortcut_binds_and_refuses_like_the_signature(function) -> None:
+    def outcome(bind, *call):
+        try:
+            return list(bind(*call).items())
+        except BadKey as error:
+            return str(error)
+
+    for count in range(4):
+        for names in ("", "a", "b", "c", "x", "ba", "cb", "cba"):
+            call = tuple(range(count)), {name: name.upper() for name in names}
+            expected = outcome(bind_arguments, signature(function), *call)
+            assert outcome(argument_binder(signature(function)), *call) == expected, call

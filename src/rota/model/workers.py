@@ -96,6 +96,8 @@ class ClaimRequest(Struct, frozen=True):
     """Whether to leave out those of the queues that are paused now. A store may ignore this: workers also poll for pauses."""
     skip_tasks: Mapping[str, tuple[str, ...]] = {}
     """By queue, the tasks whose jobs stay queued for other workers. Sent only with `Feature.ROLLING_DEPLOYS`."""
+    held_per_job: int = 0
+    """For `admit`: how many jobs the worker's last claim held for each that it took. A hint of how many to examine."""
 
     def may_be_cut(self, args: Iterable[str]) -> bool:
         """Return whether `max_bytes` may have ended a claim of jobs with these arguments. A character has up to four bytes."""

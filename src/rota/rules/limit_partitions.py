@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import json
 import math
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from enum import Enum
+from functools import partial
 from inspect import Parameter, Signature
 from typing import Any
 from uuid import UUID
@@ -20,6 +21,10 @@ from rota.rules.limits import Declared
 
 KEY_LIMIT = 200
 """The maximum length of a partition key, because stores index it."""
+
+
+Binder = Callable[[Sequence[Any], Mapping[str, Any]], dict[str, Any]]
+"""Maps a call's positional and keyword arguments to parameter names."""
 
 
 class Partition(Struct, frozen=True, order=True, cache_hash=True):
@@ -77,6 +82,29 @@ def bind_arguments(signature: Signature, args: Sequence[Any], kwargs: Mapping[st
     named = {name: value for name, value in bound.arguments.items() if name != rest}
     more = bound.arguments[rest] if rest else {}
     return named | {name: value for name, value in more.items() if name not in named}
+
+
+def argument_binder(signature: Signature) -> Binder:
+    """Return `bind_arguments` for this signature, with a shortcut for ordinary calls: a claim binds every job that it examines.
+
+    >>> from inspect import signature
+    >>> argument_binder(signature(lambda tenant, report=1, *, lang="en": ...))(("acme",), {"lang": "de"})
+    {'tenant': 'acme', 'report': 1, 'lang': 'de'}
+    """
+    parameters = signature.parameters.values()
+    if any(parameter.kind not in (Parameter.POSITIONAL_OR_KEYWORD, Parameter.KEYWORD_ONLY) for parameter in parameters):
+        return partial(bind_arguments, signature)
+    positional = [parameter.name for parameter in parameters if parameter.kind is Parameter.POSITIONAL_OR_KEYWORD]
+    defaults = {parameter.name: parameter.default for parameter in parameters}
+    required = {parameter.name for parameter in parameters if parameter.default is Parameter.empty}
+
+    def bind(args: Sequence[Any], kwargs: Mapping[str, Any]) -> dict[str, Any]:
+        given = dict(zip(positional, args, strict=False), **kwargs)
+        if len(given) == len(args) + len(kwargs) and required <= given.keys() <= defaults.keys():
+            return defaults | given
+        return bind_arguments(signature, args, kwargs)
+
+    return bind
 
 
 def key_text(value: object) -> str:

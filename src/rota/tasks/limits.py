@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from inspect import Signature, signature
+from inspect import signature
 from typing import Any
 
 from rota._utils.clock import SECOND, Micros
 from rota.errors import NotSupported
 from rota.model import Again, Claimed, Cooldown, Failed, Handover, Outcome
 from rota.rules.admission import poll_interval
-from rota.rules.limit_partitions import BadKey, Partition, bind_arguments, partitions_of
+from rota.rules.limit_partitions import BadKey, Binder, Partition, argument_binder, partitions_of
 from rota.rules.limit_sizes import Concurrency, Rate, Size
 from rota.rules.limits import ConcurrencyOption, Declared, RateOption, check_consistent, effective_sizes, limits_of
 from rota.stores.base import Feature, Store, supports
@@ -31,7 +31,7 @@ class _LimitedTask:
     """A task that has limits."""
 
     task: Task[..., Any, Any]
-    signature: Signature | None
+    bind: Binder | None
     """Maps arguments to names for the key functions; `None` if the task has no key function."""
     partitions: tuple[Partition, ...]
     """The partitions of every job of the task, if no limit is keyed."""
@@ -63,7 +63,8 @@ class LimitRegistry:
             self._declared.setdefault(limit.name, limit)
         keyed = any(limit.key is not None for limit in task.limits)
         partitions = () if keyed else partitions_of(task.limits, {})
-        self._tasks[task.name] = _LimitedTask(task, signature(as_called(task.function)) if keyed else None, partitions)
+        bind = argument_binder(signature(as_called(task.function))) if keyed else None
+        self._tasks[task.name] = _LimitedTask(task, bind, partitions)
         self._sizes = None
         self.has_rates |= any(isinstance(limit.size, Rate) for limit in task.limits)
         passed = dict(self.handover.limits)
@@ -119,7 +120,7 @@ class LimitRegistry:
         limited = self._tasks.get(task)
         if limited is None:
             return ()
-        if limited.signature is None:
+        if limited.bind is None:
             return limited.partitions
         try:
             by_position, named = limited.task.signature.decode(args)
@@ -127,7 +128,7 @@ class LimitRegistry:
             raise
         except BaseException:  # noqa: BLE001  # the error is raised again when the attempt starts
             return ()
-        return partitions_of(limited.task.limits, bind_arguments(limited.signature, by_position, named))
+        return partitions_of(limited.task.limits, limited.bind(by_position, named))
 
     def cooldowns(self, job: Claimed, outcome: Outcome) -> tuple[tuple[tuple[str, str], ...], int]:
         """Return the partitions, by name and key, that an outcome puts into cooldown, and the cooldown's duration.

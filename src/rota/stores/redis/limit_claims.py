@@ -27,7 +27,7 @@ from rota.stores.redis import records
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client
 from rota.stores.redis.limit_state import pairs_to_dict
 from rota.stores.redis.records import JobReply
-from rota.stores.shared.batches import CANDIDATE_BATCH, MAX_RECHECKS, MAX_STEPS, REQUEUE_FACTOR
+from rota.stores.shared.batches import CANDIDATE_BATCH, MAX_RECHECKS, MAX_STEPS, REQUEUE_FACTOR, first_batch
 
 
 class Candidates(Struct, array_like=True, frozen=True):
@@ -130,7 +130,7 @@ class Admitter:
     ) -> bool:
         """Claim more jobs and return whether another step is needed."""
         bounds = claims.bounds(request)
-        batch = claims.batch(bounds) if request.queues else 0
+        batch = claims.batch(bounds, request.held_per_job) if request.queues else 0
         reply = self._find_candidates(request, snapshot, batch, claims, now)
         if reply is None:
             return claims.stop(None)
@@ -234,9 +234,9 @@ class _ClaimProgress:
             request.limit - so_far, slots, at_once, max(1, request.starts - so_far) if request.starts and slots else 0
         )
 
-    def batch(self, bounds: Bounds) -> int:
-        """Return how many candidates to fetch: one per slot, or more once limits are involved or if only prefetch is left."""
-        first = max(bounds.slots, min(bounds.starts, CANDIDATE_BATCH)) or bounds.left
+    def batch(self, bounds: Bounds, held_per_job: int) -> int:
+        """Return how many candidates to fetch: enough for the slots, or more if those were too few or only prefetch is left."""
+        first = first_batch(bounds.slots, bounds.starts, held_per_job) or bounds.left
         return min(CANDIDATE_BATCH if self.limited and bounds.slots else first, MAX_PER_SCRIPT)
 
     def add(

@@ -12,7 +12,7 @@ MAX_STEPS = 8
 MAX_RECHECKS = 3
 """Maximum number of those steps that recheck partitions and requeue their held jobs."""
 CANDIDATE_BATCH = 200
-"""Candidates examined together once a job has been held."""
+"""Candidates examined together if the first batch did not fill the slots."""
 REQUEUE_FACTOR = 8
 """Factor by which a partition requeues more jobs next time, if those it requeued were blocked by other partitions."""
 
@@ -22,6 +22,15 @@ MAX_JOBS = 2_000
 
 MAX_CHARACTERS = 8 * 1024 * 1024
 """Approximate maximum number of characters of arguments in one insert request."""
+
+
+def first_batch(slots: int, starts: int, held_per_job: int) -> int:
+    """Return how many candidates a claim examines first. Each costs a lock and a call of its key functions.
+
+    >>> first_batch(5, starts=0, held_per_job=0), first_batch(5, starts=0, held_per_job=9)
+    (5, 50)
+    """
+    return max(slots, min(max(slots, starts) * (1 + held_per_job), CANDIDATE_BATCH))
 
 
 class Peekable:

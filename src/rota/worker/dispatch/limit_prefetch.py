@@ -39,6 +39,7 @@ class LimitPrefetch:
         self._capped_until = 0.0
         self._cap = 0
         """The maximum number of jobs in flight until `_capped_until`."""
+        self._held_per_job = 0
 
     def may_prefetch(self, limits: LimitRegistry) -> bool:
         """Return whether limited jobs may be claimed without a free slot, which requires that no limit was full recently."""
@@ -51,11 +52,14 @@ class LimitPrefetch:
     def restrict(self, request: ClaimRequest, limits: LimitRegistry, free_slots: int) -> ClaimRequest:
         """Return the request, restricted to the slots that limited jobs may use now."""
         free = min(request.limit, free_slots)
-        return replace(request, slots=request.limit if self.may_prefetch(limits) else free, at_once=free)
+        slots = request.limit if self.may_prefetch(limits) else free
+        return replace(request, slots=slots, at_once=free, held_per_job=self._held_per_job)
 
     def observe_admission(self, admission: AdmissionResult, taken: int) -> None:
         """Record the result of a claim. `taken` counts this worker's jobs that hold permits in the store."""
         now = time.monotonic()
+        if admission.claimed:
+            self._held_per_job = -(-admission.held // len(admission.claimed))
         if admission.held:
             self._no_prefetch_until = now + _HOLD_OFF
         elif admission.reserved:

@@ -17,7 +17,7 @@ from rota.rules.admission import LEAD, Admission, Candidate, Usage, admit, inter
 from rota.rules.limit_partitions import Partition
 from rota.rules.limit_sizes import Concurrency, Rate, Size
 from rota.stores.base.dialect import Call, Row
-from rota.stores.shared.batches import CANDIDATE_BATCH
+from rota.stores.shared.batches import CANDIDATE_BATCH, first_batch
 from rota.stores.sql.database import Send
 from rota.stores.sql.limits.usage import RECHECK_INTERVAL, AdmissionContext, LockedPartitions, lock_partitions
 from rota.stores.sql.rows import as_json, candidates_call, claimed, insert_permits_call
@@ -52,14 +52,14 @@ def claim(
 ) -> ClaimStep:
     """Claim more jobs after `claimed_so_far`. `limited` is whether any limit has applied so far.
 
-    The first batch of candidates is as large as the number of free slots. Later batches are larger if a job was held, or if no
+    The first batch of candidates is expected to fill the free slots. Later batches are larger if a job was held, or if no
     job has limits and so they can be prefetched.
     """
     request = context.request
     slots, left = max(0, min(request.slots, request.limit) - claimed_so_far), request.limit - claimed_so_far
     at_once = slots if request.at_once is None else max(0, request.at_once - claimed_so_far)
     starts = max(1, request.starts - claimed_so_far) if request.starts and slots else 0
-    batch = CANDIDATE_BATCH if limited and slots else max(slots, min(starts, CANDIDATE_BATCH)) or left
+    batch = CANDIDATE_BATCH if limited and slots else first_batch(slots, starts, request.held_per_job) or left
     calls: list[Call] = [("worker_exists", {"worker": request.worker}), context.any_partition_due]
     if batch > 0 and request.queues:
         calls.append(candidates_call(request, batch, context.now))
