@@ -121,6 +121,53 @@ def test_a_new_process_refuses_to_pair_a_database_with_the_wrong_log(web: Rota, 
     assert tasks_in(path) == ["restored" if restore else "old"]
 
 
+OPENER = """
+import os, sys, rota
+from rota.stores.sqlite.engine import FileEngine
+path, step, *suffixes = sys.argv[1:]
+original = getattr(FileEngine, step)
+
+def then_delete(*args):
+    result = original(*args)
+    setattr(FileEngine, step, original)
+    for suffix in suffixes:
+        os.unlink(path + suffix)
+    return result
+
+setattr(FileEngine, step, then_delete)
+app = rota.Rota(f"sqlite:///{path}")
+try:
+    print(app.send("opener").task, flush=True)
+except rota.StoreUnavailable:
+    pass
+os._exit(0)
+"""
+
+
+@linux
+@pytest.mark.parametrize("step", ["_check_pairing", "_connect", "_prepare"])
+@pytest.mark.parametrize("suffixes", [("-wal",), ("-wal", "-shm")])
+def test_no_accepted_job_is_lost_with_a_log_that_is_deleted_while_a_process_opens_it(
+    web: Rota, path: Path, step: str, suffixes: tuple[str, ...]
+) -> None:
+    opener = in_process(OPENER, path, step, *suffixes)
+    assert opener.stderr == ""
+    web.send("later")
+    web.close()
+    assert {"old", "later", *opener.stdout.split()} <= set(tasks_in(path))
+
+
+@linux
+def test_a_leftover_descriptor_of_a_log_that_was_removed_normally_is_no_conflict(web: Rota, path: Path) -> None:
+    """A forked process has one if its parent had a connection of its own open."""
+    with Path(f"{path}-wal").open("rb"):
+        web.close()
+        web.send("later")
+        assert send_from_new_process(path, "new").stderr == ""
+    web.close()
+    assert tasks_in(path) == ["later", "new", "old"]
+
+
 @linux
 def test_two_apps_of_one_process_both_reopen(web: Rota, path: Path) -> None:
     with Rota(web.url) as other:

@@ -8,7 +8,7 @@ import random
 import sqlite3
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from contextlib import closing, suppress
 from pathlib import Path
 from typing import TypeVar
@@ -31,9 +31,10 @@ from rota.stores.sqlite.engine_base import (
     is_current,
     migrate,
     nested_write_error,
+    unsafe_error,
 )
 from rota.stores.sqlite.errors import translate
-from rota.stores.sqlite.files import OpenFiles, conflict, file_id
+from rota.stores.sqlite.files import FileId, OpenFiles, conflict, file_id, wal_ids, withdraw_wal
 from rota.stores.sqlite.fork import close_inherited, keep_inherited
 from rota.stores.sqlite.queries import Cursor
 
@@ -188,8 +189,8 @@ class FileEngine:
         """Run `func` on a temporary connection that creates and changes nothing. Return `None` if there is no file."""
         if not self.path.exists():
             return None
-        self._check_pairing()
-        with self._errors, closing(self._connect()) as reader:
+        wal = self._check_pairing()
+        with self._errors, closing(self._connect(wal)) as reader:
             return func(reader)
 
     def read(self, query: str, params: Params) -> list[Row]:
@@ -229,9 +230,16 @@ class FileEngine:
             finally:
                 self._writer_thread = None
 
-    def _connect(self) -> sqlite3.Connection:
+    def _connect(self, wal: Mapping[str, FileId | None]) -> sqlite3.Connection:
+        """Open the database and its write-ahead log. `wal` is the result of `_check_pairing`."""
         with self._errors:
             connection = sqlite3.connect(self.path, isolation_level=None, check_same_thread=False, cached_statements=256)
+            connection.execute("pragma busy_timeout = 0")
+            with suppress(sqlite3.Error):  # the first read opens the log; a lasting error recurs at the next
+                connection.execute("pragma schema_version").fetchall()
+            if reason := withdraw_wal(self.path, wal):
+                connection.close()
+                raise unsafe_error(self.path, reason)
             connection.text_factory = TEXT_FACTORY
             connection.execute(f"pragma busy_timeout = {int(self._timeout * 1000)}")
             connection.execute("pragma fullfsync = on")  # macOS's fsync leaves data in the drive's cache; ignored elsewhere
@@ -294,12 +302,15 @@ class FileEngine:
             "wal_bytes": wal_bytes,
         }
 
-    def _check_pairing(self) -> None:
-        """Raise `StoreUnavailable` if SQLite would open the file with the wrong write-ahead log, which corrupts it."""
+    def _check_pairing(self) -> Mapping[str, FileId | None]:
+        """Return `wal_ids`, or raise if SQLite would open the file with the wrong write-ahead log, which corrupts it."""
         deadline = time.monotonic() + _CONFLICT_WAIT
-        while (reason := conflict(self.path)) is not None:
+        while True:
+            wal = wal_ids(self.path)
+            if (reason := conflict(self.path)) is None:
+                return wal
             if time.monotonic() > deadline:
-                raise StoreUnavailable(f"the SQLite file {self.path} cannot be opened safely: {reason}")
+                raise unsafe_error(self.path, reason)
             for known in _engines.copy().values():
                 if (engine := known()) is not None and engine._changed():
                     engine.close_idle()
@@ -311,17 +322,22 @@ class FileEngine:
             raise StoreUnavailable(
                 f"the SQLite file {self.path} was deleted while in use: restore it, or create an empty one with `rota migrate`"
             )
-        self._check_pairing()
+        wal = self._check_pairing()
         if not self._auto_migrate and (mismatch := self._schema_mismatch()) is not None:
             raise mismatch
         before = file_id(self.path)
-        writer = self._connect()
+        writer = self._connect(wal)
         database = before or file_id(self.path)
         try:
             ran = self._prepare(writer)
             [journal] = writer.execute("pragma journal_mode").fetchone()
-            files = OpenFiles(self.path, database, wal=journal == "wal")
-            reader = self._connect()
+            files = OpenFiles(self.path, database, wal if journal == "wal" else {})
+            wal = wal_ids(self.path)
+            if changed := files.changed():  # the reader would be paired with other files than the writer
+                files.save_wal(writer)
+                files.close([writer])
+                raise unsafe_error(self.path, f"{changed} was deleted or replaced just now: try again")
+            reader = self._connect(wal)
         except BaseException:
             writer.close()
             raise

@@ -8,7 +8,7 @@ from operator import methodcaller
 from pathlib import Path
 from typing import Protocol, TypeVar
 
-from rota.errors import ConfigError, StoreError
+from rota.errors import ConfigError, StoreError, StoreUnavailable
 from rota.model import Migration, StoreWarning
 from rota.stores.base.dialect import Params, Row
 from rota.stores.sql import migrate as sql_migrate
@@ -90,6 +90,11 @@ def nested_write_error(path: Path | str) -> StoreError:
     return StoreError(
         f"this thread is already writing to the SQLite file {path}: a limit's key function must not write to the store"
     )
+
+
+def unsafe_error(path: Path, reason: str) -> StoreUnavailable:
+    """Return the error for a file that SQLite would pair with the wrong write-ahead log."""
+    return StoreUnavailable(f"the SQLite file {path} cannot be opened safely: {reason}")
 
 
 def check_version() -> None:

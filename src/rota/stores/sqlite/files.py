@@ -9,12 +9,17 @@ from __future__ import annotations
 import os
 import sqlite3
 import sys
-from collections.abc import Iterator, Sequence
+import time
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, closing, contextmanager, suppress
 from pathlib import Path
 
 FileId = tuple[int, int]
 """Device and inode. The inode of an open file is not reused."""
+_GONE: FileId = (-1, -1)
+"""Stands for a file that was deleted before its identity was read."""
+_WITHDRAWAL_WAIT = 1.0
+"""Seconds to wait for another process's `withdraw_wal`."""
 
 
 def file_id(path: str | Path) -> FileId | None:
@@ -26,14 +31,23 @@ def file_id(path: str | Path) -> FileId | None:
     return status.st_dev, status.st_ino
 
 
-class OpenFiles:
-    """The files behind an engine's open connections. `database` is the identity that `path` had when they were opened."""
+def wal_ids(path: Path) -> dict[str, FileId | None]:
+    """Return the identities of a database's WAL and its index, by path."""
+    real = path.resolve()
+    return {name: file_id(name) for name in (f"{real}-wal", f"{real}-shm")}
 
-    def __init__(self, path: Path, database: FileId | None, wal: bool) -> None:
+
+class OpenFiles:
+    """The files behind an engine's open connections.
+
+    `database` is the identity that `path` had when they were opened. `wal` is `wal_ids` from before that, if there is a WAL.
+    """
+
+    def __init__(self, path: Path, database: FileId | None, wal: Mapping[str, FileId | None]) -> None:
         self._real = path.resolve()  # SQLite follows symbolic links and keeps the WAL next to their target
         self._database = database
         self._wal, self._shm = f"{self._real}-wal", f"{self._real}-shm"
-        self._ids = {str(path): database} | {name: file_id(name) for name in (self._wal, self._shm) if wal}
+        self._ids = {str(path): database} | {name: _opened_id(name, before) for name, before in wal.items()}
 
     def changed(self) -> str | None:
         """Return the path of a file that was deleted or replaced, or `None` if all are in place."""
@@ -46,6 +60,9 @@ class OpenFiles:
         """Checkpoint a WAL that was separated from its database, so that its commits survive. Return false if it is busy."""
         if self._wal not in self._ids:
             return True
+        deadline = time.monotonic() + _WITHDRAWAL_WAIT
+        while self._displaced() and time.monotonic() < deadline:
+            time.sleep(0.01)
         deleted = file_id(self._wal) is None and not self._moved()
         if not (deleted or (self._moved() and self._in_place(self._wal))):
             return True
@@ -75,11 +92,26 @@ class OpenFiles:
                 if self._in_place(name):
                     Path(name).unlink()
 
+    def _displaced(self) -> bool:
+        """Return whether an empty WAL has taken the place of a deleted one that has commits."""
+        replaced = not (self._moved() or self._in_place(self._wal))
+        return replaced and _size(self._wal) == 0 and _has_deleted_commits(_open_files(os.getpid()), self._wal)
+
     def _moved(self) -> bool:
         return file_id(self._real) != self._database
 
     def _in_place(self, name: str) -> bool:
         return (opened := self._ids.get(name)) is not None and file_id(name) == opened
+
+
+def _opened_id(name: str, before: FileId | None) -> FileId | None:
+    """Return the identity of a file that SQLite has just opened or created, and that may have been deleted since."""
+    found = file_id(name)
+    if found is not None and found == before:
+        return found
+    files = _open_files(os.getpid())
+    deleted = name not in files and f"{name} (deleted)" in files
+    return _GONE if deleted or (found is None and before is not None) else found
 
 
 @contextmanager
@@ -117,12 +149,45 @@ def conflict(path: Path) -> str | None:
                 f"{wal} and {shm} if they remain"
             )
     for pid in on_database if file_id(wal) is None else ():
-        with suppress(KeyError, OSError):
-            if _open_files(pid)[f"{wal} (deleted)"].stat().st_size:
-                return f"{wal} was deleted while process {pid} has commits in it: stop that process gracefully to save them"
+        if _has_deleted_commits(_open_files(pid), wal):
+            return _unsaved(wal, pid)
     if os.getpid() in on_database - on_shm and f"{shm} (deleted)" in _open_files(os.getpid()):
         return f"{shm} was deleted while another connection of this process uses it: close that connection"
     return None
+
+
+def withdraw_wal(path: Path, before: Mapping[str, FileId | None]) -> str | None:
+    """Delete the empty WAL that a new connection created in place of one with unsaved commits, and return the conflict.
+
+    This catches a deletion between `conflict` and the connection's first read. `before` is `wal_ids` from before both.
+    """
+    (wal, old), _ = before.items()
+    if old is None or file_id(wal) == old or _size(wal) != 0:
+        return None
+    [on_database] = _lock_holders([file_id(path)])
+    for pid in on_database:
+        files = _open_files(pid)
+        # A process that uses the new WAL may only have inherited a descriptor of the old one.
+        if wal not in files and _has_deleted_commits(files, wal) and file_id(files[f"{wal} (deleted)"]) == old:
+            Path(wal).unlink(missing_ok=True)
+            return _unsaved(wal, pid)
+    return None
+
+
+def _unsaved(wal: str, pid: int) -> str:
+    return f"{wal} was deleted while process {pid} has commits in it: stop that process gracefully to save them"
+
+
+def _has_deleted_commits(files: Mapping[str, Path], wal: str) -> bool:
+    descriptor = files.get(f"{wal} (deleted)")
+    return descriptor is not None and bool(_size(descriptor))
+
+
+def _size(path: str | Path) -> int | None:
+    try:
+        return Path(path).stat().st_size
+    except OSError:
+        return None
 
 
 def deleted_but_open(names: Sequence[str]) -> str | None:
