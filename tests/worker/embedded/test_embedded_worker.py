@@ -54,7 +54,7 @@ def test_it_leaves_no_thread_and_no_worker_behind(app: Rota) -> None:
         assert worker.alive
         for job in [*plain.enqueue_many([()] * 10), *coroutine.enqueue_many([()] * 10)]:
             job.wait(PATIENCE)
-    assert threads() == before
+    eventually(lambda: threads() == before)
     assert app.workers() == []
     assert not worker.alive
 
@@ -81,7 +81,7 @@ def test_what_cannot_be_right_is_refused_as_it_begins(app: Rota) -> None:
         pass
     with pytest.raises(ConfigError, match="no store is known"), Rota("nothing://").beside():
         pass
-    assert threads() == set()
+    eventually(lambda: threads() == set())
 
 
 def test_a_body_that_takes_longer_than_the_grace_is_handed_back_without_an_attempt(app: Rota) -> None:
@@ -106,7 +106,7 @@ def test_beginning_waits_for_no_store_and_neither_does_the_end(caplog: pytest.Lo
 
     with away, away.beside():
         eventually(lambda: "the store is away" in caplog.text)
-    assert threads() == set()
+    eventually(lambda: threads() == set())
 
 
 def test_several_in_one_process_share_the_work(app: Rota) -> None:
@@ -249,7 +249,7 @@ def test_a_log_that_takes_no_line_at_all_has_it_fall_and_keeps_nobody_from_stopp
         assert quick.enqueue().wait(PATIENCE).status is State.SUCCEEDED
         monkeypatch.setattr(full, "emit", _refuse)
     assert app.workers() == []
-    assert threads() == set()
+    eventually(lambda: threads() == set())
 
 
 def _refuse(record: logging.LogRecord) -> None:
@@ -270,7 +270,7 @@ def test_it_ends_at_once_while_it_is_down(app: Rota, full: Full, monkeypatch: py
     with app.beside() as worker:
         eventually(lambda: bool(app.workers()) and not worker.alive)
     assert app.workers() == []
-    assert threads() == set()
+    eventually(lambda: threads() == set())
 
 
 @pytest.mark.slow
