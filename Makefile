@@ -52,7 +52,7 @@ static: $(INSTALLED) ## check format, types and layers
 docs: $(INSTALLED) $(MERMAID) ## build the documentation site into site/; a broken link fails the build
 	$(BIN)/zensical build --strict --clean
 
-bench: $(INSTALLED) ## measure Rota, its limits and its peers, and update the published figures (about fifteen minutes)
+bench: $(INSTALLED) ## measure Rota, its limits and its peers, and update the published figures (about ten minutes)
 	@$(BIN)/python -m bench
 
 bench-all: $(INSTALLED) ## the same, and all other measures

@@ -21,8 +21,8 @@ Task functions are empty unless stated, so the figures show the queue's own over
 They depend on the hardware, so compare the ratios. The figure in parentheses is Rota's divided by that library's.
 
 ```console
-$ make bench        # from Throughput to Pruning, and the capacity page: about fifteen minutes
-$ make bench-all    # every section, which takes several times as long
+$ make bench        # Throughput, Celery's pools, and from Rate limits to Pruning: about ten minutes
+$ make bench-all    # every section and the capacity page, which takes several times as long
 ```
 
 The command in a section measures and updates that section alone.

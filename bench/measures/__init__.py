@@ -56,8 +56,5 @@ MEASURES: tuple[Measure, ...] = (
 )
 
 NAMES = tuple(dict.fromkeys(measure.name for measure in MEASURES))
-DEFAULT = (
-    *("throughput", "enqueue", "latency", "celery", "workflows"),
-    *("rate", "concurrency", "queues", "herd", "heavy", "prune", "capacity"),
-)
-"""What `make bench` measures, in about fifteen minutes."""
+DEFAULT = ("throughput", "celery", "rate", "concurrency", "queues", "herd", "heavy", "prune")
+"""What `make bench` measures, in about ten minutes."""

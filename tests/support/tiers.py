@@ -29,23 +29,31 @@ PROCESS_TESTS = (
 
 LONG_TESTS = (
     "admin/transfer/",
+    "cli/test_app_loading.py",
     "cli/test_maintenance.py",
     "cli/test_move.py",
     "cli/test_output.py",
     "cli/test_top.py",
+    "codec/test_round_trips.py",
+    "django_backend/test_dashboard.py",
+    "django_backend/test_user_tests.py",
     "docs/test_examples.py",
     "guestbook/",
     "mail/test_server_faults.py",
+    "stores/postgres/test_plans.py",
     "stores/postgres/test_stalled_clients.py",
     "stores/redis/test_search.py",
+    "stores/redis/test_versions.py",
     "stores/sqlite/test_forks.py",
     "stores/sqlite/test_replaced.py",
+    "stores/test_random_workflows.py",
     "stores/test_state_machine.py",
     "stores/transactions/test_completion.py",
     "stores/transactions/test_drivers.py",
     "stores/transactions/test_workflows.py",
     "support/test_redis_servers.py",
     "worker/test_blocked_loop.py",
+    "worker/test_blocked_loop_release.py",
     "worker/test_store_calls.py",
     "worker/test_wide_limits.py",
 )
@@ -55,14 +63,10 @@ STORE_INDEPENDENT = ("admin/", "app/", "cli/", "execution/", "guestbook/", "mail
 """These run on one store (or one pair of stores) in the quick tier, and on the others in the slow tier."""
 
 STORE_DEPENDENT = (
-    "admin/test_pausing.py",
-    "app/test_unique_key_races.py",
     "execution/test_transactional_completion.py",
     "tasks/test_limits.py",
     "worker/test_limits.py",
     "worker/test_lost_leases.py",
-    "worker/test_pausing.py",
-    "worker/test_transactional_completion.py",
     "worker/test_wakeups.py",
 )
 """Exceptions to `STORE_INDEPENDENT`: they run on every real store in the quick tier."""
@@ -80,11 +84,8 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     variants: defaultdict[tuple[str, ...], list[pytest.Item]] = defaultdict(list)
     for item in items:
         path = _path(item)
-        if (
-            _fetches(item)
-            or _repeats_contract(item)
-            or (path.startswith(PROCESS_TESTS + LONG_TESTS) and not item.get_closest_marker("smoke"))
-        ):
+        is_long = path.startswith(PROCESS_TESTS + LONG_TESTS)
+        if _fetches(item) or _repeats_contract(item) or (is_long and not item.get_closest_marker("smoke")):
             item.add_marker(pytest.mark.slow)
         elif path.startswith(STORE_INDEPENDENT) and _stores(item) and not item.get_closest_marker("slow"):
             variants[_without_stores(item)].append(item)
