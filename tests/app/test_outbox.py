@@ -122,7 +122,6 @@ def test_a_job_reaches_redis_with_the_commit_and_never_without(tmp_path: Path, d
         assert app.get(id).status is State.SUCCEEDED
 
 
-@pytest.mark.smoke
 def test_a_worker_killed_before_it_hands_a_job_on_loses_none(tmp_path: Path, database: str, redis_url: str) -> None:
     shop = Shop(tmp_path, database, redis_url)
     id = shop.order("commit")

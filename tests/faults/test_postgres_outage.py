@@ -94,7 +94,6 @@ def test_a_sleeping_worker_is_rung_again_whichever_of_its_connections_was_cut(
         assert app.named("quick").enqueue().wait(PATIENCE).status is State.SUCCEEDED
 
 
-@pytest.mark.smoke
 def test_what_the_command_line_asks_for_after_a_restart_is_done(
     app: Rota, fleet: Fleet, frail: PostgresServer, ledger: Path, tmp_path: Path
 ) -> None:

@@ -118,7 +118,6 @@ def test_an_isolated_body_that_lets_no_other_thread_run_keeps_its_lease(
 
 
 @pytest.mark.timeout(300)
-@pytest.mark.smoke
 def test_a_worker_that_wakes_after_its_lease_begins_nothing_that_it_had_claimed_before(
     app: Rota, fleet: Fleet, ledger: Path
 ) -> None:

@@ -62,7 +62,6 @@ def sign_up(address: str) -> str:
 
 
 @pytest.mark.parametrize("command", COMMANDS)
-@pytest.mark.smoke
 def test_one_command_serves_and_sends(tmp_path: Path, command: str) -> None:
     with serving(tmp_path, command=command) as (process, address):
         assert "Look into your mail" in sign_up(address)
