@@ -1,4 +1,4 @@
-"""Retries jobs together with the followers that were cancelled because of them."""
+"""Retries jobs together with their followers: the dependent jobs that were cancelled because of them."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Reads a running job's links, and puts its parents' results into its arguments."""
+"""Reads the results of the jobs that a running job waited for (its parents), and puts them into its arguments."""
 
 from __future__ import annotations
 

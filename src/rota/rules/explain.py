@@ -147,7 +147,7 @@ def _sentences(
 def _locked_sentences(
     lock: TransferLock, job: JobRow, now: Micros, workers: Sequence[WorkerRow], pause: PauseRow | None
 ) -> list[str]:
-    """Explain the transfer first, then the job's own state. Says nothing about missing workers."""
+    """Explain the transfer first, then the job's own state. Missing workers are not mentioned."""
     where = lock.words[0].upper() + lock.words[1:]
     why = f"{where}; that is why it does not run here, with or without workers."
     paused = "" if pause is None else f"{_describe_pause(pause, now)}."

@@ -1,4 +1,4 @@
-"""What a scheduled job waits for besides its due time, in words, and the order of a graph of jobs."""
+"""Explains which jobs or step a scheduled job waits for, and sorts a graph of jobs by dependency."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The history thread, which flushes recorded attempts. It uses no slot and never delays a heartbeat."""
+"""The history thread, which writes attempt statistics to the store. It uses no slot and never delays a heartbeat."""
 
 from __future__ import annotations
 

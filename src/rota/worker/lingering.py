@@ -1,6 +1,6 @@
 """Keeps the permits of jobs whose task function is still running after a forced stop.
 
-Releasing such a job would let the next one start beside it. Its claim therefore stays, and a thread renews the stopped worker's
+Releasing such a job would let the next exceed the limit. Its claim therefore stays, and a thread renews the stopped worker's
 lease until the function returns or the process exits.
 """
 

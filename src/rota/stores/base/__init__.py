@@ -1,4 +1,19 @@
-"""The protocols that a store implements."""
+"""The protocols that a store implements.
+
+Terms:
+
+- role: a protocol for one part of a store. `Store` combines the main roles, and `supports` detects the optional ones.
+- partition: the share of a limit that belongs to one key. A running job holds a permit in each of its partitions.
+- link: a record that ties a job to a parent that it waits for, or that saves one of its steps.
+- follower: a job that has a link to a given parent.
+- history: the time series of outcomes and queue depth. The SQL table `rota_history` is unrelated: it holds finished jobs.
+
+Some released names differ from the terms in the docs:
+
+- `rooms` are partitions, and `places` are permits.
+- `beat` sends a heartbeat, `lost` rescues the jobs of dead workers, and `mend` repairs.
+- A `seal` is the transfer lock, and `ends` are completions.
+"""
 
 from rota.stores.base.admin import JobAdmin
 from rota.stores.base.channel import WorkerChannel

@@ -1,4 +1,4 @@
-"""The optional store role for keeping the history."""
+"""The optional store role for the history: time series of outcomes, run times, wait times and queue depth."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Settles links: counts those whose parents have finished, and releases or cancels the jobs that waited for them."""
+"""Resolves dependencies: counts the links whose parents have finished, and queues or cancels the jobs that waited."""
 
 from __future__ import annotations
 

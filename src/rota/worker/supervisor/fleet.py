@@ -1,4 +1,4 @@
-"""Conclusions about all of a supervisor's processes together: their health, and the end of a burst."""
+"""Combines the states of a supervisor's processes: their overall health, and whether burst mode may end."""
 
 from __future__ import annotations
 

@@ -3,6 +3,7 @@
 Pipes work on every platform, and end of file shows a child that its supervisor is gone, whatever the cause. Each message is a
 line. From the child: `alive`, `led`, `beat`, `joined ID`, `ended N`, `live [PROBLEM]`, `failing PROBLEM`, `burst STATE`.
 To the child: `stop [drain]`, `now`, `dead ID`, `finish`.
+`led` is the dispatcher's liveness signal, and `beat` is the heartbeat thread's.
 """
 
 from __future__ import annotations
