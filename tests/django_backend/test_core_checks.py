@@ -3,6 +3,10 @@
 from __future__ import annotations
 
 from pathlib import Path
+from typing import Any
+
+import django
+import pytest
 
 from django_backend.core_project import Project, database_of
 
@@ -89,3 +93,55 @@ def test_migrate_does_not_need_a_store_that_is_elsewhere(tmp_path: Path) -> None
     project = Project(tmp_path, database_of(f"sqlite:///{tmp_path / 'site.db'}"), options)
     assert "rota." not in project.manage("migrate")
     assert "Usage: manage.py rota worker" in project.manage("rota", "worker", "--help", "--settings", "site_settings")
+
+
+def test_a_schedules_queue_must_be_in_queues(tmp_path: Path) -> None:
+    def alias(schedules: dict[str, dict[str, Any]], **params: list[str]) -> dict[str, object]:
+        entries = {name: {"task": "shop.tasks.echo", "cron": "@daily", **entry} for name, entry in schedules.items()}
+        return {"BACKEND": "rota.django.RotaBackend", "OPTIONS": {"schedules": entries}, **params}
+
+    plain = {"task": "shop.periodic.tick"}
+    tasks = {
+        "default": alias(
+            {"good": {"queue_name": "mail"}, "own": {}, "typo": {"queue_name": "mial"}}, QUEUES=["mail", "default"]
+        ),
+        "reports": alias({"inherited": {}, "plain": plain, "moved": {**plain, "queue_name": "mail"}}, QUEUES=["reports"]),
+        "unset": alias({"own": {}, "other": {"queue_name": "mail"}}),
+        "open": alias({"any": {"queue_name": "mail"}}, QUEUES=[]),
+    }
+    project = Project(tmp_path, database_of(f"sqlite:///{tmp_path / 'site.db'}"), TASKS=tasks)
+    output = project.manage("check", status=1)
+    expected = [
+        "TASKS['default']['OPTIONS']['schedules']['typo']['queue_name'] is 'mial', which is not in TASKS['default']['QUEUES']",
+        "TASKS['reports']['OPTIONS']['schedules']['inherited'] uses its task's queue 'default'",
+        "TASKS['reports']['OPTIONS']['schedules']['moved']['queue_name'] is 'mail'",
+        "TASKS['unset']['OPTIONS']['schedules']['other']['queue_name'] is 'mail'",
+    ]
+    assert [each for each in expected if f"(rota.E004) {each}" not in output] == []
+    assert "TASKS['unset']['QUEUES'] ('default' if it is not set)" in output
+    assert output.count("(rota.") == len(expected)
+
+
+@pytest.mark.parametrize(
+    ("settings", "warnings"),
+    [
+        pytest.param({"INSTALLED_APPS": ["shop"]}, 1, id="missing"),
+        pytest.param({"INSTALLED_APPS": ["shop"], "SILENCED_SYSTEM_CHECKS": ["rota.W003"]}, 0, id="silenced"),
+        pytest.param({"INSTALLED_APPS": ["shop", "rota.django.apps.RotaConfig"]}, 0, id="installed"),
+    ],
+)
+def test_a_missing_app_is_logged_once_and_jobs_are_stored(tmp_path: Path, settings: dict[str, Any], warnings: int) -> None:
+    project = Project(tmp_path, database_of(f"sqlite:///{tmp_path / 'site.db'}"), **settings)
+    program = "from shop.tasks import echo; print([echo.get_result(echo.enqueue(n).id).args for n in (1, 2)])"
+    output = project.manage("shell", "-c", program)
+    assert "[[1], [2]]" in output
+    assert output.count("(rota.W003)") == output.count("Add 'rota.django' to INSTALLED_APPS") == warnings
+
+
+def test_a_missing_app_is_a_system_check_warning(tmp_path: Path) -> None:
+    framework = "django.tasks" if django.VERSION >= (6, 0) else "django_tasks"
+    project = Project(tmp_path, database_of(f"sqlite:///{tmp_path / 'site.db'}"), INSTALLED_APPS=[framework, "shop"])
+    output = project.manage("check")
+    assert "?: (rota.W003) TASKS['default'] uses Rota, but 'rota.django' is not in INSTALLED_APPS" in output
+    assert "`manage.py rota`" in output
+    assert "`manage.py migrate`" in output

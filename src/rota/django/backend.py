@@ -15,6 +15,7 @@ from rota.django.aliases import declare, declared_tasks, get_alias
 from rota.django.codec import json_value
 from rota.django.discovery import import_tasks
 from rota.django.framework import BaseTaskBackend, exception, signals
+from rota.django.installation import check_installed, log_if_not_installed
 from rota.django.results import new_result, stored_result
 from rota.django.task import RotaTask, unvalidated_copy
 from rota.django.transactions import find_job, open_transaction
@@ -41,6 +42,8 @@ class RotaBackend(BaseTaskBackend):  # type: ignore[misc]
 
     def validate_task(self, task: Any) -> None:
         """Apply Django's rules and Rota's, and make the task known to workers in this process."""
+        if apps.apps_ready:  # a task may be declared earlier; `enqueue` validates it again
+            log_if_not_installed(self.alias)
         if not isinstance(task.run_after, datetime | timedelta | None):
             raise exception("InvalidTask")("run_after must be a datetime or a timedelta.")
         try:
@@ -95,6 +98,10 @@ class RotaBackend(BaseTaskBackend):  # type: ignore[misc]
                 f"{self._state.config.where('imports')}"
             )
         return stored_result(declared_tasks[path], self.alias, *found)
+
+    def check(self, **kwargs: Any) -> list[Any]:
+        """Warn if `rota.django` is not in `INSTALLED_APPS`. That app registers all other system checks."""
+        return [*super().check(**kwargs), *check_installed(self.alias)]
 
 
 def _due(run_after: datetime | timedelta | None) -> dict[str, Any]:

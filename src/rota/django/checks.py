@@ -44,7 +44,7 @@ def check_backends(**_: Any) -> list[Any]:
 
 
 def check_options(config: Config) -> Iterator[Any]:
-    """Report unknown options, invalid values, and paths that lead to no task."""
+    """Report unknown options, invalid values, paths that lead to no task, and queues that the alias does not allow."""
     misplaced = misplaced_options(config.alias, settings.TASKS[config.alias])
     for problem in (*misplaced, *config.problems(), *_worker_problems(config)):
         yield checks.Error(problem, id="rota.E001")
@@ -61,8 +61,10 @@ def check_options(config: Config) -> Iterator[Any]:
             "rota.E001", partial(_trial_task, config, path), config.where("tasks", path)
         )
     for name, entry in config.schedules.items():
-        yield from _errors("rota.E002", partial(import_task, config.where("schedules", name), entry.get("task"))) or _errors(
-            "rota.E001", partial(_trial_schedule, config, name)
+        yield from (
+            _errors("rota.E002", partial(import_task, config.where("schedules", name), entry.get("task")))
+            or _errors("rota.E001", partial(_trial_schedule, config, name))
+            or _check_schedule_queue(config, name)
         )
 
 
@@ -97,6 +99,26 @@ def _worker_problems(config: Config) -> Iterator[str]:
                 option.type_cast_value(click.Context(worker), config.worker[option.name])
             except (click.BadParameter, TypeError, AttributeError) as error:
                 yield f"{config.where('worker', option.name)} is invalid: {str(error).rstrip('.')}."
+
+
+def _check_schedule_queue(config: Config, name: str) -> Iterator[Any]:
+    """Apply `QUEUES` to a schedule. Its jobs bypass the backend, where Django would reject the queue."""
+    entry, params = config.schedules[name], settings.TASKS[config.alias]
+    allowed = params.get("QUEUES", ["default"])
+    if (queue := entry.get("queue_name")) is not None:
+        subject = f"{config.where('schedules', name, 'queue_name')} is {queue!r}"
+    elif isinstance(task := import_task("", entry["task"]), Task):
+        return  # QUEUES does not restrict the decorator of a plain Rota task
+    else:
+        queue = task.queue_name  # Django has checked it only against the task's own alias
+        subject = f"{config.where('schedules', name)} uses its task's queue {queue!r}"
+    if allowed and queue not in allowed:
+        listed = ", ".join(sorted(map(repr, allowed))) + ("" if "QUEUES" in params else " if it is not set")
+        yield checks.Error(
+            f"{subject}, which is not in TASKS[{config.alias!r}]['QUEUES'] ({listed}): "
+            "add it there, or set 'queue_name' to a listed queue.",
+            id="rota.E004",
+        )
 
 
 def _check_store(config: Config) -> Iterator[Any]:

@@ -22,7 +22,9 @@ FOLDER, URL = sys.argv[1:]
 MODULES = ("tasks.test_tasks", "tasks.test_dummy_backend", "tasks.test_immediate_backend")
 """The remaining module, `test_custom_backend`, defines its own backends."""
 
-settings.configure(DATABASES={"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": ":memory:"}})
+settings.configure(
+    INSTALLED_APPS=["rota.django"], DATABASES={"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": ":memory:"}}
+)
 django.setup()
 
 from rota import State  # noqa: E402
