@@ -9,6 +9,7 @@ from typing import Literal
 from msgspec import Struct
 
 from rota._utils.clock import SECOND, Micros, to_duration
+from rota.codec.json_values import brief
 from rota.errors import ConfigError, NotSupported
 from rota.model import Activity, Depth, HistoryRange
 from rota.rules.history import HOUR, INDEX, MINUTE, PENDING, RETENTION, Cell, Scope, floor, roll_up, series_name
@@ -104,7 +105,7 @@ def summaries(
 ) -> list[Summary]:
     """Return the sum for each task or queue that had attempts, busiest first. See `Rota.history_by`."""
     if by not in ("task", "queue"):
-        raise ConfigError(f"by={by!r}: pass 'task' or 'queue'")
+        raise ConfigError(f"by={brief(by)}: pass 'task' or 'queue'")
     span, step = _period(since, None)
     _check_names(queue, task)
 
@@ -168,7 +169,7 @@ def _period(since: float | timedelta | str, step: Step | None) -> tuple[Micros, 
     """Validate a period, and return its length and its step."""
     span = to_duration(since, "since")
     if step not in (None, *_STEPS):
-        raise ConfigError(f"step={step!r}: pass 'minute' or 'hour', or omit it")
+        raise ConfigError(f"step={brief(step)}: pass 'minute' or 'hour', or omit it")
     length = _STEPS[step or ("minute" if span <= _LONGEST_BY_MINUTE else "hour")]
     if span > RETENTION[length]:
         kept = "minutes are kept for 24 hours: use step='hour' or" if length == MINUTE else "history is kept for 30 days: use"

@@ -55,7 +55,10 @@ def where(
     for kind, name in (("queue", queue), ("task", task), ("key", key)):
         if name is not None:
             check_name(kind, name)
-    names = (status,) if isinstance(status, str) else tuple(status or ())
+    try:
+        names = (status,) if isinstance(status, str) else tuple(status or ())
+    except TypeError as error:
+        raise ConfigError(f"status={brief(status)}: pass one of {', '.join(State)}, or a list of them") from error
     return Filter(tuple(_state(name) for name in names), queue, task, key)
 
 
@@ -86,6 +89,7 @@ def change(
 
     If `only` is given, jobs in other states are left unchanged.
     """
+    transition, ids = _check_transition(transition), _check_ids(ids)
     results = iter(store.change(transition, [id for id in ids if is_id(id)], now, only))
     changed = [next(results) if is_id(id) else Changed(id, None, None) for id in ids]
     if transition is Transition.CANCEL and State.CANCELLED not in kept:
@@ -115,9 +119,7 @@ def change_all(
 
     A job that left the filter's states after it was found is not changed: it may have succeeded in the meantime.
     """
-    if transition not in (Transition.CANCEL, Transition.RETRY, Transition.DELETE):
-        raise ConfigError(f"move={brief(transition)}: pass Transition.CANCEL, Transition.RETRY or Transition.DELETE")
-    transition = Transition(transition)
+    transition = _check_transition(transition)
     apply: _BatchChange = lambda ids: _applied(transition, change(store, transition, ids, kept, now, which.states), which)  # noqa: E731
     return _in_batches(store, apply, which, now, tell, queues, before, began)
 
@@ -148,6 +150,8 @@ def _in_batches(
     began: Micros | None,
 ) -> list[Changed]:
     """Apply a change in batches. Ids sort by creation time, so newer jobs are skipped unless their clock was behind."""
+    if not hasattr(which, "states"):
+        raise ConfigError(f"where={brief(which)}: pass a filter, for example rota.admin.where(status='failed')")
     began = began or now or store.vitals().now
     changed: list[Changed] = []
     seen = 0
@@ -190,6 +194,23 @@ def purge(store: Store, ages: Mapping[State, Micros], now: Micros | None) -> dic
             total[state] = total.get(state, 0) + number
         if sum(step.values()) < BATCH_SIZE * 10:
             return total
+
+
+def _check_transition(transition: Transition) -> Transition:
+    if transition not in (Transition.CANCEL, Transition.RETRY, Transition.DELETE):
+        raise ConfigError(f"move={brief(transition)}: pass Transition.CANCEL, Transition.RETRY or Transition.DELETE")
+    return Transition(transition)
+
+
+def _check_ids(ids: Sequence[str]) -> list[str]:
+    message = "pass a list of job ids, for example [job.id]"
+    if isinstance(ids, str | bytes) and ids:
+        raise ConfigError(f"ids={brief(ids)}: {message}")
+    try:
+        each = iter(ids)
+    except TypeError:
+        raise ConfigError(f"ids={brief(ids)}: {message}") from None
+    return list(each)
 
 
 def _state(name: str) -> State:

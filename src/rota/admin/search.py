@@ -174,7 +174,7 @@ def count_jobs(
 ) -> MatchCount:
     """Count the matching jobs. A search by state, queue and task uses counters; any other is bounded like `search_jobs`."""
     began = store.vitals().now if now is None else now
-    which = search.filter
+    which = _filter_of(search)
     if before is None and search == Search(search.states, search.queue, search.task):
         jobs = sum(count.jobs for count in _counts(store, which.states) if _has_group(count, which))
         return MatchCount(jobs, 0, None, began)
@@ -190,6 +190,12 @@ def error_types(store: Store, ids: Sequence[str]) -> dict[str, str]:
     return {id: last.failure.type for id in ids for last in store.attempts(id)[-1:] if last.failure is not None}
 
 
+def _filter_of(search: Search) -> Filter:
+    if not hasattr(search, "filter"):
+        raise ConfigError(f"search={brief(search)}: pass a Search, for example Search(text='Ada')")
+    return search.filter
+
+
 class _Scan:
     """One bounded pass over the jobs. `scanned` and `before` give the position after the last yielded job."""
 
@@ -198,7 +204,7 @@ class _Scan:
             raise ConfigError(f"before={brief(before)}: pass the `before` of the previous page")
         self._store = store
         self._search = search
-        self._filter = search.filter
+        self._filter = _filter_of(search)
         self._match_args = match_args
         self._floor = ""
         if now is None:  # ids do not follow a test clock

@@ -8,6 +8,7 @@ from contextvars import ContextVar
 from datetime import timedelta
 from typing import Any, ParamSpec, TypeVar, overload
 
+from rota._utils.celery_hints import hint_keywords
 from rota._utils.clock import Clock, Micros, to_duration, to_timestamp
 from rota._utils.text import safe_repr
 from rota._utils.threads import in_new_thread
@@ -110,6 +111,7 @@ class BaseApp:
         rate: RateOption | None = None,
         expires: float | timedelta | str | None = None,
     ) -> TaskDecorator: ...
+    @hint_keywords("declaration")
     def task(
         self,
         function: Any = None,

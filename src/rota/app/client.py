@@ -189,6 +189,8 @@ class Client:
 
     def retry_with_followers(self, id: str) -> Changed:
         self._check_can_change()
+        if not is_id(id):
+            return Changed(id, None, None)
         return retry_with_followers(self.app.store, [id], self.app.now())[0][0]
 
     def edit(self, wanted: Edit, ids: Sequence[str]) -> list[Changed]:

@@ -13,6 +13,7 @@ from typing import Any
 
 import click
 
+from rota._utils.celery_hints import celery_hint
 from rota._utils.version import __version__
 from rota.cli.loader.options import app_or_url_options
 from rota.cli.repeats import repeated_options
@@ -67,13 +68,23 @@ class LazyGroup(click.Group):
         if not ctx.resilient_parsing and "ROTA_SUPERVISED" not in os.environ:  # the supervisor has warned
             for name in repeated_options(self, args):
                 click.echo(f"rota: warning: {name} takes one value but is repeated; only the last is used", err=True)
-        return super().parse_args(ctx, args)
+        try:
+            return super().parse_args(ctx, args)
+        except click.NoSuchOption as error:
+            raise _with_hint(error) from None
+
+    def resolve_command(self, ctx: click.Context, args: list[str]) -> tuple[str | None, click.Command | None, list[str]]:
+        if not ctx.resilient_parsing and (hint := celery_hint("command", args[:1])):
+            ctx.fail(f"No such command {args[0]!r}. {hint}")
+        return super().resolve_command(ctx, args)
 
     def invoke(self, ctx: click.Context) -> Any:
         try:
             result = super().invoke(ctx)
             if sys.stdout is not None:
                 sys.stdout.flush()
+        except click.NoSuchOption as error:
+            raise _with_hint(error) from None
         except RotaError as error:
             raise CommandError(" ".join(str(error).split())) from error
         except BrokenPipeError:
@@ -85,6 +96,16 @@ class LazyGroup(click.Group):
             click.echo("\nrota: not confirmed, so nothing was changed; pass --yes to skip the prompt", err=True)
             raise click.exceptions.Exit(1) from None
         return result
+
+
+def _with_hint(error: click.NoSuchOption) -> click.NoSuchOption:
+    """Return the error, with Rota's spelling instead of click's guess if the unknown option is one of Celery's."""
+    hint = celery_hint("command", [error.option_name])
+    if error.ctx is not None and error.ctx.command.name in ("rota", "worker"):
+        hint = hint or celery_hint("worker", [error.option_name])
+    if not hint:
+        return error
+    return click.NoSuchOption(error.option_name, f"No such option {error.option_name!r}. {hint}", ctx=error.ctx)
 
 
 def _discard_stdout() -> None:

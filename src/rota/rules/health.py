@@ -10,6 +10,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from rota._utils.clock import SECOND, Micros
+from rota.codec.json_values import brief
 from rota.errors import ConfigError
 from rota.model import FINAL, Count, PauseRow, ScheduleRow, State, StoreWarning, TransferLock, WorkerRow
 from rota.rules.schedules import overdue
@@ -78,7 +79,7 @@ def ignored_names(ignore: str | Iterable[str]) -> frozenset[str]:
     names = list(ignore) if isinstance(ignore, Iterable) and not isinstance(ignore, str | bytes) else [ignore]
     for name in names:
         if name not in NAMES:
-            raise ConfigError(f"cannot ignore {name!r}: no problem has this name; use one of {', '.join(NAMES)}")
+            raise ConfigError(f"cannot ignore {brief(name)}: no problem has this name; use one of {', '.join(NAMES)}")
     return frozenset(map(str, names))
 
 

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from importlib import import_module
 from typing import Any
 
+from rota._utils.celery_hints import celery_hint
 from rota._utils.redaction import redact
 from rota.errors import ConfigError, DriverMissing, StoreUnavailable
 from rota.stores.base import Limits, Store, WorkerChannel
@@ -58,7 +59,10 @@ def open_store(url: str, **options: object) -> Store:
             error.args = tuple(str(part).replace(repr(url), repr(shown)) for part in error.args)
         raise
     except TypeError as error:
-        raise ConfigError(f"the store {scheme}:// does not take these options ({', '.join(options)}): {error}") from error
+        # A third-party store may have an option of the same name as Celery's.
+        hint = celery_hint("app", options) if scheme in _BUILT_IN else ""
+        message = f"the store {scheme}:// does not take these options ({', '.join(options)}): {error}"
+        raise ConfigError(f"{message}. {hint}" if hint else message) from error
 
 
 def as_it_is(url: str) -> dict[str, Any]:

@@ -4,15 +4,17 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
 from datetime import datetime, timedelta
 from typing import Any, Generic, Protocol, Self, TypeVar, cast
 
 import msgspec
 
+from rota._utils.celery_hints import hint_attributes
 from rota._utils.clock import SECOND, Micros, to_datetime, to_duration
 from rota._utils.ids import is_id
 from rota._utils.threads import sleep
-from rota.codec.json_values import brief
+from rota.codec.json_values import brief, describe_type
 from rota.errors import JobFailed, JobNotFound, MoveRefused, ResultNotKept, WaitTimeout
 from rota.model import TRANSITIONS, AttemptRow, Changed, Edit, JobRow, Progress, State, Transition, Waiting
 from rota.rules.explain import Explanation
@@ -38,6 +40,7 @@ class JobClient(Protocol):
     async def in_thread(self, call: Callable[[], T], *, may_wait: bool = False) -> T: ...
 
 
+@hint_attributes("job")
 class Job(Generic[R_co]):
     """A handle to a stored job, as returned by `enqueue`, `get` and `jobs`.
 
@@ -351,8 +354,11 @@ def not_found(id: object) -> JobNotFound:
     """Return the error for an id that matches no job."""
     if isinstance(id, Job):
         return JobNotFound(f"job {id.id} was passed instead of an id: pass job.id")
-    if not is_id(id) and is_id(text := str(id).lower()):
-        return JobNotFound(f"{brief(id)} is not a valid job id: pass it as a lowercase string: {text!r}")
+    with suppress(Exception):  # `str` raises for a huge integer, and a value's own code may raise anything
+        if not is_id(id) and is_id(text := str(id).lower()):
+            return JobNotFound(f"{brief(id)} is not a valid job id: pass it as a lowercase string: {text!r}")
+    if not isinstance(id, str):
+        return JobNotFound(f"no job {brief(id)}: a job id is a string, not {describe_type(id)}; pass job.id")
     name = id if is_id(id) else brief(id)
     return JobNotFound(f"no job {name}: it never existed, was deleted, or is past retention (see the keep_ settings)")
 

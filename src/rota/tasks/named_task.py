@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime, timedelta
 from typing import Any, Literal
 
+from rota._utils.celery_hints import hint_attributes, hint_keywords
 from rota._utils.ids import new_id
 from rota.codec import encode_untyped
 from rota.errors import ArgumentsError
@@ -17,6 +18,7 @@ from rota.tasks.job import Job, of_task
 from rota.tasks.task import CALL_OPTIONS, checked_connection, each_call
 
 
+@hint_attributes("task")
 class NamedTask:
     """A task referred to by name, in a process without its code. Its declared defaults apply if the store has them."""
 
@@ -31,6 +33,7 @@ class NamedTask:
     def __repr__(self) -> str:
         return f"<NamedTask {self.name}>"
 
+    @hint_keywords("using")
     def using(
         self,
         *,

@@ -7,6 +7,7 @@ from collections.abc import Callable, Coroutine, Iterable, Iterator, Sequence
 from datetime import datetime, timedelta
 from typing import Any, Generic, Literal, ParamSpec, Protocol, TypeVar, overload
 
+from rota._utils.celery_hints import hint_attributes, hint_keywords
 from rota._utils.clock import Micros
 from rota._utils.ids import new_id
 from rota.codec import Signature
@@ -35,6 +36,7 @@ CALL_OPTIONS = (
 """The options of `using`, in the parameter order of `rota.rules.options.changed`."""
 
 
+@hint_attributes("task")
 class BoundTask(Generic[P, R]):
     """A task with enqueue options applied, as returned by `using`."""
 
@@ -51,6 +53,7 @@ class BoundTask(Generic[P, R]):
         self._given = given
         """The names of the options that were set explicitly, not inherited from the task's declaration."""
 
+    @hint_keywords("using")
     def using(
         self,
         *,

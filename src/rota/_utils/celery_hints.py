@@ -1,0 +1,108 @@
+"""Error messages that name Rota's spelling of a Celery name. None of these names is an alias."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from functools import wraps
+from typing import Any, Literal, NoReturn, TypeVar, cast
+
+F = TypeVar("F", bound=Callable[..., Any])
+C = TypeVar("C", bound=type)
+Place = Literal["task", "job", "using", "declaration", "app", "command", "worker"]
+
+_SIGNATURE = "enqueue the job itself, and chain jobs with"
+_HINTS: dict[Place, dict[str, str]] = {
+    "task": {
+        "delay": "use task.enqueue(…)",
+        "apply_async": "use task.using(delay=…, queue=…).enqueue(…), which takes the task's arguments directly",
+        "s": f"{_SIGNATURE} second.enqueue(first.enqueue(…).output)",
+        "si": f"{_SIGNATURE} second.using(after=first.enqueue(…)).enqueue(…)",
+    },
+    "job": {
+        "get": "use job.wait(timeout).result(), and declare the task with keep_result=True",
+        "ready": "use job.refresh().status.final",
+    },
+    "using": {
+        "countdown": "use delay=",
+        "eta": "use run_at=",
+    },
+    "declaration": {
+        "bind": "omit it and the `self` parameter, and call rota.current_job() in the task",
+        "max_retries": "use max_attempts=, which includes the first run (3 retries are max_attempts=4)",
+        "autoretry_for": "every exception is retried by default; to retry only some, use retry={OSError: 180, Exception: None}",
+        "time_limit": "use timeout= with isolated=True",
+        "soft_time_limit": "use timeout=, and check current_job().should_stop in a sync task",
+        "rate_limit": "use rate=, which applies to all workers together",
+        "acks_late": "omit it, because a job is always acknowledged after it has run",
+        "ignore_result": "omit it, because a result is stored only with keep_result=True",
+    },
+    "app": {
+        "broker": "pass the URL as the first argument, Rota(url)",
+        "backend": "omit it, because the store of Rota(url) also holds the results of tasks with keep_result=True",
+    },
+    "command": {
+        "-A": "use --app, for example --app shop.tasks:app",
+        "beat": "declare periodic jobs with task.schedule(…), and `rota worker` enqueues them without an extra process",
+    },
+    "worker": {
+        "-Q": "use `rota worker --queues`",
+        "-c": "use `rota worker --concurrency` for threads, or --processes",
+        "-l": "use `rota worker --log-level`",
+        "--loglevel": "use `rota worker --log-level`",
+    },
+}
+
+
+def celery_hint(place: Place, names: Iterable[str]) -> str:
+    """Return a sentence for each name that is Celery's, to append to an error message, or an empty string."""
+    hints = _HINTS[place]
+    return " ".join(f"{name!r} is from Celery: {hints[name]}." for name in names if name in hints)
+
+
+def hint_keywords(place: Place) -> Callable[[F], F]:
+    """Decorate a function so that its `TypeError` for one of Celery's keywords names the replacement."""
+
+    def decorate(function: F) -> F:
+        @wraps(function)
+        def hinted(*args: Any, **kwargs: Any) -> Any:
+            try:
+                return function(*args, **kwargs)
+            except TypeError as error:
+                if hint := celery_hint(place, kwargs):
+                    raise TypeError(f"{error}. {hint}") from None
+                raise
+
+        return cast(F, hinted)
+
+    return decorate
+
+
+def hint_attributes(place: Place) -> Callable[[C], C]:
+    """Decorate a class so that its `AttributeError` for one of Celery's methods names the replacement.
+
+    It adds descriptors, because a `__getattr__` would slow down the lookup of every other attribute.
+    """
+
+    def decorate(cls: C) -> C:
+        def listed(self: object) -> list[str]:  # for tab completion and `Mock(spec=task)`
+            return [name for name in object.__dir__(self) if name not in _HINTS[place] or hasattr(self, name)]
+
+        for name in _HINTS[place]:
+            setattr(cls, name, _Missing(place, name))
+        cast(Any, cls).__dir__ = listed
+        return cls
+
+    return decorate
+
+
+class _Missing:
+    """An attribute that raises when it is read. An instance or a subclass can still define it."""
+
+    def __init__(self, place: Place, name: str) -> None:
+        self._name = name
+        self._hint = celery_hint(place, [name])
+        self.__doc__ = f"Not available. {self._hint}"  # `help` lists every name of a class
+
+    def __get__(self, instance: object, owner: type) -> NoReturn:
+        # Without `name=None`, the traceback would add a guess such as "Did you mean: 'retry'?".
+        raise AttributeError(f"{owner.__name__!r} object has no attribute {self._name!r}. {self._hint}", name=None)

@@ -1,0 +1,113 @@
+"""Celery's spellings fail with the usual exception, and the message names Rota's."""
+
+from __future__ import annotations
+
+import inspect
+import traceback
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+from unittest.mock import Mock
+
+import pytest
+from click.testing import CliRunner
+
+from rota import ConfigError, Rota
+from rota.cli.group import rota
+
+
+@pytest.fixture
+def shop() -> Iterator[Any]:
+    with Rota("memory://") as app:
+        app.task(name="noop")(lambda: None)
+        yield app
+
+
+@pytest.mark.parametrize(
+    ("name", "spelling"), [("delay", "task.enqueue"), ("apply_async", "task.using"), ("s", ".output"), ("si", "after=")]
+)
+def test_methods_of_a_task(shop: Any, name: str, spelling: str) -> None:
+    for task in (shop.tasks["noop"], shop.tasks["noop"].using(priority=1), shop.named("noop")):
+        with pytest.raises(AttributeError, match=spelling):
+            getattr(task, name)
+        assert not any(hasattr(each, name) for each in (task, type(task), Mock(spec=task)))
+
+
+@pytest.mark.parametrize(("name", "ending"), [("get", "keep_result=True."), ("ready", "job.refresh().status.final.")])
+def test_methods_of_a_job(shop: Any, name: str, ending: str) -> None:
+    job = shop.send("noop")
+    with pytest.raises(AttributeError) as raised:
+        getattr(job, name)
+    assert traceback.format_exception(raised.value)[-1].strip().endswith(ending)
+    assert name not in dir(job)
+
+
+def test_a_program_can_still_define_its_own_delay(shop: Any) -> None:
+    task = shop.tasks["noop"]
+    task.delay = task.enqueue
+    assert task.delay().task == "noop"
+    assert "delay" in dir(task)
+
+
+@pytest.mark.parametrize(("name", "spelling"), [("countdown", "delay="), ("eta", "run_at=")])
+def test_options_of_a_call(shop: Any, name: str, spelling: str) -> None:
+    for task in (shop.tasks["noop"], shop.named("noop")):
+        with pytest.raises(TypeError, match=f"'{name}' is from Celery: use {spelling}"):
+            task.using(**{name: 60})
+
+
+def test_every_option_of_a_declaration_is_explained_at_once(shop: Any) -> None:
+    spellings = {
+        "bind": "current_job()",
+        "max_retries": "max_attempts=4",
+        "autoretry_for": "retry={",
+        "time_limit": "isolated=True",
+        "soft_time_limit": "should_stop",
+        "rate_limit": "rate=",
+        "acks_late": "omit it",
+        "ignore_result": "keep_result=True",
+    }
+    with pytest.raises(TypeError) as raised:
+        shop.task(**dict.fromkeys(spellings, 1))
+    hints = str(raised.value).split(" is from Celery: ")[1:]
+    for spelling, hint in zip(spellings.values(), hints, strict=True):
+        assert spelling in hint
+
+
+def test_other_mistakes_and_signatures_are_unchanged(shop: Any) -> None:
+    for function in (shop.task, shop.tasks["noop"].using, shop.named("noop").using):
+        with pytest.raises(TypeError, match=r"unexpected keyword argument 'colour'$"):
+            function(colour="red")
+        parameters = inspect.signature(function).parameters
+        assert "queue" in parameters
+        assert all(each.kind is not each.VAR_KEYWORD for each in parameters.values())
+
+
+@pytest.mark.parametrize("url", ["memory://", "sqlite:///jobs.db", "postgresql:///shop", "redis://localhost"])
+def test_broker_and_backend(url: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    with pytest.raises(ConfigError, match=r"'broker' is from Celery: .*Rota\(url\).*'backend' is from Celery: omit it"):
+        Rota(url, broker="amqp://", backend="rpc://").holding.unopened()
+
+
+@pytest.mark.parametrize(
+    ("line", "spelling"),
+    [
+        ("-A shop worker", "use --app"),
+        ("jobs retry -A shop", "use --app"),
+        ("worker -Qmail", "--queues"),
+        ("worker -c 4", "--concurrency"),
+        ("worker -l info", "--log-level"),
+        ("worker --loglevel=info", "--log-level"),
+        ("beat --loglevel=info", "task.schedule"),
+    ],
+)
+def test_command_line(line: str, spelling: str) -> None:
+    result = CliRunner().invoke(rota, line.split())
+    assert result.exit_code == 2
+    assert spelling in result.output.partition("is from Celery")[2]
+
+
+def test_a_flag_of_the_worker_is_not_suggested_for_another_command() -> None:
+    result = CliRunner().invoke(rota, ["jobs", "-l", "5"])
+    assert (result.exit_code, "Celery" in result.output) == (2, False)
