@@ -10,9 +10,11 @@ from redis import Redis
 
 from rota.model import (
     FINAL,
+    Completion,
     Edit,
     Report,
     State,
+    Succeeded,
     TaskRow,
     Transition,
 )
@@ -23,6 +25,7 @@ from rota.testing.contract.helpers import (
     NOW,
     OUTCOMES,
     change,
+    claim_request,
     everything,
     finish,
     ids,
@@ -95,3 +98,21 @@ def test_what_was_lost_leaves_no_key_once_it_is_deleted(store: Store, keys: Redi
     assert {each.state for each in store.get(jobs)} == {State.QUEUED, State.FAILED}
     store.change(Transition.DELETE, jobs, now=NOW)
     assert left(keys) == {"{rota}:version"}
+
+
+def test_a_thousand_succeeded_jobs_are_pruned_with_a_few_commands(store: Store, keys: Redis) -> None:
+    """Pruning falls behind a busy worker if it needs more of the server's turns, or more of its time."""
+    worker = join(store)
+    finish(store, worker, running(store, worker), OUTCOMES["released"])  # this one has an attempt record
+    put(store, *(new() for _ in range(999)))
+    claimed = store.claim(claim_request(worker, 1_000), now=NOW + MINUTE)
+    store.finish(worker, [Completion(job.id, job.claim, Succeeded()) for job in claimed], None, now=NOW + MINUTE)
+    store.prune({State.SUCCEEDED: MINUTE}, 1, now=NOW)  # loads the scripts
+    keys.config_resetstat()
+    assert store.prune({State.SUCCEEDED: 0}, 1_000, now=NOW + 2 * MINUTE) == {State.SUCCEEDED: 1_000}
+    calls = {name.removeprefix("cmdstat_"): each["calls"] for name, each in keys.info("commandstats").items()}
+    assert calls["evalsha"] <= 3
+    assert sum(calls.values()) < 100
+    store.leave(worker, now=NOW)
+    assert (everything(store), store.counts()) == ([], [])
+    assert left(keys) <= LASTING

@@ -8,7 +8,7 @@ from msgspec import msgpack
 
 from rota._utils.clock import Micros
 from rota.model import FINAL, Changed, Edit, State, Transition
-from rota.stores.redis.client import Client, batched
+from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
 from rota.stores.redis.records import compact_id, exact_digits
 
 _STEP = 250
@@ -44,11 +44,14 @@ def edit(client: Client, wanted: Edit, ids: Sequence[str], now: Micros | None, o
 
 
 def prune(client: Client, ages: Mapping[State, Micros], limit: int, now: Micros | None) -> dict[State, int]:
-    """The part of `Store.prune` that deletes jobs."""
+    """The part of `Store.prune` that deletes jobs.
+
+    A busy server takes turns between its clients, so a script must delete as many jobs as a worker's script can finish.
+    """
     deleted, left = dict.fromkeys(ages, 0), limit
     for state, age in ages.items():
         while state in FINAL and left > 0:
-            count, more = _pruned(client.run("prune", state.value, age, min(left, _STEP), now=now))
+            count, more = _pruned(client.run("prune", state.value, age, min(left, MAX_PER_SCRIPT), now=now))
             deleted[state] += count
             left -= count
             if not more:

@@ -4,17 +4,24 @@
 local state, age, limit = input[2], input[3], input[4]
 local key = finished_key(state)
 local ids = call('ZRANGEBYSCORE', key, '-inf', exclusive_bound(now - age), 'LIMIT', 0, limit)
-local deleted = 0
+local deleted, plain_keys = 0, {}
 fetch(ids)
 for _, id in ipairs(ids) do
   local job = load(id)
-  if job and job[STATE] == state then
-    unindex_job(id, job)
-    delete_job(id, job)
+  if not job then
+    drop_missing(id)
+  elseif job[STATE] == state then
+    if job[PLAIN] and job[CLAIM] == 1 then -- it has no attempt records, texts or links, so one command deletes all such jobs
+      count(job, -1)
+      remove(ALL, id)
+      plain_keys[#plain_keys + 1] = job_key(id)
+    else
+      unindex_job(id, job)
+      delete_job(id, job)
+    end
     deleted = deleted + 1
-  else
-    remove(key, id)
-    if not job then drop_missing(id) end
   end
 end
+if #plain_keys > 0 then call('DEL', unpack(plain_keys)) end
+if #ids > 0 then call('ZREMRANGEBYRANK', key, 0, #ids - 1) end
 return done(record(deleted, #ids == limit))
