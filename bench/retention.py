@@ -15,6 +15,7 @@ import time
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from dataclasses import dataclass
+from statistics import fmean
 
 from bench.stores import Place, PostgresPlace, Stores
 from bench.valkey import RedisPlace
@@ -26,6 +27,8 @@ STORES = ("sqlite", "postgres", "redis")
 BACKLOG, REFILL = 20_000, 5_000
 TOLERANCE = 1.25
 """The most that a flat size may grow. It follows the throughput, which varies."""
+OVERDUE = 1.5
+"""The most finished jobs that may be stored, against those run within the retention. More mean that pruning falls behind."""
 VACUUM_SECONDS = 120
 """How long a Postgres table may grow before autovacuum, which looks once a minute, has made its space reusable."""
 
@@ -101,10 +104,13 @@ def report(store: str, samples: list[Sample], keep: float) -> bool:
     kept = max(sample.kept for sample in last) / max(1, *(sample.kept for sample in middle))
     size = max(sample.size for sample in last) / max(sample.size for sample in middle)
     settled = store != "postgres" or 2 * end.seconds / 3 > keep + VACUUM_SECONDS
-    flat = kept <= TOLERANCE and (size <= TOLERANCE or not settled)
+    rate = (end.ran - last[0].ran) / (end.seconds - last[0].seconds)
+    stored = fmean(sample.kept for sample in last) / max(1.0, rate * keep)
+    flat = kept <= TOLERANCE and stored <= OVERDUE and (size <= TOLERANCE or not settled)
     print(
         f"{store}: {'flat' if flat else 'GROWING'} at {end.ran / end.seconds:,.0f} jobs/s. Last third against middle third: "
-        f"finished jobs {kept:.2f}, bytes {size:.2f}{'' if settled else ' (not judged: too short for autovacuum)'}"
+        f"finished jobs {kept:.2f}, bytes {size:.2f}{'' if settled else ' (not judged: too short for autovacuum)'}. "
+        f"Stored against run within the retention: {stored:.2f}"
     )
     return flat
 

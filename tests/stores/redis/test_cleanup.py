@@ -100,18 +100,21 @@ def test_what_was_lost_leaves_no_key_once_it_is_deleted(store: Store, keys: Redi
     assert left(keys) == {"{rota}:version"}
 
 
-def test_a_thousand_succeeded_jobs_are_pruned_with_a_few_commands(store: Store, keys: Redis) -> None:
+def test_a_thousand_succeeded_jobs_are_pruned_with_a_few_commands(
+    store: Store, keys: Redis, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """Pruning falls behind a busy worker if it needs more of the server's turns, or more of its time."""
+    monkeypatch.setattr("rota.stores.redis.store._MAINTENANCE_INTERVAL", 3600.0)
     worker = join(store)
     finish(store, worker, running(store, worker), OUTCOMES["released"])  # this one has an attempt record
     put(store, *(new() for _ in range(999)))
     claimed = store.claim(claim_request(worker, 1_000), now=NOW + MINUTE)
     store.finish(worker, [Completion(job.id, job.claim, Succeeded()) for job in claimed], None, now=NOW + MINUTE)
-    store.prune({State.SUCCEEDED: MINUTE}, 1, now=NOW)  # loads the scripts
+    store.prune({State.SUCCEEDED: MINUTE}, 1, now=NOW)  # loads the scripts, and checks for damage
     keys.config_resetstat()
     assert store.prune({State.SUCCEEDED: 0}, 1_000, now=NOW + 2 * MINUTE) == {State.SUCCEEDED: 1_000}
     calls = {name.removeprefix("cmdstat_"): each["calls"] for name, each in keys.info("commandstats").items()}
-    assert calls["evalsha"] <= 3
+    assert calls["evalsha"] == 1
     assert sum(calls.values()) < 100
     store.leave(worker, now=NOW)
     assert (everything(store), store.counts()) == ([], [])

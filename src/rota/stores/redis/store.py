@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Generator, Iterable, Mapping, Sequence
+from time import monotonic
 
 from msgspec import msgpack
 from msgspec.structs import astuple, replace
@@ -70,6 +71,8 @@ from rota.stores.shared.deadline import DEFAULT_TIMEOUT
 from rota.stores.shared.lifecycle import Once
 from rota.stores.shared.options import flag, integer, seconds, text
 
+_MAINTENANCE_INTERVAL = 10.0
+"""Seconds between checks for damage and unused partitions while pruning works through a backlog."""
 _PREFIX = "rota"
 
 
@@ -111,6 +114,7 @@ class RedisStore(RedisReads, RedisHistory, RedisWorkflows):
         self._client = client
         self._admitter: Admitter | None = None
         self._repair = Repair(client)
+        self._maintain_by = 0.0
         self._migrates = migrates
         self._opened = Once()
         self._acl_checked = Once()
@@ -320,8 +324,11 @@ class RedisStore(RedisReads, RedisHistory, RedisWorkflows):
 
     def prune(self, ages: Mapping[State, Micros], limit: int, now: Micros | None = None) -> dict[State, int]:
         deleted = transitions.prune(self._ready(), ages, limit, now)
-        limit_state.prune_partitions(self._client, now)
-        self._repair.advance(now)
+        is_behind = 0 < limit <= sum(deleted.values())
+        if not is_behind or monotonic() >= self._maintain_by:  # these take more round trips than the batch
+            self._maintain_by = monotonic() + _MAINTENANCE_INTERVAL
+            limit_state.prune_partitions(self._client, now)
+            self._repair.advance(now)
         return deleted
 
     def mend(self, now: Micros | None = None) -> Generator[RepairProgress, None, None]:
