@@ -18,6 +18,7 @@ class Gate(Struct, frozen=True):
 
 EXPIRY = Gate(schema=14, layout=2)
 WORKFLOWS = Gate(schema=16, layout=3)
+AT_MOST_ONCE = Gate(schema=17, layout=4)
 
 
 class GatedStore(Protocol):
