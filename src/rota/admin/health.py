@@ -64,7 +64,7 @@ def check(
     current = health.now if now is None else now
     workers = store.workers()
     running = {
-        worker.id: len(store.find(Filter((State.RUNNING,), worker=worker.id), _MAX_COUNTED))
+        worker.id: len(store.find(Filter((State.RUNNING,), worker=worker.claims_as), _MAX_COUNTED))
         for worker in expired_workers(workers, current)
     }
     counts = unfinished_counts(store, current) if counts is None else counts

@@ -22,6 +22,7 @@ from rota.execution.history import FLUSH_INTERVAL, HistoryRecorder
 from rota.execution.hook_relay import HookRelay
 from rota.execution.isolated import Child
 from rota.execution.limit_changes import PermitBackfill, requeue_held
+from rota.execution.rescuer import Rescuer
 from rota.model import (
     Again,
     Claimed,
@@ -37,6 +38,7 @@ from rota.model import (
     Succeeded,
     WorkerRow,
 )
+from rota.rules.leases import INLINE_NAME
 from rota.rules.outcomes import Raised, decide, is_retained, unknown_task_reason
 from rota.rules.retry import Polynomial
 from rota.stores.base import Store
@@ -282,11 +284,20 @@ def _claim(config: InlineConfig, request: ClaimRequest, now: Micros | None) -> t
 
 
 def _rescue_orphans(config: InlineConfig, worker: str, after: AfterHooks, history: HistoryRecorder | None) -> None:
-    """Rescue the jobs of lost workers, log each, and call the failure hooks."""
-    store, now = config.store, config.clocks.now()
+    """Rescue the jobs of lost workers, log each, and call the failure hooks.
+
+    Waits out the grace period of a worker whose lease has expired: the next call would know no more than this one.
+    """
+    store = config.store
+    rescuer = Rescuer(store, config.clocks.now, short_lived=True)
     full = True
     while full:
-        lost_jobs = store.lost(_BATCH_SIZE, now).lost
+        rescued = rescuer.rescue(worker, _BATCH_SIZE)
+        if rescuer.waiting and not caller_left():
+            time.sleep((rescued.next_in or 0) / SECOND)
+            store.beat(worker, [], config.clocks.now())
+            continue
+        lost_jobs = rescued.lost
         log_event([lost(job) for job in lost_jobs])
         if history is not None:
             history.lost(lost_jobs)
@@ -331,7 +342,7 @@ def _run_isolated(attempt: Attempt) -> Outcome:
 def _worker_row(config: InlineConfig) -> WorkerRow:
     return WorkerRow(
         id=new_id(),
-        name="inline",
+        name=INLINE_NAME,
         host=socket.gethostname(),
         pid=os.getpid(),
         queues=None if config.queues is None else list(config.queues),

@@ -53,8 +53,18 @@ class WorkerRow(Struct, frozen=True):
 
     @property
     def fallen(self) -> bool:
-        """Whether the row represents a crashed worker, which has no slots and claims no jobs."""
+        """Whether the row represents a worker that has no slots and claims no jobs: it crashed, or it is `outdated`."""
         return self.concurrency == 0
+
+    @property
+    def outdated(self) -> bool:
+        """Whether a version gate has shut the worker out. It finishes its jobs and exits, or has exited already."""
+        return self.id != self.claims_as
+
+    @property
+    def claims_as(self) -> str:
+        """The worker id that its jobs have. A SQL store renames the row of a worker that it shuts out."""
+        return self.id.removeprefix("outdated:")
 
     def serves(self, queue: str) -> bool:
         """Return whether the worker claims jobs from this queue."""

@@ -171,7 +171,7 @@ def _expired_leases(expired: Sequence[WorkerRow], running: Mapping[str, int], no
 def _crashed_workers(workers: Sequence[WorkerRow], now: Micros) -> list[Problem]:
     found = []
     for worker in workers:
-        if worker.trouble is None or (not worker.fallen and now - worker.started_at >= _CRASH_REPORTED_FOR):
+        if worker.trouble is None or worker.outdated or (not worker.fallen and now - worker.started_at >= _CRASH_REPORTED_FOR):
             continue
         since = "it is down until it is restarted" if worker.fallen else "it was restarted"
         found.append(

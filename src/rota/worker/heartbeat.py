@@ -21,7 +21,9 @@ from rota.execution.attempt import CANCELLED, Attempt
 from rota.execution.history import HistoryRecorder
 from rota.execution.hook_relay import HookRelay
 from rota.execution.limit_changes import PermitBackfill, StaleHolds
+from rota.execution.rescuer import Rescuer
 from rota.model import HeartbeatResult, Report
+from rota.rules.leases import retry_interval
 from rota.stores.base import Feature, Store, supports
 from rota.stores.base.workers import RollingDeployStore
 from rota.tasks import events
@@ -57,6 +59,8 @@ class Heartbeat:
         hooks: HookThread,
         notify: Callable[[], None],
         fail: Callable[[str], None],
+        shut_out: Callable[[SchemaMismatch], None],
+        rescuer: Rescuer,
         maintenance: Sequence[PermitBackfill | StaleHolds],
         history: HistoryRecorder | None = None,
     ) -> None:
@@ -71,14 +75,14 @@ class Heartbeat:
         self._history = history
         self._notify = notify
         self._fail = fail
+        self._shut_out = shut_out
+        self._rescuer = rescuer
         self._limit_changes = maintenance
         self._interval = registration.row.lease / SECOND / 3
         self._stopping = threading.Event()
-        self._backoff = Backoff(self._stopping, self._interval)  # retry soon enough to renew the lease
+        self._backoff = Backoff(self._stopping, retry_interval(registration.row.lease) / SECOND)
         self._thread = threading.Thread(target=self._serve, name="rota-heartbeat", daemon=True)
         self._next_heartbeat_at = 0.0
-        self._last_heartbeat_at = time.monotonic()
-        self._clock_offset = time.time() - self._last_heartbeat_at
         self._rescue_at = 0.0
         self._waiting = WaitingSlots(slots)
         self._retired_as: str | None = None
@@ -91,8 +95,8 @@ class Heartbeat:
 
     @property
     def caught_up(self) -> bool:
-        """Whether it has rescued the jobs of every worker that is known to be dead."""
-        return not self._dead and time.monotonic() < self._rescue_at
+        """Whether it has rescued the jobs of every worker whose lease has expired."""
+        return not (self._dead or self._rescuer.waiting) and time.monotonic() < self._rescue_at
 
     def start(self) -> None:
         self._thread.start()
@@ -126,8 +130,9 @@ class Heartbeat:
                     return
                 self._backoff.log_and_wait("the heartbeat cannot reach the store", error)
             except SchemaMismatch as error:
-                self._fail(f"this worker hands its jobs back and ends: {message_of(error)}")
-                return
+                self._registration.renewed_at = self.stepped_at  # the store renews the lease of a worker that it shuts out
+                self._shut_out(error)
+                self._stopping.wait(min(_BUSY_INTERVAL, self._interval))
             except Exception:
                 errors += 1
                 log.exception("unexpected error in the heartbeat thread; retrying")
@@ -138,25 +143,20 @@ class Heartbeat:
     def _step(self) -> None:
         self._liveness.beat()
         self._waiting.check()
-        self._clock_jumped()
         self.stepped_at = now = time.monotonic()
-        if now >= self._next_heartbeat_at or self._slots.in_flight or self._registration.needs_rejoin:
+        while self._dead:
+            self._rescuer.expire(self._dead[0])
+            self._rescue_at = now
+            self._dead.popleft()
+        rescue = now >= self._rescue_at
+        if rescue or now >= self._next_heartbeat_at or self._slots.in_flight or self._registration.needs_rejoin:
             self._send_heartbeat()
-            if now - self._last_heartbeat_at > 3 * self._interval:
-                # The store may have been unavailable to all workers: give them time to send a heartbeat first.
-                self._rescue_at = now + self._interval
-            self._last_heartbeat_at = now
             self._next_heartbeat_at = now + self._interval
         if now - self._registration.stopped_claiming_at >= _RETIRE_AFTER:
             self._retire()
-        while self._dead:
-            self._store.expire(self._dead[0], self._app.now())
-            self._rescue_at = now
-            self._dead.popleft()
         for notice in self._relay.take():
             self._hooks.lost(notice)
-        stalled = time.monotonic() - now > self._interval  # its own lease may have expired since the heartbeat
-        if now >= self._rescue_at and not (stalled or self._clock_jumped()):
+        if rescue:
             self._rescue(now)
         self._stopping.wait(min(_BUSY_INTERVAL, self._interval, max(0.01, self._rescue_at - now)))
         if not self._stopping.is_set():
@@ -169,19 +169,6 @@ class Heartbeat:
         if worker != self._retired_as and supports(self._store, Feature.ROLLING_DEPLOYS):
             cast(RollingDeployStore, self._store).retire(worker)
             self._retired_as = worker
-
-    def _clock_jumped(self) -> bool:
-        """Return whether the machine slept or its clock jumped forward. If so, send a heartbeat soon and delay the rescue.
-
-        If the store uses this clock, every lease appears expired, and all workers need time to renew theirs.
-        """
-        now = time.monotonic()
-        before, self._clock_offset = self._clock_offset, time.time() - now
-        if self._clock_offset - before <= self._interval:
-            return False
-        self._next_heartbeat_at = now
-        self._rescue_at = now + 2 * self._interval
-        return True
 
     def _send_heartbeat(self) -> None:
         worker = self._registration.id
@@ -237,8 +224,8 @@ class Heartbeat:
             attempt.lose_lease()
 
     def _rescue(self, now: float) -> None:
-        """Rescue the jobs of dead workers, and schedule the next rescue for when the next lease expires."""
-        rescued = self._store.lost(_RESCUE_BATCH, self._app.now())
+        """Rescue the jobs of dead workers, and schedule the next rescue for when a lease needs watching."""
+        rescued = self._rescuer.rescue(self._registration.id, _RESCUE_BATCH)
         if rescued.lost:
             events.log_event([events.lost(job) for job in rescued.lost])
             if self._history is not None:

@@ -22,8 +22,9 @@ from rota._utils.text import safe_repr
 from rota._utils.version import __version__
 from rota._utils.wakeup import Wakeup
 from rota.codec import kind_and_message, message_of
-from rota.errors import ConfigError, ResourceError
+from rota.errors import ConfigError, ResourceError, SchemaMismatch
 from rota.execution.attempt import Attempt
+from rota.execution.rescuer import Rescuer
 from rota.model import WorkerRow
 from rota.rules.options import MAX_INT32, check_queues
 from rota.rules.settings import check_lease
@@ -136,6 +137,8 @@ class Worker(Generic[AppT]):
         self._history: HistoryFlusher | None = None
         self._pruner: Pruner | None = None
         self._error: BaseException | None = None
+        self._outdated: str | None = None
+        self._outdated_lock = threading.Lock()
         self._signals = 0
         self._signals_handled = 0
         self._main_wakeup = Wakeup()  # wakes the main thread in `run`
@@ -168,7 +171,7 @@ class Worker(Generic[AppT]):
             self._main_wakeup.close()
         if self._error is not None:
             raise self._error
-        return 1 if self._dispatcher is not None and self._dispatcher.failed else 0
+        return 0 if self.trouble is None else 1
 
     def _on_signal(self, number: int, _frame: FrameType | None) -> None:
         # A handler may interrupt the main thread while it holds a lock, so only count the signal and wake the thread.
@@ -247,7 +250,8 @@ class Worker(Generic[AppT]):
         """The fatal error that stopped the worker, in one line. `None` while it runs and after a normal stop."""
         if self._error is not None:
             return kind_and_message(self._error)
-        return None if self._dispatcher is None else self._dispatcher.failed
+        failed = None if self._dispatcher is None else self._dispatcher.failed
+        return failed or (self._outdated if self._ended.is_set() else None)
 
     def health(self) -> Health:
         """Return whether the worker is live and ready, without calling the store. A store outage affects only readiness."""
@@ -274,6 +278,17 @@ class Worker(Generic[AppT]):
         return structs.replace(
             self._registration.new_row(), queues=[], tasks=[], concurrency=0, lease=to_duration(lease, "lease"), trouble=trouble
         )
+
+    def _shut_out(self, error: SchemaMismatch) -> None:
+        """Shut down gracefully, because the store no longer accepts this version. The exit status is that of an error."""
+        reason = f"this worker ends: {message_of(error)}"
+        with self._outdated_lock:
+            first, self._outdated = self._outdated is None, self._outdated or reason
+        if first:
+            with suppress(Exception):  # a logging failure must not prevent the stop
+                log.critical("%s", reason)
+            if not self._stopping.is_set():
+                self.request_stop(self.shutdown_timeout)
 
     def _dispatch(self) -> Attempt | None:
         """Take over as the dispatcher until there is a job for this thread or the worker stops."""
@@ -315,7 +330,9 @@ class Worker(Generic[AppT]):
         limits = self.app.limiting is not None
         poller = Poller(store, self._registration, self.app.now, self.queues, declared_queues, self._poll, limits)
         sleep = self._poll if self.burst is None else min(self._poll, CHECK_INTERVAL)
-        dispatcher = Dispatcher(self.app, store, self._slots, self._wakeup, self._registration, poller, sleep, self.signs)
+        dispatcher = Dispatcher(
+            self.app, store, self._slots, self._wakeup, self._registration, poller, sleep, self.signs, self._shut_out
+        )
         if (burst := self.burst) is not None:
             dispatcher.before_sleep = lambda: burst.step(
                 store, self._idle(dispatcher), dispatcher.notify, poller.foreign.by_queue
@@ -330,6 +347,8 @@ class Worker(Generic[AppT]):
             dispatcher.hooks,
             dispatcher.notify,
             dispatcher.fail,
+            self._shut_out,
+            Rescuer(store, self.app.now, short_lived=burst is not None),
             limit_changes,
             dispatcher.history,
         )

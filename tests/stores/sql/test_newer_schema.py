@@ -60,10 +60,10 @@ def test_a_worker_under_which_the_tables_are_changed_beyond_it_ends_in_words(
     worker.start()
     eventually(lambda: job.refresh().status is State.RUNNING)
     migrated(url, "-- Older processes end.\n")
-    assert worker.wait(20)
+    eventually(lambda: "ends: the store's tables were migrated by a newer Rota" in caplog.text)
     go.set()
-    assert "ends: the store's tables were migrated by a newer Rota" in caplog.text
-    assert job.refresh().status is State.QUEUED  # handed back
+    assert worker.wait(20)
+    assert job.refresh().status is State.SUCCEEDED
     worker.stop()
     app.close()
 

@@ -94,6 +94,8 @@ def jobs_cell(number: int) -> Cell | str:
 
 
 def _lease_cell(worker: WorkerRow, now: Micros) -> Cell | str:
+    if worker.outdated:
+        return Cell("outdated", "yellow")
     if worker.fallen:
         return Cell("crashed", "red")
     if worker.lease_until <= now:
@@ -102,7 +104,7 @@ def _lease_cell(worker: WorkerRow, now: Micros) -> Cell | str:
 
 
 def _job_count(worker: WorkerRow, running: Sequence[JobRow]) -> int:
-    return sum(1 for job in running if job.worker == worker.id)
+    return sum(1 for job in running if job.worker == worker.claims_as)
 
 
 def _record(worker: WorkerRow, running: Sequence[JobRow]) -> dict[str, object]:

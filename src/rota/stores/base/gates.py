@@ -28,6 +28,6 @@ class GatedStore(Protocol):
         """Raise the required version to the gate's, unless it is already as high. It is never lowered.
 
         From then on an older worker can neither claim nor register. It can still finish or release the jobs that it has, and
-        its next heartbeat raises `SchemaMismatch`. If it dies instead, its jobs are rescued when its lease expires.
+        its heartbeats renew its lease but raise `SchemaMismatch`. If it dies, its jobs are rescued when its lease expires.
         """
         ...

@@ -184,7 +184,8 @@ class RedisStore(RedisReads, RedisHistory, RedisWorkflows):
         cancelled: frozenset[str] = frozenset()
         for batch in list(batched(running)) or [[]]:
             reports = [(records.compact_id(report.id), report.claim, report.progress) for report in batch]
-            alive, gone, asked, needs = records.heartbeat(self._ready().run("heartbeat", worker, reports, now=now))
+            reply = self._ready().run("heartbeat", worker, reports, redis_migrate.VERSION, now=now)
+            alive, gone, asked, needs = records.heartbeat(reply)
             redis_migrate.check(needs)
             if not alive:
                 return HeartbeatResult(alive=False, lost=frozenset(report.id for report in running))

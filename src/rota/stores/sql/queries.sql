@@ -39,6 +39,12 @@ where substr(id, 1, 9) = 'outdated:' and substr(id, 10) not in (select worker fr
 -- Give them their ids back once their leases have expired, so that they are rescued like any dead worker.
 update rota_workers set id = substr(id, 10) where substr(id, 1, 9) = 'outdated:' and lease_until <= :now
 
+-- name: delete_outdated
+-- Delete the renamed row of a worker that has left, unless it still has a job.
+delete from rota_workers
+where id = 'outdated:' || :worker
+  and not exists (select 1 from rota_jobs where worker = substr(rota_workers.id, 10))
+
 -- name: record_migration
 -- Record that a migration has run.
 insert into rota_migrations (version, name, applied_at) values (:number, :name, :now)
@@ -76,12 +82,12 @@ from rota_workers
 order by started_at, id
 
 -- name: heartbeat
--- Renew a worker's lease, if it is still registered.
-update rota_workers set lease_until = :now + lease where id = :worker returning id
+-- Renew a worker's lease, if it is still registered. One that was shut out keeps its lease while it finishes its jobs.
+update rota_workers set lease_until = :now + lease where id in (:worker, 'outdated:' || :worker) returning id
 
 -- name: expire
 -- End a worker's lease.
-update rota_workers set lease_until = :now where id = :worker and lease_until > :now
+update rota_workers set lease_until = :now where id in (:worker, 'outdated:' || :worker) and lease_until > :now
 
 -- name: running_claims
 -- The current claim and cancellation flag of the jobs that a worker reports as running.

@@ -55,7 +55,7 @@ from rota.stores.base.gates import Gate
 from rota.stores.sql import migrate, rows, transfer, transitions
 from rota.stores.sql import schedules as sql_schedules
 from rota.stores.sql.channel import SqlChannel, finish_result, round_trip_calls
-from rota.stores.sql.database import Database, run_steps
+from rota.stores.sql.database import Database, Run, run_steps
 from rota.stores.sql.gate import require_steps
 from rota.stores.sql.history import SqlHistory
 from rota.stores.sql.limits.admit import admit_jobs, reserve_starts
@@ -134,8 +134,12 @@ class SqlStore(SqlReads, SqlHistory, SqlWorkflows):
             )
 
     def leave(self, worker: str, now: Micros | None = None) -> None:
+        def leave(run: Run) -> None:
+            transitions.leave(run, worker, now)
+            run("delete_outdated", {"worker": worker})
+
         self._database.set_idle(worker, False)
-        self._database.transaction(lambda run: transitions.leave(run, worker, now))
+        self._database.transaction(leave)
         settle_if_pending(self._database, now)
 
     def expire(self, worker: str, now: Micros | None = None) -> None:

@@ -39,6 +39,8 @@ log = logging.getLogger("rota")
 
 _BATCH_DELAY = 0.005
 """Seconds to wait for more outcomes to batch while jobs are waiting for slots."""
+_MISMATCH_DELAY = 0.2
+"""Seconds between tries while the tables no longer match this version's queries."""
 _TRANSACTION_GRACE = 2.0
 """Seconds past the shutdown deadline to wait for jobs' open transactions."""
 
@@ -63,6 +65,7 @@ class Dispatcher:
         poller: Poller,
         poll: float,
         liveness: Liveness,
+        shut_out: Callable[[SchemaMismatch], None],
     ) -> None:
         self._app = app
         self._store = store
@@ -72,6 +75,7 @@ class Dispatcher:
         self._poller = poller
         self._poll = min(poll, liveness.every)
         self._liveness = liveness
+        self._shut_out = shut_out
         self._timeouts = Timeouts(slots)
         self.hooks = HookThread(app, store, self.notify)
         self.history = HistoryRecorder.of(store, app.settings.history, app.now, resends=True)
@@ -86,7 +90,7 @@ class Dispatcher:
             self._limit_claims = LimitClaims(
                 app, app.limiting, store, slots, self._fetcher, poller, self._completer, send=self._send, accept=self._accept
             )
-        self._reconciler = Reconciler(app, store, slots, registration, self._completer, self._transactional)
+        self._reconciler = Reconciler(app, store, slots, registration, self._completer, self._transactional, shut_out)
         self._backoff = Backoff(self._shutdown.interrupt_backoff, fail=self.fail)
         self._channel: WorkerChannel | None = None
         self._errors = 0
@@ -167,8 +171,11 @@ class Dispatcher:
             self._shutdown.interrupt_backoff.clear()  # a stop cuts one wait short; later tries back off again
         except SchemaMismatch as error:
             self._drop_channel()
-            self.fail(f"this worker ends, and its jobs come back when the lease expires: {message_of(error)}")
-            return False
+            hopeless = self._shutdown.begun and not self._slots.in_flight  # the tables accept no outcome either
+            self._shut_out(error)
+            if hopeless:
+                return False
+            time.sleep(_MISMATCH_DELAY)
         except Exception:
             self._drop_channel()
             self._errors += 1

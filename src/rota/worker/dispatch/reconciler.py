@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from itertools import accumulate
 
+from rota.errors import SchemaMismatch
 from rota.execution.attempt import Attempt
-from rota.model import Report
+from rota.model import HeartbeatResult, Report
 from rota.stores.base import Store
 from rota.tasks.app_protocol import App
 from rota.worker.dispatch.completer import Completer
@@ -32,6 +33,7 @@ class Reconciler:
         registration: Registration,
         completer: Completer,
         transactional: TransactionalCompletions,
+        shut_out: Callable[[SchemaMismatch], None],
     ) -> None:
         self._app = app
         self._store = store
@@ -39,6 +41,7 @@ class Reconciler:
         self._registration = registration
         self._completer = completer
         self._transactional = transactional
+        self._shut_out = shut_out
         self.needed = False
         """Whether the store may have assigned jobs to this worker that the worker never received."""
         self.again_at: float | None = None
@@ -85,7 +88,11 @@ class Reconciler:
         self._store.reconcile(worker, [attempt.job.id for attempt in (*unrecorded, *ended)], self._app.now())
         # A crashed server may have lost its latest claims. Another worker has those jobs now, or soon will.
         reports = [Report(attempt.job.id, attempt.job.claim) for attempt in unrecorded]
-        result = self._store.beat(worker, reports, self._app.now())
+        try:
+            result = self._store.beat(worker, reports, self._app.now())
+        except SchemaMismatch as error:  # the store still accepts the outcomes of running jobs
+            self._shut_out(error)
+            result = HeartbeatResult(alive=True)
         for attempt in unrecorded:
             if attempt.job.id in result.lost and not is_finished(self._store, attempt):
                 attempt.lose_lease()

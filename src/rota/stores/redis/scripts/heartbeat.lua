@@ -1,8 +1,12 @@
--- Renew a worker's lease, store progress and check the jobs that it reports: [now, worker, reports], where a report is [id,
--- claim, progress]. Returns whether the worker is registered, the ids of its lost jobs, the ids of its cancelled jobs, and the
--- layout version that a process must support.
+-- Renew a worker's lease, store progress and check the jobs that it reports: [now, worker, reports, supports], where a report
+-- is [id, claim, progress]. Returns whether the worker is registered, the ids of its lost jobs, the ids of its cancelled jobs,
+-- and the layout version that a process must support.
 
-local worker, reports = input[2], input[3]
+-- A worker that was shut out has no row to read its lease from, and needs one while it finishes its jobs.
+local OUTDATED_LEASE = 60000000
+
+local worker, reports, supports = unpack(input, 2, 4)
+local needs = tonumber(call('HGET', VERSION, 'needs'))
 local row = call('HGET', WORKERS, worker)
 local lost, cancelled = {}, {}
 if row then
@@ -24,5 +28,7 @@ if row then
       if job[CANCELLING] then cancelled[#cancelled + 1] = id end
     end
   end
+elseif needs and needs > supports then
+  call('ZADD', LEASES, 'XX', 'GT', now + OUTDATED_LEASE, worker)
 end
-return done(record(row ~= false, lost, cancelled, tonumber(call('HGET', VERSION, 'needs'))))
+return done(record(row ~= false, lost, cancelled, needs))

@@ -1,0 +1,60 @@
+"""A worker that a version gate shuts out stops as in an ordinary shutdown."""
+
+from __future__ import annotations
+
+import threading
+import time
+
+import pytest
+
+from rota import Rota
+from rota._utils.clock import machine_now
+from rota.model import State
+from rota.stores.base.gates import Gate
+from support.app_helpers import claimed
+from support.workers import eventually, working
+
+PATIENCE = 30.0
+FUTURE = Gate(schema=999, layout=999)
+
+
+@pytest.mark.parametrize("reconnects", [False, True])
+def test_it_finishes_its_running_job_and_claims_no_other(
+    app: Rota, go: threading.Event, reconnects: bool, caplog: pytest.LogCaptureFixture
+) -> None:
+    app.task(name="export", max_attempts=1)(lambda: go.wait(PATIENCE))
+    with working(app, concurrency=1, lease=1, shutdown_timeout=PATIENCE) as worker:
+        running = app.send("export")
+        eventually(lambda: running.refresh().status is State.RUNNING)
+        waiting = app.send("export")
+        app.store.require(FUTURE)
+        past_lease = time.monotonic() + 1.1
+        eventually(lambda: "install a newer Rota here" in caplog.text)
+        if reconnects:
+            worker._dispatcher._reconciler.begin()
+        eventually(lambda: time.monotonic() > past_lease)
+        assert app.store.lost(10, machine_now() - 300_000).lost == []
+        assert worker.health().live
+        go.set()
+        assert worker.wait(PATIENCE)
+    assert (running.refresh().status, waiting.refresh().status) == (State.SUCCEEDED, State.QUEUED)
+    assert "install a newer Rota here" in worker.trouble
+    assert app.workers() == []
+
+
+def test_it_releases_a_job_that_outlasts_the_shutdown_timeout(app: Rota, go: threading.Event) -> None:
+    app.task(name="export", max_attempts=1)(lambda: go.wait(PATIENCE))
+    with working(app, lease=1, shutdown_timeout=0.1) as worker:
+        job = app.send("export")
+        eventually(lambda: job.refresh().status is State.RUNNING)
+        app.store.require(FUTURE)
+        assert worker.wait(PATIENCE)
+        go.set()
+    assert (job.refresh().status, job.attempt) == (State.QUEUED, 0)
+
+
+def test_check_does_not_report_it_as_crashed(app: Rota) -> None:
+    app.send("export")
+    claimed(app)
+    app.store.require(FUTURE)
+    assert "fallen" not in [problem.name for problem in app.check()]
