@@ -1,4 +1,4 @@
-"""Tests of `Feature.ROLLING_DEPLOYS`: claims that skip tasks, and workers that have stopped claiming."""
+"""Tests of `Feature.ROLLING_DEPLOYS`: claims that skip tasks, and workers that have stopped claiming or are shut out."""
 
 from __future__ import annotations
 
@@ -8,8 +8,10 @@ import pytest
 from msgspec.structs import replace
 
 from rota._utils.clock import SECOND
+from rota.errors import SchemaMismatch
 from rota.model import ClaimRequest, State
 from rota.stores.base import Feature, Store, supports
+from rota.stores.base.gates import Gate, GatedStore
 from rota.stores.base.workers import RollingDeployStore
 from rota.testing.contract.helpers import NOW, claim, ids, join, new, put, queued, state
 from rota.testing.contract.limit_helpers import join_worker, mail
@@ -66,3 +68,15 @@ class RollingDeploys:
         store.leave(worker, NOW)
         cast(RollingDeployStore, store).retire(worker)
         assert store.workers() == []
+
+    def test_a_worker_that_is_shut_out_keeps_its_lease_until_it_leaves(self, store: Store) -> None:
+        _need(store, Feature.GATES)
+        worker, id = join(store), queued(store)
+        claim(store, worker)
+        [row] = store.workers()
+        cast(GatedStore, store).require(Gate(schema=999, layout=999))
+        with pytest.raises(SchemaMismatch):
+            store.beat(worker, [], row.lease_until - 1)
+        assert store.lost(10, row.lease_until).lost == []
+        store.leave(worker, row.lease_until)
+        assert (state(store, id), store.workers()) == (State.QUEUED, [])
