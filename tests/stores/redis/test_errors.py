@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import gc
 import socket
+import tracemalloc
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, suppress
@@ -239,6 +241,22 @@ def test_a_store_whose_connections_were_lost_goes_on(cut: Callable[[RedisServer]
         cut(server)
         second = app.send("task", 2)
         assert {row.id for row in app.store.get([first.id, second.id])} == {first.id, second.id}
+
+
+def test_lost_connections_free_their_buffers_without_a_garbage_collection() -> None:
+    with serving() as server, Rota(server.url()) as app:
+        app.send("task")
+        gc.disable()
+        tracemalloc.start()
+        try:
+            for _ in range(20):
+                server.kill_clients()
+                app.send("task")
+            held = tracemalloc.take_snapshot().filter_traces([tracemalloc.Filter(True, "*/redis/_parsers/*")])
+        finally:
+            tracemalloc.stop()
+            gc.enable()
+    assert sum(trace.size for trace in held.traces) < 10 * 65_536
 
 
 def job(queue: str = "default") -> NewJob:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import select
 from collections import deque
+from typing import Any
 
 import redis
 from redis.connection import AbstractConnection
@@ -124,6 +125,10 @@ class Connection:
 
     def close(self) -> None:
         self._connection.disconnect()  # type: ignore[no-untyped-call]
+        # The driver's connection is a reference cycle, so its 64 kB read buffer would stay until a full garbage collection.
+        parser: Any = getattr(self._connection, "_parser", None)
+        if isinstance(getattr(parser, "_buffer", None), bytearray):
+            parser._buffer = bytearray()
 
     @property
     def _pending_request(self) -> str:
