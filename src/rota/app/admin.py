@@ -260,7 +260,8 @@ class AdminMethods(BaseApp):
     def migrate(self) -> list[str]:
         """Create the store's tables or upgrade them to this version. Return the names of the migrations that ran.
 
-        An app does this on first use. Call it to migrate earlier, for example during a deploy.
+        An app does this on first use. Call it to migrate earlier, for example during a deploy. On SQLite and Postgres,
+        the call also reads all finished jobs and corrects their counts, which a partial restore can leave wrong.
         """
         with self.holding.borrow() as store:
             return store.migrate()

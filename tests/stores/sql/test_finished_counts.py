@@ -100,3 +100,63 @@ def test_a_role_without_rights_on_the_counters_writes_and_counts(postgres: tuple
             assert counted(limited) == counted(app) == {"a": 1}
     finally:
         connection.execute("reset role; drop owned by earlier_grants; drop role earlier_grants")
+
+
+@pytest.mark.parametrize(
+    "restore",
+    [
+        pytest.param("update rota_finished_counts set jobs = 2 * jobs", id="counters loaded on top of the triggers' work"),
+        pytest.param("delete from rota_finished_counts", id="jobs loaded without triggers"),
+        pytest.param("insert into rota_finished_counts values ('default', 'gone', 'failed', 3, 1)", id="counters without jobs"),
+    ],
+)
+def test_migrate_corrects_the_counts(database: tuple[Rota, Execute], restore: str, caplog: pytest.LogCaptureFixture) -> None:
+    app, execute = database
+    app.migrate()
+    execute(f"{insert(job_id(1))}; {insert(job_id(2))}; {insert(job_id(3), 'b')}; {restore}")
+    assert app.migrate() == app.migrate() == []
+    assert counted(app) == {"a": 2, "b": 1}
+    assert caplog.text.count("corrected the counts") == 1
+    execute(f"delete from rota_history where id = {job_id(1)}")
+    assert counted(app) == {"a": 1, "b": 1}
+
+
+def test_a_recount_does_not_wait_for_a_job_that_is_finishing(postgres: tuple[Rota, psycopg.Connection]) -> None:
+    app, connection = postgres
+    connection.execute(f"set session_replication_role = replica; {insert(job_id(1))}".encode())
+    with psycopg.connect(app.url) as other:
+        other.execute(insert(job_id(2)).encode())
+        app.migrate()
+    assert counted(app) == {"a": 2}
+
+
+def test_a_user_who_may_not_correct_the_counts_still_migrates(
+    postgres: tuple[Rota, psycopg.Connection], caplog: pytest.LogCaptureFixture
+) -> None:
+    app, connection = postgres
+    connection.execute(f"{insert(job_id(1))}; delete from rota_finished_counts".encode())
+    with Rota(f"{app.url}{'&' if '?' in app.url else '?'}options=-cdefault_transaction_read_only%3Don") as reader:
+        assert reader.migrate() == []
+    assert "could not be verified or corrected" in caplog.text
+
+
+def test_the_trigger_uses_no_function_of_the_tables_schema(postgres: tuple[Rota, psycopg.Connection]) -> None:
+    app, connection = postgres
+    connection.execute(
+        "create function public.less(float8, numeric) returns boolean language plpgsql as 'begin raise ''called''; end';"
+        "create operator public.< (leftarg = float8, rightarg = numeric, function = public.less)"
+    )
+    connection.execute(f"{insert(job_id(1))}; {insert(job_id(2))}; delete from rota_history where id = {job_id(1)}".encode())
+    assert counted(app) == {"a": 1}
+
+
+@pytest.mark.parametrize("table", ["other.rota_history", "public.archive"])
+def test_the_trigger_function_serves_no_other_table(postgres: tuple[Rota, psycopg.Connection], table: str) -> None:
+    _, connection = postgres
+    connection.execute(
+        "create schema other; create table other.rota_finished_counts (like rota_finished_counts);"
+        f"create table {table} (like rota_history);"
+        f"create trigger counts after truncate on {table} execute function rota_count_finished()".encode()
+    )
+    with pytest.raises(psycopg.errors.RaiseException, match="in its own schema"):
+        connection.execute(f"truncate {table}".encode())

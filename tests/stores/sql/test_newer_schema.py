@@ -166,7 +166,7 @@ def test_a_migration_that_lets_older_processes_go_on_asks_nothing_of_what_they_w
         r"create table (?!.*\breferences\b)|create index |alter table \w+ set \(fillfactor = \d+\)$"
         r"|alter table \w+\s+add column \w+ \w+( not null default \S+| default \S+)?$"
         # Triggers that only count, and their table.
-        r"|create trigger rota_count_\w+ after |(create|revoke execute on) function rota_count_finished\("
+        r"|create trigger rota_count_\w+ after |(create|create or replace|revoke execute on) function rota_count_finished\("
         r"|(insert into|alter table) rota_finished_counts "
         # The trigger that ends links, which their jobs do not have, and the privileges on that table.
         r"|create trigger rota_job_ended |create function rota_end_links\(|select set_config\('rota\.jobs_table'|do \$grants\$"

@@ -52,6 +52,8 @@ def migrate(ctx: click.Context, plan: bool, check: bool, as_json: bool, sql: boo
     Workers and apps migrate automatically on first use; run this during a deploy to do it in advance. It is safe to run at any
     time, and concurrently. --plan shows, for each migration, whether older workers can keep running.
 
+    On SQLite and Postgres it also corrects the counts of finished jobs, so run it after a restore.
+
     \b
     Examples:
       rota migrate --url postgresql://localhost/shop

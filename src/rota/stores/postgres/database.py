@@ -52,7 +52,7 @@ _LOOKAHEAD = 1_000
 
 _CUSTOM_PLAN_READS = frozenset(
     {"counts", "find", "find_failed", "find_key", "prunable", "unfinished", "health", "oldest_transaction"}
-    | {"scan", "permit_holders", "held_jobs", "locked_jobs", "may"}
+    | {"scan", "permit_holders", "held_jobs", "locked_jobs", "may", "miscounted"}
 )
 """Reads whose best plan depends on their parameters and on the size of the tables."""
 

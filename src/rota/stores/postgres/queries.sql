@@ -551,6 +551,10 @@ select to_regclass(:migrations) is not null, exists (select 1 from pg_namespace 
 -- Allow one migration at a time per schema. The lock ends with the transaction.
 select pg_advisory_xact_lock(hashtext('rota'), hashtext(:schema))
 
+-- name: begin_recount
+-- Allow one recount at a time. It appends the differences of one snapshot, so workers need not wait.
+select pg_advisory_xact_lock(hashtext('rota recount'), hashtext(:channel))
+
 -- name: migration_lock_holders
 -- The sessions that hold the migration lock.
 select a.pid, a.usename, a.application_name, host(a.client_addr), a.state,

@@ -541,6 +541,29 @@ from rota_finished_counts
 group by queue, task, state
 having sum(jobs) > 0
 
+-- fragment: count_differences
+select queue, task, state, sum(jobs), min(oldest)
+from (
+    select queue, task, state, count(*) as jobs, min(due) as oldest from rota_history group by queue, task, state
+    union all
+    select queue, task, state, -jobs, oldest from rota_finished_counts
+) as both_counts
+group by queue, task, state
+having sum(jobs) <> 0
+
+-- name: miscounted
+-- By how much the counters of finished jobs are too low, where they are wrong. This reads every finished job.
+-- include: count_differences
+
+-- name: begin_recount
+-- Prepare for `recount`, in the same transaction.
+delete from rota_finished_counts
+
+-- name: recount
+-- Make the counters of finished jobs exact.
+insert into rota_finished_counts
+-- include: count_differences
+
 -- name: earliest_finished
 -- The earliest due time by queue and task, among the jobs that first reached a final state.
 select queue, task, min(due)

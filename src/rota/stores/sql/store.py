@@ -60,6 +60,7 @@ from rota.stores.sql.gate import require_steps
 from rota.stores.sql.history import SqlHistory
 from rota.stores.sql.limits.admit import admit_jobs, reserve_starts
 from rota.stores.sql.reads import SqlReads
+from rota.stores.sql.recount import recount
 from rota.stores.sql.settle import settle, settle_if_pending
 from rota.stores.sql.workflows import SqlWorkflows
 
@@ -87,7 +88,9 @@ class SqlStore(SqlReads, SqlHistory, SqlWorkflows):
         return SqlStore(self._database.clone())
 
     def migrate(self) -> list[str]:
-        return self._database.migrate()
+        ran = self._database.migrate()
+        recount(self._database)
+        return ran
 
     def pending(self) -> list[Migration]:
         return self._database.pending()
