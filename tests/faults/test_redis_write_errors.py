@@ -116,6 +116,7 @@ def test_a_server_that_cannot_write_to_its_disk_is_waited_for(
             app.named("quick").enqueue()
         eventually(lambda: "cannot write to its disk" in worker.log)
         assert app.get(long.id).status is State.RUNNING  # it is read all the same
+        assert "disk-full" in [problem.name for problem in app.check()]
         go.touch()
     eventually(lambda: all_final(app, ids), within=PATIENCE)
     done = account(app, ids, ledger)

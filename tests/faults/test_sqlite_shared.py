@@ -108,6 +108,7 @@ class TestFullDisk:
             with pytest.raises(StoreUnavailable, match="disk is full"):
                 for _ in range(1_000):
                     app.named("until").enqueue("x" * 10_000)
+            assert ("disk-full" in [problem.name for problem in app.check()]) == MAY_MOUNT
             go.touch()
             eventually(lambda: "disk is full" in worker.log)
             threading.Event().wait(4.0)

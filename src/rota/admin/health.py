@@ -5,14 +5,16 @@ from __future__ import annotations
 from collections.abc import Collection, Container, Sequence
 
 from msgspec import Struct
+from msgspec.structs import replace
 
 from rota._utils.clock import Micros
 from rota.admin.counts import all_counts, unfinished_counts
 from rota.admin.stalls import stalled_workers
-from rota.model import Count, Filter, State, TransferLock, WorkerRow
+from rota.model import Count, Filter, State, StoreWarning, TransferLock, WorkerRow
 from rota.rules.health import Problem, ProblemKind, due_counts, expired_workers, problems, since_resume
 from rota.stores.base import Feature, Store, supports
 from rota.stores.base.contention import contended
+from rota.stores.base.lifecycle import probe_disk
 from rota.stores.shared.resumes import resume_times
 
 _MAX_COUNTED = 500
@@ -61,6 +63,8 @@ def check(
     Reads no finished job. Pass the result of `unfinished_counts` as `counts` to avoid reading it again.
     """
     health = store.vitals()
+    if StoreWarning.DISK_FULL not in ignore and (full := probe_disk(store)):
+        health = replace(health, warnings=[full, *health.warnings], names={**health.names, full: StoreWarning.DISK_FULL})
     current = health.now if now is None else now
     workers = store.workers()
     running = {

@@ -188,6 +188,8 @@ class Throughput(Struct, frozen=True):
 class StoreWarning(StrEnum):
     """The stable names of the warnings that stores report, as `rota check --ignore` takes them."""
 
+    DISK_FULL = "disk-full"
+    """The store's disk is full, or Redis cannot write to it for another reason."""
     NETWORK_FILE_SYSTEM = "network-file-system"
     """The SQLite file is on a network or shared file system."""
     WAL_SIZE = "wal-size"

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import os
+import subprocess
 from collections.abc import Iterator
 from contextlib import closing
 
 import psycopg
 import pytest
 
+from rota import Rota
 from rota.model import StoreWarning
 from rota.stores import open_store
 from support.postgres_servers import PostgresServer
@@ -87,3 +90,23 @@ def test_fsync_and_synchronous_commit_have_separate_names(url: str, admin: Admin
     assert set(warnings(url)) == {StoreWarning.FSYNC}
     admin.execute(f'alter database "{admin.info.dbname}" set synchronous_commit = off'.encode())
     assert set(warnings(url)) == {StoreWarning.FSYNC, StoreWarning.SYNCHRONOUS_COMMIT}
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root may mount a file system")
+def test_check_names_a_full_disk(postgres: PostgresServer, url: str) -> None:
+    folder = postgres.data / "base" / "pgsql_tmp"
+    folder.mkdir(exist_ok=True)
+    with Rota(url) as app:
+        subprocess.run(["mount", "-t", "tmpfs", "-o", "size=1m", "tmpfs", folder], check=True)
+        try:
+            assert "disk-full" not in [problem.name for problem in app.check()]
+            (folder / "ballast").write_bytes(bytes(1 << 20))
+            assert "disk-full" in [problem.name for problem in app.check()]
+        finally:
+            subprocess.run(["umount", "--lazy", folder], check=True)
+            folder.rmdir()
+
+
+def test_a_limit_on_temporary_files_is_no_full_disk(url: str) -> None:
+    with Rota(f"{url}{'&' if '?' in url else '?'}options=-ctemp_file_limit%3D0") as app:
+        assert "disk-full" not in [problem.name for problem in app.check()]

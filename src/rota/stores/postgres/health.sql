@@ -1,5 +1,13 @@
 -- Queries of the Postgres health check.
 
+-- name: little_memory
+-- Make `spill` use the disk, until the transaction ends.
+select set_config('work_mem', '64kB', true)
+
+-- name: spill
+-- Write a temporary file of some 100 kB. No function reports free space, and this needs no privilege and changes nothing.
+select count(*) from generate_series(1, 10000)
+
 -- name: encoding_and_grants
 -- The database's encoding, with a row for each right that PUBLIC or a role of Supabase's web API has on a table, directly,
 -- by membership or on a column. Without such rights there is one row, whose role and table are null.

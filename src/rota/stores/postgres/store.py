@@ -30,7 +30,7 @@ _MAX_BUFFERED = 1_000
 
 
 class PostgresStore(SqlStore):
-    """A `SqlStore` with the role `ContendedStore`.
+    """A `SqlStore` with the roles `ContendedStore` and `DiskProbe`.
 
     One blocked call at a time waits in the server, if that leaves a connection for other calls. The others poll.
     """
@@ -79,6 +79,16 @@ class PostgresStore(SqlStore):
     def locked_jobs(self, id: str | None = None) -> list[LockedJob]:
         [(_, may_lock)] = self._database.read("may", {"schema": self._database.schema_name, "table": "rota_jobs"})
         return [LockedJob(*row) for row in self._database.read("locked_jobs", {"job_id": id})] if may_lock else []
+
+    def full_disk(self) -> str | None:
+        try:
+            self._database.send([("little_memory", {}), ("spill", {})])
+        except StoreUnavailable as error:
+            if isinstance(error.__cause__, psycopg.errors.DiskFull):
+                return "the disk of the Postgres server is full, so writes fail and the server may stop: free some space"
+            if not isinstance(error.__cause__, psycopg.errors.ConfigurationLimitExceeded):  # `temp_file_limit`
+                raise
+        return None
 
     def _patiently(self, call: Callable[[SqlStore], T]) -> T:
         """Make the call, waiting for locks as long as the database's settings allow."""

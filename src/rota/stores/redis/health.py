@@ -59,6 +59,11 @@ def _warnings(client: Client, info: Mapping[str, str]) -> dict[StoreWarning, str
             warnings[StoreWarning.NO_PERSISTENCE] = (
                 "the server has no persistence: a restart loses every job; set appendonly yes, unless you rely on replicas"
             )
+    if info.get("aof_last_write_status") == "err" or info.get("rdb_last_bgsave_status") == "err":
+        warnings[StoreWarning.DISK_FULL] = (
+            "the server's disk is full or not writable, so it cannot save jobs and may reject every change: free disk space, "
+            "or check its log"
+        )
     if info.get("role") == "slave":
         warnings[StoreWarning.REPLICA] = "this server is a read-only replica: point the URL at the primary, or at its Sentinels"
     return warnings

@@ -15,7 +15,7 @@ from typing import TypeVar
 from weakref import ref
 
 from rota._utils import fork
-from rota.errors import RotaError, SchemaMismatch, StoreUnavailable
+from rota.errors import RotaError, SchemaMismatch, StoreError, StoreUnavailable
 from rota.model import Migration, StoreWarning
 from rota.stores.base.dialect import Params, Row
 from rota.stores.shared.errors import ErrorTranslator
@@ -35,6 +35,7 @@ from rota.stores.sqlite.engine_base import (
 )
 from rota.stores.sqlite.errors import translate
 from rota.stores.sqlite.files import FileId, OpenFiles, conflict, file_id, wal_ids, withdraw_wal
+from rota.stores.sqlite.filesystem import full_disk_warning, is_writable
 from rota.stores.sqlite.fork import close_inherited, keep_inherited
 from rota.stores.sqlite.queries import Cursor
 
@@ -64,9 +65,9 @@ class FileEngine:
         self.path = path.absolute()  # it may be reopened after a fork and a change of directory
         self._journal = journal
         self._timeout = timeout
-        self._errors: ErrorTranslator[sqlite3.Error] = ErrorTranslator(
-            sqlite3.Error, lambda error: translate(error, self.path, self._timeout)
-        )
+        self._errors: ErrorTranslator[sqlite3.Error] = ErrorTranslator(sqlite3.Error, self._translate)
+        self._opened_read_only = False
+        """Whether a file was not writable when it was opened. SQLite then keeps it read-only until it is closed."""
         self._auto_migrate = False
         self._openings = 0
         self._replacements = 0
@@ -81,6 +82,19 @@ class FileEngine:
         key = id(self)
         _engines[key] = ref(self, lambda _: _engines.pop(key, None))
         fork.around_fork(self._before_fork, self._after_fork)
+
+    def _translate(self, error: sqlite3.Error) -> StoreError:
+        refused = getattr(error, "sqlite_errorname", "") == "SQLITE_READONLY"
+        if refused and self._writer is not None and not self._opened_read_only and is_writable(self.path):
+            # SQLite shares the index of the write-ahead log among all connections of a process.
+            stuck = StoreUnavailable(
+                f"the SQLite file {self.path} stays read-only, because another connection of this process opened it while it "
+                "was not writable: close that connection, or restart the process"
+            )
+            stuck.for_good = True
+            self._opened_read_only = True  # the next call reopens it, in case that connection is closed by then
+            return stuck
+        return translate(error, self.path, self._timeout)
 
     def _before_fork(self) -> None:
         """Wait for other threads and close the file, so that the child does not inherit SQLite's record of its locks."""
@@ -132,10 +146,13 @@ class FileEngine:
     def ready(self, auto_migrate: bool) -> list[str]:
         self._reset_if_forked()
         # Inside this thread's own transaction the file cannot be reopened; the check after its commit raises instead.
-        if self._writer is None or (self._changed() and self._writer_thread != threading.get_ident()):
+        stale = self._changed() or self._became_writable()
+        if self._writer is None or (stale and self._writer_thread != threading.get_ident()):
             with self._writing, self._reading, self._errors:
                 if self._changed():
                     self._close_stale(wait=True)
+                elif self._became_writable():
+                    self._close_read_only()
                 if self._writer is None:
                     self._auto_migrate = auto_migrate
                     return self._open()
@@ -145,6 +162,16 @@ class FileEngine:
         """Return the path of an open file that was deleted or replaced, if there is one."""
         files = self._files
         return None if files is None else files.changed()
+
+    def _became_writable(self) -> bool:
+        return self._opened_read_only and is_writable(self.path)
+
+    def _close_read_only(self) -> None:
+        """Close the connections that this process opened to the file while it was read-only. The caller holds both locks."""
+        self._close()
+        for known in _engines.copy().values():
+            if (engine := known()) is not None and engine._opened_read_only and engine.path == self.path:
+                engine.close_idle()
 
     def _close_stale(self, wait: bool) -> None:
         """Close the connections to files that were deleted or replaced. The caller holds both locks."""
@@ -274,7 +301,7 @@ class FileEngine:
 
     def version(self) -> Version:
         """Return a value that changes with every commit of any process. Takes no file lock."""
-        if self._must_exist or self._changed():
+        if self._must_exist or self._opened_read_only or self._changed():
             self.ready(self._auto_migrate)
         with self._reading, self._errors:
             [commits] = self._require_open(self._reader).execute("pragma data_version").fetchone()
@@ -284,6 +311,8 @@ class FileEngine:
         wal = Path(f"{self.path}-wal")
         wal_bytes = wal.stat().st_size if wal.exists() else 0
         warnings = {}
+        if full := full_disk_warning(self.path):
+            warnings[StoreWarning.DISK_FULL] = full
         if wal_bytes > 4 * _WAL_LIMIT:
             warnings[StoreWarning.WAL_SIZE] = (
                 f"the write-ahead log {wal} has {wal_bytes >> 20} MB: some reader keeps a transaction open, find and end it"
@@ -326,6 +355,7 @@ class FileEngine:
         if not self._auto_migrate and (mismatch := self._schema_mismatch()) is not None:
             raise mismatch
         before = file_id(self.path)
+        self._opened_read_only = not is_writable(self.path)
         writer = self._connect(wal)
         database = before or file_id(self.path)
         try:

@@ -1,9 +1,10 @@
-"""Checks the file system of a SQLite file: whether it is writable, and whether its locks are reliable."""
+"""Checks the file system of a SQLite file: whether it is writable and has space, and whether its locks are reliable."""
 
 from __future__ import annotations
 
 import os
 import re
+import shutil
 from pathlib import Path
 
 from rota.errors import ConfigError
@@ -11,6 +12,9 @@ from rota.errors import ConfigError
 _SHARED = frozenset(
     {"nfs", "nfs4", "cifs", "smb", "smb2", "smb3", "smbfs", "ncpfs", "afs", "9p", "vboxsf", "vmhgfs", "prl_fs", "virtiofs"}
 )
+
+_MIN_FREE = 4 * 1024 * 1024
+"""The free bytes below which a disk counts as full. The write-ahead log grows about this much between checkpoints."""
 
 _OCTAL = re.compile(r"\\([0-7]{3})")
 
@@ -31,6 +35,20 @@ def check_writable(path: Path) -> None:
                 f"the SQLite file {path} cannot be written: this user may not write {target}. Change its permissions or the "
                 "path"
             )
+
+
+def is_writable(path: Path) -> bool:
+    """Return whether this process may write to the file, and to its write-ahead log and index if they exist."""
+    real = path.resolve()
+    return all(os.access(file, os.W_OK) or not file.exists() for file in (real, Path(f"{real}-wal"), Path(f"{real}-shm")))
+
+
+def full_disk_warning(path: Path) -> str | None:
+    """Return a warning if the file's disk has almost no space left."""
+    usage = shutil.disk_usage(path)
+    if usage.free >= _MIN_FREE or not usage.total:  # some file systems report no sizes
+        return None
+    return f"the disk of the SQLite file {path} is full ({usage.free >> 10} kB are free), so writes fail: free some space"
 
 
 def warning(path: Path) -> str | None:
