@@ -4,7 +4,12 @@ from __future__ import annotations
 
 import pytest
 
-from rota import MoveRefused, Rota, outputs
+from rota import MoveRefused, NotSupported, Rota, outputs
+from rota.admin import Search, bulk, change_matching, count_jobs, jobs, where
+from rota.admin import followers as admin_followers
+from rota.admin.followers import retry_with_followers
+from rota.model import Transition
+from stores.test_features import Without
 from support.app_helpers import states
 from support.workflows import Flow
 
@@ -47,3 +52,133 @@ def test_followers_of_a_refused_job_stay_cancelled(memory: Rota) -> None:
     with pytest.raises(MoveRefused, match="has its key"):
         root.retry(followers=True)
     assert states(follower) == ["cancelled"]
+
+
+@pytest.fixture
+def small_batches(monkeypatch: pytest.MonkeyPatch) -> None:
+    for module in (jobs, bulk, admin_followers):
+        monkeypatch.setattr(module, "BATCH_SIZE", 3)
+
+
+def failed_sequence(app: Rota) -> Flow:
+    """Fail the jobs 0 to 7 of a sequence, and then four jobs without one."""
+    flow = Flow(app)
+    flow.broken = set(range(20))
+    flow.square.using(sequence="s").enqueue_many([(n,) for n in range(8)])
+    flow.square.enqueue_many([(n,) for n in range(10, 14)])
+    app.drain()
+    flow.broken = set()
+    return flow
+
+
+@pytest.mark.usefixtures("small_batches")
+@pytest.mark.parametrize("how", ["filter", "search", "followers"])
+def test_a_bulk_retry_keeps_the_order_of_a_sequence(memory: Rota, how: str) -> None:
+    flow = failed_sequence(memory)
+    if how == "filter":
+        memory.change_all(Transition.RETRY, where("failed"))
+    elif how == "followers":
+        retry_with_followers(memory.store, [job.id for job in memory.jobs()], None)
+    else:
+        search, before = Search(["failed"]), None
+        began = count_jobs(memory.store, search).began
+        while before := change_matching(memory.store, Transition.RETRY, search, (), began=began, before=before).before:
+            pass
+    memory.drain()
+    assert ([n for n in flow.ran if n < 10], len(flow.ran)) == (list(range(8)), 12)
+
+
+@pytest.mark.usefixtures("small_batches")
+@pytest.mark.parametrize("batches", [1, 2, 3])
+def test_an_interrupted_bulk_retry_resumes_in_order(memory: Rota, batches: int) -> None:
+    flow = failed_sequence(memory)
+    steps: list[jobs.Step] = []
+
+    def interrupt(step: jobs.Step) -> None:
+        steps.append(step)
+        if len(steps) == batches:
+            raise KeyboardInterrupt
+
+    with pytest.raises(KeyboardInterrupt):
+        memory.change_all(Transition.RETRY, where("failed"), interrupt)
+    memory.change_all(Transition.RETRY, where("failed"), before=steps[-1].last)
+    memory.drain()
+    assert ([n for n in flow.ran if n < 10], len(flow.ran)) == (list(range(8)), 12)
+
+
+@pytest.mark.usefixtures("small_batches")
+def test_a_bulk_retry_takes_parents_before_their_followers(memory: Rota) -> None:
+    flow = Flow(memory)
+    flow.broken = {0}
+    chain = [flow.square.enqueue(0)]
+    for n in range(1, 8):
+        chain.append(flow.square.using(after=chain[-1]).enqueue(n))
+    memory.drain()
+    flow.broken = set()
+    memory.change_all(Transition.RETRY, where(["failed", "cancelled"]))
+    memory.drain()
+    assert flow.ran == list(range(8))
+
+
+def test_followers_keep_their_place_among_the_jobs_of_a_sequence(memory: Rota) -> None:
+    flow = Flow(memory)
+    flow.broken = {1, 3}
+    task = flow.square.using(sequence="s")
+    first = task.enqueue(1)
+    task.using(after=first).enqueue(2)
+    third = task.enqueue(3)
+    memory.drain()
+    flow.broken = set()
+    retry_with_followers(memory.store, [third.id, first.id], None)
+    memory.drain()
+    assert flow.ran == [1, 2, 3]
+
+
+@pytest.mark.usefixtures("small_batches")
+def test_a_bulk_edit_of_the_delay_keeps_the_order(memory: Rota) -> None:
+    flow = Flow(memory)
+    flow.square.using(delay=3600).enqueue_many([(n,) for n in range(8)])
+    memory.edit_all(where("scheduled"), delay=0)
+    memory.drain()
+    assert flow.ran == list(range(8))
+
+
+@pytest.mark.parametrize("bulk", [True, False])
+def test_a_retry_logs_the_followers_that_stay_cancelled(memory: Rota, caplog: pytest.LogCaptureFixture, bulk: bool) -> None:
+    flow = Flow(memory)
+    flow.broken = {2}
+    root = flow.square.enqueue(2)
+    second = flow.square.enqueue(root.output)
+    flow.square.enqueue(second.output)
+    memory.drain()
+    _ = memory.change_all(Transition.RETRY, where("failed")) if bulk else root.retry()
+    assert f"2 followers stay cancelled: revive them with `rota jobs retry {second.id} --followers`" in caplog.text
+
+
+def test_a_retry_logs_the_followers_that_another_parent_cancels_again(memory: Rota, caplog: pytest.LogCaptureFixture) -> None:
+    flow = Flow(memory)
+    flow.broken = {2, 3}
+    first, second = flow.square.enqueue(2), flow.square.enqueue(3)
+    flow.total.enqueue(outputs([first, second]))
+    memory.drain()
+    first.retry(followers=True)
+    assert "1 follower stays cancelled" in caplog.text
+    assert f"rota jobs retry {second.id} --followers" in caplog.text
+
+
+@pytest.mark.parametrize("followers", [True, False])
+def test_a_fresh_retry_starts_a_sleeping_job_over(memory: Rota, followers: bool) -> None:
+    flow = Flow(memory)
+    job = flow.checkout.enqueue()
+    memory.drain()
+    job.retry(fresh=True, followers=followers)
+    memory.drain()
+    assert flow.ran == [2, 3, 2, 3]
+
+
+def test_a_store_without_fresh_retries_refuses_only_those(memory: Rota) -> None:
+    job = Flow(memory).square.enqueue(2)
+    store = Without(memory.store, "retry_fresh")
+    with pytest.raises(NotSupported, match="fresh"):
+        jobs.change(store, Transition.RETRY, [job.id], (), None, fresh=True)
+    assert jobs.change(store, Transition.RETRY, [job.id], (), None)[0].after == "queued"

@@ -82,3 +82,32 @@ def test_retry_with_followers(flow: Flow, call: Call, by: str) -> None:
     assert [each["before"] for each in call.json(*command)["changed"]] == ["failed", "failed", "cancelled", "cancelled"]
     flow.app.drain()
     assert last.result() == 169
+
+
+def test_a_retry_says_how_to_revive_the_followers_that_stay_cancelled(flow: Flow, call: Call) -> None:
+    flow.broken = {1, 2, 3, 4, 5}
+    roots = flow.square.enqueue_many([(n,) for n in range(1, 6)])
+    followers = [flow.total.enqueue(outputs([root])) for root in roots]
+    last = flow.total.enqueue(outputs(followers[:1]))
+    flow.app.drain()
+    flow.broken = set()
+    advice = f"2 followers stay cancelled: revive them with `rota jobs retry {followers[0].id} --followers`"
+    assert advice in call("jobs", "retry", roots[0].id)
+    advice = "4 followers stay cancelled: revive them with `rota jobs retry --stranded --followers`"
+    assert advice in call("jobs", "retry", "--status", "failed", "--yes")
+    flow.app.drain()
+    flow.app.purge(succeeded=0)
+    assert call("jobs", "retry", "--stranded", "--followers", "--yes") == "retried 5 of 5 jobs, and 1 follower\n"
+    flow.app.drain()
+    assert [job.result() for job in (*followers, last)] == [1, 4, 9, 16, 25, 1]
+
+
+@pytest.mark.parametrize("url", ["sqlite"], indirect=True)
+@pytest.mark.parametrize("by_id", [True, False])
+def test_a_fresh_retry_drops_the_steps(flow: Flow, call: Call, by_id: bool) -> None:
+    job = flow.checkout.enqueue()
+    flow.app.drain()
+    job.cancel()
+    call("jobs", "retry", "--fresh", *([job.id] if by_id else ["--status", "cancelled", "--yes"]))
+    flow.app.drain()
+    assert flow.ran == [2, 3, 2, 3]

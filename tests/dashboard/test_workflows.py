@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import re
 
+import pytest
 from werkzeug.test import TestResponse
 
-from dashboard.shop import client_of, elements, submit, text
+from dashboard.shop import client_of, elements, post, submit, text
 from rota import Rota, outputs
 from support.workflows import Flow
 
@@ -72,3 +73,23 @@ def test_a_job_is_retried_with_its_followers(memory: Rota) -> None:
     memory.drain()
     assert last.result() == 256
     assert "Retried 0 of 1 job" in text(submit(client, page, action="retry-followers"))  # the page is stale
+
+
+@pytest.mark.parametrize("scope", ["all", "selected"])
+def test_a_retry_keeps_a_sequence_in_order_and_reports_cancelled_followers(memory: Rota, scope: str) -> None:
+    flow, client = Flow(memory), client_of(memory)
+    flow.broken = {1, 2, 3}
+    jobs = flow.square.using(sequence="s").enqueue_many([(1,), (2,), (3,)])
+    flow.total.enqueue(outputs(jobs))
+    if scope == "selected":
+        jobs[1].cancel()
+    memory.drain()
+    flow.broken = set()
+    if scope == "all":
+        page = submit(client, client.get("/jobs/change?action=retry&scope=all&state=failed"))
+    else:
+        seen = {f"seen-{job.id}": job.refresh().status.value for job in jobs}
+        page = post(client, "/jobs/change", {"action": "retry", "id": [job.id for job in reversed(jobs)], **seen})
+    assert "Retried 3 jobs. 1 follower stays cancelled: revive it with `rota jobs retry" in text(page)
+    memory.drain()
+    assert flow.ran == [1, 2, 3]

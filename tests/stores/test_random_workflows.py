@@ -146,7 +146,8 @@ class Simulation:
         self.now += SECOND
         self.store.prune({state: 0}, 1000, self.now)
         for node in self.graph.stored():
-            node.stored = node.state is not state
+            if node.state is state:
+                self.graph.delete(node)
 
     def kill(self) -> None:
         dead = self.workers.pop(0)
@@ -199,8 +200,8 @@ class Simulation:
         assert finish(self.store, worker, job, outcome, self.now, keep=keep)
         self.over.append((worker, job))
         in_model()
-        if node.state.final and not keep:  # a store may leave the deletion to `prune`
-            node.stored = bool(self.store.get([node.id]))
+        if node.state.final and not keep and not self.store.get([node.id]):  # a store may leave the deletion to `prune`
+            self.graph.delete(node)
 
     def _change(self, transition: Transition, among: list[Node], most: int) -> list[Node]:
         nodes = self.random.sample(among, min(len(among), self.random.randint(1, most)))

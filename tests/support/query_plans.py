@@ -88,6 +88,11 @@ HOT: Mapping[str, Mapping[str, object]] = {
     "delete_finished": {"ids": IDS},
     "delete_links": {"ids": IDS},
     "end_new_links": {"ids": IDS},
+    "keep_outcomes": {"ids": IDS},
+    "keep_dropped_outcomes": {**BATCH, "entries": "{}"},
+    "kept_page": {"name": "", "limit": 1000},
+    "reopen_links": {"ids": IDS},
+    "ended_follower_links": {"ids": IDS},
     "attempts": {"ids": IDS[:1]},
     "prunable_ids": {"state": "succeeded", "age": 86_400_000_000, "limit": 1000, "now": None},
     "find_key": {

@@ -20,10 +20,12 @@ class Edge:
     result: str | None = None
 
     def copy_outcome(self) -> None:
-        """Take the parent's current outcome. A parent that is gone leaves the last one."""
+        """Take the parent's current outcome. A parent that is gone leaves its kept one, if it has one."""
         if self.parent.stored:
             self.outcome = self.parent.state if self.parent.state.final else None
             self.result = self.parent.result
+        elif self.parent.kept is not None:
+            self.outcome, self.result = self.parent.kept
 
 
 @dataclass(eq=False)
@@ -33,6 +35,8 @@ class Node:
     state: State = State.QUEUED
     stored: bool = True
     result: str | None = None
+    kept: tuple[State, str | None] | None = None
+    """How it had ended when it was last retried or removed with followers."""
     parents: list[Edge] = field(default_factory=list)
     steps: dict[str, list[Edge]] = field(default_factory=dict)
     backoff: bool = False
@@ -50,6 +54,13 @@ class Node:
     @property
     def edges(self) -> list[Edge]:
         return self.parents + self.children
+
+    @property
+    def current_edges(self) -> list[Edge]:
+        """The edges that it has not gone on from."""
+        groups = [self.parents, *self.steps.values()]
+        unfinished = [edges for edges in groups[1:-1] if any(edge.outcome is None for edge in edges)]
+        return [edge for edges in (*unfinished, groups[-1]) for edge in edges]
 
 
 class Graph:
@@ -96,22 +107,39 @@ class Graph:
 
     def delete(self, node: Node) -> None:
         if node.state is not State.RUNNING:
+            self._keep(node)
             self.cancel(node)
             node.stored = False
+            self._forget()
 
     def retry(self, nodes: Iterable[Node]) -> None:
         todo = [node for node in nodes if node.state.final]
         for node in todo:  # grows
+            self._keep(node)
             if node.state is State.SUCCEEDED:
                 node.steps = {}
             node.state, node.result, node.backoff = State.QUEUED, None, False
             for edge in node.children:
                 child = edge.parent
                 child.must_stop = False
-                unsuccessful = edge.outcome is not State.SUCCEEDED and child.state in (State.FAILED, State.CANCELLED)
-                if child.stored and unsuccessful and child not in todo:
+                if child.stored and child.state in (State.FAILED, State.CANCELLED) and child not in todo:
                     todo.append(child)
+        self._forget()
         self._wait(sorted(todo, key=lambda node: node.id))
+        for edge in (edge for node in todo for edge in node.children):
+            if not edge.parent.stored and edge.outcome is not State.SUCCEEDED:
+                edge.outcome = State.CANCELLED
+        reopened = [
+            (node, edge)
+            for node in self.stored()
+            if not node.state.final and node.state is not State.RUNNING
+            for edge in node.current_edges
+            if edge.parent in todo and not ((node.sequence or self._followed(node)) and self._behind(edge.parent))
+        ]
+        for node, edge in reopened:
+            if edge.outcome is not None:
+                edge.copy_outcome()
+                node.state, node.backoff = State.SCHEDULED, False
 
     def may_become(self, node: Node) -> set[State]:
         """Return the states to which a store may move this job without being asked."""
@@ -133,12 +161,27 @@ class Graph:
     def _wait(self, nodes: list[Node]) -> None:
         for node in nodes:
             for edge in node.edges:
-                if edge.outcome is not State.SUCCEEDED:
-                    edge.copy_outcome()
+                edge.copy_outcome()
             if node.sequence:
                 self._line.append(node)
             if node.edges or node.sequence:
                 node.state = State.SCHEDULED
+
+    def _followed(self, node: Node) -> bool:
+        return any(edge.parent is node for other in self.stored() for edge in other.edges)
+
+    def _keep(self, node: Node) -> None:
+        if node.state.final and self._followed(node):
+            node.kept = (node.state, node.result)
+
+    def _forget(self) -> None:
+        for node in self.nodes.values():
+            if node.kept is not None and not self._followed(node):
+                node.kept = None
+
+    def _behind(self, node: Node) -> bool:
+        first = next((other for other in self._line if other.sequence == node.sequence), node)
+        return first is not node or any(edge.outcome is None and self._behind(edge.parent) for edge in node.parents)
 
     def _doomed(self, node: Node) -> bool:
         return any(edge.strict and edge.outcome in (State.FAILED, State.CANCELLED) for edge in node.parents)

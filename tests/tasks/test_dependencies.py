@@ -262,3 +262,42 @@ def test_the_output_of_a_task_that_keeps_no_result_is_refused(memory):
     silent = memory.task(name="silent")(lambda: 1)
     with pytest.raises(ArgumentsError, match="silent, which keeps no result"):
         declare_square(memory).enqueue(silent.enqueue().output)
+
+
+def test_a_callback_gets_typed_results_of_pruned_parents(app):
+    @app.task(keep_result=True)
+    def fetch(url: str) -> Page:
+        return Page(url, date(2030, 1, 2))
+
+    @app.task(keep_result=True, max_attempts=1)
+    def report(first: Page) -> list[str]:
+        return [parent.result().text for parent in current_job().after()]
+
+    early, other, late = fetch.enqueue("a"), fetch.enqueue("b"), fetch.using(delay=3600).enqueue("c")
+    job = report.using(after=[other, late], when="ended").enqueue(early.output)
+    app.drain()
+    assert sum(app.purge(succeeded=0).values()) == 2
+    late.retry()
+    app.drain()
+    assert job.result() == ["a", "b", "c"]
+
+
+def test_a_retry_gets_the_output_that_was_dropped_at_first(memory):
+    values = [float("nan"), 1.5]
+
+    @memory.task(keep_result=True)
+    def score() -> float:
+        return values.pop(0)
+
+    @memory.task(keep_result=True)
+    def double(value: float) -> float:
+        return 2 * value
+
+    parent = score.enqueue()
+    job = double.enqueue(parent.output)
+    memory.drain()
+    assert "retry that job and then this one" in job.refresh().reason
+    parent.retry()
+    job.retry()
+    memory.drain()
+    assert job.result() == 3

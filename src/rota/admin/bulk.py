@@ -2,20 +2,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Container
+from collections.abc import Container, Iterator
+from itertools import chain
 
 from msgspec import Struct
 
 from rota._utils.clock import Micros
-from rota.admin.jobs import BATCH_SIZE, change, edit, was_applied
+from rota.admin.followers import stranded_by
+from rota.admin.jobs import BATCH_SIZE, change, due_together, edit, oldest_first, order_matters, was_applied
 from rota.admin.search import ArgsMatcher, Search, args_contain, search_jobs
 from rota.codec.json_values import brief
 from rota.errors import ConfigError
-from rota.model import Edit, State, Transition
+from rota.model import Changed, Edit, JobRow, State, Transition
 from rota.stores.base import Store
 
 
-class BulkStep(Struct, frozen=True):
+class BulkStep(Struct, frozen=True, repr_omit_defaults=True):
     """The result of one step of `change_matching`."""
 
     matched: int
@@ -24,6 +26,8 @@ class BulkStep(Struct, frozen=True):
     scanned: int
     before: str | None
     """Pass it as `before=` for the next step. `None` after the last step."""
+    stranded: int = 0
+    """How many followers a retry left cancelled. `rota jobs retry --stranded --followers` revives them."""
 
 
 def change_matching(
@@ -43,6 +47,9 @@ def change_matching(
     The steps go from the newest job to the oldest, so a retried job that fails again is not retried twice. `kept` is
     `app.settings.kept`.
 
+    A retry that meets a job with a sequence or a dependency must go from the oldest job. That step retries all the remaining
+    jobs, in transactions of 500.
+
     >>> from rota import Rota
     >>> from rota.admin import count_jobs
     >>> with Rota("memory://") as app:
@@ -57,12 +64,23 @@ def change_matching(
     if isinstance(began, bool) or not isinstance(began, int):
         raise ConfigError(f"began={brief(began)}: pass the `began` that count_jobs returned")
     page = search_jobs(store, search, limit=BATCH_SIZE, before=before, match_args=match_args, now=now)
-    ids = [job.id for job in page.jobs if job.created_at <= began]
-    states = search.filter.states
-    if isinstance(action, Edit):
-        transition, results = Transition.EDIT, edit(store, action, ids, now, states)
-    else:
-        transition = Transition(action)
-        results = change(store, transition, ids, kept, now, states)
-    changed = sum(was_applied(transition, each) and (not states or each.before in states) for each in results)
-    return BulkStep(len(ids), changed, page.scanned, page.before)
+    scanned, before, states = page.scanned, page.before, search.filter.states
+
+    def remaining() -> Iterator[JobRow]:
+        nonlocal scanned, before
+        while before is not None:
+            older = search_jobs(store, search, limit=BATCH_SIZE, before=before, match_args=match_args, now=now)
+            scanned, before = scanned + older.scanned, older.before
+            yield from older.jobs
+
+    transition = Transition.EDIT if isinstance(action, Edit) else Transition(action)
+    ordered = transition is Transition.RETRY and order_matters(store, page.jobs)
+    results: list[Changed] = []
+    for ids in oldest_first(job for job in chain(page.jobs, remaining() if ordered else ()) if job.created_at <= began):
+        if isinstance(action, Edit):
+            results += edit(store, due_together(action, began), ids, now, states)
+        else:
+            results += change(store, transition, ids, kept, now, states)
+    changed = [each for each in results if was_applied(transition, each) and (not states or each.before in states)]
+    stranded = stranded_by(store, changed).jobs if transition is Transition.RETRY else 0
+    return BulkStep(len(results), len(changed), scanned, before, stranded)

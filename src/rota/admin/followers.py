@@ -2,38 +2,93 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
+import logging
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from time import monotonic
+
+from msgspec import Struct
 
 from rota._utils.clock import Micros
 from rota._utils.ids import is_id
 from rota.admin.jobs import BATCH_SIZE, change
 from rota.admin.waits import workflows_of
-from rota.model import FINAL, Changed, State, Transition
+from rota.model import FINAL, UNFINISHED, Changed, JobRow, State, Transition
 from rota.rules.dependencies import cancelled_by
-from rota.rules.waits import levels
 from rota.stores.base import Store, WorkflowStore
+from rota.stores.base.outcomes import outcome_store, restarting_store
+
+log = logging.getLogger("rota")
 
 _SETTLE_SECONDS = 10.0
+_MAX_LISTED = 3
+"""The most ids that the command for reviving followers lists."""
+_DEAD = (None, State.FAILED, State.CANCELLED)
+
+
+class Stranded(Struct, frozen=True):
+    """The followers that a retry left cancelled."""
+
+    jobs: int = 0
+    """How many there are, through all levels."""
+    first: Sequence[str] = ()
+    """The ids of those that were cancelled directly because of a retried job, if they are known."""
+    blocked_by: Sequence[str] = ()
+    """The ids of the parents that cancelled revived followers again."""
+
+    @property
+    def advice(self) -> str:
+        """Their number, and the command that revives them.
+
+        >>> Stranded(2, ["A"]).advice
+        '2 followers stay cancelled: revive them with `rota jobs retry A --followers`'
+        """
+        count, them = ("1 follower stays", "it") if self.jobs == 1 else (f"{self.jobs:,} followers stay", "them")
+        if self.blocked_by:
+            more = " …" if len(self.blocked_by) > _MAX_LISTED else ""
+            return (
+                f"{count} cancelled, because other parents did not succeed either: revive {them} with "
+                f"`rota jobs retry {' '.join(self.blocked_by[:_MAX_LISTED])}{more} --followers`"
+            )
+        which = " ".join(self.first) if 0 < len(self.first) <= _MAX_LISTED else "--stranded"
+        return f"{count} cancelled: revive {them} with `rota jobs retry {which} --followers`"
 
 
 def retry_with_followers(
-    store: Store, ids: Sequence[str], now: Micros | None, only: Collection[State] = ()
+    store: Store, ids: Sequence[str], now: Micros | None, only: Collection[State] = (), *, fresh: bool = False
 ) -> tuple[list[Changed], list[Changed]]:
     """Retry these jobs and their cancelled followers. Return a result for each id, and one for each follower.
 
-    Parents come first, because a job that is retried while a parent is still cancelled is cancelled again. If `only` is given,
-    those of `ids` that are in other states are left unchanged, and so are their followers.
+    Jobs are retried in the order in which they were enqueued. That keeps the order of a sequence, and a job that is retried
+    while a parent is still cancelled would be cancelled again. If `only` is given, those of `ids` that are in other states are
+    left unchanged, and so are their followers. `fresh` drops the steps of `ids`, not those of the followers.
     """
+    if fresh:
+        restarting_store(store)
     _settle(store, now)
     edges, causes = cancelled_followers(store, ids)
-    results: dict[str, Changed] = {}
-    for level in levels(edges):
-        given = [id for id in level if id not in causes]
-        revived = [id for id in level if id in causes and _is_alive(results.get(causes[id]))]
-        for group, states in ((given, only), (revived, (State.CANCELLED,))):
-            for batch in _batches(group):
-                results |= {each.id: each for each in change(store, Transition.RETRY, batch, FINAL, now, states)}
+    results = {id: Changed(id, None, None) for id in ids}
+    batch: dict[str, bool] = {}  # by id, whether the job has a key, for which its retry may be refused
+
+    def flush() -> None:
+        given = any(id not in causes for id in batch)
+        revived = () if causes.keys().isdisjoint(batch) else (State.CANCELLED,)
+        states = (only and (*only, *revived)) if given else revived
+        changed = change(store, Transition.RETRY, list(batch), FINAL, now, states, fresh=fresh and given)
+        results.update((each.id, each) for each in changed)
+        batch.clear()
+
+    for _, id, state, keyed in sorted((row.created_at, row.id, row.state, row.key is not None) for row in _rows(store, edges)):
+        cause = causes.get(id)
+        if cause is None and only and state not in only:
+            results[id] = Changed(id, state, state)
+            continue
+        mixed = fresh and bool(batch) and (next(iter(batch)) in causes) != (id in causes)
+        if len(batch) == BATCH_SIZE or mixed or (cause is not None and batch.get(cause)):
+            flush()
+        if cause is None or cause in batch or (cause in results and results[cause].after not in _DEAD):
+            batch[id] = keyed
+    if batch:
+        flush()
     return [results[id] for id in ids], [each for id, each in results.items() if id in causes]
 
 
@@ -47,18 +102,56 @@ def cancelled_followers(store: Store, ids: Sequence[str]) -> tuple[dict[str, lis
     if (flows := workflows_of(store)) is None:
         return edges, causes
     blamed: dict[str, str | None] = {}
-    pending = [id for id in edges if is_id(id)]
-    while pending:
-        parent = pending.pop()
-        for page in _follower_pages(flows, parent):
-            if unread := [id for id in page if id not in blamed]:
-                blamed |= dict.fromkeys(unread) | {row.id: cancelled_by(row) for row in store.get(unread)}
-            edges[parent] += [id for id in page if blamed[id] is not None or id in edges]
-            for id in page:
-                if blamed[id] == parent and id not in edges:
-                    edges[id], causes[id] = [], parent
-                    pending.append(id)
+    level = [id for id in edges if is_id(id)]
+    while level:
+        parents, level = _followed(store, level), []
+        for parent in parents:
+            for page in _follower_pages(flows, parent):
+                if unread := [id for id in page if id not in blamed]:
+                    blamed |= dict.fromkeys(unread) | {row.id: cancelled_by(row) for row in store.get(unread)}
+                edges[parent] += [id for id in page if blamed[id] is not None or id in edges]
+                for id in page:
+                    if blamed[id] == parent and id not in edges:
+                        edges[id], causes[id] = [], parent
+                        level.append(id)
     return edges, causes
+
+
+def stranded_by(store: Store, retried: Iterable[Changed], revived: Iterable[Changed] = ()) -> Stranded:
+    """Return the followers that are cancelled after these jobs were retried, with these of their followers."""
+    if again := {row.id: parent for row in _rows(store, _restarted(revived)) if (parent := cancelled_by(row))}:
+        return Stranded(len(again), blocked_by=sorted({parent for parent in again.values() if parent not in again}))
+    parents = _restarted(retried)
+    causes = cancelled_followers(store, parents)[1]
+    return Stranded(len(causes), sorted(id for id, parent in causes.items() if parent not in causes))
+
+
+def warn_of_stranded(store: Store, retried: Iterable[Changed], revived: Iterable[Changed] = ()) -> None:
+    """Log a warning if a retry has left followers cancelled."""
+    if (stranded := stranded_by(store, retried, revived)).jobs:
+        log.warning("%s; `retry(followers=True)` retries a job together with its followers", stranded.advice)
+
+
+def find_stranded(store: Store, rows: Iterable[JobRow]) -> list[str]:
+    """Return the ids of those of these jobs that were cancelled because of a parent which has been retried since."""
+    causes = {row.id: parent for row in rows if (parent := cancelled_by(row))}
+    states = {row.id: row.state for row in _rows(store, set(causes.values()))}
+    if (outcomes := outcome_store(store)) is not None:
+        states |= {id: kept.state for id in {*causes.values()} - states.keys() if (kept := outcomes.kept_outcome(id))}
+    return [id for id, parent in causes.items() if states.get(parent) not in _DEAD]
+
+
+def _restarted(changed: Iterable[Changed]) -> list[str]:
+    return [each.id for each in changed if each.before in FINAL and each.after in UNFINISHED]
+
+
+def _rows(store: Store, ids: Iterable[str]) -> Iterator[JobRow]:
+    return (row for batch in _batches([id for id in ids if is_id(id)]) for row in store.get(batch))
+
+
+def _followed(store: Store, ids: list[str]) -> list[str]:
+    outcomes = outcome_store(store)
+    return ids if outcomes is None else [id for batch in _batches(ids) for id in outcomes.followed(batch)]
 
 
 def _settle(store: Store, now: Micros | None) -> None:
@@ -68,10 +161,6 @@ def _settle(store: Store, now: Micros | None) -> None:
         promoted = store.promote(BATCH_SIZE, now)
         if not promoted.settled or promoted.next_in != 0:
             return
-
-
-def _is_alive(parent: Changed | None) -> bool:
-    return parent is not None and parent.after not in (None, State.FAILED, State.CANCELLED)
 
 
 def _follower_pages(flows: WorkflowStore, parent: str) -> Iterator[list[str]]:

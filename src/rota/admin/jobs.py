@@ -2,20 +2,25 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Container, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Container, Iterable, Iterator, Mapping, Sequence
 from contextlib import closing
+from itertools import chain
+from uuid import UUID
 
 from msgspec import Struct
+from msgspec.structs import replace
 
 from rota._utils.clock import Micros
 from rota._utils.ids import is_id
 from rota.admin.counts import all_counts
+from rota.admin.waits import workflows_of
 from rota.codec.json_values import brief
 from rota.errors import ConfigError
-from rota.model import TRANSITIONS, Changed, Edit, Filter, JobRow, RepairProgress, State, Transition
+from rota.model import AFTER, TRANSITIONS, Changed, Edit, Filter, JobRow, RepairProgress, State, Transition
 from rota.rules.options import MAX_INT32, check_name
 from rota.stores.base import Store
 from rota.stores.base.admin import Repairable
+from rota.stores.base.outcomes import restarting_store
 
 BATCH_SIZE = 500
 """The number of jobs that a bulk change handles in one transaction."""
@@ -30,7 +35,7 @@ class Step(Struct, frozen=True):
     seen: int
     """The number of jobs examined so far."""
     last: str
-    """The id of the last job examined. Pass it as `before=` to resume an interrupted change."""
+    """The id below which jobs may be left to change. Pass it as `before=` to resume an interrupted change."""
     changed: list[Changed]
     """The changes made in this batch."""
 
@@ -84,13 +89,19 @@ def change(
     kept: Container[State],
     now: Micros | None,
     only: Collection[State] = (),
+    *,
+    fresh: bool = False,
 ) -> list[Changed]:
     """Cancel, retry or delete these jobs, and return a result for each, in order. A malformed id counts as unknown.
 
-    If `only` is given, jobs in other states are left unchanged.
+    If `only` is given, jobs in other states are left unchanged. With `fresh`, a retry drops the jobs' steps.
     """
     transition, ids = _check_transition(transition), _check_ids(ids)
-    results = iter(store.change(transition, [id for id in ids if is_id(id)], now, only))
+    valid = [id for id in ids if is_id(id)]
+    if fresh and transition is Transition.RETRY:
+        results = iter(restarting_store(store).retry_fresh(valid, now, only))
+    else:
+        results = iter(store.change(transition, valid, now, only))
     changed = [next(results) if is_id(id) else Changed(id, None, None) for id in ids]
     if transition is Transition.CANCEL and State.CANCELLED not in kept:
         # Cancelled jobs are not retained, so delete them as a worker would. If this fails, the next purge deletes them.
@@ -114,14 +125,20 @@ def change_all(
     queues: Iterable[str] = (),
     before: str | None = None,
     began: Micros | None = None,
+    *,
+    fresh: bool = False,
 ) -> list[Changed]:
     """Change every job that matches the filter, newest first, in batches of one transaction each.
 
-    A job that left the filter's states after it was found is not changed: it may have succeeded in the meantime.
+    A retry that meets a job with a sequence or a dependency takes all the remaining jobs oldest first. A job that left the
+    filter's states after it was found is not changed: it may have succeeded in the meantime.
     """
     transition = _check_transition(transition)
-    apply: _BatchChange = lambda ids: _applied(transition, change(store, transition, ids, kept, now, which.states), which)  # noqa: E731
-    return _in_batches(store, apply, which, now, tell, queues, before, began)
+
+    def apply(ids: Sequence[str]) -> list[Changed]:
+        return _applied(transition, change(store, transition, ids, kept, now, which.states, fresh=fresh), which)
+
+    return _in_batches(store, apply, which, now, tell, queues, before, began, keep_order=transition is Transition.RETRY)
 
 
 def edit_all(
@@ -134,9 +151,29 @@ def edit_all(
     before: str | None = None,
     began: Micros | None = None,
 ) -> list[Changed]:
-    """Edit every waiting job that matches the filter, in batches like `change_all`."""
+    """Edit every waiting job that matches the filter, in batches like `change_all`. A delay counts from the start."""
+    began = began or now or store.vitals().now
+    wanted = due_together(wanted, began)
     apply: _BatchChange = lambda ids: _applied(Transition.EDIT, edit(store, wanted, ids, now, which.states), which)  # noqa: E731
     return _in_batches(store, apply, which, now, tell, queues, before, began)
+
+
+def due_together(wanted: Edit, began: Micros) -> Edit:
+    """Replace a delay by a time. Counted from each batch, it would make the older jobs, which come last, run last."""
+    return wanted if wanted.delay is None else replace(wanted, run_at=began + wanted.delay, delay=None)
+
+
+def order_matters(store: Store, rows: Sequence[JobRow]) -> bool:
+    """Return whether one of these jobs must be retried after older ones: those of its sequence, or its parents."""
+    if any(row.sequence is not None for row in rows):
+        return True
+    return bool(rows) and (flows := workflows_of(store)) is not None and bool(flows.waiting([row.id for row in rows], AFTER))
+
+
+def oldest_first(rows: Iterable[JobRow]) -> Iterator[list[str]]:
+    """Read all the jobs, and return their ids in batches, in the order in which they were enqueued."""
+    ids = [id for _, id in sorted((row.created_at, row.id) for row in rows)]
+    return (ids[at : at + BATCH_SIZE] for at in range(0, len(ids), BATCH_SIZE))
 
 
 def _in_batches(
@@ -148,6 +185,8 @@ def _in_batches(
     queues: Iterable[str],
     before: str | None,
     began: Micros | None,
+    *,
+    keep_order: bool = False,
 ) -> list[Changed]:
     """Apply a change in batches. Ids sort by creation time, so newer jobs are skipped unless their clock was behind."""
     if not hasattr(which, "states"):
@@ -155,13 +194,27 @@ def _in_batches(
     began = began or now or store.vitals().now
     changed: list[Changed] = []
     seen = 0
-    while rows := find(store, which, BATCH_SIZE, before, queues):
-        ids = [row.id for row in rows if row.created_at <= began]
+
+    def pages(before: str | None) -> Iterator[list[JobRow]]:
+        while rows := find(store, which, BATCH_SIZE, before, queues):
+            yield rows
+            before = rows[-1].id
+
+    def batches() -> Iterator[tuple[list[str], str]]:
+        for rows in (rest := pages(before)):
+            if keep_order and order_matters(store, rows):
+                # The newest jobs come last, so an interrupted retry resumes above all of them.
+                above = str(UUID(int=UUID(rows[0].id).int + 1))
+                matching = (row for page in chain([rows], rest) for row in page if row.created_at <= began)
+                yield from ((ids, above) for ids in oldest_first(matching))
+            else:
+                yield [row.id for row in rows if row.created_at <= began], rows[-1].id
+
+    for ids, last in batches():
         done = apply(ids)
         changed += done
-        before = rows[-1].id
         seen += len(ids)
-        tell(Step(seen, before, done))
+        tell(Step(seen, last, done))
     return changed
 
 

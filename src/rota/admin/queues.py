@@ -8,6 +8,7 @@ from datetime import datetime, timedelta
 from msgspec import Struct
 
 from rota._utils.clock import Micros, to_datetime, to_duration, to_timestamp
+from rota.admin.counts import unfinished_by_queue
 from rota.codec.json_values import brief
 from rota.errors import ConfigError
 from rota.model import UNFINISHED, PauseRow, State, Unfinished, WorkerRow
@@ -68,7 +69,8 @@ def queues(store: Store, known: Iterable[str], now: Micros | None) -> list[Queue
     """Return, ordered by name, each queue that has unfinished jobs, is paused, is named by a worker or is in `known`."""
     present = store.vitals().now if now is None else now
     pauses = store.pauses()
-    return build_queues(store.unfinished(), pauses, store.workers(), known, present, resume_times(store, pauses, present))
+    unfinished = unfinished_by_queue(store, present)
+    return build_queues(unfinished, pauses, store.workers(), known, present, resume_times(store, pauses, present))
 
 
 def build_queues(

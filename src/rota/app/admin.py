@@ -9,6 +9,7 @@ from typing import Any
 from rota._utils.clock import to_duration
 from rota.admin import health
 from rota.admin import jobs as admin_jobs
+from rota.admin.followers import warn_of_stranded
 from rota.admin.health import Stats
 from rota.admin.jobs import ProgressCallback, Where
 from rota.admin.limits import list_limits, set_size
@@ -149,9 +150,9 @@ class AdminMethods(BaseApp):
 
     acancel = async_variant(cancel)
 
-    def retry(self, id: str, *, followers: bool = False) -> Job[Any]:
+    def retry(self, id: str, *, followers: bool = False, fresh: bool = False) -> Job[Any]:
         """Queue a job to run now, with a full set of attempts; see `Job.retry`."""
-        return Job[Any](self._client, id).retry(followers=followers)
+        return Job[Any](self._client, id).retry(followers=followers, fresh=fresh)
 
     aretry = async_variant(retry)
 
@@ -189,8 +190,13 @@ class AdminMethods(BaseApp):
         Build the filter with `rota.admin.where`. Jobs are changed newest first, in transactions of 500. Jobs enqueued after the
         call began are not changed. `tell` is called with a `rota.admin.Step` after each transaction. To resume an interrupted
         change, pass that step's `last` as `before`.
+
+        A retry goes oldest first if it meets a sequence or a dependency, and logs a warning if it leaves followers cancelled.
         """
-        return admin_jobs.change_all(self.store, move, where, self.settings.kept, self.now(), tell, self._queues(), before)
+        changed = admin_jobs.change_all(self.store, move, where, self.settings.kept, self.now(), tell, self._queues(), before)
+        if move == Transition.RETRY:
+            warn_of_stranded(self.store, changed)
+        return changed
 
     achange_all = async_variant(change_all)
 

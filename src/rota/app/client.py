@@ -12,7 +12,7 @@ import msgspec
 from rota._utils.clock import machine_now
 from rota._utils.ids import is_id
 from rota.admin.explain import explanation
-from rota.admin.followers import retry_with_followers
+from rota.admin.followers import retry_with_followers, warn_of_stranded
 from rota.admin.jobs import change, edit
 from rota.app.batcher import AsyncBatcher
 from rota.app.defaults import TaskDefaults
@@ -27,6 +27,7 @@ from rota.rules.options import Options
 from rota.stores.base import Feature, Store, WorkflowStore, supports
 from rota.stores.base.contention import contended
 from rota.stores.base.options import check_options, checked_jobs, workflow_store
+from rota.stores.base.outcomes import outcome_store
 from rota.stores.shared.batches import has_options
 from rota.stores.sql.transactional import finish_steps
 from rota.stores.transactions import arun_steps, async_adapter, run_steps, sync_adapter
@@ -36,7 +37,7 @@ from rota.stores.transactions.scope import ConnectionScope
 from rota.tasks.app_protocol import App
 from rota.tasks.enqueue_hooks import HookedEnqueue
 from rota.tasks.enqueuer import Batch
-from rota.tasks.job import Job, not_found
+from rota.tasks.job import Job, not_found, result_of
 from rota.tasks.parents import Parent
 from rota.tasks.runtime import run_lending_loop
 from rota.tasks.schedules import ScheduleRegistry
@@ -183,15 +184,20 @@ class Client:
     def attempts_of(self, id: str) -> list[AttemptRow]:
         return self.app.store.attempts(id) if is_id(id) else []
 
-    def change(self, move: Transition, ids: Sequence[str]) -> list[Changed]:
+    def change(self, move: Transition, ids: Sequence[str], *, fresh: bool = False) -> list[Changed]:
         self._check_can_change()
-        return change(self.app.store, move, ids, self.app.settings.kept, self.app.now())
+        changed = change(self.app.store, move, ids, self.app.settings.kept, self.app.now(), fresh=fresh)
+        if move == Transition.RETRY:
+            warn_of_stranded(self.app.store, changed)
+        return changed
 
-    def retry_with_followers(self, id: str) -> Changed:
+    def retry_with_followers(self, id: str, *, fresh: bool = False) -> Changed:
         self._check_can_change()
         if not is_id(id):
             return Changed(id, None, None)
-        return retry_with_followers(self.app.store, [id], self.app.now())[0][0]
+        given, revived = retry_with_followers(self.app.store, [id], self.app.now(), fresh=fresh)
+        warn_of_stranded(self.app.store, given, revived)
+        return given[0]
 
     def edit(self, wanted: Edit, ids: Sequence[str]) -> list[Changed]:
         self._check_can_change()
@@ -222,11 +228,17 @@ class Client:
         return Parent(link, self._parent_result)
 
     def _parent_result(self, link: Link) -> Any:
-        """Return a parent's result from the link's copy, or else from the job."""
+        """Return a parent's result from the link's copy, from the job, or from what was kept when it was pruned or retried."""
         id = link.parent or ""
         rows = self.eager_workflows.rows(id) if self.app.eager else self.rows([id])
+        kept = None
+        if not (self.app.eager or (rows and rows[0].state is State.SUCCEEDED)):
+            store = outcome_store(self.app.store)
+            kept = None if store is None else store.kept_outcome(id)
         if link.result is not None:
-            return self.read_result(rows[0].task if rows else "", link.result)
+            return self.read_result(rows[0].task if rows else kept.task if kept else "", link.result)
+        if kept is not None and kept.state is State.SUCCEEDED and link.outcome is State.SUCCEEDED:
+            return result_of(self, kept.task, kept.result, kept.reason)
         if not rows:
             raise not_found(id)
         return Job(self, id, rows[0]).result()

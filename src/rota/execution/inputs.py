@@ -47,8 +47,11 @@ def filled_arguments(client: Enqueuer, job: Claimed) -> str:
     with suspended_if_unavailable():
         for link in islice(each_link(client.workflow_store(), job.id, AFTER, min(needed, _PAGE)), needed):
             if link.result is None:
-                why = link.reason or "its task may lack keep_result=True"
-                raise Abandon(f"{job.task} needs the output of job {link.parent}, which left no result: {why}")
+                why = link.reason or "it could not be stored, or its task may lack keep_result=True"
+                raise Abandon(
+                    f"{job.task} needs the output of job {link.parent}, which left no result: {why}; fix that, and retry that "
+                    "job and then this one"
+                )
             results[link.n] = link.result
             size += len(link.result.encode()) + 1
             if size > client.max_payload:

@@ -27,7 +27,7 @@ class Load:
 
     states: Counter[State] = field(default_factory=Counter)
     waiting: int = 0
-    """Jobs that are due: queued, held by a limit, or scheduled for a time that has passed."""
+    """Jobs that are due: queued, held by a limit, scheduled for a time that has passed, or done waiting for others."""
     wait: Micros = 0
     """How long the oldest of them has waited. Time in a paused queue does not count."""
     demand: int = 0

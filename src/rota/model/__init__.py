@@ -37,7 +37,7 @@ from rota.model.workers import (
     Settled,
     WorkerRow,
 )
-from rota.model.workflows import AFTER, NEVER, Dependency, Link, Waiting
+from rota.model.workflows import AFTER, NEVER, Dependency, KeptOutcome, Link, Waiting
 
 __all__ = [
     "AFTER",
@@ -74,6 +74,7 @@ __all__ = [
     "HistoryRow",
     "Inserted",
     "JobRow",
+    "KeptOutcome",
     "LimitRow",
     "LimitState",
     "Link",

@@ -11,7 +11,7 @@ from rota._utils.clock import Micros, to_datetime
 from rota.model.jobs import AttemptRow, JobRow
 from rota.model.limits import Permits
 from rota.model.states import State
-from rota.model.workflows import Link
+from rota.model.workflows import KeptOutcome, Link
 
 
 class PauseRow(Struct, frozen=True):
@@ -79,6 +79,8 @@ class ExportedJob(Struct, frozen=True):
     """
     ticket: int | None = None
     """For an unfinished job of a sequence: its place there. A job with a greater ticket runs later."""
+    kept: Sequence[KeptOutcome] = ()
+    """The kept outcomes of the parents of its links, in the order of their ids."""
 
 
 class TransferLock(Struct, frozen=True):

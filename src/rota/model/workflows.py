@@ -54,3 +54,13 @@ class Waiting(Struct, frozen=True):
     """The number that failed or were cancelled."""
     open: int
     """The number that have not finished."""
+
+
+class KeptOutcome(Struct, frozen=True, gc=False):
+    """How a job had ended when it was pruned, deleted or retried. One copy serves all its followers, and goes with the last."""
+
+    id: str
+    task: str
+    state: State
+    result: str | None = None
+    reason: str | None = None

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable
 
 from rota.errors import JobNotFound
 from rota.model import ExportedJob, JobRow, Link, State
@@ -11,6 +12,10 @@ DELETED = "deleted"
 """The reason in a link whose parent was deleted before it finished."""
 ABANDONED = "the job that enqueued it was cancelled"
 """The reason of a job that was cancelled with the job whose step enqueued it."""
+RESTARTED = "the job that enqueued it started over"
+"""The reason of a job that was cancelled by a fresh retry of the job whose step enqueued it."""
+MISSING = "it is no longer stored, so it has to be enqueued again"
+"""The reason in a link to a child that a retry would have repeated, had it not been pruned or deleted."""
 
 _CAUSE = re.compile(r"dependency (\S+) (?:failed|was cancelled)")
 _CASCADED = re.compile(r"\Adependency \S+ was cancelled: (?=dependency \S+ (?:failed|was cancelled))")
@@ -46,6 +51,11 @@ def unknown_parent(job: str, parent: str) -> JobNotFound:
         f"job {job} cannot wait for job {parent}, so nothing was enqueued: that job was never enqueued, was deleted or is no "
         "longer kept; enqueue both inside `app.together()`, or keep finished jobs for longer"
     )
+
+
+def parent_ids(links: Iterable[Link]) -> list[str]:
+    """Return the ids of the parents and children that these links lead to, in order. A predecessor is neither."""
+    return sorted({link.parent for link in links if link.parent is not None and link.n})
 
 
 def uncounted(exported: ExportedJob) -> list[Link]:

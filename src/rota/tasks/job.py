@@ -31,8 +31,8 @@ class JobClient(Protocol):
 
     def rows(self, ids: Sequence[str]) -> list[JobRow]: ...
     def attempts_of(self, id: str) -> list[AttemptRow]: ...
-    def change(self, move: Transition, ids: Sequence[str]) -> list[Changed]: ...
-    def retry_with_followers(self, id: str) -> Changed: ...
+    def change(self, move: Transition, ids: Sequence[str], *, fresh: bool = False) -> list[Changed]: ...
+    def retry_with_followers(self, id: str, *, fresh: bool = False) -> Changed: ...
     def edit(self, wanted: Edit, ids: Sequence[str]) -> list[Changed]: ...
     def read_result(self, task: str, text: str) -> Any: ...
     def explain(self, id: str) -> Explanation: ...
@@ -201,14 +201,7 @@ class Job(Generic[R_co]):
         if row.state is not State.SUCCEEDED:
             when = f" on attempt {row.attempt}" if row.attempt else ""
             raise JobFailed(f"{row.task} {row.state}{when}: {row.reason}")
-        if row.result is None and row.reason is not None:
-            raise ResultNotKept(f"{row.task} succeeded, but {row.reason}")
-        if row.result is None:
-            raise ResultNotKept(
-                f"no result of {row.task} is kept: declare it with @app.task(keep_result=True), "
-                "and see the worker's log if it was and the value could not be stored"
-            )
-        value: R_co = self._client.read_result(row.task, row.result)
+        value: R_co = result_of(self._client, row.task, row.result, row.reason)
         return value
 
     async def aresult(self) -> R_co:
@@ -246,22 +239,28 @@ class Job(Generic[R_co]):
     async def acancel(self) -> State:
         return await self._client.in_thread(self.cancel, may_wait=True)
 
-    def retry(self, *, followers: bool = False) -> Self:
+    def retry(self, *, followers: bool = False, fresh: bool = False) -> Self:
         """Queue the job to run now, with a full set of attempts.
 
         A job that waits for other jobs keeps waiting. With `followers`, the jobs that were cancelled because of this one are
-        retried too, through all levels. Raises `MoveRefused` if it is running, or if another unfinished job has its unique key.
+        retried too, through all levels; otherwise a warning is logged if there are any. With `fresh`, the job starts over: its
+        steps are dropped, and the unfinished jobs that it gathers are cancelled.
+
+        Raises `MoveRefused` if it is running, or if another unfinished job has its unique key.
         """
+        check_flag("fresh", fresh)
         if check_flag("followers", followers):
-            changed = self._after_change(self._client.retry_with_followers(self.id))
+            changed = self._after_change(self._client.retry_with_followers(self.id, fresh=fresh))
+        elif fresh:
+            changed = self._after_change(*self._client.change(Transition.RETRY, [self.id], fresh=True))
         else:
             changed = self._change(Transition.RETRY)
         if changed.after not in (State.QUEUED, State.SCHEDULED) or changed.before is State.RUNNING:
             raise MoveRefused(_refusal_message("retried", changed))
         return self
 
-    async def aretry(self, *, followers: bool = False) -> Self:
-        return await self._client.in_thread(lambda: self.retry(followers=followers), may_wait=True)
+    async def aretry(self, *, followers: bool = False, fresh: bool = False) -> Self:
+        return await self._client.in_thread(lambda: self.retry(followers=followers, fresh=fresh), may_wait=True)
 
     def delete(self) -> None:
         """Delete the job and its attempts from the store. Raises `MoveRefused` if it is running."""
@@ -336,6 +335,18 @@ class Job(Generic[R_co]):
             if left is not None and left <= 0:
                 raise WaitTimeout(f"job {self.id} was still {self.row.state} after {(limit or 0) / SECOND:g} s")
             interval = min(interval * 1.5, 0.5)
+
+
+def result_of(client: JobClient, task: str, result: str | None, reason: str | None) -> Any:
+    """Decode the result of a job that succeeded. Raises `ResultNotKept` if it has none."""
+    if result is None and reason is not None:
+        raise ResultNotKept(f"{task} succeeded, but {reason}")
+    if result is None:
+        raise ResultNotKept(
+            f"no result of {task} is kept: declare it with @app.task(keep_result=True), "
+            "and see the worker's log if it was and the value could not be stored"
+        )
+    return client.read_result(task, result)
 
 
 def of_task(task: str, jobs: list[Job[Any]]) -> list[Job[Any]]:

@@ -24,7 +24,7 @@ class Parent:
         self._read_result = partial(read_result, link)
 
     def result(self) -> Any:
-        """Return its result. Raises like `Job.result`, and `JobNotFound` if it is past retention and passed on no output."""
+        """Return its result. Raises like `Job.result`. The result outlasts the job's retention."""
         if self.status in (State.FAILED, State.CANCELLED):
             raise JobFailed(f"job {self.id} {self.status}: {self.reason}")
         return self._read_result()

@@ -4,10 +4,10 @@ from contextlib import closing
 
 import pytest
 
-from rota.model import State, Transition, Waiting
+from rota.model import State, Succeeded, Transition, Waiting
 from rota.stores import open_store
 from rota.stores.redis.records import compact_id
-from rota.testing.contract.helpers import NOW, change, join, new, queued, row, running, state
+from rota.testing.contract.helpers import NOW, change, finish, join, new, queued, row, running, state
 from rota.testing.contract.workflow_helpers import after, parked, run_all, settle
 
 
@@ -42,4 +42,21 @@ def test_no_key_of_a_workflow_outlives_its_jobs(store, keys):
     change(store, Transition.DELETE, queued(store, after=after(job.id), sequence="s"))
     run_all(store, worker)
     store.prune({State.SUCCEEDED: 0}, 100, NOW + 1)
-    assert [key for key in keys.scan_iter() if any(word in key for word in ("link", "follow", "await", "sequence"))] == []
+    assert [
+        key for key in keys.scan_iter() if any(word in key for word in ("link", "follow", "await", "sequence", "kept"))
+    ] == []
+
+
+@pytest.mark.parametrize("older_worker", [False, True])
+def test_followers_share_a_large_result_unless_that_would_stop_a_worker(store, keys, older_worker):
+    worker = join(store)
+    if older_worker:
+        keys.hset("{rota}:worker_versions", join(store), 3)
+    parent, result = running(store, worker), f'"{"x" * 100_000}"'
+    followers = [queued(store, after=after(parent.id, output=True)) for _ in range(10)]
+    finish(store, worker, parent, Succeeded(result), keep=False)
+    assert {store.links(id, 1)[0].result for id in followers} == {result}
+    copies = sum(keys.memory_usage(key, samples=0) for key in keys.scan_iter()) // len(result)
+    assert (copies > 10, int(keys.hget("{rota}:version", "needs"))) == ((True, 3) if older_worker else (False, 4))
+    store.change(Transition.DELETE, followers, NOW)
+    assert list(keys.scan_iter("*kept*")) == []

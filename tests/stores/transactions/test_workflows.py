@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 
 import psycopg
@@ -11,6 +12,7 @@ import pytest
 from rota import current_job
 from rota._utils.ids import new_id
 from rota.errors import ConfigError, JobNotFound, StoreUnavailable
+from rota.metrics import exposition
 from rota.model import Completion, State, Succeeded
 from rota.stores.sql.transactional import finish_steps
 from rota.stores.transactions import run_steps, sync_adapter
@@ -141,3 +143,37 @@ def test_an_open_transaction_delays_only_its_own_sequence(postgres_shop: Shop) -
         with pytest.raises(StoreUnavailable, match="lock"):
             shop.send_receipt.using(connection=second, sequence="a").enqueue(3)
     assert shop.found() == ([], [1, 2])
+
+
+def test_a_deadlock_between_sequences_names_its_cause(postgres_shop: Shop) -> None:
+    shop = postgres_shop
+    options = "-c deadlock_timeout=50ms"
+    with psycopg.connect(shop.url, options=options) as first, psycopg.connect(shop.url, options=options) as second:
+
+        def enqueue(connection: psycopg.Connection, sequence: str) -> str:
+            try:
+                shop.send_receipt.using(connection=connection, sequence=sequence).enqueue(1)
+            except StoreUnavailable as error:
+                connection.rollback()
+                return str(error)
+            return ""
+
+        assert enqueue(first, "a") == enqueue(second, "b") == ""
+        with ThreadPoolExecutor(2) as pool:
+            [message] = filter(None, pool.map(enqueue, (first, second), "ba"))
+    assert "deadlocked waiting for the sequence" in message
+    assert "in the same order" in message
+
+
+def test_a_job_whose_predecessor_ended_before_the_commit_needs_a_worker(postgres_shop: Shop) -> None:
+    shop = postgres_shop
+    task = shop.send_receipt.using(sequence="s", queue="mail")
+    task.enqueue(1)
+    with psycopg.connect(shop.url) as connection:
+        task.using(connection=connection).enqueue(2)
+        task.using(connection=connection).enqueue(3)
+        shop.app.drain()
+    assert b'rota_queue_demand{queue="mail"} 1.0' in exposition(shop.app)[0]
+    assert "unserved-queue" in [problem.name for problem in shop.app.check()]
+    assert shop.app.stats().oldest_wait is not None
+    assert [queue.name for queue in shop.app.queues() if queue.oldest] == ["mail"]

@@ -154,6 +154,8 @@ def _difference(one: ExportedJob | None, other: ExportedJob | None) -> str:
 def _encoded(exported: ExportedJob) -> bytes:
     if exported.job.waits == 0:  # stores differ in whether they keep a count of zero
         exported = replace(exported, job=replace(exported.job, waits=None))
+    if exported.kept:  # a custom store need not have them
+        exported = replace(exported, kept=())
     try:
         return _encode(exported)
     except UnicodeEncodeError as error:

@@ -5,8 +5,8 @@ A change of all matching jobs takes one request per step. The form carries its p
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Mapping
+from itertools import groupby
 from time import monotonic
 from typing import Any
 
@@ -19,7 +19,7 @@ from rota._utils.clock import Micros
 from rota._utils.ids import is_id
 from rota.admin import Search, change_matching, count_jobs
 from rota.admin import jobs as admin_jobs
-from rota.admin.followers import retry_with_followers
+from rota.admin.followers import Stranded, retry_with_followers, stranded_by
 from rota.codec.json_values import brief
 from rota.dashboard import forms
 from rota.dashboard.formats import plural
@@ -91,14 +91,18 @@ def change(page: Page) -> Response:
 def _change_selected(page: Page, action: Transition, edit: Edit | None) -> Response:
     values, now = page.request.form, page.app.now()
     ids = _ids(values)
+
     # A job that finished after the user saw it is left alone: a retry must not run it a second time.
-    by_states: defaultdict[tuple[State, ...], list[str]] = defaultdict(list)
-    for id in ids:
+    def allowed(id: str) -> tuple[State, ...]:
         seen = forms.STATES.get(values.get(f"seen-{id}", ""), ())
-        by_states[UNFINISHED if seen and not seen[0].final else seen].append(id)
+        return UNFINISHED if seen and not seen[0].final else seen
+
+    # A retry goes oldest first, which keeps the order of a sequence.
+    ordered = next(admin_jobs.oldest_first(page.store.get(ids)), []) if action is Transition.RETRY else ids
     changed: list[Changed] = []
     try:
-        for only, group in by_states.items():
+        for only, alike in groupby(ordered, allowed):
+            group = list(alike)
             if edit is None:
                 results = admin_jobs.change(page.store, action, group, page.app.settings.kept, now, only)
             else:
@@ -110,6 +114,8 @@ def _change_selected(page: Page, action: Transition, edit: Edit | None) -> Respo
     message = _summary(action, len(changed), len(ids))
     if running := sum(action is Transition.CANCEL and each.after is State.RUNNING for each in changed):
         message += f" {plural(running)} will stop when the task function notices."
+    if action is Transition.RETRY:
+        message += _advice(stranded_by(page.store, changed))
     gone = any(each.after is None or (each.after.final and each.after not in page.app.settings.kept) for each in changed)
     target = "jobs" if gone and values.get("from") == "job" else _back(values)
     return page.redirect(target, message, succeeded=len(changed) == len(ids))
@@ -118,15 +124,18 @@ def _change_selected(page: Page, action: Transition, edit: Edit | None) -> Respo
 def _retry_with_followers(page: Page) -> Response:
     ids, only = _ids(page.request.form), (State.FAILED, State.CANCELLED)
     given, revived = (
-        [each.id for each in results if admin_jobs.was_applied(Transition.RETRY, each)]
+        [each for each in results if admin_jobs.was_applied(Transition.RETRY, each)]
         for results in retry_with_followers(page.store, ids, page.app.now(), only)
     )
     followers = plural(len(revived), "follower")
     if given or revived:
-        page.audit(Transition.RETRY, f"retried {plural(len(given))} with {followers}: {', '.join(given or ids)}")
+        page.audit(
+            Transition.RETRY, f"retried {plural(len(given))} with {followers}: {', '.join([each.id for each in given] or ids)}"
+        )
     message = f"Retried {plural(len(ids))} and {followers}."
     if len(given) < len(ids):
         message = _summary(Transition.RETRY, len(given), len(ids)) + (f" Retried {followers}." if revived else "")
+    message += _advice(stranded_by(page.store, given, revived))
     return page.redirect(_back(page.request.form), message, succeeded=len(given) == len(ids))
 
 
@@ -135,6 +144,7 @@ def _change_matching(page: Page, action: Transition, edit: Edit | None) -> Respo
     filters, began, before = forms.filters_of(values), _began(values), forms.cursor(values)
     search, deadline = _narrowed(forms.search_of(filters), action), monotonic() + STEP_SECONDS
     matched = changed = 0
+    stranded = forms.integer(values, "stranded") or 0
     try:
         while True:
             step = change_matching(
@@ -148,6 +158,7 @@ def _change_matching(page: Page, action: Transition, edit: Edit | None) -> Respo
                 now=page.app.now(),
             )
             matched, changed, before = matched + step.matched, changed + step.changed, step.before
+            stranded += step.stranded
             if before is None or monotonic() >= deadline:
                 break
     finally:
@@ -156,7 +167,8 @@ def _change_matching(page: Page, action: Transition, edit: Edit | None) -> Respo
     matched += forms.integer(values, "matched") or 0
     changed += forms.integer(values, "changed") or 0
     if before is None:
-        return page.redirect(_back(values), _summary(action, changed, matched), succeeded=0 < matched == changed)
+        message = _summary(action, changed, matched) + _advice(Stranded(stranded))
+        return page.redirect(_back(values), message, succeeded=0 < matched == changed)
     carried = {name: values[name] for name in ("action", "scope", "began", "total", "from", *_EDIT_FIELDS) if name in values}
     return page.render(
         "progress.html",
@@ -165,7 +177,7 @@ def _change_matching(page: Page, action: Transition, edit: Edit | None) -> Respo
         summary=f"{_PAST[action]} {plural(changed)} so far.",
         matched=matched,
         total=forms.integer(values, "total"),
-        fields=filters | carried | {"before": before, "matched": matched, "changed": changed},
+        fields=filters | carried | {"before": before, "matched": matched, "changed": changed, "stranded": stranded},
         back=_back(values),
     )
 
@@ -212,6 +224,10 @@ def _back(values: Mapping[str, str]) -> str:
 def _describe(action: Transition, edit: Edit | None, jobs: int) -> str:
     changes = "" if edit is None else f" to { {name: value for name, value in asdict(edit).items() if value is not None}!r}"
     return f"{_PAST[action].lower()} {plural(jobs)}{changes}"
+
+
+def _advice(stranded: Stranded) -> str:
+    return f" {stranded.advice}." if stranded.jobs else ""
 
 
 def _summary(action: Transition, changed: int, wanted: int) -> str:

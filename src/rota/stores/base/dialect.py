@@ -100,6 +100,16 @@ def postgres_error_details(error: BaseException) -> tuple[str | None, str]:
     return (state if isinstance(state, str) else None), message
 
 
+def postgres_state(error: BaseException) -> str | None:
+    """Return the SQLSTATE of a Postgres driver's error, which SQLAlchemy or Django may have wrapped."""
+    seen: BaseException | None = error
+    while seen is not None:
+        if (state := postgres_error_details(seen)[0]) is not None:
+            return state
+        seen = getattr(seen, "orig", None) or seen.__cause__
+    return None
+
+
 class Dialect(Protocol):
     """Translates a store's queries into statements for the caller's connection, and the results into rows.
 

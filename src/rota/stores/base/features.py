@@ -41,6 +41,10 @@ class Feature(Enum):
     """Honouring `ClaimRequest.skip_tasks`, and recording that a worker has stopped claiming."""
     WORKFLOWS = ("links", "steps", "followers", "waiting", "save_step")
     """Dependencies between jobs, steps and sequences."""
+    CURRENT_OUTCOMES = ("kept_outcome", "replace_children", "followed", "unsettled_counts")
+    """Keeping links true when a parent is retried or pruned, and counting the waiting jobs that need only a worker."""
+    FRESH_RETRY = ("retry_fresh",)
+    """Retrying a job without its steps."""
 
 
 def supports(store: object, feature: Feature) -> bool:

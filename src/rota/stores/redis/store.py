@@ -61,6 +61,7 @@ from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
 from rota.stores.redis.history import RedisHistory
 from rota.stores.redis.insert import insert
 from rota.stores.redis.limit_claims import Admitter
+from rota.stores.redis.outcomes import RedisOutcomes
 from rota.stores.redis.pool import Connections, Timeouts
 from rota.stores.redis.reads import RedisReads
 from rota.stores.redis.repair import Repair
@@ -106,7 +107,7 @@ def open_redis(
     return RedisStore(address.shown, Client(Connections(address, timeouts, max_size), name), migrate)
 
 
-class RedisStore(RedisReads, RedisHistory, RedisWorkflows):
+class RedisStore(RedisReads, RedisHistory, RedisWorkflows, RedisOutcomes):
     """A `Store` that keeps jobs in Redis. `rota.stores.base` documents each operation's guarantees."""
 
     def __init__(self, url: str, client: Client, migrates: bool) -> None:

@@ -9,8 +9,10 @@ from msgspec import msgpack
 from rota._utils.clock import Micros
 from rota.errors import StoreError
 from rota.model import AttemptRow, ExportedJob, TaskRow, TransferLock
+from rota.rules.dependencies import parent_ids
 from rota.stores.redis import records, workflows
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client
+from rota.stores.redis.outcomes import kept_outcomes
 from rota.stores.redis.records import JobReply
 from rota.stores.shared import transfer_lock
 
@@ -75,11 +77,12 @@ def _exported(client: Client, reply: JobReply, attempts: Sequence[records.Attemp
     looks = 0 if job.state.final else reply.fields.looks or 0
     links = workflows.exported_links(client, job.id) if reply.fields.linked else ()
     ticket = None if job.sequence is None else workflows.ticket(client, job.id, job.sequence)
-    return ExportedJob(job, tuple(map(records.attempt_row, attempts)), looks, permits, links, ticket)
+    kept = kept_outcomes(client, parent_ids(links))
+    return ExportedJob(job, tuple(map(records.attempt_row, attempts)), looks, permits, links, ticket, kept)
 
 
 def _encode_job(exported: ExportedJob) -> tuple[object, ...]:
-    """Return [id, fields, attempts, links, ticket], with the field order of `scripts/prelude/base.lua`."""
+    """Return [id, fields, attempts, links, ticket, kept], with the field order of `scripts/prelude/base.lua`."""
     job = exported.job
     return (
         records.compact_id(job.id),
@@ -93,6 +96,7 @@ def _encode_job(exported: ExportedJob) -> tuple[object, ...]:
         [_attempt(each) for each in exported.attempts],
         workflows.encode_links(exported),
         exported.ticket,
+        [(records.compact_id(each.id), each.task, each.state, each.result, each.reason) for each in exported.kept],
     )
 
 

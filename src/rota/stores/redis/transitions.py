@@ -20,15 +20,18 @@ _counts = msgpack.Decoder(list[int]).decode
 
 
 def change(
-    client: Client, transition: Transition, ids: Sequence[str], now: Micros | None, only: Collection[State]
+    client: Client, transition: Transition, ids: Sequence[str], now: Micros | None, only: Collection[State], fresh: bool = False
 ) -> list[Changed]:
     """`Store.change`. Each batch is atomic. If the store becomes unavailable between batches, the call can be repeated."""
     if transition not in (Transition.CANCEL, Transition.RETRY, Transition.DELETE):
         raise ValueError(f"{transition} is not a change that can be requested: use cancel, retry or delete")
     changes: dict[str, Changed] = {}
-    # Retried jobs rejoin their sequences oldest first, or a job could stand ahead of its own parent.
-    for batch in batched(sorted(set(ids)) if transition is Transition.RETRY else dict.fromkeys(ids), _STEP):
-        reply = client.run("change", transition.value, [compact_id(id) for id in batch], _states(only), now=now)
+    # Retried jobs rejoin their sequences oldest first, or a job could stand ahead of its own parent. Others are removed newest
+    # first, so that a follower is gone before the removal of its parent could start it.
+    ordered = _oldest_first(client, ids) if transition is Transition.RETRY else sorted(set(ids), reverse=True)
+    for batch in batched(ordered, _STEP):
+        compact, last = [compact_id(id) for id in batch], batch[-1] == ordered[-1]
+        reply = client.run("change", transition.value, compact, _states(only), fresh, last, now=now)
         changes |= _changes(batch, reply)
     return [changes[id] for id in ids]
 
@@ -64,6 +67,15 @@ def prunable(client: Client, ages: Mapping[State, Micros], now: Micros | None) -
     wanted = [(state, age) for state, age in ages.items() if state in FINAL]
     counts = _counts(client.run("prunable", [(state.value, age) for state, age in wanted], now=now))
     return dict(zip([state for state, _ in wanted], counts, strict=True))
+
+
+def _oldest_first(client: Client, ids: Sequence[str]) -> list[str]:
+    """Sort jobs by the store's clock at their insert. Their ids follow the clocks of the hosts that enqueued them."""
+    unique = list(set(ids))
+    if len(unique) == 1:
+        return unique
+    times = [at for batch in batched(map(compact_id, unique)) for at in _counts(client.run("created", batch))]
+    return [id for _, id in sorted(zip(times, unique, strict=True))]
 
 
 def _states(only: Collection[State]) -> list[str] | None:

@@ -20,7 +20,7 @@ from rota.stores.shared.batches import chunked
 Counters = dict[str, dict[str, int]]
 """The counters of one job's links, by name and kind."""
 
-_link = msgpack.Decoder(tuple[str | None, bool, bool, State | None, str | None, str | None]).decode
+_link = msgpack.Decoder(tuple[str | None, bool, bool, State | None, str | tuple[str] | None, str | None]).decode
 _counters = msgpack.Decoder(list[list[str]]).decode
 
 
@@ -147,5 +147,8 @@ def _read_links(client: Client, job: str, places: Iterable[tuple[str, int]], ste
         assert isinstance(found, list)
         for (name, n), packed in zip(batch, found, strict=True):
             if packed is not None:
-                parent, *rest = _link(packed)
-                yield Link(job, name, n, parent and canonical_id(parent), *rest)  # type: ignore[arg-type]
+                parent, strict, output, outcome, result, reason = _link(packed)
+                if isinstance(result, tuple):
+                    shared = client.send(b"HGET", client.key(f"kept:{parent}"), result[0].encode())
+                    result, reason = (shared.decode(), None) if isinstance(shared, bytes) else (None, "its result was deleted")
+                yield Link(job, name, n, parent and canonical_id(parent), strict, output, outcome, result, reason)

@@ -4,16 +4,17 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from functools import cache, partial
 from typing import NamedTuple, TypeVar
 
 from msgspec.structs import replace
 
 from rota._utils.clock import Micros
-from rota.errors import ConfigError
+from rota.errors import ConfigError, StoreUnavailable
 from rota.model import Dependency, Inserted, NewJob, State
 from rota.model.workflows import AFTER
-from rota.rules.dependencies import unknown_parent
-from rota.stores.base.dialect import Steps
+from rota.rules.dependencies import MISSING, unknown_parent
+from rota.stores.base.dialect import Steps, postgres_state
 from rota.stores.base.gates import WORKFLOWS
 from rota.stores.shared.batches import MAX_JOBS, is_linked
 from rota.stores.sql.database import Run, run_steps
@@ -24,6 +25,7 @@ T = TypeVar("T")
 
 _LOCK_TRIES = 4
 """How often an insert tries to lock a parent before it leaves that to `promote`."""
+_DEADLOCK = "40P01"
 _is_id = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}").fullmatch
 
 
@@ -88,39 +90,86 @@ class Linker:
             yield from _begin_waiting(batch)
 
 
-def link_children(job: str, name: str, children: Sequence[str]) -> Steps[None]:
-    """Link a running job to the jobs that its step has just inserted."""
-    links = [NewLink(job, name, n, child, output=True) for n, child in enumerate(children, 1)]
+def link_children(job: str, name: str, children: Sequence[str], numbers: Iterable[int] | None = None) -> Steps[None]:
+    """Link a running job to the jobs that its step has just inserted. By default they are numbered from 1."""
+    numbered = enumerate(children, 1) if numbers is None else zip(numbers, children, strict=True)
+    links = [NewLink(job, name, n, child, output=True) for n, child in numbered]
     yield from _put_links(links, set(children), callers=False, count=False)
     yield "add_waits", {"job_id": job, "number": len(links)}
 
 
-def retry_finished(run: Run, finished: Mapping[str, State], now: Micros | None) -> list[str]:
-    """Requeue locked, finished jobs with the children that did not succeed, and make them wait again.
+def retry_finished(run: Run, finished: Mapping[str, State], now: Micros | None, *, fresh: bool = False) -> list[str]:
+    """Requeue locked, finished jobs with the children that left no result, and make them wait again.
 
-    Returns the ids of those of `finished` that were requeued. The others have a key that is taken.
+    Returns the ids of all that were requeued. The others of `finished` have a key that is taken.
     """
     retried: list[str] = []
     sequences: dict[str, str] = {}
     links: list[NewLink] = []
     level = dict(finished)
     while level:
-        names = {row[0]: row[1] for row in run("finished_sequences", {"ids": list(level)})}
-        moved = sorted(row[0] for row in run("retry_finished", {"ids": list(level), "now": now}))
-        retried += moved
-        sequences |= {id: names[id] for id in moved if id in names}
-        run("delete_steps", {"ids": [id for id in moved if level[id] is State.SUCCEEDED]})
-        run("delete_predecessors", {"ids": moved})
-        reopened = [new_link(*row) for row in run("reopen_links", {"ids": moved})]
+        names = run("finished_sequences", {"ids": list(level)})
+        run("keep_outcomes", {"ids": list(level)})
+        moved = {row[0] for row in run("retry_finished", {"ids": list(level), "now": now})}
+        ids = sorted(moved)
+        retried += ids
+        sequences |= {id: name for id, name in names if id in moved}
+        run("delete_steps", {"ids": [id for id in ids if fresh or level[id] is State.SUCCEEDED]})
+        run("delete_predecessors", {"ids": ids})
+        reopened = [new_link(*row) for row in run("reopen_links", {"ids": ids})]
         links += reopened
-        children = [link.parent for link in reopened if link.name != AFTER]
-        found = run("lock_finished", {"ids": children}) if children else []
-        level = {id: State(state) for id, state in found if state != State.SUCCEEDED}
-    links += run_steps(run, _join_sequences(sequences))
-    run_steps(run, _put_links(links, (), callers=False))
+        level = _lock_repeated(run, [link.parent for link in reopened if link.name != AFTER])
+    if links:
+        run("restore_outcomes", {"ids": retried})
+    run_steps(run, _put_links(links + run_steps(run, _join_sequences(sequences)), (), callers=False))
+    if links:
+        run("mark_missing_children", {"ids": retried, "reason": MISSING})
     if linked := [row[0] for row in run("linked_jobs", {"ids": retried})]:
         run_steps(run, _begin_waiting(linked))
-    return [id for id in retried if id in finished]
+    return retried
+
+
+def reopen_followers(run: Run, retried: list[str]) -> list[str]:
+    """Reopen the links to these retried jobs that their followers have not gone on from. Return those followers, locked."""
+    found = [(new_link(*link), last, awaited) for *link, last, awaited in run("ended_follower_links", {"ids": retried})]
+    if not found:
+        return []
+    states = run("lock_unfinished", {"ids": list({link.job for link, _, _ in found})})
+    waiting = {id for id, state in states if state != State.RUNNING}
+    passed = list({link.job for link, last, _ in found if link.name not in (last, AFTER)})
+    gathering = {(job, name) for job, name in run("open_steps", {"ids": passed})} if passed else set()
+    is_behind = cache(partial(_is_behind_in_sequence, run))
+    own = set(retried)
+    links = [
+        link
+        for link, last, awaited in found
+        if link.job in waiting
+        and (link.name == last or (link.job, link.name) in gathering or link.job in own)
+        and not (awaited and is_behind(link.parent))
+    ]
+    run_steps(run, _put_links(links, own, callers=False))
+    followers = list({link.job for link in links})
+    run("count_waits", {"ids": followers})
+    return followers
+
+
+def _lock_repeated(run: Run, children: list[str]) -> dict[str, State]:
+    """Lock these children, and return the states of those that a retry repeats."""
+    if not children:
+        return {}
+    states = {id: State(state) for id, state in run("lock_finished", {"ids": children})}
+    return {id: states[id] for (id,) in run("repeated_children", {"ids": list(states)})}
+
+
+def _is_behind_in_sequence(run: Run, job: str) -> bool:
+    """Return whether a job, or one that it waits for, has a predecessor. Only then can it be waiting for its own follower."""
+    seen, level = {job}, [job]
+    while level:
+        if any(earlier is not None for _, earlier in run("predecessors", {"ids": level})):
+            return True
+        level = list({id for (id,) in run("open_parents", {"ids": level})} - seen)
+        seen.update(level)
+    return False
 
 
 def new_link(job: str, name: str, n: int, parent: str, strict: int, output: int) -> NewLink:
@@ -162,7 +211,17 @@ def _join_sequences(sequences: Mapping[str, str]) -> Steps[list[NewLink]]:
     if not sequences:
         return []
     names = list(set(sequences.values()))
-    [[isolation, *_]] = yield "lock_sequences", {"names": names}
+    try:
+        [[isolation, *_]] = yield "lock_sequences", {"names": names}
+    except Exception as error:  # only the caller's connection throws its errors in here
+        if postgres_state(error) != _DEADLOCK:
+            raise
+        which = f"the sequence {names[0]!r}" if len(names) == 1 else f"one of {len(names):,} sequences"
+        raise StoreUnavailable(
+            f"your transaction deadlocked waiting for {which}, which another transaction has enqueued into while it waits for "
+            "yours: roll yours back and run it again. A transaction locks each sequence that it enqueues into until it ends, "
+            "so enqueue into sequences in the same order everywhere, or all in one `app.together()` block"
+        ) from error
     if isolation not in ("read committed", "read uncommitted"):
         raise ConfigError(
             f"a job with a `sequence` cannot be enqueued at the isolation level {isolation}, which may hide the job before it: "

@@ -166,10 +166,10 @@ def completion_calls(worker: str, completions: Sequence[Completion], now: Micros
             case Cancelled(reason) if completion.keep:
                 text = _storable(reason)
                 fail[completion.id] = (completion.claim, completion.took, "cancelled", text, "cancelled", None, text, None)
-            case Succeeded(result):
+            case Succeeded(result, why):
                 drop[completion.id] = (completion.claim,)
-                if result is not None:
-                    dropped_outcomes[completion.id] = ("succeeded", None, result)
+                if result is not None or why is not None:
+                    dropped_outcomes[completion.id] = ("succeeded", why and _storable(why), result)
             case Failed(failure):
                 drop[completion.id] = (completion.claim,)
                 dropped_outcomes[completion.id] = ("failed", _storable(failure.reason))
@@ -210,7 +210,9 @@ def completion_calls(worker: str, completions: Sequence[Completion], now: Micros
     written = (("succeed", succeed), ("fail", fail), ("drop", drop), ("put_back", requeue))
     calls: list[Call] = [(query, _batch(worker, batch, now)) for query, batch in written if batch]
     if drop:
-        calls.append(("end_dropped_links", {"ids": list(drop), "entries": as_json(dropped_outcomes)}))
+        outcomes = {**_batch(worker, drop, now), "ids": list(drop), "entries": as_json(dropped_outcomes)}
+        calls.insert(bool(succeed) + bool(fail), ("keep_dropped_outcomes", outcomes))
+        calls.append(("end_dropped_links", outcomes))
     return calls
 
 

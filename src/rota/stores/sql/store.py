@@ -59,6 +59,7 @@ from rota.stores.sql.database import Database, Run, run_steps
 from rota.stores.sql.gate import require_steps
 from rota.stores.sql.history import SqlHistory
 from rota.stores.sql.limits.admit import admit_jobs, reserve_starts
+from rota.stores.sql.outcomes import SqlOutcomes
 from rota.stores.sql.reads import SqlReads
 from rota.stores.sql.recount import recount
 from rota.stores.sql.settle import settle, settle_if_pending
@@ -70,7 +71,7 @@ _MAX_PRUNE_BATCHES = 50
 """Maximum number of such batches per prune, each in its own transaction: new keys may outnumber one batch."""
 
 
-class SqlStore(SqlReads, SqlHistory, SqlWorkflows):
+class SqlStore(SqlReads, SqlHistory, SqlWorkflows, SqlOutcomes):
     """A `Store` that keeps its jobs in a SQL database. `rota.stores.base` documents each operation."""
 
     def __init__(self, database: Database) -> None:
@@ -333,6 +334,7 @@ class SqlStore(SqlReads, SqlHistory, SqlWorkflows):
                 batch = partial(transitions.prune, params=params | {"limit": left})
                 deleted[state] = self._database.transaction(batch, index_scans=True)
                 left -= deleted[state]
+        self._prune_kept_outcomes()
         for _ in range(_MAX_PRUNE_BATCHES):
             if not self._database.read("idle_partitions", {"limit": 1, "now": now}):
                 break

@@ -8,13 +8,14 @@ from msgspec.structs import astuple
 
 from rota._utils.clock import Micros
 from rota.model import FINAL, AttemptRow, ExportedJob, Failure, LimitState, Link, Permits, State
-from rota.rules.dependencies import uncounted
+from rota.rules.dependencies import parent_ids, uncounted
 from rota.stores.base.dialect import Params, Row
 from rota.stores.base.gates import EXPIRY, WORKFLOWS
 from rota.stores.sql import rows
 from rota.stores.sql.database import Run, run_steps
 from rota.stores.sql.gate import require_steps
 from rota.stores.sql.links import batches
+from rota.stores.sql.outcomes import kept_outcome
 from rota.stores.sql.rows import as_json, insert_permits_call
 from rota.stores.sql.workflows import link
 
@@ -44,6 +45,8 @@ def dump(read: Read, after: str | None, limit: int) -> list[ExportedJob]:
     links: dict[str, list[Link]] = {}
     for row in read("dump_links", {"ids": ids}):
         links.setdefault(row[0], []).append(link(row))
+    parents = parent_ids(each for own in links.values() for each in own)
+    kept = {row[0]: kept_outcome(row) for row in read("kept_outcomes", {"ids": parents})} if parents else {}
     tickets = {row[0]: row[1] for row in read("dump_tickets", {"ids": ids})}
     exported_jobs = [
         ExportedJob(
@@ -53,6 +56,7 @@ def dump(read: Read, after: str | None, limit: int) -> list[ExportedJob]:
             permits.get(job.id, ()),
             tuple(links.get(job.id, ())),
             tickets.get(job.id),
+            tuple(kept[id] for id in parent_ids(links.get(job.id, ())) if id in kept),
         )
         for job, looks in jobs
     ]
@@ -79,6 +83,9 @@ def load(run: Run, jobs: Sequence[ExportedJob], now: Micros | None) -> int:
     if linked := [exported for exported in new.values() if exported.links or exported.job.sequence is not None]:
         for batch in batches([entry for exported in linked for entry in _links(exported)]):
             run("load_links", {"entries": as_json(batch)})
+        for kept in {each.id: each for exported in linked for each in exported.kept}.values():
+            fields = {"job_id": kept.id, "task": kept.task, "state": kept.state.value}
+            run("load_kept_outcome", fields | {"reason": kept.reason, "result": kept.result})
         run("adopt_linked", {"ids": [exported.job.id for exported in linked]})
         run_steps(run, require_steps(WORKFLOWS))
     return len(new)

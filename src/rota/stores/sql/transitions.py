@@ -7,11 +7,12 @@ from collections.abc import Collection, Mapping, Sequence
 from rota._utils.clock import SECOND, Micros
 from rota.model import FINAL, TRANSITIONS, Adopted, Changed, Completion, Edit, JobRow, Lost, Settled, State, Transition
 from rota.model.jobs import EXPIRED
+from rota.rules.dependencies import RESTARTED
 from rota.stores.base.dialect import Params, Row
 from rota.stores.shared.completion import visible_state, was_requeued
 from rota.stores.sql import rows
 from rota.stores.sql.database import Run, run_steps
-from rota.stores.sql.links import retry_finished
+from rota.stores.sql.links import reopen_followers, retry_finished
 from rota.stores.sql.rows import as_json
 from rota.stores.sql.transactional import attempt_state
 
@@ -93,9 +94,12 @@ def _attempt_state(run: Run, completion: Completion, worker: str, row: JobRow | 
 
 
 def change(
-    run: Run, transition: Transition, ids: Sequence[str], now: Micros | None, only: Collection[State] = ()
+    run: Run, transition: Transition, ids: Sequence[str], now: Micros | None, only: Collection[State] = (), fresh: bool = False
 ) -> dict[str, Changed]:
-    """Apply a transition to the jobs that allow it, and return each job's change. `only` restricts their states."""
+    """Apply a transition to the jobs that allow it, and return each job's change. `only` restricts their states.
+
+    With `fresh`, a retry drops their steps.
+    """
     before = _lock_states(run, list(dict.fromkeys(ids)))
     after: dict[str, State | None] = dict(before)
     eligible = [job for job, state in before.items() if state in TRANSITIONS[transition] and (not only or state in only)]
@@ -109,12 +113,7 @@ def change(
             if running:
                 run("request_cancel", {"ids": running})
         case Transition.RETRY:
-            moved = waiting.copy()
-            if waiting:
-                run("retry_waiting", {"ids": waiting, "now": now})
-            if finished:
-                moved += retry_finished(run, {job: before[job] for job in finished}, now)
-            if moved:
+            if moved := _retry(run, waiting, {job: before[job] for job in finished}, now, fresh):
                 run("notify", {})
                 after |= _lock_states(run, moved)
         case Transition.DELETE:
@@ -130,6 +129,26 @@ def change(
         case _:
             raise ValueError(f"{transition} cannot be requested manually: use cancel, retry or delete")
     return {job: Changed(job, before.get(job), after.get(job)) for job in ids}
+
+
+def _retry(run: Run, waiting: list[str], finished: Mapping[str, State], now: Micros | None, fresh: bool) -> list[str]:
+    """Retry these locked jobs, and return those that were not refused."""
+    children = run("unfinished_children", {"ids": [*waiting, *finished]}) if fresh else []
+    if fresh and (linked := [id for (id,) in run("linked_jobs", {"ids": waiting})]):
+        for query in ("delete_steps", "count_waits", "release_linked"):
+            run(query, {"ids": linked, "now": now})
+    if waiting:
+        run("retry_waiting", {"ids": waiting, "now": now})
+    retried = retry_finished(run, finished, now, fresh=fresh)
+    if retried and (followers := reopen_followers(run, retried)):
+        _recheck_last_holders(run, followers, now)
+        run("wait_again", {"ids": followers})
+    moved = {*waiting, *(id for id in retried if id in finished)}
+    if unwanted := [child for job, child in children if job in moved]:
+        states = run("lock_unfinished", {"ids": unwanted})
+        cancel_waiting(run, [id for id, state in states if state != State.RUNNING], RESTARTED, now)
+        run("request_cancel", {"ids": [id for id, state in states if state == State.RUNNING]})
+    return list(moved)
 
 
 def edit(run: Run, wanted: Edit, ids: Sequence[str], now: Micros | None, only: Collection[State] = ()) -> dict[str, Changed]:
@@ -232,7 +251,7 @@ def prune(run: Run, params: Params) -> int:
 
 
 def _delete_finished(run: Run, ids: list[str]) -> None:
-    for query in ("end_new_links", "delete_links", "delete_finished"):
+    for query in ("end_new_links", "delete_links", "keep_outcomes", "delete_finished"):
         run(query, {"ids": ids})
 
 

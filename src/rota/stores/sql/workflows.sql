@@ -2,6 +2,9 @@
 --
 -- A job that waits is scheduled for `NEVER`, which is 253370764800000000. A link that has ended without an outcome had a parent
 -- that was deleted.
+--
+-- A kept outcome is a row of `rota_links` that belongs to no job: its job is the nil UUID, and its name is the parent's id, a
+-- space and the parent's task.
 
 -- name: links_pending
 -- Whether `promote` has links to settle.
@@ -46,8 +49,10 @@ order by job, coalesce((select position from rota_links where job = l.job and na
 
 -- name: link_sizes
 -- The approximate size of each of these jobs' links.
-select job, cast(sum(200 + coalesce(length(result), 0) + coalesce(length(reason), 0)) as bigint)
-from rota_links
+select job, cast(sum(200 + coalesce(length(result), 0) + coalesce(length(reason), 0) + coalesce((
+    select length(result) from rota_links where parent = l.parent and job = '00000000-0000-0000-0000-000000000000'
+), 0)) as bigint)
+from rota_links as l
 where job in :ids
 group by job
 
@@ -158,15 +163,86 @@ where id in :ids and (sequence is not null or (select true from rota_links where
 order by id
 
 -- name: finished_sequences
--- The sequences of these finished jobs.
-select id, sequence from rota_history where id in :ids and sequence is not null
+-- The sequences of these finished jobs, in the order in which they were enqueued.
+select id, sequence from rota_history where id in :ids and sequence is not null order by created_at, id
 
 -- name: reopen_links
--- Lock the links of these jobs that a retry has to look at again, and return them.
-update rota_links
+-- Lock the links of these jobs that a retry has to look at again, and return them. A link that has succeeded is left alone if
+-- its parent has the same outcome as then, and its result was not dropped.
+update rota_links as l
 set stage = 'new'
-where job in :ids and n > 0 and (stage <> 'counted' or outcome is null or outcome <> 'succeeded')
+where job in :ids and n > 0 and (stage <> 'counted' or outcome is null or outcome <> 'succeeded' or coalesce(
+    (select true from rota_jobs where id = l.parent),
+    (select state <> 'succeeded' or
+        -- include: result_differs
+     from rota_history where id = l.parent),
+    (select outcome <> 'succeeded' or
+        -- include: result_differs
+     from rota_links where parent = l.parent and job = '00000000-0000-0000-0000-000000000000'),
+    false
+))
 returning job, name, n, parent, is_strict, output
+
+-- fragment: result_differs
+(l.output and (coalesce(result, '') <> coalesce(l.result, '') or (result is null and reason is not null)))
+
+-- name: restore_outcomes
+-- Give the reopened links of these jobs their parents' kept outcomes. `put_links` replaces them unless the parent is gone.
+update rota_links as l
+set (outcome, reason, result) = (
+    select outcome, case when outcome <> 'succeeded' then reason end, case when l.output then result end
+    from rota_links
+    where parent = l.parent and job = '00000000-0000-0000-0000-000000000000'
+)
+where job in :ids and stage || '' = 'new'
+  and (select true from rota_links where parent = l.parent and job = '00000000-0000-0000-0000-000000000000')
+
+-- name: repeated_children
+-- Those of these finished jobs that did not succeed, or whose results were dropped.
+select id from rota_history where id in :ids and (state <> 'succeeded' or (result is null and reason is not null))
+
+-- name: mark_missing_children
+-- Mark the links of these retried jobs to the children that would have been repeated, but are gone.
+update rota_links as l
+set outcome = 'cancelled', reason = :reason, result = null
+where job in :ids and name > '' and stage || '' = 'ended' and (select true from rota_history where id = l.parent) is null
+  and (outcome is null or outcome <> 'succeeded' or (
+      select result is null and reason is not null
+      from rota_links
+      where parent = l.parent and job = '00000000-0000-0000-0000-000000000000'
+  ))
+
+-- name: missing_children
+-- The numbers of a step's links that have this reason.
+select n from rota_links where job = :job_id and name = :name and stage = 'counted' and outcome = 'cancelled' and reason = :reason
+
+-- name: unfinished_children
+-- The unfinished jobs that the steps of these jobs enqueued, each after the job that did.
+select job, parent from rota_links where job in :ids and name > '' and stage || '' in ('new', 'open', 'abandoned')
+
+-- name: ended_follower_links
+-- The links to these parents that have an outcome and whose jobs are waiting. Each is followed by the name of its job's last
+-- step, and by whether other jobs may be waiting for its job.
+select job, name, n, parent, is_strict, output,
+       coalesce((select name from rota_links where job = l.job and position is not null order by position desc limit 1), ''),
+       (select sequence is not null from rota_jobs where id = l.job)
+           or coalesce((select true from rota_links where parent = l.job and n > 0 limit 1), false)
+from rota_links as l
+where parent in :ids and n > 0 and stage || '' in ('ended', 'counted') and (select worker is null from rota_jobs where id = l.job)
+
+-- name: open_steps
+-- The steps of these jobs that have unfinished children.
+select distinct job, name from rota_links where job in :ids and name > '' and stage || '' in ('new', 'open')
+
+-- name: open_parents
+-- The parents that these jobs were enqueued after, and still wait for.
+select parent from rota_links where job in :ids and name = '' and n > 0 and stage || '' in ('new', 'open')
+
+-- name: wait_again
+-- Make these jobs, which have no worker, wait if they do not already.
+update rota_jobs
+set state = 'scheduled', not_before = due, due = 253370764800000000, held_limit = null, held_key = null
+where id in :ids and waits > 0 and due <> 253370764800000000
 
 -- name: delete_predecessors
 -- Delete the links of these jobs to their predecessors in a sequence.
@@ -177,3 +253,74 @@ delete from rota_links where job in :ids and name = '' and n = 0
 select id, (select e.id from rota_jobs as e where e.sequence = j.sequence and e.ticket < j.ticket order by e.ticket desc limit 1)
 from rota_jobs as j
 where id in :ids and sequence is not null
+
+-- name: followed
+-- Those of these jobs that have a link from a job that was enqueued after them, or that gathered them.
+select distinct parent from rota_links where parent in :ids and n > 0
+
+-- fragment: insert_kept
+insert into rota_links (job, n, is_strict, output, stage, parent, name, outcome, reason, result)
+select '00000000-0000-0000-0000-000000000000', 0, false, false, 'counted',
+
+-- fragment: replace_kept
+on conflict (job, name, n) do update set outcome = excluded.outcome, reason = excluded.reason, result = excluded.result
+
+-- name: keep_outcomes
+-- Keep the outcomes of those of these finished jobs that have followers.
+-- include: insert_kept
+       id, id || ' ' || task, state, reason, result
+from rota_history as h
+where id in :ids and (select true from rota_links where parent = h.id and n > 0 limit 1)
+-- include: replace_kept
+
+-- name: load_kept_outcome
+-- Import a kept outcome.
+-- include: insert_kept
+       :job_id, :job_id || ' ' || :task, :state, :reason, :result
+where true
+-- include: replace_kept
+
+-- name: kept_outcomes
+-- The kept outcomes of these jobs.
+select parent, substr(name, 38), outcome, result, reason
+from rota_links
+where parent in :ids and job = '00000000-0000-0000-0000-000000000000'
+
+-- name: kept_page
+-- A page of the kept outcomes, each with whether it still has a follower.
+select name, coalesce((select true from rota_links where parent = l.parent and n > 0 limit 1), false)
+from rota_links as l
+where job = '00000000-0000-0000-0000-000000000000' and name > :name
+order by job, name
+limit :limit
+
+-- name: delete_kept
+-- Delete the kept outcomes with these names.
+delete from rota_links where job = '00000000-0000-0000-0000-000000000000' and name in :names
+
+-- name: unsettled_counts
+-- The number of jobs that `promote` would release or cancel although they are not due, and since when, by queue and task. A new
+-- link has ended if its parent has.
+with ended as (
+    select job, count(*) as links, max((select finished_at from rota_history where id = l.parent)) as since,
+           count(*) filter (
+               where is_strict and coalesce(outcome, (select state from rota_history where id = l.parent), '') <> 'succeeded'
+           ) as broken
+    from rota_links as l
+    where stage in ('new', 'ended', 'abandoned')
+      and (stage || '' = 'ended' or (stage || '' = 'new' and (select true from rota_jobs where id = l.parent) is null))
+    group by job
+), unsettled as (
+    select j.id, j.queue, j.task,
+           case when j.not_before > e.since and j.not_before <= :now then j.not_before else coalesce(e.since, :now) end as since
+    from ended as e cross join rota_jobs as j
+    where j.id = e.job and j.worker is null and j.due + 0 = 253370764800000000 and (e.broken > 0 or (
+        e.links >= j.waits and coalesce(j.not_before, 0) <= :now
+        and (select true from rota_jobs where sequence = j.sequence and ticket < j.ticket limit 1) is null
+    ))
+    union all
+    select id, queue, task, expires_at
+    from rota_jobs
+    where expires_at is not null and worker is null and expires_at <= :now and awaited and state || '' = 'scheduled' and due + 0 > :now
+)
+select queue, task, count(distinct id), min(since) from unsettled group by queue, task

@@ -23,6 +23,7 @@ from rota.testing.contract.changes import Changing
 from rota.testing.contract.channels import Channels
 from rota.testing.contract.claims import Claiming
 from rota.testing.contract.context import ContextPropagation
+from rota.testing.contract.current_outcomes import CurrentOutcomes
 from rota.testing.contract.debounce import Debounce
 from rota.testing.contract.dependencies import Dependencies
 from rota.testing.contract.dependency_ends import DependencyEnds
@@ -74,6 +75,7 @@ class StoreContract(
     Expiry,
     Dependencies,
     DependencyEnds,
+    CurrentOutcomes,
     JobSteps,
     Sequences,
     Claiming,

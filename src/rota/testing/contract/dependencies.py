@@ -205,8 +205,6 @@ class Dependencies:
         for _ in range(2):  # the reply was lost
             finish(store, worker, current, Succeeded("2"))
             settle(store)
-        change(store, Transition.RETRY, stale.id)
-        assert run_all(store, worker) == [[stale.id]]
         assert is_waiting(store, follower)
         assert [link.result for link in store.links(follower, 10)] == ["2", None]
 

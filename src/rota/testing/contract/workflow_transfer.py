@@ -19,7 +19,7 @@ def _with_transfer(store: Store) -> FlowStore:
     return with_workflows(store)
 
 
-def _reload(store: Store) -> None:
+def reload(store: Store) -> None:
     """Export everything, empty the store, and import the jobs one by one, followers before their parents."""
     jobs = store.dump(None, 100)
     for move in (Transition.CANCEL, Transition.DELETE):
@@ -39,7 +39,7 @@ class WorkflowTransfers:
         follower = queued(store, after=after(done.id, job.id, output=True))
         late = queued(store, after=after(follower), delay=MINUTE)
         finish(store, worker, done, Succeeded("7"))
-        _reload(store)
+        reload(store)
         finish(store, worker, claim(store, worker)[0], Succeeded("8"), keep=False)
         assert run_all(store, worker) == [[job.id], [follower]]
         assert [(link.parent, link.result) for link in store.links(job.id, 10)] == [(None, None), (child, "8")]
@@ -54,7 +54,7 @@ class WorkflowTransfers:
         for name in "zam":
             store.save_step(worker, job.id, job.claim, name, f'"{name}"', now=NOW)
         finish(store, worker, job, Failed(BROKEN))
-        _reload(store)
+        reload(store)
         assert [step.result for step in store.steps(job.id)] == ['"z"', '"a"', '"m"']
 
     def test_imported_sequence_keeps_its_order(self, store: Store) -> None:
@@ -63,7 +63,7 @@ class WorkflowTransfers:
         first, second, third, fourth = (queued(store, sequence="s") for _ in range(4))
         change(store, Transition.CANCEL, first)
         change(store, Transition.RETRY, first)
-        _reload(store)
+        reload(store)
         change(store, Transition.CANCEL, fourth)
         fifth = queued(store, sequence="s")
         assert run_all(store, worker) == [[second], [third], [first], [fifth]]

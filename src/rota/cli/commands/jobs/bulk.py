@@ -11,6 +11,7 @@ import click
 
 from rota.admin import jobs
 from rota.admin.counts import all_counts
+from rota.admin.followers import stranded_by
 from rota.admin.jobs import BATCH_SIZE, Step, Where
 from rota.admin.records import changed_record
 from rota.app import Rota
@@ -28,6 +29,7 @@ PAST_TENSE = {
     Transition.DELETE: "deleted",
     Transition.EDIT: "edited",
 }
+FRESH = ", and drop their steps"
 _REPORT_EVERY = 10 * BATCH_SIZE
 """Jobs between progress lines when stderr is not a terminal."""
 
@@ -39,9 +41,13 @@ class Change:
     transition: Transition
     edit: Edit | None = None
     """The new values, for `Transition.EDIT`."""
+    fresh: bool = False
+    """Whether a retry drops the jobs' steps."""
 
     def apply_to_ids(self, app: Rota, ids: Sequence[str]) -> list[Changed]:
-        return app.change(self.transition, ids) if self.edit is None else jobs.edit(app.store, self.edit, ids, app.now())
+        if self.edit is not None:
+            return jobs.edit(app.store, self.edit, ids, app.now())
+        return jobs.change(app.store, self.transition, ids, app.settings.kept, app.now(), fresh=self.fresh)
 
     def apply_to_matching(
         self, app: Rota, where: Where, on_step: Callable[[Step], object], before: str | None, started_at: int | None
@@ -50,7 +56,8 @@ class Change:
         if self.edit is not None:
             jobs.edit_all(app.store, self.edit, where, app.now(), on_step, known, before, started_at)
         else:
-            jobs.change_all(app.store, self.transition, where, app.settings.kept, app.now(), on_step, known, before, started_at)
+            kept, now = app.settings.kept, app.now()
+            jobs.change_all(app.store, self.transition, where, kept, now, on_step, known, before, started_at, fresh=self.fresh)
 
 
 @dataclass(frozen=True)
@@ -72,7 +79,8 @@ def bulk_change(app: Rota, change: Change, where: Where, options: BulkOptions) -
         _print_dry_run(change.transition, counts, options.as_json)
         return
     if total and not options.yes:
-        confirm(f"{change.transition.capitalize()} {plural(total)} ({format_state_counts(counts)}) in {app.store.url}?")
+        fresh = FRESH if change.fresh else ""
+        confirm(f"{change.transition.capitalize()} {plural(total)} ({format_state_counts(counts)}) in {app.store.url}{fresh}?")
     steps: list[Step] = []
     try:
         if total:
@@ -95,6 +103,14 @@ def bulk_change(app: Rota, change: Change, where: Where, options: BulkOptions) -
         echo("no matching jobs")
     else:
         _report(change.transition, steps, total)
+    if change.transition is Transition.RETRY:
+        report_stranded(app, [each for step in steps for each in step.changed], as_json=options.as_json)
+
+
+def report_stranded(app: Rota, retried: Sequence[Changed], revived: Sequence[Changed] = (), *, as_json: bool) -> None:
+    """Print how many followers a retry has left cancelled, if any, and how to revive them."""
+    if (stranded := stranded_by(app.store, retried, revived)).jobs:
+        echo(stranded.advice, err=as_json)
 
 
 def count_matching(app: Rota, where: Where, before: str | None) -> dict[State, int]:

@@ -13,7 +13,7 @@ from rota.admin.followers import retry_with_followers
 from rota.admin.jobs import where
 from rota.admin.records import changed_record
 from rota.app import Rota
-from rota.cli.commands.jobs.bulk import PAST_TENSE, BulkOptions, Change, bulk_change
+from rota.cli.commands.jobs.bulk import PAST_TENSE, BulkOptions, Change, bulk_change, report_stranded
 from rota.cli.commands.jobs.filters import filter_options, filter_options_with, given_filters, resolve_id
 from rota.cli.commands.jobs.followers import print_dry_run, retry_matching
 from rota.cli.loader.options import app_or_url_options, open_existing_app
@@ -53,9 +53,13 @@ def _change_options(command: Callable[..., None]) -> Callable[..., None]:
 
 @click.command(short_help="Retry jobs now, with a full set of attempts.")
 @click.option("--followers", is_flag=True, help="Also retry the jobs that were cancelled because of these, through all levels.")
+@click.option(
+    "--stranded", is_flag=True, help="Select the cancelled jobs whose parent has been retried since. Implies --followers."
+)
+@click.option("--fresh", is_flag=True, help="Drop the jobs' saved steps, so that they start over.")
 @filter_options
 @_change_options
-def retry(ctx: click.Context, **options: Any) -> None:
+def retry(ctx: click.Context, fresh: bool, **options: Any) -> None:
     """Queue jobs to run now, with a full set of attempts.
 
     Select jobs by id or by filter. A filter without --status matches failed jobs. A job cannot be retried while it is running
@@ -65,10 +69,11 @@ def retry(ctx: click.Context, **options: Any) -> None:
     Examples:
       rota jobs retry 0198c0de-0000-7000-8000-000000000000
       rota jobs retry 9f3a61 --followers
+      rota jobs retry 9f3a61 --fresh
       rota jobs retry --queue mail --dry-run
       rota jobs retry --status failed --task shop.tasks.send_receipt --yes
     """
-    _change(ctx, Change(Transition.RETRY), **options)
+    _change(ctx, Change(Transition.RETRY, fresh=fresh), **options)
 
 
 @click.command(short_help="Cancel unfinished jobs.")
@@ -148,9 +153,14 @@ def _change(
     yes: bool,
     as_json: bool,
     followers: bool = False,
+    stranded: bool = False,
     **_: Any,
 ) -> None:
     filters = given_filters(ctx)
+    if stranded:
+        if filters["status"]:
+            raise click.UsageError("--stranded selects cancelled jobs: omit --status")
+        filters["status"] = (State.CANCELLED,)
     if ids and (any(filters.values()) or before):
         raise click.UsageError("ids and filters cannot be combined: select jobs by id or by filter")
     if not ids and not any(filters.values()):
@@ -164,8 +174,8 @@ def _change(
         return
     matching = where(filters["status"] or _DEFAULT_STATES[change.transition], filters["queue"], filters["task"], filters["key"])
     options = BulkOptions(yes, dry_run, before and resolve_id(app, before), as_json)
-    if followers:
-        retry_matching(app, matching, options)
+    if followers or stranded:
+        retry_matching(app, matching, options, fresh=change.fresh, stranded=stranded)
     else:
         bulk_change(app, change, matching, options)
 
@@ -180,13 +190,18 @@ def change_by_ids(
     if dry_run:
         _print_dry_run(app, change.transition, ids, as_json)
         return
-    given, revived = retry_with_followers(app.store, ids, app.now()) if followers else (change.apply_to_ids(app, ids), [])
+    if followers:
+        given, revived = retry_with_followers(app.store, ids, app.now(), fresh=change.fresh)
+    else:
+        given, revived = change.apply_to_ids(app, ids), []
     changed = [*given, *revived]
     if as_json:
         write_json({"changed": [changed_record(each) for each in changed], "next": None})
     else:
         for each in changed:
             echo(f"{each.id}  {_describe_result(change.transition, each)}", err=_refused(change.transition, each))
+    if change.transition is Transition.RETRY:
+        report_stranded(app, given, revived, as_json=as_json)
     if any(_refused(change.transition, each) for each in changed):
         ctx.exit(1)
 

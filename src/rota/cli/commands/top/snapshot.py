@@ -10,6 +10,7 @@ from msgspec import Struct
 from msgspec.structs import asdict, astuple
 
 from rota._utils.clock import SECOND, Micros
+from rota.admin.counts import unfinished_by_queue
 from rota.admin.queues import Queue, build_queues
 from rota.admin.records import iso_timestamp, job_record, limit_record, queue_record, worker_record
 from rota.app import Rota
@@ -67,7 +68,7 @@ def take_snapshot(app: Rota, window: float) -> Snapshot:
     """Take a snapshot. Reads only unfinished jobs and jobs that were enqueued or finished within the window."""
     started, store = time.monotonic(), app.store
     now = current_time(app)
-    unfinished, workers, pauses = store.unfinished(), store.workers(), store.pauses()
+    unfinished, workers, pauses = unfinished_by_queue(store, now), store.workers(), store.pauses()
     throughput = store.flow(int(window * SECOND), app.now())
     known = {task.options.queue for task in app.tasks.values()}
     return Snapshot(

@@ -1,7 +1,8 @@
--- Cancel, retry or delete jobs: [now, transition, ids, only], where `only` lists the eligible states or is nil. Returns each
--- job's state before and after, nil if it does not exist.
+-- Cancel, retry or delete jobs: [now, transition, ids, only, fresh, last], where `only` lists the eligible states or is nil.
+-- The `last` call of a change also settles the links that have ended. Returns each job's state before and after, nil if it does
+-- not exist.
 
-local transition, ids, only = input[2], input[3], input[4]
+local transition, ids, only, fresh, last = unpack(input, 2, 6)
 
 local allowed = {}
 for _, state in ipairs(only or {'scheduled', 'queued', 'held', 'running', 'succeeded', 'failed', 'cancelled'}) do
@@ -14,7 +15,9 @@ local function delete(id, job)
   delete_job(id, job)
 end
 
-local transitions = {cancel = cancel_job, retry = retry_job, delete = delete}
+local function retry(id, job) retry_job(id, job, fresh) end
+
+local transitions = {cancel = cancel_job, retry = retry, delete = delete}
 local reply = {}
 fetch(ids)
 for _, id in ipairs(ids) do
@@ -27,4 +30,5 @@ for _, id in ipairs(ids) do
   reply[#reply + 1] = record(before, job and job[STATE] or nil)
 end
 arm_reopened_links(1000)
+if last and call('EXISTS', LINK_WORK) == 1 then settle(1000) end
 return done(list(reply))

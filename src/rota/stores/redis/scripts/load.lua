@@ -1,4 +1,4 @@
--- Import jobs from another store, all or none: [now, lock_id, jobs], where a job is [id, fields, attempts, links, ticket].
+-- Import jobs from another store, all or none: [now, lock_id, jobs], where a job is [id, fields, attempts, links, ticket, kept].
 -- Existing ids are left unchanged.
 -- Returns the number of new jobs; or the id of an unfinished job that holds a needed unique key; or nil if the
 -- store does not have this lock. Runs under a transfer lock. Allocates memory.
@@ -23,9 +23,10 @@ for _, each in ipairs(jobs) do
 end
 
 -- `promote` looks at the parents, because they may be loaded later. They are marked as awaited now, in case one ends first.
-local function load_links(id, job, links, ticket)
+local function load_links(id, job, links, ticket, kept)
   require_version(WORKFLOWS_VERSION)
   if job[SEQUENCE] and not FINAL[job[STATE]] then call('ZADD', sequence_key(job[SEQUENCE]), ticket or 0, id) end
+  for _, each in ipairs(kept) do call('HSET', kept_key(each[1]), 'outcome', record(unpack(each, 2, 5))) end
   for _, each in ipairs(links) do
     local name, n, link, uncounted = unpack(each)
     add_link(id, name, n, link)
@@ -37,7 +38,7 @@ end
 
 local added = 0
 for _, each in ipairs(jobs) do
-  local id, job, attempts, links, ticket = unpack(each, 1, 5)
+  local id, job, attempts, links, ticket, kept = unpack(each, 1, 6)
   if fresh[id] then
     fresh[id] = nil
     if job[EXPIRES] then require_version(EXPIRY_VERSION) end
@@ -45,7 +46,7 @@ for _, each in ipairs(jobs) do
     if not FINAL[job[STATE]] then acquire_key(id, job) end
     if job[KEY] then add(KEY_INDEX, 0, key_member(job[KEY], id)) end
     for _, attempt in ipairs(attempts) do call('RPUSH', attempts_key(id), record(unpack(attempt, 1, 9))) end
-    if job[LINKED] or job[SEQUENCE] then load_links(id, job, links, ticket) end
+    if job[LINKED] or job[SEQUENCE] then load_links(id, job, links, ticket, kept) end
     add(ALL, 0, id)
     if job[STATE] == 'running' and call('HEXISTS', WORKERS, job[WORKER]) == 0 then
       call('SADD', IMPORTED_WORKERS, job[WORKER])

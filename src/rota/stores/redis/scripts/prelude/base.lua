@@ -121,6 +121,9 @@ local LEASES = base .. ':leases'
 -- Imported workers are not registered here, but own running jobs that were imported from another store.
 local WORKERS, IMPORTED_WORKERS = base .. ':workers', base .. ':strangers'
 
+-- The layout version that each worker supports. Layout 1 workers have no entry.
+local WORKER_VERSIONS = base .. ':worker_versions'
+
 -- Idle workers that offer to run the next inserted job, with the queues that they serve.
 local OFFERS = base .. ':offers'
 

@@ -5,8 +5,8 @@ local function await_parent(parent, with_result)
   local job = load(parent)
   if not job then return 'cancelled', nil, 'deleted' end
   if FINAL[job[STATE]] then
-    local function stored(field) return job[field] == true and call('HGET', texts_key(parent), field) or job[field] end
-    return job[STATE], with_result and stored(RESULT) or nil, job[STATE] ~= 'succeeded' and stored(REASON) or nil
+    local reason = job[STATE] ~= 'succeeded' and text_of(parent, job, REASON) or nil
+    return job[STATE], with_result and text_of(parent, job, RESULT) or nil, reason
   end
   call('HSET', AWAITED, parent, 1)
   any_awaited = true
@@ -55,33 +55,134 @@ local function link_new_job(id, job, after, sequence)
   if job[WAITS] then make_waiting(job) end
 end
 
-local function drop_steps(id)
-  local counts = link_counts_key(id)
+-- Delete a job's steps, and stop waiting for their children. Returns the children that had not finished.
+local function drop_steps(id, job)
+  local counts, unfinished = link_counts_key(id), {}
   each_link(id, function (field, link)
-    if link_name(field) ~= '' then remove_link(id, field, link) end
+    if link_name(field) == '' then return end
+    remove_link(id, field, link)
+    if not link[PARENT] then return end
+    local pending = call('ZREM', LINK_WORK, COUNT .. id .. field, ARM .. id .. field, RETRY_CHILD .. id .. field) > 0
+    if not link[OUTCOME] then unfinished[#unfinished + 1] = link[PARENT] end
+    if pending or not link[OUTCOME] then job[WAITS] = (job[WAITS] or 0) > 1 and job[WAITS] - 1 or nil end
   end)
   for _, field in ipairs(call('HKEYS', counts)) do
     if link_name(field) ~= '' then call('HDEL', counts, field) end
+  end
+  return unfinished
+end
+
+-- The same as `rota.rules.dependencies.MISSING`.
+local MISSING = 'it is no longer stored, so it has to be enqueued again'
+
+-- Return whether a retry repeats a child that ended like this: it did not succeed, or its result was dropped.
+local function is_repeated(outcome, result, reason) return outcome ~= 'succeeded' or (not result and reason ~= nil) end
+
+-- Give a retried job's link the last known outcome of its parent, which is gone.
+local function restore_outcome(id, field, link)
+  local kept = call('HGET', kept_key(link[PARENT]), 'outcome')
+  local outcome, result, reason = unpack(kept and cmsgpack.unpack(kept) or {}, 2, 4)
+  if link_name(field) ~= '' and is_repeated(outcome or link[OUTCOME], result, reason) then
+    set_outcome(id, field, link, 'cancelled', nil, MISSING)
+  elseif kept then
+    set_outcome(id, field, link, outcome, result, reason)
+  elseif not link[OUTCOME] then
+    set_outcome(id, field, link, 'cancelled', nil, 'deleted')
   end
 end
 
 -- The links that this script has reopened, each as [kind of work, job, field].
 local reopened_links = {}
 
--- Make a finished, unindexed job that is retried wait again for the parents that had not succeeded. They are looked at later, by
+-- Make a finished, unindexed job that is retried wait again for the parents that have not succeeded. They are looked at later, by
 -- `arm_reopened_links` or `promote`, because they may be retried too.
 local function link_again(id, job)
-  if job[LINKED] and job[STATE] == 'succeeded' then drop_steps(id) end
+  if job[LINKED] and job[STATE] == 'succeeded' then drop_steps(id, job) end
   each_link(id, function (field, link)
     call('ZREM', LINK_WORK, COUNT .. id .. field)
     if field == link_field('', 0) then return remove_link(id, field, link) end
-    if not link[PARENT] or link[OUTCOME] == 'succeeded' then return end
+    if not link[PARENT] then return end
+    local parent, kind = load(link[PARENT]), link_name(field) == '' and ARM or RETRY_CHILD
+    if not parent then
+      restore_outcome(id, field, link)
+      if link[OUTCOME] == 'succeeded' then return end
+      add_link_work(COUNT, id, field)
+    elseif link[OUTCOME] == 'succeeded' and not is_repeated(parent[STATE], parent[RESULT], parent[REASON]) then
+      local result = link[OUTPUT] and text_of(link[PARENT], parent, RESULT) or nil
+      if result ~= link[LINK_RESULT] then set_outcome(id, field, link, 'succeeded', result) end
+      return
+    else
+      set_outcome(id, field, link)
+      add_link_work(kind, id, field)
+      reopened_links[#reopened_links + 1] = {kind, id, field}
+    end
     job[WAITS] = (job[WAITS] or 0) + 1
-    if link[OUTCOME] and not load(link[PARENT]) then return add_link_work(COUNT, id, field) end
-    set_outcome(id, field, link)
-    local kind = link_name(field) == '' and ARM or RETRY_CHILD
-    add_link_work(kind, id, field)
-    reopened_links[#reopened_links + 1] = {kind, id, field}
   end)
   if job[SEQUENCE] then join_sequence(id, job) end
+end
+
+-- Return whether a job, or one that it waits for, has a predecessor. Only then can it be waiting for its own follower.
+local function is_behind_in_sequence(first)
+  local seen, ids = {[first] = true}, {first}
+  for _, id in ipairs(ids) do -- grows
+    local job = load(id)
+    if job and job[SEQUENCE] and (call('ZRANK', sequence_key(job[SEQUENCE]), id) or 0) > 0 then return true end
+    each_link(id, function (field, link)
+      if link_name(field) == '' and link[PARENT] and not link[OUTCOME] and not seen[link[PARENT]] then
+        seen[link[PARENT]], ids[#ids + 1] = true, link[PARENT]
+      end
+    end)
+  end
+  return false
+end
+
+-- Return the set of the names of the links that a job has not gone on from: its last step, and those with unfinished children.
+local function current_names(id)
+  local flat, counts, names, last, latest = call('HGETALL', link_counts_key(id)), {}, {}, '', 0
+  for at = 1, #flat, 2 do counts[flat[at]] = tonumber(flat[at + 1]) end
+  for field, number in pairs(counts) do
+    local name = link_name(field)
+    if field == name .. '\0order' then
+      if number > latest then last, latest = name, number end
+      names[name] = (counts[name .. '\0total'] or 0) > (counts[name .. '\0succeeded'] or 0) + (counts[name .. '\0failed'] or 0)
+    end
+  end
+  names[last] = true
+  return names
+end
+
+-- The finished jobs that this script has retried: a list of their ids, and a set.
+local retried_jobs, was_retried = {}, {}
+
+-- Make the followers of `retried_jobs` wait for them again; see `rota.stores.base.outcomes`.
+local function reopen_followers()
+  local names, reopened = {}, {}
+  for _, parent in ipairs(retried_jobs) do
+    local behind
+    for _, member in ipairs(FINAL[load(parent)[STATE]] and {} or call('ZRANGE', followers_key(parent), 0, -1)) do
+      local id, field = member:sub(1, 32), member:sub(33)
+      local job = field ~= link_field('', 0) and load(id)
+      local link = job and job[STATE] ~= 'running' and not FINAL[job[STATE]] and load_link(id, field)
+      if link and link[OUTCOME] then
+        names[id] = names[id] or current_names(id)
+        local awaited = job[SEQUENCE] or call('EXISTS', followers_key(id)) == 1
+        if awaited and behind == nil then behind = is_behind_in_sequence(parent) end
+        if (was_retried[id] or names[id][link_name(field)]) and not (awaited and behind) then
+          reopened[#reopened + 1] = {id, field, link}
+        end
+      end
+    end
+  end
+  for _, each in ipairs(reopened) do
+    local id, field, link = unpack(each)
+    local job = load(id)
+    unindex_job(id, job)
+    if not is_waiting(job) then make_waiting(job) end
+    if call('ZREM', LINK_WORK, COUNT .. id .. field) == 0 then job[WAITS] = (job[WAITS] or 0) + 1 end
+    set_outcome(id, field, link)
+    await_parent(link[PARENT])
+    index_job(id, job)
+    save(id, job)
+  end
+  retried_jobs = {}
 end

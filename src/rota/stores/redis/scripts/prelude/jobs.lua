@@ -159,6 +159,11 @@ end
 -- Delete an unindexed job with its texts, attempts and links. An unfinished job ends with this outcome, by default cancelled.
 local function delete_job(id, job, outcome, result, reason)
   if not FINAL[job[STATE]] then end_workflow(id, job, outcome or 'cancelled', result, outcome and reason or 'deleted') end
+  if outcome then
+    keep_outcome(id, job[TASK], outcome, result, reason)
+  elseif FINAL[job[STATE]] then
+    keep_outcome(id, job[TASK], job[STATE], job[RESULT], job[REASON])
+  end
   if job[LINKED] then delete_links(id) end
   drop_key(id, job)
   remove(ALL, id)

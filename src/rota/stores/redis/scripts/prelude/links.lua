@@ -1,13 +1,14 @@
 -- The links of jobs to their parents and steps; see `rota.stores.base.workflows`.
 
-local WORKFLOWS_VERSION = 3
+local WORKFLOWS_VERSION, SHARED_RESULTS_VERSION = 3, 4
 
 -- The due time of a job that waits for its parents. It is exact as a Lua number.
 local NEVER = 253370764800 * 1000000
 
 local function is_waiting(job) return job[DUE] == NEVER and (job[WAITS] or 0) > 0 end
 
--- A job's links are a hash, whose fields are the link's name, NUL and its number. Each value is an array of these fields.
+-- A job's links are a hash, whose fields are the link's name, NUL and its number. Each value is an array of these fields. A
+-- shared result is an array of its digest.
 local PARENT, STRICT, OUTPUT, OUTCOME, LINK_RESULT, LINK_REASON = 1, 2, 3, 4, 5, 6
 
 local function links_key(id) return base .. ':links:' .. id end
@@ -17,6 +18,10 @@ local function link_counts_key(id) return base .. ':link_counts:' .. id end
 
 -- The links to a parent, in lexicographic order. Each member is the follower's id and the link's field.
 local function followers_key(id) return base .. ':followers:' .. id end
+
+-- What a parent's followers share, until the last of them is deleted. `outcome` is its kept outcome, as [task, state, result,
+-- reason], and the other fields are large results by their digests.
+local function kept_key(id) return base .. ':kept:' .. id end
 
 -- The unfinished jobs of a sequence, by their place in it.
 local function sequence_key(name) return base .. ':sequence:' .. name end
@@ -47,6 +52,64 @@ end
 
 local function save_link(id, field, link) call('HSET', links_key(id), field, record(unpack(link, 1, LINK_REASON))) end
 
+-- Return one of a job's text fields, wherever it is stored.
+local function text_of(id, job, field)
+  if job[field] ~= true then return job[field] end
+  return call('HGET', texts_key(id), field) or nil
+end
+
+-- Raise the required version for shared results, and return true, unless that would stop a worker.
+local function allow_sharing()
+  if (tonumber(call('HGET', VERSION, 'needs')) or 1) >= SHARED_RESULTS_VERSION then return true end
+  for _, version in ipairs(call('HVALS', WORKER_VERSIONS)) do
+    if tonumber(version) < SHARED_RESULTS_VERSION then return false end
+  end
+  local version = math.max(SHARED_RESULTS_VERSION, tonumber(call('HGET', VERSION, 'version')) or 1)
+  call('HSET', VERSION, 'needs', SHARED_RESULTS_VERSION, 'version', version)
+  return true
+end
+
+-- The bytes that the copies of one result may take, unless there are only two.
+local MAX_COPIED = 262144
+
+-- By parent, the last result that this script has shared, and what links store for it.
+local shared_results = {}
+
+-- Return what a link stores for its parent's result: a copy, or a reference if there would be many large copies.
+local function link_result(parent, result)
+  if not result or #result <= MAX_INLINE then return result end
+  local shared = shared_results[parent]
+  if shared and shared[1] == result then return shared[2] end
+  local copies = call('ZCARD', followers_key(parent))
+  if copies <= 2 or copies * #result <= MAX_COPIED or not allow_sharing() then return result end
+  local digest = redis.sha1hex(result)
+  call('HSET', kept_key(parent), digest, result)
+  shared_results[parent] = {result, {digest}}
+  return {digest}
+end
+
+-- Whether the jobs of this script may have followers (nil if unread). They have none if the store has never had links.
+local may_be_followed
+
+-- Keep the outcome of a job that is about to be deleted or retried, if it has followers besides its successors in a sequence.
+local function keep_outcome(id, task, outcome, result, reason)
+  if may_be_followed == nil then may_be_followed = (tonumber(call('HGET', VERSION, 'needs')) or 1) >= WORKFLOWS_VERSION end
+  for number, member in ipairs(may_be_followed and call('ZRANGE', followers_key(id), 0, 9) or {}) do
+    if number == 10 or member:sub(33) ~= link_field('', 0) then
+      if result == true then result = call('HGET', texts_key(id), RESULT) or nil end
+      if reason == true then reason = call('HGET', texts_key(id), REASON) or nil end
+      return call('HSET', kept_key(id), 'outcome', record(task, outcome, result, reason))
+    end
+  end
+end
+
+local function unfollow(parent, id, field)
+  call('ZREM', followers_key(parent), id .. field)
+  if call('EXISTS', followers_key(parent)) == 1 then return end
+  call('DEL', kept_key(parent))
+  shared_results[parent] = nil
+end
+
 local function count_outcome(id, field, outcome, by)
   if not outcome then return end
   call('HINCRBY', link_counts_key(id), link_name(field) .. (outcome == 'succeeded' and '\0succeeded' or '\0failed'), by)
@@ -56,7 +119,7 @@ end
 local function set_outcome(id, field, link, outcome, result, reason)
   count_outcome(id, field, link[OUTCOME], -1)
   count_outcome(id, field, outcome, 1)
-  link[OUTCOME], link[LINK_RESULT], link[LINK_REASON] = outcome, link[OUTPUT] and result or nil, reason
+  link[OUTCOME], link[LINK_RESULT], link[LINK_REASON] = outcome, link[OUTPUT] and link_result(link[PARENT], result) or nil, reason
   if outcome == 'succeeded' then link[LINK_REASON] = nil end
   save_link(id, field, link)
 end
@@ -64,10 +127,13 @@ end
 -- Store a new link. The links of one name must be added in the order of their numbers.
 local function add_link(id, name, n, link)
   local field, counts = link_field(name, n), link_counts_key(id)
+  if link[PARENT] then
+    call('ZADD', followers_key(link[PARENT]), 0, id .. field)
+    link[LINK_RESULT] = link_result(link[PARENT], link[LINK_RESULT])
+  end
   save_link(id, field, link)
   if n > 0 then call('HSET', counts, name .. '\0last', n) end
   if link[PARENT] then
-    call('ZADD', followers_key(link[PARENT]), 0, id .. field)
     call('HINCRBY', counts, name .. '\0total', 1)
     count_outcome(id, field, link[OUTCOME], 1)
   else
@@ -78,7 +144,7 @@ end
 local function remove_link(id, field, link)
   call('HDEL', links_key(id), field)
   if link[PARENT] then
-    call('ZREM', followers_key(link[PARENT]), id .. field)
+    unfollow(link[PARENT], id, field)
     call('HINCRBY', link_counts_key(id), link_name(field) .. '\0total', -1)
     count_outcome(id, field, link[OUTCOME], -1)
   end
@@ -92,7 +158,7 @@ end
 
 local function delete_links(id)
   each_link(id, function (field, link)
-    if link[PARENT] then call('ZREM', followers_key(link[PARENT]), id .. field) end
+    if link[PARENT] then unfollow(link[PARENT], id, field) end
   end)
   call('DEL', links_key(id), link_counts_key(id))
 end

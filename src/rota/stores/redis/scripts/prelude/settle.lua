@@ -55,12 +55,13 @@ local function count_link(id, field)
   return count_down(id, job, waiting)
 end
 
--- Make a link wait for its parent, which with `retry` is first retried if it has not succeeded. Returns whether that queued it.
+-- Make a link wait for its parent, which with `retry` is first retried if it left no result. Returns whether that queued it.
 local function arm_link(id, field, retry)
   local link = load_link(id, field)
   if not link or link[OUTCOME] then return false end
   local parent = retry and load(link[PARENT])
-  local retried = parent and FINAL[parent[STATE]] and parent[STATE] ~= 'succeeded' and load(id)[STATE] ~= 'cancelled'
+  local retried = parent and FINAL[parent[STATE]] and is_repeated(parent[STATE], parent[RESULT], parent[REASON])
+    and load(id)[STATE] ~= 'cancelled'
   if retried then retry_job(link[PARENT], parent) end
   local outcome, result, reason = await_parent(link[PARENT], link[OUTPUT])
   if outcome then
@@ -86,6 +87,7 @@ local function arm_reopened_links(limit)
   for _, each in ipairs(reopened_links) do
     if each[1] == ARM then arm(unpack(each)) end
   end
+  reopen_followers()
 end
 
 local function abandon_child(id, child)
@@ -124,5 +126,6 @@ local function settle(limit)
     end
     settled = settled + #members
   end
+  reopen_followers()
   return settled, queued
 end

@@ -9,15 +9,21 @@ local function cancel_job(id, job, reason)
   end
 end
 
--- A job that was already due keeps its position in the queue. Earlier attempts no longer count.
-local function retry_job(id, job)
+-- A job that was already due keeps its position in the queue. Earlier attempts no longer count. With `fresh` it loses its
+-- steps. Call `reopen_followers` afterwards.
+local function retry_job(id, job, fresh)
   local state, waiting = job[STATE], is_waiting(job)
   if FINAL[state] then
     if key_holder(job) then return end
     acquire_key(id, job)
   end
   unindex_job(id, job)
+  local children = fresh and job[LINKED] and drop_steps(id, job) or {}
+  waiting = waiting and job[WAITS] ~= nil
+  if not waiting then job[NOT_BEFORE] = nil end
   if FINAL[state] then
+    keep_outcome(id, job[TASK], state, job[RESULT], job[REASON])
+    if not was_retried[id] then retried_jobs[#retried_jobs + 1], was_retried[id] = id, true end
     set_text(id, job, RESULT, nil)
     set_text(id, job, PROGRESS, nil)
     job[WORKER], job[CLAIMED], job[FINISHED], job[TOOK] = nil, nil, nil, nil
@@ -29,4 +35,8 @@ local function retry_job(id, job)
   if waiting then make_waiting(job) end
   index_job(id, job)
   save(id, job)
+  for _, child in ipairs(children) do
+    local other = load(child)
+    if other then cancel_job(child, other, 'the job that enqueued it started over') end
+  end
 end

@@ -6,9 +6,6 @@ local NAME, LEASE, STARTED, WORKER_FIELDS = 1, 7, 9, 10
 -- The limits that each worker declares. They are kept outside its row, whose format older processes depend on.
 local WORKER_LIMITS = base .. ':worker_limits'
 
--- The layout version that each worker supports. Layout 1 workers have no entry.
-local WORKER_VERSIONS = base .. ':worker_versions'
-
 -- Clean up a running job whose key was deleted, using the copy in the worker's running hash.
 local function drop_missing_running(worker, id)
   job_cache[id] = call('HGET', running_key(worker), id)
