@@ -13,6 +13,7 @@
     ├── JobNotFound            no job has this id
     ├── MoveRefused            the job's state does not allow the operation
     ├── LeaseLost              the attempt no longer owns the job
+    ├── StepFailed             a step raised an error whose class a replay cannot find
     ├── WaitTimeout            the job did not finish in time
     └── ResultError            the result is not available
         ├── JobFailed          the job failed or was cancelled
@@ -81,6 +82,10 @@ class MoveRefused(RotaError):
 
 class LeaseLost(RotaError):
     """This attempt lost its lease, and another worker may have taken over the job. Roll back your transaction."""
+
+
+class StepFailed(RotaError):
+    """A replay raises this for the saved error of a step if the error's own class is not imported."""
 
 
 class WaitTimeout(RotaError, TimeoutError):

@@ -22,7 +22,9 @@ def test_store_in_the_projects_database(shared_url: str, tmp_path: Path) -> None
     project = Project(tmp_path, database_of(shared_url), databases={"other": sqlite(tmp_path, "other.db")}, **MAIL)
     own = ["renamed_database"] if shared_url.startswith("sqlite") else ["postgres_urls", "drain_keeps_the_callers_transaction"]
     common = ["transactions", "results", "failures", "signals", "options", "times", "plain_tasks_and_mail", "connections"]
-    output = project.scenario(*common, "first_attempt_reads_nothing", "unknown_task", "commands", *own)
+    output = project.scenario(
+        *common, "first_attempt_reads_nothing", "unknown_task", "commands", "steps_follow_the_transaction", *own
+    )
     assert output.count("Migrated Rota's tables") == 1
     with Rota(shared_url) as app:
         assert app.there()
@@ -31,7 +33,14 @@ def test_store_in_the_projects_database(shared_url: str, tmp_path: Path) -> None
 @pytest.mark.parametrize("store_url", ["redis"], indirect=True)
 def test_another_store_gets_jobs_on_commit(store_url: str, tmp_path: Path) -> None:
     project = Project(tmp_path, sqlite(tmp_path), {"url": store_url}, databases={"other": sqlite(tmp_path, "other.db")})
-    output = project.scenario("transactions", "results", "failures", "unknown_task", "drain_keeps_the_callers_transaction")
+    output = project.scenario(
+        "transactions",
+        "results",
+        "failures",
+        "unknown_task",
+        "drain_keeps_the_callers_transaction",
+        "steps_follow_the_transaction",
+    )
     assert "Rota's tables" not in output
 
 

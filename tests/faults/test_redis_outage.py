@@ -16,7 +16,7 @@ from pathlib import Path
 import pytest
 from fleet import PATIENCE, Fleet, all_final, ended, rows_of
 
-from rota import Rota
+from rota import Rota, current_job
 from rota._utils.clock import SECOND
 from rota.errors import StoreUnavailable
 from rota.model import ClaimRequest, State
@@ -276,3 +276,21 @@ def test_nothing_piles_up_while_the_server_is_away_and_each_firing_is_one_job(ap
     runs = range(moments[0], app.schedules()[0].next_at, SECOND)
     exact = [moment for moment in moments if moment in runs]  # a job that was released at shutdown has a new due time
     assert (len(moments), len(set(exact))) == (len(runs), len(exact))
+
+
+def test_a_step_waits_for_the_store_however_long_it_is_down(
+    frail_redis: RedisServer, url: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("rota.execution.steps._SAVE_SECONDS", 0.5)
+    restarts = []
+
+    def charge() -> None:
+        frail_redis.stop()
+        restarts.append(threading.Timer(2, frail_redis.start))
+        restarts[-1].start()
+
+    with Rota(url) as app, working(app):
+        job = app.task(name="order", max_attempts=1)(lambda: current_job().step("charge", charge)).enqueue()
+        eventually(lambda: job.refresh().status.final)
+        restarts[0].join()
+        assert (job.status, len(restarts)) == (State.SUCCEEDED, 1)

@@ -50,6 +50,7 @@ LONG_TESTS = (
     "stores/test_state_machine.py",
     "stores/transactions/test_completion.py",
     "stores/transactions/test_drivers.py",
+    "stores/transactions/test_steps.py",
     "stores/transactions/test_workflows.py",
     "support/test_redis_servers.py",
     "worker/test_blocked_loop.py",

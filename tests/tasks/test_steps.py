@@ -2,11 +2,12 @@
 
 import asyncio
 import threading
+from contextlib import suppress
 from datetime import UTC, date, datetime, timedelta
 
 import pytest
 
-from rota import Abandon, JobFailed, LeaseLost, Rota, current_job
+from rota import Abandon, JobFailed, Rota, current_job
 from support.workers import working
 
 
@@ -137,19 +138,19 @@ def test_a_task_can_handle_failed_children(eager):
 
 
 def test_an_attempt_that_lost_its_job_saves_no_step(app):
-    refused = []
+    went_on = []
 
     @app.task
     def slow() -> None:
         job = current_job()
         app.store.leave(job.worker)
-        with pytest.raises(LeaseLost) as caught:
+        with suppress(Exception):
             job.step("late", int, 1)
-        refused.append(caught.value)
+        went_on.append(job.id)
 
     job = slow.enqueue()
     app.run_one()
-    assert (len(refused), app.store.steps(job.id)) == (1, [])
+    assert (went_on, app.store.steps(job.id)) == ([], [])
 
 
 def test_a_step_whose_function_raised_can_be_tried_again(memory):

@@ -10,7 +10,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from rota import Rota, current_job
-from support.execution_log import note, noted
+from support.execution_log import note, noted, starts
 
 app = Rota("memory://")
 
@@ -105,3 +105,13 @@ def until_there(ledger: str, go: str) -> None:
     with noted(ledger):
         while not Path(go).exists():
             time.sleep(0.005)
+
+
+@app.task(isolated=True, retry=0, max_attempts=2)
+def in_steps(ledger: str, crashes: int = 0) -> None:
+    """Run steps for ever, or crash once after each of so many."""
+    for n in range(crashes or 10**6):
+        before = starts(ledger)
+        current_job().step(f"turn {n}", note, ledger, "start")
+        if crashes and starts(ledger) > before:
+            os._exit(1)

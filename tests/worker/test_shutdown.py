@@ -110,6 +110,22 @@ def test_an_isolated_body_is_killed_and_handed_back(isolated: Rota, ledger: Path
     assert (job.refresh().status, job.attempt) == (State.QUEUED, 0)
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
+def test_an_isolated_task_stops_between_steps(isolated: Rota, ledger: Path) -> None:
+    with working(isolated, shutdown_timeout=3600):
+        job = isolated_tasks.in_steps.enqueue(str(ledger))
+        eventually(lambda: starts(ledger))
+    assert (job.refresh().status, len(isolated.store.steps(job.id))) == (State.QUEUED, starts(ledger))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
+def test_an_isolated_task_that_crashes_after_new_steps_keeps_its_attempts(isolated: Rota, ledger: Path) -> None:
+    with working(isolated):
+        assert isolated_tasks.in_steps.enqueue(str(ledger), 3).wait(100).status is State.SUCCEEDED
+
+
 def test_a_body_that_looks_may_end_early_and_is_handed_back(app: Rota) -> None:
     begun = threading.Event()
 

@@ -69,7 +69,7 @@ def step_record(step: SavedStep) -> Record:
         "value": decode_payload(step.value),
         "until": iso_timestamp(step.until),
         "jobs": waiting_record(step.jobs),
-    }
+    } | ({} if step.error is None else {"error": step.error})
 
 
 def attempt_record(row: AttemptRow) -> Record:

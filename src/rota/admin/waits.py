@@ -7,7 +7,9 @@ from typing import Literal
 from msgspec import Struct
 
 from rota._utils.clock import Micros
+from rota.codec.step_errors import decode_error
 from rota.model import AFTER, JobRow, Link, State, Waiting
+from rota.rules.steps import ERROR, split_name
 from rota.rules.waits import Wait, gathered, wake_time
 from rota.stores.base import Feature, Store, WorkflowStore, supports
 from rota.stores.base.options import workflow_store
@@ -22,13 +24,15 @@ class SavedStep(Struct, frozen=True):
     """A step of a job."""
 
     name: str
-    kind: Literal["step", "sleep", "gather"]
+    kind: Literal["step", "sleep", "gather", "error"]
     value: str | None = None
     """The value of a `step`, as JSON."""
     until: Micros | None = None
     """When a `sleep` ends."""
     jobs: Waiting | None = None
     """The counts of the jobs of a `gather`."""
+    error: str | None = None
+    """The class and message of an `error`, which the step raised and the task caught."""
 
 
 def workflows_of(store: Store) -> WorkflowStore | None:
@@ -78,8 +82,11 @@ def wait_of(store: Store, job: JobRow, now: Micros) -> Wait | None:
 
 
 def _described(flows: WorkflowStore, step: Link) -> SavedStep:
+    name, tag = split_name(step.name)
+    if tag == ERROR:
+        return SavedStep(name, "error", error=decode_error(step.result or "").summary)
     if (until := wake_time(step)) is not None:
         return SavedStep(step.name, "sleep", until=until)
     if gathered(step) and (jobs := flows.waiting([step.job], step.name).get(step.job)) is not None:
         return SavedStep(step.name, "gather", jobs=jobs)
-    return SavedStep(step.name, "step", step.result)
+    return SavedStep(name, "step", '{"jobs":0}' if gathered(step) == 0 else step.result)

@@ -16,6 +16,7 @@ from rota.admin.followers import retry_with_followers, warn_of_stranded
 from rota.admin.jobs import change, edit
 from rota.app.batcher import AsyncBatcher
 from rota.app.defaults import TaskDefaults
+from rota.app.step_scope import StepScope
 from rota.app.together import Together, parents_together
 from rota.errors import ArgumentsError, ConfigError, JobNotFound, NotSupported, ResultError
 from rota.execution.eager import run_eagerly
@@ -174,6 +175,15 @@ class Client:
             store = await self.in_thread(lambda: self.app.store)  # opening the store may block
             async with aconnection_lock(adapter.native):
                 await arun_steps(store, adapter, finish_steps(worker, end, progress, self.app.now()))
+
+    def step_scope(self, connection: object, *, is_async: bool) -> StepScope:
+        """Return the blocks around a step that begins here. `connection` is that of `step_within`, or `None`."""
+        required = connection is not None
+        around = connection if required else self._step_connection()
+        return StepScope(self.app, Together.of(self), around, required=required, is_async=is_async)
+
+    def _step_connection(self) -> object:
+        return self._connection_or_scope(None)
 
     def rows(self, ids: Sequence[str]) -> list[JobRow]:
         known = [id for id in ids if is_id(id)]

@@ -23,6 +23,13 @@ class Inserter(JobClient, Protocol):
     async def ainsert_now(self, jobs: Iterable[NewJob], connection: object) -> list[Job[Any]]: ...
 
 
+class WaitingStep(Protocol):
+    """A step that is saved once the jobs that it enqueued in a scope are inserted, on this connection if there is one."""
+
+    def save(self, connection: object) -> None: ...
+    async def asave(self, connection: object) -> None: ...
+
+
 class Together:
     """While open, collects an app's enqueues in this context and in contexts copied from it. Exiting inserts them."""
 
@@ -33,16 +40,19 @@ class Together:
         self._lock = threading.Lock()
         self._jobs: dict[str, tuple[NewJob, Job[Any]]] = {}
         self._connection: object = None
+        self._steps: list[WaitingStep] = []
 
     def __enter__(self) -> None:
         if self._open:
             raise ConfigError("this scope is already open: call app.together() for each `with` block")
-        self._outer, self._open = Together.of(self._owner), True
+        self._outer, self._open, self._steps = Together.of(self._owner), True, []
         _scopes.set((*_scopes.get(), self))
 
     def __exit__(self, failed: type[BaseException] | None, *_: object) -> None:
         if jobs := self._close(failed):
             _adopt_all(jobs, self._owner.insert_now([job for job, _ in jobs], self._connection))
+            for step in self._steps:
+                step.save(self._connection)
 
     async def __aenter__(self) -> None:
         self.__enter__()
@@ -50,6 +60,8 @@ class Together:
     async def __aexit__(self, failed: type[BaseException] | None, *_: object) -> None:
         if jobs := self._close(failed):
             _adopt_all(jobs, await self._owner.ainsert_now([job for job, _ in jobs], self._connection))
+            for step in self._steps:
+                await step.asave(self._connection)
 
     @staticmethod
     def of(owner: object) -> Together | None:
@@ -83,6 +95,14 @@ class Together:
         self._extend(added, connection)
         return [handle for _, handle in added]
 
+    @property
+    def size(self) -> int:
+        """The number of jobs that it has collected."""
+        return len(self._jobs)
+
+    def add_step(self, step: WaitingStep) -> None:
+        self._steps.append(step)
+
     def collected(self, id: str) -> NewJob | None:
         """Return the job with this id if this scope or one around it has collected it."""
         if id in self._jobs:
@@ -112,6 +132,7 @@ class Together:
             return []
         if self._outer is not None and self._outer._open:
             self._outer._extend(jobs, self._connection)
+            self._outer._steps += self._steps
             return []
         return jobs
 

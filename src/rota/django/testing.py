@@ -14,6 +14,7 @@ from django.db import DatabaseError, connections, transaction
 from django.utils import timezone
 
 from rota.app import Rota
+from rota.app.step_scope import DeferredStep
 from rota.codec.json_values import brief
 from rota.django import sandbox
 from rota.django.aliases import declared_tasks, get_alias, rota_aliases
@@ -118,9 +119,14 @@ def _perform(attempt: Attempt) -> Outcome:
     with ExitStack() as stack:
         for connection in _open_transactions():
             stack.enter_context(_savepoint(connection))
-        if not attempt.task.is_coroutine:
-            return inline.perform_in_process(attempt)
-        return perform_on_loop(attempt, serve_thread=True)  # its ORM calls then use this thread's connections
+        if attempt.task.is_coroutine:
+            outcome = perform_on_loop(attempt, serve_thread=True)  # its ORM calls then use this thread's connections
+        else:
+            outcome = inline.perform_in_process(attempt)
+    for callback in pending_callbacks():
+        if isinstance(callback, DeferredStep):  # the other callbacks run once the attempt is recorded, too late for a step
+            callback()
+    return outcome
 
 
 @contextmanager

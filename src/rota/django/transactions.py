@@ -18,7 +18,7 @@ from rota.stores.base.dialect import Steps
 from rota.stores.shared.batches import peek
 from rota.stores.sql import rows
 from rota.stores.transactions import WrongDatabase, run_steps, sync_adapter
-from rota.stores.transactions.django import pending_callbacks
+from rota.stores.transactions.django import in_own_transaction, pending_callbacks
 from rota.stores.transactions.enqueue import DeferredInsert, insert_through
 
 StoredJob = tuple[JobRow, list[AttemptRow]]
@@ -50,6 +50,12 @@ class _ProjectClient(Client):
             first, jobs = peek(jobs)
             return insert_through(self._store.open_for_transaction(), adapter, first, jobs, self.app.now)
         return super()._insert(jobs, connection)
+
+    def _step_connection(self) -> object:
+        if (scoped := super()._step_connection()) is not None:
+            return scoped
+        found = [each for each in connections.all(initialized_only=True) if in_own_transaction(each)]
+        return min(found, key=lambda each: each.alias != self._store.config.database, default=None)
 
 
 def open_transaction(config: Config) -> Any:

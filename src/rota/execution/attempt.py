@@ -13,6 +13,7 @@ from contextvars import copy_context
 from typing import Any
 
 from msgspec import UNSET, Struct
+from msgspec.structs import replace
 
 from rota._utils.clock import SECOND, Micros, machine_now
 from rota._utils.threads import in_new_thread
@@ -26,7 +27,7 @@ from rota.execution.before_hooks import acall_wrapped, call_wrapped
 from rota.execution.inputs import filled_arguments
 from rota.execution.steps import Steps
 from rota.model import SUCCEEDED, Again, Cancelled, Claimed, Completion, Failed, Failure, Outcome, Permits, Succeeded
-from rota.model.control import find_job_control
+from rota.model.control import Halt, find_job_control
 from rota.model.jobs import EXPIRED
 from rota.rules.outcomes import End, Interrupted, Raised, Stopped, decide
 from rota.tasks.current_job import CurrentJob, enter
@@ -200,8 +201,30 @@ class Attempt:
         """Return the job's steps, which are read from the store on first use."""
         with _steps_lock:
             if self._steps is None:
-                self._steps = Steps(self.task.client, self.job, self)
+                self._steps = Steps(self)
             return self._steps
+
+    def must_stop(self) -> bool:
+        """Return whether no further step may begin."""
+        return self.stop is not None or self.ended is not None
+
+    @property
+    def stops_for_good(self) -> bool:
+        """Whether the task is being interrupted and its job will not run again."""
+        return self.stop == CANCELLED or (self.stop == TIMED_OUT and self.job.attempt >= self.job.max_attempts)
+
+    def disown(self) -> None:
+        """Note that the store has refused a write, because the job is no longer this attempt's."""
+        self.request_stop(LOST)
+
+    def count_as_first(self) -> None:
+        """Note that the store counts this attempt as the job's first, because it has saved a new step."""
+        self.job = replace(self.job, excused=self.job.claim - 1)
+
+    def check_not_halted(self) -> None:
+        """Raise again what a step raised to end this run, in case the task has swallowed it."""
+        if self._steps is not None and (halt := self._steps.halt) is not None:
+            raise halt
 
     def finish_within(self, connection: object, result: object) -> None:
         """See `CurrentJob.finish_within`."""
@@ -216,6 +239,7 @@ class Attempt:
         This sets `finishing` and then checks `ended`. A thread that abandons the attempt sets `ended` and then checks
         `finishing`, so at least one of the two sees the other.
         """
+        self.check_not_halted()
         if result is not UNSET and not self.task.keep_result:
             raise ConfigError(
                 f"finish_within got a result, but {self.task.name} keeps none: declare it with @app.task(keep_result=True)"
@@ -244,7 +268,7 @@ def perform(attempt: Attempt) -> Outcome:
             text = filled_arguments(attempt.task.client, attempt.job)
         args, kwargs = attempt.task.signature.decode_to_run(text)
         value = copy_context().run(_call, attempt, args, kwargs)
-        check_awaited(attempt.task, value)
+        _check_returned(attempt, value)
     except BaseException as error:  # noqa: BLE001  # a task's SystemExit is an ordinary failure and must not stop the worker
         return conclude(attempt, classify_error(attempt, error))
     return _succeeded(attempt, value)
@@ -270,7 +294,7 @@ async def aperform(attempt: Attempt) -> Outcome:
             value = await _awrapped(attempt, job, args, kwargs)
         else:
             value = await (attempt.task.entry_point or attempt.task.function)(*args, **kwargs)
-        check_awaited(attempt.task, value)
+        _check_returned(attempt, value)
     except BaseException as error:  # noqa: BLE001  # as above; a cancellation arrives here too
         return conclude(attempt, classify_error(attempt, error))
     return _succeeded(attempt, value)
@@ -284,6 +308,15 @@ def classify_error(attempt: Attempt, error: BaseException) -> End:
     reason = attempt.stop if attempt.interrupted or attempt.stop_noticed else None
     if reason == TIMED_OUT:
         return timed_out(attempt)
+    if (steps := attempt._steps) is not None:
+        error = steps.halt or error
+        if isinstance(error, Halt):
+            if error.error is None:
+                return _stopped(attempt.stop or LOST)
+            error = error.error
+        elif reason is None and (advice := steps.why_final(error)) is not None:
+            failure = failure_of(error)
+            return Raised(error, replace(failure, message=f"{failure.message or failure.type} ({advice})"), final=True)
     if (control := find_job_control(error)) is not None:
         return Raised(control, failure_of(control))
     if reason is None:
@@ -301,6 +334,12 @@ def timed_out(attempt: Attempt) -> Raised:
     limit = (attempt.task.timeout or 0) / SECOND
     error = TimeoutError(f"timed out after {limit:g} s")
     return Raised(error, failure_of(error))
+
+
+def _check_returned(attempt: Attempt, value: object) -> None:
+    """Raise if the task function returned without doing all its work."""
+    check_awaited(attempt.task, value)
+    attempt.check_not_halted()
 
 
 def _succeeded(attempt: Attempt, value: object) -> Succeeded:
@@ -342,6 +381,8 @@ def conclude(attempt: Attempt, end: End) -> Outcome:
     if attempt.raised is None and isinstance(end, Raised):
         attempt.raised = end
     try:
+        if attempt._steps is not None:
+            attempt._steps.close()
         return decide(end, attempt.job, attempt.task.policy, random.random(), attempt.task.limits)  # noqa: S311  # for jitter, not for secrets
     except BaseException as error:  # a user's retry function may even raise SystemExit
         log.exception("the retry policy of %s failed, so job %s fails", attempt.task.name, attempt.job.id)
@@ -374,7 +415,7 @@ def _wrapped(attempt: Attempt, job: CurrentJob, args: tuple[Any, ...], kwargs: d
     def call() -> object:
         _check_not_stopped(attempt)
         value = (attempt.task.entry_point or attempt.task.function)(*args, **kwargs)
-        check_awaited(attempt.task, value)
+        _check_returned(attempt, value)
         return value
 
     attempt.wrapped = True
@@ -385,7 +426,7 @@ async def _awrapped(attempt: Attempt, job: CurrentJob, args: tuple[Any, ...], kw
     async def call() -> object:
         _check_not_stopped(attempt)
         value = await (attempt.task.entry_point or attempt.task.function)(*args, **kwargs)
-        check_awaited(attempt.task, value)
+        _check_returned(attempt, value)
         return value
 
     attempt.wrapped = True

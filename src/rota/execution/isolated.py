@@ -22,7 +22,7 @@ from rota._utils.clock import SECOND
 from rota.codec import failure_of
 from rota.errors import ConfigError
 from rota.execution.attempt import Attempt, classify_error, conclude, not_started, timed_out
-from rota.execution.isolated_main import JobRequest, serve
+from rota.execution.isolated_main import STOP, JobRequest, serve
 from rota.execution.log_relay import RecordData, log_forwarded, lowest_level
 from rota.execution.process_tree import kill_tree
 from rota.execution.task_loader import source_of
@@ -81,7 +81,12 @@ class Child:
             if (released := self._start_or_release(attempt)) is not None:
                 return released
             end = self._send(attempt, start_deadline)
+            asked_to_stop = False
             while end is None:
+                if attempt.stop is not None and not asked_to_stop and self._pipe is not None:
+                    asked_to_stop = True
+                    with suppress(OSError):  # it has died, perhaps after its last message
+                        self._pipe.send(STOP)
                 if self._poll(_POLL_INTERVAL) and (outcome := self._receive(attempt, on_start)) is not None:
                     return outcome
                 end = _reason_to_kill(attempt, start_deadline)
@@ -221,6 +226,8 @@ class Child:
                 attempt.finishing = True
             case "result":
                 attempt.result = payload
+            case "first":
+                attempt.count_as_first()
             case "waiting":
                 attempt.waited_at = time.monotonic()
             case "wrapped":

@@ -16,7 +16,7 @@ from rota._utils.loops import caller_loop
 from rota._utils.signals import install_handler
 from rota.codec import failure_of
 from rota.codec.remote_errors import describe_error
-from rota.execution.attempt import Attempt, perform
+from rota.execution.attempt import SHUTDOWN, Attempt, perform
 from rota.execution.coroutines import perform_on_loop
 from rota.execution.log_relay import Forwarder
 from rota.execution.process_tree import lead_tree
@@ -35,6 +35,9 @@ SendMessage = Callable[[str, str, object], None]
 JobRequest = tuple[TaskSource, Claimed, str, int]
 """What a process needs to run a job: the task's source, the job, the worker's id and the log level."""
 
+STOP = "stop"
+"""The message that asks the running job to begin no further step."""
+
 _FORWARDED = frozenset({"progress", "finishing", "result"})
 _runtimes: set[Runtime] = set()
 """The runtimes of the apps whose jobs this process has run. `multiprocessing` skips their `atexit` functions."""
@@ -43,11 +46,24 @@ _runtimes: set[Runtime] = set()
 class _ForwardingAttempt(Attempt):
     """An attempt that sends its progress and `finish_within` state to the worker before they take effect."""
 
-    __slots__ = ("_send",)
+    __slots__ = ("_pipe", "_send")
 
-    def __init__(self, job: Claimed, task: Task[..., Any, Any], worker: str, send: SendMessage) -> None:
+    def __init__(
+        self, job: Claimed, task: Task[..., Any, Any], worker: str, send: SendMessage, pipe: Connection[Any, Any]
+    ) -> None:
         self._send = send
+        self._pipe = pipe
         super().__init__(job, task, worker)
+
+    def must_stop(self) -> bool:
+        # While a job runs, the worker sends nothing but `STOP`, which `serve` discards afterwards.
+        if self.ended is None and self._pipe.poll(0):
+            self.request_stop(SHUTDOWN)
+        return super().must_stop()
+
+    def count_as_first(self) -> None:
+        super().count_as_first()
+        self._send("first", self.job.id, None)
 
     def __setattr__(self, name: str, value: object) -> None:
         super().__setattr__(name, value)
@@ -78,13 +94,14 @@ def serve(pipe: Connection[Any, Any], start_method: str | None) -> None:
     while True:
         try:
             send("ready", "", None)
-            request: JobRequest | None = pipe.recv()
+            while (request := pipe.recv()) == STOP:
+                pass
         except (EOFError, OSError):
             break
         if request is None:
             break
         with ExitStack() as stack:
-            _perform(request, send, forwarder, start_method, stack)
+            _perform(request, pipe, send, forwarder, start_method, stack)
     for runtime in _runtimes:
         runtime.close()
     caller_loop.close()
@@ -97,7 +114,14 @@ def _stop_executors() -> None:
         shutdown()
 
 
-def _perform(request: JobRequest, send: SendMessage, forwarder: Forwarder, start_method: str | None, stack: ExitStack) -> None:
+def _perform(
+    request: JobRequest,
+    pipe: Connection[Any, Any],
+    send: SendMessage,
+    forwarder: Forwarder,
+    start_method: str | None,
+    stack: ExitStack,
+) -> None:
     import multiprocessing
 
     source, job, worker, level = request
@@ -116,7 +140,7 @@ def _perform(request: JobRequest, send: SendMessage, forwarder: Forwarder, start
         return
     send("started", job.id, None)
     pid = os.getpid()
-    attempt = _ForwardingAttempt(job, task, worker, send)
+    attempt = _ForwardingAttempt(job, task, worker, send, pipe)
     outcome = perform_on_loop(attempt, timed=False) if task.is_coroutine else perform(attempt)
     if os.getpid() != pid:
         exit_forked_child(job.task, job.id, isinstance(outcome, Succeeded))

@@ -3,191 +3,567 @@
 from __future__ import annotations
 
 import inspect
+import logging
 import threading
 import time
+from collections import Counter
 from collections.abc import Callable, Coroutine, Iterable, Iterator, Sequence
-from contextlib import contextmanager
-from datetime import datetime
-from typing import Any
+from contextlib import contextmanager, suppress
+from contextvars import ContextVar
+from dataclasses import dataclass
+from datetime import date, datetime
+from decimal import Decimal
+from typing import TYPE_CHECKING, Any, NoReturn, cast
+from uuid import UUID
 
 import msgspec
 
 from rota._utils.clock import SECOND, Duration, Micros, machine_now, to_duration, to_timestamp
-from rota._utils.threads import in_new_thread
+from rota._utils.threads import in_new_thread, sleep
 from rota.codec import Signature
 from rota.codec.json_values import brief, check_size
-from rota.errors import ArgumentsError, ConfigError, JobFailed, LeaseLost, StoreUnavailable
+from rota.codec.step_errors import SavedError, decode_error, encode_error, restore_error, save_error
+from rota.errors import ArgumentsError, ConfigError, JobFailed, StoreError, StoreUnavailable
+from rota.execution.caught_errors import Origin, being_handled, is_cancellation
 from rota.execution.inputs import each_link, suspended_if_unavailable
-from rota.model import AFTER, Claimed, NewJob, State
-from rota.model.control import Abandon, Suspend
+from rota.model import AFTER, NewJob, State
+from rota.model.control import Abandon, Halt, Suspend
+from rota.model.workflows import Joined
 from rota.rules.options import check_name
-from rota.tasks.children import children_of
-from rota.tasks.current_job import Stoppable
-from rota.tasks.enqueuer import Enqueuer
+from rota.rules.steps import ERROR, Match, call_keys, match_calls, split_name, stored_name
+from rota.stores.base import Feature, supports
+from rota.stores.base.workflows import AttemptResetStore
+from rota.tasks.children import Children, children_of
 from rota.tasks.parents import Parent
 
+if TYPE_CHECKING:
+    from rota.execution.attempt import Attempt
+
+log = logging.getLogger("rota")
+
 _SAVE_SECONDS = 30.0
-"""How long saving a step is retried while the store is unavailable. Its function has already run by then."""
+"""How long saving a step is retried while the store is locked or full. Its function has already run by then."""
+_OUTAGE_SECONDS = 3600.0
+"""The same while the store cannot be read either."""
 _MIN_SLEEP: Micros = SECOND // 100
+_START_OVER = "retry it with fresh=True (--fresh) to start over"
+_TYPES: dict[str, type] = {"uuid": UUID, "datetime": datetime, "date": date, "decimal": Decimal}
+"""The types that a step's function may return without an annotation, by the tag that they are stored under."""
+
+_enclosing: ContextVar[list[BaseException] | None] = ContextVar("rota_step", default=None)
+"""While a step's function runs: the suspensions and halts of the steps inside it."""
 
 
 class GatherFailed(JobFailed, Abandon):
     """A job of a `gather` did not succeed. Uncaught, this fails the job at once: another attempt would find the same."""
 
 
+@dataclass(eq=False)
+class _Error:
+    """An error of a step, which is saved if the task catches it and goes on."""
+
+    step: str
+    name: str
+    origin: Origin
+    saved: SavedError
+
+
 class Steps:
     """The steps of a running job. Any thread of the task may use it. Implements `rota.tasks.steps.StepRunner`."""
 
-    def __init__(self, client: Enqueuer, job: Claimed, attempt: Stoppable) -> None:
-        self._client = client
-        self._job = job
+    def __init__(self, attempt: Attempt) -> None:
         self._attempt = attempt
+        self._client = attempt.task.client
+        self._job = attempt.job
         self._lock = threading.Lock()
         self._used: set[str] = set()
         self._saved: dict[str, str] | None = None
+        self._unreached: str | None = None
+        """The step that earlier runs saved last, until this run comes to it."""
+        self._postponed: set[str] = set()
+        """The steps of this run that are saved only with the task's block or transaction."""
+        self._joined: set[str] = set()
+        """Those of them that were written in a transaction."""
+        self._tries: Counter[str] = Counter()
+        """How often each step has raised in this run."""
+        self._unsaved: list[_Error] = []
+        self._saved_errors: list[tuple[BaseException, str]] = []
+        self._suspensions: dict[str, Origin] = {}
+        self._halt: Halt | None = None
 
-    def step(self, name: str, function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
-        codec = _result_codec(name, function)
+    def step(
+        self, name: str, function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any], connection: object = None
+    ) -> Any:
+        codec, scope = self._result_codec(name, function), self._client.step_scope(connection, is_async=False)
         with self._using(name):
-            if (saved := self._read(name)) is not None:
-                return _decode(name, codec, saved)
-            value = function(*args, **kwargs)
+            caught = self._caught(name)
+            self._prepare(name, caught, scope.locks_store())
+            if (error := self._saved_error(name)) is not None:
+                self._raise_again(name, error)
+            if (saved := self._saved_value(name)) is not None:
+                return self._decode(name, codec, *saved)
+            self._check_may_begin()
+            scope.check()
+            with self._calling(name), scope.watching():
+                value = function(*args, **kwargs)
             if inspect.isawaitable(value):
                 if isinstance(value, Coroutine):
                     value.close()  # otherwise Python warns that it was never awaited
-                raise ConfigError(f"the function of the step {name!r} is async: write `await job.astep(…)`")
-            return self._save_value(name, codec, value)
+                self._fail(ConfigError(f"the function of the step {name!r} is async: write `await job.astep(…)`"))
+            new = self._new_step(name, codec, value, caught)
+            with self._calling(name):
+                scope.save(new)
+            return new.value
 
-    async def astep(self, name: str, function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
-        codec = _result_codec(name, function)
+    async def astep(
+        self, name: str, function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any], connection: object = None
+    ) -> Any:
+        codec, scope = self._result_codec(name, function), self._client.step_scope(connection, is_async=True)
         with self._using(name):
-            saved = self._saved.get(name) if self._saved is not None else await in_new_thread(lambda: self._read(name))
-            if saved is not None:
-                return _decode(name, codec, saved)
-            value = function(*args, **kwargs)
-            result = await value if inspect.isawaitable(value) else value
-            return await in_new_thread(lambda: self._save_value(name, codec, result))
+            caught = self._caught(name)
+            if self._saved is None or caught or self._postponed:
+                locked = await scope.alocks_store()
+                await in_new_thread(lambda: self._prepare(name, caught, locked))
+            if (error := self._saved_error(name)) is not None:
+                await self._araise_again(name, error)
+            if (saved := self._saved_value(name)) is not None:
+                return self._decode(name, codec, *saved)
+            self._check_may_begin()
+            await scope.acheck()
+            with self._cancellable(name):
+                with self._calling(name), scope.watching():
+                    value = function(*args, **kwargs)
+                    if inspect.isawaitable(value):
+                        value = await value
+                new = self._new_step(name, codec, value, caught)
+                with self._calling(name):
+                    await scope.asave(new)
+            return new.value
 
     def sleep(self, name: str, until: Duration | datetime) -> None:
-        # The job was due, so the store's clock has passed that time even if this machine's has not.
-        now = max(self._client.app.now() or machine_now(), self._job.due)
-        wake = to_timestamp(until, "until") if isinstance(until, datetime) else now + to_duration(until, "until")
-        with self._using(name):
-            if (saved := self._read(name)) is None:
-                self._save(name, msgspec.json.encode({"until": wake}).decode())
-            else:
-                wake = _field(name, saved, "until", "sleep")
-        if wake > now and not self._client.app.eager:
-            raise Suspend(max(wake - now, _MIN_SLEEP), f"sleeps in the step {name!r}")
+        with self._waiting(name) as caught:
+            self._sleep(name, until, caught)
+
+    async def asleep(self, name: str, until: Duration | datetime) -> None:
+        with self._waiting(name) as caught:
+            await in_new_thread(lambda: self._sleep(name, until, caught))
 
     def gather(self, name: str, task: object, calls: Iterable[Sequence[Any]]) -> list[Any]:
-        children = children_of(task, self._client)
-        with self._using(name):
-            if (saved := self._read(name)) is None:
-                with children.created(calls) as jobs:
-                    self._save(name, msgspec.json.encode({"jobs": len(jobs)}).decode(), jobs)
-            else:
-                _field(name, saved, "jobs", "gather")
-        store = self._client.workflow_store()
-        with suspended_if_unavailable():
-            counts = store.waiting([self._job.id], name).get(self._job.id)
-            if counts is None:
-                return []
-            if counts.open:
-                raise Suspend(0, f"waits for {counts.open:,} of the {counts.total:,} jobs of the step {name!r}", parked=True)
-            results = []
-            for link in each_link(store, self._job.id, name):
-                if link.outcome is not State.SUCCEEDED:
-                    raise GatherFailed(
-                        f"{counts.failed:,} of the {counts.total:,} jobs of the step {name!r} did not succeed; "
-                        f"job {link.parent} {link.outcome}: {link.reason}"
-                    )
-                if not counts.failed:
-                    results.append(children.result(link))
-            return results
+        with self._waiting(name) as caught:
+            return self._gather(name, task, calls, caught)
+
+    async def agather(self, name: str, task: object, calls: Iterable[Sequence[Any]]) -> list[Any]:
+        with self._waiting(name) as caught:
+            return await in_new_thread(lambda: self._gather(name, task, calls, caught))
 
     def after(self, step: str | None) -> Iterator[Parent]:
         name = AFTER if step is None else check_name("step", step)
-        return (self._client.parent(link) for link in each_link(self._client.workflow_store(), self._job.id, name))
+        store = self._client.workflow_store()
+
+        def parents() -> Iterator[Parent]:
+            try:
+                with suspended_if_unavailable():
+                    yield from map(self._client.parent, each_link(store, self._job.id, name))
+            except Suspend as suspend:
+                self._suspensions.setdefault(AFTER, Origin(suspend))
+                raise
+
+        return parents()
+
+    @property
+    def halt(self) -> Halt | Suspend | None:
+        """What ends this run, whether or not the task function let it pass."""
+        first = next(iter(list(self._suspensions.values())), None)
+        return self._halt or (None if first is None else cast(Suspend, first.error))
+
+    def why_final(self, error: BaseException) -> str | None:
+        """If every replay would raise this error again, return the advice for the job's reason."""
+        if isinstance(error, BaseExceptionGroup) and (found := next(filter(None, map(self.why_final, error.exceptions)), None)):
+            return found
+        step = next((step for saved, step in self._saved_errors if saved is error), None)
+        return step and f"the job went on after this error of the step {step!r}, so the step is not repeated: {_START_OVER}"
+
+    def close(self) -> None:
+        """Count the steps that the task's transactions committed, and free the task's variables, to which errors refer."""
+        self._unsaved, self._saved_errors = [], []
+        if self._attempt.job.attempt > 1:
+            with suppress(StoreError):
+                self._find_committed()
+
+    def _sleep(self, name: str, until: Duration | datetime, caught: list[_Error]) -> None:
+        # The job was due, so the store's clock has passed that time even if this machine's has not.
+        now = max(self._client.app.now() or machine_now(), self._job.due)
+        wake = to_timestamp(until, "until") if isinstance(until, datetime) else now + to_duration(until, "until")
+        if (saved := self._prepare(name, caught).get(name)) is None:
+            self._check_not_stopped()
+            self._save(name, msgspec.json.encode({"until": wake}).decode())
+        else:
+            wake = self._fields(name, saved, "until", "sleep")["until"]
+        if wake > now and not self._client.app.eager:
+            raise Suspend(max(wake - now, _MIN_SLEEP), f"sleeps in the step {name!r}")
+
+    def _gather(self, name: str, task: object, calls: Iterable[Sequence[Any]], caught: list[_Error]) -> list[Any]:
+        children = children_of(task, self._client)
+        saved = self._prepare(name, caught).get(name)
+        if (error := self._saved_error(name)) is not None:
+            self._raise_again(name, error)
+        if saved is None:
+            self._check_not_stopped()
+            with children.created(calls) as (jobs, values):
+                fields = {"jobs": len(jobs), f"task {children.task}": 0} | call_keys(values)  # older workers read only numbers
+                self._save(name, msgspec.json.encode(fields).decode(), jobs)
+        store = self._client.workflow_store()
+        with suspended_if_unavailable():
+            counts = store.waiting([self._job.id], name).get(self._job.id)
+            if counts is not None and counts.open:
+                raise Suspend(0, f"waits for {counts.open:,} of the {counts.total:,} jobs of the step {name!r}", parked=True)
+            positions = None if saved is None else self._match(name, saved, children, calls)
+            links = [] if counts is None else list(each_link(store, self._job.id, name))
+            with self._calling(name):
+                if failed := [link for link in links if link.outcome is not State.SUCCEEDED]:
+                    raise GatherFailed(
+                        f"{len(failed):,} of the {len(links):,} jobs of the step {name!r} did not succeed; "
+                        f"job {failed[0].parent} {failed[0].outcome}: {failed[0].reason}"
+                    )
+                return [children.result(links[at]) for at in (range(len(links)) if positions is None else positions)]
+
+    def _match(self, name: str, saved: str, children: Children, calls: Iterable[Sequence[Any]]) -> list[int]:
+        """Return the index of each call's job. Fail the job unless these are the calls that an earlier run enqueued."""
+        keys = self._fields(name, saved, "jobs", "gather")
+        count, values = keys.pop("jobs"), children.values(calls)
+        advice = "compute the calls in a step, so that every run has the same"
+        if not keys:  # earlier releases saved only the number
+            match = Match(list(range(len(values)))) if len(values) <= count else None
+        else:
+            match = None if keys.pop(f"task {children.task}", None) is None else match_calls(keys, values)
+        # Without results, a call that has dropped out, perhaps because its job did its work, misleads nobody.
+        if match is None or (len(values) < count and children.keeps_result is not False):
+            self._fail(
+                Abandon(
+                    f"the step {name!r} enqueued {count:,} calls, and this run passes {len(values):,} that are not the same: "
+                    f"{advice}, and {_START_OVER}"
+                )
+            )
+        if match.changed:
+            log.warning(
+                "job %s (%s): an argument of the step %r has changed in every call; the results are for the old values: %s",
+                *(self._job.id, self._job.task, name, advice),
+            )
+        return match.positions
 
     @contextmanager
     def _using(self, name: str) -> Iterator[None]:
-        """Reserve a step's name for this attempt. If the block raises, the step may be tried again."""
+        """Reserve a step's name for this run, and remember a suspension. If the block raises, the step may be tried again."""
         check_name("step", name)
         with self._lock:
             if name in self._used:
-                raise Abandon(
-                    f"{self._job.task} uses the step name {name!r} twice: give each step its own, in a loop with the index "
-                    "or the item's id in it"
-                )
+                self._fail_for_repeat(name)
             self._used.add(name)
+        suspended = self._suspensions.pop(name, None)
         try:
             yield
-        except BaseException:
+        except BaseException as error:
             self._used.discard(name)
+            if isinstance(error, Suspend):
+                suspended = Origin(error)
+            if suspended is not None and not any(each.error is error for each in list(self._suspensions.values())):
+                self._suspensions[name] = suspended
+            if isinstance(error, Suspend | Halt) and (enclosing := _enclosing.get()) is not None:
+                enclosing.append(error)
+            raise
+        finally:
+            if name == self._unreached:
+                self._unreached = None
+        if name in self._postponed:
+            self._used.discard(name)  # after a rollback, the task may run it again
+
+    @contextmanager
+    def _waiting(self, name: str) -> Iterator[list[_Error]]:
+        """Begin a sleep or a gather, and yield the errors to save first. Concurrent ones may begin after one has suspended."""
+        with self._using(name):
+            for origin in list(self._suspensions.values()):
+                if origin.was_caught(self._attempt.task.function):
+                    raise origin.error
+            try:
+                yield [] if self.halt else list(self._unsaved)
+            except Exception as error:
+                for unsaved in self._unsaved:
+                    if unsaved.origin.error is error:
+                        unsaved.origin = Origin(error)  # it may have come from a helper thread
+                raise
+
+    @contextmanager
+    def _calling(self, name: str) -> Iterator[None]:
+        """Remember the error of a step's function. A function that was stopped or suspended has neither error nor value."""
+        inner: list[BaseException] = []
+        token = _enclosing.set(inner)
+        try:
+            yield
+        except Exception as error:
+            if self._attempt.interrupted or self._attempt.stop_noticed:
+                self._stop(error)
+            if not (inner and self.halt):
+                self._remember(name, error, save_error(error))
+                raise
+        finally:
+            with suppress(ValueError):  # the garbage collector closes an abandoned coroutine in another context
+                _enclosing.reset(token)
+        if inner and (halt := self.halt) is not None:
+            raise halt
+
+    @contextmanager
+    def _cancellable(self, name: str) -> Iterator[None]:
+        """Remember the cancellation of an async step like an error, unless the job is going to resume there."""
+        began = time.monotonic()
+        try:
+            yield
+        except BaseException as error:
+            if is_cancellation(error) and (not self._attempt.interrupted or self._attempt.stops_for_good):
+                after = None if self._attempt.interrupted else time.monotonic() - began
+                self._remember(name, error, SavedError([("", "CancelledError")], "", cancelled_after=after))
             raise
 
-    def _read(self, name: str) -> str | None:
-        if self._saved is None:
-            store = self._client.workflow_store()
-            with suspended_if_unavailable():
-                self._saved = {link.name: link.result or "null" for link in store.steps(self._job.id)}
-        return self._saved.get(name)
+    def _remember(self, step: str, error: BaseException, saved: SavedError) -> None:
+        with self._lock:
+            self._unsaved.append(_Error(step, stored_name(step, ERROR, self._tries[step]), Origin(error), saved))
+            self._tries[step] += 1
 
-    def _save_value(self, name: str, codec: Signature, value: object) -> Any:
-        """Save a step's value, and return it as a later attempt will get it."""
+    def _caught(self, step: str) -> list[_Error]:
+        """Return the unsaved errors that the task has caught, now that this step begins."""
+        if not self._unsaved or self.halt:
+            return []
+        function = self._attempt.task.function
+        caught = [each for each in list(self._unsaved) if each.step == step or each.origin.was_caught(function)]
+        for handled in being_handled():  # the replay of a timeout need not wait for it
+            for each in caught:
+                if each.saved.cancelled_after and isinstance(handled, TimeoutError) and handled.__cause__ is each.origin.error:
+                    each.saved = save_error(handled)
+        return caught
+
+    def _prepare(self, step: str, caught: list[_Error], locked: bool = False) -> dict[str, str]:
+        """Return the saved steps, after saving the caught errors. If the task has `locked` the store, they wait."""
+        with suspended_if_unavailable():
+            if self._saved is None:
+                saved = self._read()
+                with self._lock:
+                    if self._saved is None:
+                        self._unreached = split_name(next(reversed(saved)))[0] if saved else None
+                        self._saved = saved
+            if not locked:
+                self._save_errors(caught)
+                if step in self._postponed or self._attempt.job.attempt > 1:
+                    self._find_committed()
+        return self._saved
+
+    def _read(self) -> dict[str, str]:
+        return {link.name: link.result or "null" for link in self._client.workflow_store().steps(self._job.id)}
+
+    def _find_committed(self) -> None:
+        if self._postponed and self._saved is not None:
+            for name, text in self._read().items():
+                if name not in self._saved and split_name(name)[0] in self._postponed and split_name(name)[1] != ERROR:
+                    self._record(name, text)
+
+    def _saved_value(self, step: str) -> tuple[str, str] | None:
+        """Return the tag and the JSON of a step's value."""
+        saved = self._saved or {}
+        found = next(((tag, saved[name]) for tag in ("", *_TYPES) if (name := stored_name(step, tag)) in saved), None)
+        if found is not None and step in self._postponed:
+            self._fail_for_repeat(step)
+        return found
+
+    def _saved_error(self, step: str) -> SavedError | None:
+        text = (self._saved or {}).get(stored_name(step, ERROR, self._tries[step]))
+        return None if text is None else decode_error(text)
+
+    def _raise_again(self, step: str, saved: SavedError) -> NoReturn:
+        error = restore_error(saved)
+        self._tries[step] += 1
+        self._saved_errors.append((error, step))
+        raise error
+
+    async def _araise_again(self, step: str, saved: SavedError) -> NoReturn:
+        """Replay an error. A step that the task had cancelled waits until it does so again."""
+        if saved.cancelled_after is not None:
+            try:
+                await sleep(2 * saved.cancelled_after + 1)
+            except BaseException:
+                self._tries[step] += 1
+                raise
+        self._raise_again(step, saved)
+
+    def _check_may_begin(self) -> None:
+        """Raise unless a step's function may be called. A job that is cancelled for good may still clean up."""
+        if (halt := self.halt) is not None:
+            raise halt
+        if not (self._attempt.stops_for_good and any(map(is_cancellation, being_handled()))):
+            self._check_not_stopped()
+
+    def _check_not_stopped(self) -> None:
+        if self._halt is not None:
+            raise self._halt
+        if self._attempt.must_stop():
+            self._stop()
+
+    def _stop(self, cause: BaseException | None = None) -> NoReturn:
+        self._attempt.stop_noticed = True
+        self._halt = self._halt or Halt(f"the attempt of job {self._job.id} ({self._job.task}) must stop")
+        raise self._halt from cause
+
+    def _fail(self, error: Exception) -> NoReturn:
+        """End the run with an error that the task must not mistake for one of a step's function."""
+        self._halt = self._halt or Halt(str(error), error)
+        raise self._halt from error
+
+    def _fail_for_repeat(self, name: str) -> NoReturn:
+        self._fail(
+            Abandon(
+                f"{self._job.task} uses the step name {name!r} twice: give each step its own, in a loop with the index "
+                "or the item's id in it"
+            )
+        )
+
+    def _new_step(self, name: str, codec: Signature, value: object, caught: list[_Error]) -> _NewStep:
+        tag = ""
         try:
-            text = codec.encode_result(value)
+            try:
+                text = codec.encode_result(value)
+            except ArgumentsError:
+                if not (tag := next((tag for tag, kind in _TYPES.items() if type(value) is kind), "")):
+                    raise
+                text = msgspec.json.encode(value).decode()
             check_size(text.encode(), self._client.max_payload, "its value")
         except ArgumentsError as error:  # another attempt would repeat the function's effects and fail again
             problem = str(error).replace("annotate the parameter", "annotate the function's result")
-            raise Abandon(f"the step {name!r} ran, but its value cannot be saved: {problem}") from error
-        self._save(name, text)
-        return _decode(name, codec, text)
+            self._fail(Abandon(f"the step {name!r} ran, but its value cannot be saved: {problem}"))
+        return _NewStep(self, stored_name(name, tag), text, self._decode(name, codec, tag, text), caught)
+
+    def _save_errors(self, caught: list[_Error]) -> None:
+        for error in caught:
+            if error in self._unsaved:
+                self._write(error.name, encode_error(error.saved).decode())
+                self._saved_errors.append((error.origin.error, error.step))
+                with self._lock, suppress(ValueError):
+                    self._unsaved.remove(error)
 
     def _save(self, name: str, text: str, children: Sequence[NewJob] = ()) -> None:
+        if name in (self._saved or ()):  # in one block, which saves its steps at its end
+            self._fail_for_repeat(split_name(name)[0])
+        self._write(name, text, children)
+        self._record(name, text)
+
+    def _write(self, name: str, text: str, children: Sequence[NewJob] = ()) -> None:
         job, store = self._job, self._client.workflow_store()
-        deadline, wait = time.monotonic() + _SAVE_SECONDS, 0.05
+        began = locked_since = time.monotonic()
+        wait = 0.05
         while True:
             try:
                 held = store.save_step(self._attempt.worker, job.id, job.claim, name, text, children, self._client.app.now())
                 break
             except StoreUnavailable as error:
-                if error.for_good or self._attempt.stop is not None or time.monotonic() >= deadline:
-                    raise
+                if self._attempt.interrupted:
+                    self._stop(error)
+                if not self._is_readable():
+                    locked_since = time.monotonic()
+                now = time.monotonic()
+                if error.for_good or now >= locked_since + _SAVE_SECONDS or now >= began + _OUTAGE_SECONDS:
+                    self._fail(error)
+            except StoreError as error:
+                self._fail(error)
             time.sleep(wait)
             wait = min(wait * 2, 1.0)
         if not held:
-            raise LeaseLost(f"the step {name!r} was not saved, because this attempt no longer owns job {job.id} ({job.task})")
+            self._lose()
+
+    def _is_readable(self) -> bool:
+        with suppress(StoreUnavailable):
+            self._client.workflow_store().links(self._job.id, 1, AFTER)
+            return True
+        return False
+
+    def _lose(self) -> NoReturn:
+        self._attempt.disown()
+        self._stop()
+
+    def _record(self, name: str, text: str) -> None:
+        """Note that a new step is stored. The job has made progress, so its attempts count from this one."""
+        assert self._saved is not None
+        self._saved[name] = text
+        job, store = self._attempt.job, self._client.workflow_store()
+        # A job whose step names differ in every run never gets further, and must run out of attempts.
+        if (
+            job.attempt > 1
+            and self._unreached is None
+            and not self._attempt.interrupted
+            and supports(store, Feature.ATTEMPT_RESET)
+        ):
+            with suppress(StoreError):
+                cast(AttemptResetStore, store).reset_attempts(self._attempt.worker, job.id, job.claim)
+                self._attempt.count_as_first()
+
+    def _result_codec(self, name: str, function: Callable[..., Any]) -> Signature:
+        """Return the codec for a step's value, by the function's return annotation. It is checked before the function runs."""
+        if not callable(function):
+            self._fail(
+                ConfigError(f"the step {name!r} got {brief(function)}: pass a function and its arguments, without calling it")
+            )
+        try:
+            inspect.signature(function)
+        except (TypeError, ValueError):  # some built-in functions have none
+            return Signature(lambda: None)
+        codec = Signature(function)
+        try:
+            codec.check_result()
+        except ArgumentsError as error:
+            self._fail(Abandon(f"the value of the step {name!r} could not be saved: {error}"))
+        return codec
+
+    def _decode(self, name: str, codec: Signature, tag: str, text: str) -> Any:
+        try:
+            return msgspec.json.decode(text, type=_TYPES[tag]) if tag else codec.decode_result(text)
+        except ArgumentsError as error:
+            self._fail(Abandon(f"the saved value of the step {name!r} cannot be read: {error}; give a changed step a new name"))
+
+    def _fields(self, name: str, saved: str, field: str, kind: str) -> dict[str, int]:
+        fields: dict[str, int] = {}
+        with suppress(msgspec.MsgspecError):
+            fields = msgspec.json.decode(saved, type=dict[str, int])
+        if field not in fields:
+            self._fail(Abandon(f"the saved step {name!r} is not a {kind}: give a changed step a new name"))
+        return fields
 
 
-def _result_codec(name: str, function: Callable[..., Any]) -> Signature:
-    """Return the codec for a step's value, by the function's return annotation. It is checked before the function runs."""
-    if not callable(function):
-        raise ConfigError(f"the step {name!r} got {brief(function)}: pass a function and its arguments, without calling it")
-    try:
-        inspect.signature(function)
-    except (TypeError, ValueError):  # some built-in functions have none
-        return Signature(lambda: None)
-    codec = Signature(function)
-    try:
-        codec.check_result()
-    except ArgumentsError as error:
-        raise Abandon(f"the value of the step {name!r} could not be saved: {error}") from error
-    return codec
+class _NewStep:
+    """A step whose function has returned. Implements `rota.tasks.steps.NewStep`."""
 
+    def __init__(self, steps: Steps, name: str, text: str, value: object, caught: list[_Error]) -> None:
+        self._steps = steps
+        self._name = name
+        self._text = text
+        self._caught = caught
+        self.value = value
+        """The value as a replay will get it."""
+        self.claim = (steps._attempt.worker, steps._job.id, steps._job.claim)
 
-def _decode(name: str, codec: Signature, text: str) -> Any:
-    try:
-        return codec.decode_result(text)
-    except ArgumentsError as error:
-        raise Abandon(
-            f"the saved value of the step {name!r} cannot be read: {error}; give a changed step a new name"
-        ) from error
+    @property
+    def links(self) -> list[tuple[str, str]]:
+        errors = [(each.name, encode_error(each.saved).decode()) for each in self._caught if each in self._steps._unsaved]
+        return [*errors, (self._name, self._text)]
 
+    def save(self) -> None:
+        self._steps._save_errors(self._caught)
+        self._steps._save(self._name, self._text)
 
-def _field(name: str, saved: str, field: str, kind: str) -> int:
-    try:
-        return msgspec.json.decode(saved, type=dict[str, int])[field]
-    except (msgspec.MsgspecError, KeyError):
-        raise Abandon(f"the saved step {name!r} is not a {kind}: give a changed step a new name") from None
+    def postponed(self) -> None:
+        self._steps._postponed.add(split_name(self._name)[0])
+
+    def joined(self, result: Joined) -> None:
+        steps, step = self._steps, split_name(self._name)[0]
+        if result is Joined.LOST:
+            steps._lose()
+        if result is Joined.EXISTS:
+            if step in steps._joined:
+                steps._fail_for_repeat(step)
+            raise Suspend(_MIN_SLEEP, f"an earlier attempt has just committed the step {step!r}")
+        steps._joined.add(step)
+        self.postponed()

@@ -72,6 +72,14 @@ class Suspend(BaseException):
         self.parked = parked
 
 
+class Halt(BaseException):
+    """Raised by a step to end an attempt that must stop, or that fails with `error`. `except Exception` does not catch it."""
+
+    def __init__(self, reason: str, error: Exception | None = None) -> None:
+        super().__init__(reason)
+        self.error = error
+
+
 def find_job_control(error: BaseException) -> JobControl | Suspend | None:
     """Return the error if it is a control-flow exception, or the first member of a group that contains only those.
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from enum import Enum, auto
+
 from msgspec import Struct
 
 from rota._utils.clock import SECOND, Micros
@@ -64,3 +66,13 @@ class KeptOutcome(Struct, frozen=True, gc=False):
     state: State
     result: str | None = None
     reason: str | None = None
+
+
+class Joined(Enum):
+    """The result of saving a step in the caller's transaction."""
+
+    SAVED = auto()
+    EXISTS = auto()
+    """The step was saved before, so the transaction repeats its writes."""
+    LOST = auto()
+    """The attempt no longer owns the job."""

@@ -23,6 +23,8 @@ class Raised(Struct, frozen=True):
 
     error: BaseException
     failure: Failure
+    final: bool = False
+    """Whether every further attempt would end in the same way."""
 
 
 class Stopped(Struct, frozen=True):
@@ -49,6 +51,8 @@ def decide(end: End, job: Claimed, policy: RetryPolicy, dice: float, limits: Seq
             return Cancelled()
         case Interrupted(reason):
             return Released(reason)
+        case Raised(_, failure, True):
+            return Failed(failure)
         case Raised(Snooze() as snooze, _):
             return Snoozed(snooze.wait)
         case Raised(Suspend() as suspend, _):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections import defaultdict
 from collections.abc import Collection, Mapping
 
@@ -13,6 +14,7 @@ from rota.model import Link, Waiting
 from rota.model.workflows import NEVER
 
 _MAX_LISTED = 5
+_GATHER = re.compile(r'\{"jobs":(\d{1,10})(\}$|,"task )')
 
 
 class Wait(Struct, frozen=True):
@@ -60,7 +62,8 @@ def wake_time(step: Link) -> Micros | None:
 
 def gathered(step: Link) -> int | None:
     """Return the number of jobs that a step enqueued, if its value is that of a gather."""
-    return _only_field(step, "jobs")
+    found = _GATHER.match(step.result or "")
+    return None if found is None else int(found[1])
 
 
 def _only_field(step: Link, name: str) -> int | None:

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections import deque
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import Any
 
-from rota.codec.json_values import brief
+import msgspec
+
+from rota.codec.json_values import brief, fields_of
 from rota.errors import ConfigError
 from rota.model import Inserted, Link, NewJob
 from rota.model.control import Abandon
@@ -16,6 +19,9 @@ from rota.tasks.enqueue_hooks import HookedEnqueue
 from rota.tasks.enqueuer import Enqueuer
 from rota.tasks.named_task import NamedTask
 from rota.tasks.task import BoundTask
+
+_MAX_FIELDS = 10
+_encode = msgspec.json.Encoder(order="sorted").encode
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,14 +35,20 @@ class Children:
     keeps_result: bool | None
 
     @contextmanager
-    def created(self, calls: Iterable[Sequence[Any]]) -> Iterator[list[NewJob]]:
-        """Yield the jobs for the block to store, inside the task's `on_enqueue` hooks."""
+    def created(self, calls: Iterable[Sequence[Any]]) -> Iterator[tuple[list[NewJob], list[list[str]]]]:
+        """Yield the jobs for the block to store and their `values`, inside the task's `on_enqueue` hooks."""
+        calls = _listed(calls)
         with HookedEnqueue(self.client.hooks, self.client.max_payload, self.task, self.options, many=True) as hooked:
             jobs = list(hooked.stamp_all(self.new_jobs(calls)))
             if any(job.after for job in jobs):
                 raise ConfigError(f"the jobs of a gather cannot wait for other jobs: pass {self.task} values, not outputs")
-            yield jobs
+            yield jobs, _values(calls, jobs)
             hooked.stored([Inserted(job.id) for job in jobs])
+
+    def values(self, calls: Iterable[Sequence[Any]]) -> list[list[str]]:
+        """Return the arguments of each call as JSON that is the same in every process."""
+        calls = _listed(calls)
+        return _values(calls, self.new_jobs(calls))
 
     def result(self, link: Link) -> Any:
         """Return the result of a job that succeeded."""
@@ -71,3 +83,39 @@ def children_of(task: object, client: Enqueuer) -> Children:
         if value is not None:
             raise ConfigError(f"the jobs of a gather cannot have `{option}`: omit it for {children.task}")
     return children
+
+
+def _listed(calls: Iterable[Sequence[Any]]) -> Iterable[Sequence[Any]]:
+    """Read the calls once. What is no collection of calls is left for the task to refuse."""
+    return list(calls) if isinstance(calls, Iterable) and not isinstance(calls, str | bytes | Mapping) else calls
+
+
+def _values(calls: Iterable[Sequence[Any]], jobs: Iterable[NewJob]) -> list[list[str]]:
+    found = []
+    for job, call in zip(list(jobs), calls, strict=True):
+        arguments = msgspec.json.decode(job.args)
+        values = [field for value in (*arguments.pop("*", ()), *arguments.values()) for field in _fields(value)]
+        found.append([_encode(value).decode() for value in (map(_sorted, values) if _has_set(call) else values)])
+    return found
+
+
+def _fields(value: object) -> list[object]:
+    """Split a record, so that a field such as the current time does not hide the others."""
+    if isinstance(value, dict) and 0 < len(value) <= _MAX_FIELDS:
+        return [{name: value[name]} for name in sorted(value)]
+    return [value]
+
+
+def _has_set(value: object) -> bool:
+    """Return whether the value contains a set, whose order differs between processes."""
+    if isinstance(value, str | int | float | None):
+        return False
+    if isinstance(value, dict | list | tuple | deque):
+        return any(map(_has_set, value.values() if isinstance(value, dict) else value))
+    return isinstance(value, set | frozenset) or any(_has_set(getattr(value, name, None)) for name in fields_of(type(value)))
+
+
+def _sorted(value: object) -> object:
+    if isinstance(value, dict):
+        return {key: _sorted(item) for key, item in value.items()}
+    return sorted(map(_sorted, value), key=_encode) if isinstance(value, list) else value

@@ -45,6 +45,8 @@ class Finisher(Protocol):
 class HasSteps(Protocol):
     """An attempt whose task function can run steps."""
 
+    job: Claimed
+
     def steps(self) -> StepRunner: ...
 
 
@@ -79,12 +81,14 @@ class CurrentJob(StepMethods):
 
     @property
     def attempt(self) -> int:
-        """The attempt number, starting at 1."""
+        """The attempt number, starting at 1. A job with steps counts from the attempt that saved its last new step."""
         return self._claimed.attempt
 
     @property
     def max_attempts(self) -> int:
-        return self._claimed.max_attempts
+        """The number of the last attempt. It rises when this attempt saves a new step, because earlier ones no longer count."""
+        now = self._attempt.job if isinstance(self._attempt, HasSteps) else self._claimed
+        return self._claimed.max_attempts + self._claimed.attempt - now.attempt
 
     @property
     def excused(self) -> int:

@@ -4,10 +4,13 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
+from contextlib import AbstractContextManager
 from datetime import datetime, timedelta
 from typing import Any, ParamSpec, Protocol, TypeVar
 
 from rota._utils.threads import in_new_thread
+from rota.model.workflows import Joined
+from rota.stores.transactions import check_known
 from rota.tasks.outputs import HasOutput
 from rota.tasks.parents import Parent
 
@@ -25,11 +28,58 @@ class Gatherable(Protocol[R_co]):
 class StepRunner(Protocol):
     """The steps of one attempt."""
 
-    def step(self, name: str, function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any: ...
-    async def astep(self, name: str, function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any: ...
+    def step(
+        self, name: str, function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any], connection: object = None
+    ) -> Any: ...
+    async def astep(
+        self, name: str, function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any], connection: object = None
+    ) -> Any: ...
     def sleep(self, name: str, until: float | timedelta | str | datetime) -> None: ...
+    async def asleep(self, name: str, until: float | timedelta | str | datetime) -> None: ...
     def gather(self, name: str, task: object, calls: Iterable[Sequence[Any]]) -> list[Any]: ...
+    async def agather(self, name: str, task: object, calls: Iterable[Sequence[Any]]) -> list[Any]: ...
     def after(self, step: str | None) -> Iterator[Parent]: ...
+
+
+class NewStep(Protocol):
+    """A step whose function has returned."""
+
+    claim: tuple[str, str, int]
+    """The worker, the job and the claim number."""
+
+    @property
+    def links(self) -> list[tuple[str, str]]:
+        """The names and values to store, ending with its own."""
+        ...
+
+    def save(self) -> None:
+        """Save it on the store's own connection."""
+
+    def postponed(self) -> None:
+        """Note that it is saved later, or never."""
+
+    def joined(self, result: Joined) -> None:
+        """Note that it was written in the task's transaction, or raise if that must roll back."""
+
+
+class StepScope(Protocol):
+    """The `together` block and the transaction around a step, if there are any."""
+
+    def locks_store(self) -> bool:
+        """Return whether the transaction may keep the store's own connection from writing."""
+        ...
+
+    def check(self) -> None:
+        """Raise if `step_within` could not save its step in the transaction."""
+
+    def watching(self) -> AbstractContextManager[object]:
+        """Return the block in which to call the step's function."""
+        ...
+
+    def save(self, step: NewStep) -> None: ...
+    async def alocks_store(self) -> bool: ...
+    async def acheck(self) -> None: ...
+    async def asave(self, step: NewStep) -> None: ...
 
 
 class StepMethods(ABC):
@@ -41,8 +91,9 @@ class StepMethods(ABC):
         """Call the function and save its value under this name. A later attempt gets the saved value without the call.
 
         The value is durable on return, and is stored by the function's return annotation, like a task's result. If the worker
-        dies between the call and the save, the function runs again. Raises `LeaseLost` if this attempt no longer owns the job.
-        A name used twice in one attempt, or a value that cannot be stored, fails the job.
+        dies between the call and the save, the function runs again. If the task catches the function's error and begins another
+        step, later attempts get that error without the call. A name used twice in one run, or a value that cannot be stored,
+        fails the job. Once the attempt should stop, this raises a `BaseException` instead of calling the function.
 
         >>> from rota import Rota, current_job
         >>> app = Rota("memory://")
@@ -70,6 +121,34 @@ class StepMethods(ABC):
         value: R = await self._steps().astep(name, function, args, kwargs)
         return value
 
+    def step_within(self, connection: object, name: str, function: Callable[P, R], /, *args: P.args, **kwargs: P.kwargs) -> R:
+        """Like `step`, but save the value in the transaction that is open on this connection, with the function's writes.
+
+        Both are committed or neither is, even if the process dies. `connection` is any connection that `using(connection=…)`
+        accepts, to the store's own database. Raises `NotSupported` on Redis, and `ConfigError` in autocommit mode.
+
+        >>> import sqlite3
+        >>> from rota import Rota, current_job
+        >>> app = Rota("sqlite:///shop.db")
+        >>> def debit(shop: sqlite3.Connection, account: str) -> None:
+        ...     shop.execute("update accounts set balance = balance - 10 where name = ?", (account,))
+        >>> @app.task
+        ... def pay(account: str) -> None:
+        ...     with sqlite3.connect("shop.db") as shop:
+        ...         current_job().step_within(shop, "debit", debit, shop, account)
+        """
+        check_known(connection)
+        value: R = self._steps().step(name, function, args, kwargs, connection)
+        return value
+
+    async def astep_within(
+        self, connection: object, name: str, function: Callable[P, Awaitable[R]], /, *args: P.args, **kwargs: P.kwargs
+    ) -> R:
+        """Async version of `step_within`, for an async connection and function."""
+        check_known(connection)
+        value: R = await self._steps().astep(name, function, args, kwargs, connection)
+        return value
+
     def sleep(self, name: str, until: float | timedelta | str | datetime) -> None:
         """Free the slot and continue after this duration, or at this aware `datetime`, without using an attempt.
 
@@ -80,14 +159,15 @@ class StepMethods(ABC):
 
     async def asleep(self, name: str, until: float | timedelta | str | datetime) -> None:
         """Async version of `sleep`."""
-        await in_new_thread(lambda: self.sleep(name, until))
+        await self._steps().asleep(name, until)
 
     def gather(self, name: str, task: Gatherable[R], calls: Iterable[Sequence[Any]]) -> list[R]:
         """Enqueue one job of `task` for each tuple of arguments, free the slot until all have finished, and return the results.
 
         The jobs are enqueued once, atomically. When they have finished, the task function runs again from its start, and this
         call returns their results in the order of `calls`. If one did not succeed it raises `JobFailed`, which fails the job
-        unless it is caught; `after(name)` then has each outcome. Cancelling this job cancels them.
+        unless it is caught; `after(name)` then has each outcome. Cancelling this job cancels them. Every run must pass the
+        same calls, in any order; otherwise the job fails.
 
         `task` needs `keep_result=True` unless it returns `None`. It may have options from `using`, except `key`, `sequence`,
         `after` and `connection`.
@@ -110,7 +190,7 @@ class StepMethods(ABC):
 
     async def agather(self, name: str, task: Gatherable[R], calls: Iterable[Sequence[Any]]) -> list[R]:
         """Async version of `gather`. `calls` is read in another thread."""
-        return await in_new_thread(lambda: self.gather(name, task, calls))
+        return await self._steps().agather(name, task, calls)
 
     def after(self, step: str | None = None) -> Iterator[Parent]:
         """Yield the jobs that this one waited for, with their outcomes, reading them from the store in pages.

@@ -375,6 +375,13 @@ def survives_killed_sessions():
     assert {finished(each).return_value[1] for each in many} == {1}
 
 
+def steps_follow_the_transaction():
+    assert drained(tasks.checkout.enqueue()).status == "SUCCESSFUL"
+    assert (Order.objects.count(), len(app.jobs(task="shop.tasks.echo"))) == (1, 1)
+    # A step that writes nothing is saved at once, unless the transaction has the store's only write lock.
+    assert len(tasks.charges) == (2 if app.store.url.startswith("sqlite") else 1)
+
+
 def migrate():
     """Do nothing more than every scenario does."""
 

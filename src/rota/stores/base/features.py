@@ -45,6 +45,8 @@ class Feature(Enum):
     """Keeping links true when a parent is retried or pruned, and counting the waiting jobs that need only a worker."""
     FRESH_RETRY = ("retry_fresh",)
     """Retrying a job without its steps."""
+    ATTEMPT_RESET = ("reset_attempts",)
+    """Counting a job's attempts from its last new step."""
 
 
 def supports(store: object, feature: Feature) -> bool:

@@ -57,5 +57,14 @@ class WorkflowStore(Protocol):
 
         The links keep the children's results and are not strict. Children have no key, sequence or parents. Returns false, and
         changes nothing, unless the worker holds this claim of the job. If the step exists, returns true and changes nothing.
+        A job with a step has started, and no longer expires.
         """
+        ...
+
+
+class AttemptResetStore(Protocol):
+    """The optional role behind `Feature.ATTEMPT_RESET`."""
+
+    def reset_attempts(self, worker: str, job: str, claim: int) -> None:
+        """Count the running attempt as the job's first. Changes nothing unless the worker holds this claim."""
         ...

@@ -91,6 +91,9 @@ class RedisWorkflows(ABC):
 
         return msgpack.decode(transaction(client, "save_step", calls(), SECONDS_PER_JOB * len(children))[0], type=bool)
 
+    def reset_attempts(self, worker: str, job: str, claim: int) -> None:
+        self._ready().run("reset_attempts", worker, compact_id(job), claim)
+
 
 def exported_links(client: Client, job: str) -> tuple[Link, ...]:
     """Return all links of a job in the order of `ExportedJob.links`."""

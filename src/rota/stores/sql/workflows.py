@@ -6,8 +6,9 @@ from collections.abc import Sequence
 
 from rota._utils.clock import Micros
 from rota.model import Link, NewJob, State, Waiting
+from rota.model.workflows import Joined
 from rota.rules.dependencies import DELETED
-from rota.stores.base.dialect import Row
+from rota.stores.base.dialect import Params, Row, Steps
 from rota.stores.base.gates import WORKFLOWS
 from rota.stores.shared.batches import chunked
 from rota.stores.sql.database import Database, Run, run_steps
@@ -54,16 +55,53 @@ class SqlWorkflows:
         now: Micros | None = None,
     ) -> bool:
         def save(run: Run) -> bool:
-            if not run("lock_claim", {"ids": [job], "worker": worker, "number": claim}):
+            if not run("lock_claim", _claim(worker, job, claim)):
                 return False
             if run("insert_step", {"job_id": job, "name": name, "result": result}):
-                run_steps(run, require_steps(WORKFLOWS))
+                run_steps(run, _mark_steps(worker, job, claim))
                 for chunk in chunked(children):
                     add(run, chunk, now)
-                run_steps(run, link_children(job, name, [child.id for child in children]))
+                if children:
+                    run_steps(run, link_children(job, name, [child.id for child in children]))
             return True
 
         return self._database.transaction(save)
+
+    def prepare_steps(self, worker: str, job: str, claim: int) -> None:
+        """Do the part of `join_steps` that takes locks."""
+        self._database.transaction(lambda run: run_steps(run, _mark_steps(worker, job, claim)))
+
+    def reset_attempts(self, worker: str, job: str, claim: int) -> None:
+        self._database.transaction(lambda run: run("reset_attempts", _claim(worker, job, claim)))
+
+
+def join_steps(worker: str, job: str, claim: int, links: Sequence[tuple[str, str]], *, prepared: bool) -> Steps[Joined]:
+    """Save steps, by name and value, in the caller's transaction. The result is that of the last.
+
+    The job is not locked, so its lease can be lost before the commit. The primary key still lets only one attempt commit.
+    """
+    if not (yield "holds_claim", _claim(worker, job, claim)):
+        return Joined.LOST
+    if not prepared:
+        yield from _mark_steps(worker, job, claim)
+    inserted: list[Row] = []
+    for name, result in links:
+        inserted = yield "insert_step", {"job_id": job, "name": name, "result": result}
+    return Joined.SAVED if inserted else Joined.EXISTS
+
+
+def has_written_steps() -> Steps[bool]:
+    """Return whether the caller's transaction may have written anything."""
+    return bool((yield "has_written", {}))
+
+
+def _mark_steps(worker: str, job: str, claim: int) -> Steps[None]:
+    yield "mark_steps", _claim(worker, job, claim)
+    yield from require_steps(WORKFLOWS)
+
+
+def _claim(worker: str, job: str, claim: int) -> Params:
+    return {"ids": [job], "worker": worker, "number": claim}
 
 
 def link(row: Row) -> Link:

@@ -20,6 +20,7 @@ __all__ = [
     "AsyncConnectionAdapter",
     "ConnectionAdapter",
     "WrongDatabase",
+    "adapter_for",
     "arun_steps",
     "async_adapter",
     "check_known",
@@ -52,12 +53,12 @@ _SUPPORTED = "psycopg, asyncpg, Django, sqlite3 and aiosqlite connections, and S
 
 def check_known(connection: object) -> None:
     """Raise `ConfigError` unless this is a connection of a supported driver."""
-    _adapter_for(connection)
+    adapter_for(connection)
 
 
 def sync_adapter(connection: object, call: str) -> ConnectionAdapter:
     """Return the adapter for a synchronous connection. Raises `ConfigError`, naming the method `call`, for an async one."""
-    adapter = _adapter_for(connection)
+    adapter = adapter_for(connection)
     if not isinstance(adapter, ConnectionAdapter):
         raise ConfigError(f"{adapter.name} is asynchronous: use `await …a{call}(…)` instead of {call}")
     return adapter
@@ -65,7 +66,7 @@ def sync_adapter(connection: object, call: str) -> ConnectionAdapter:
 
 def async_adapter(connection: object, call: str) -> AsyncConnectionAdapter:
     """Return the adapter for an async connection. `call` is the method's name without the leading `a`."""
-    adapter = _adapter_for(connection)
+    adapter = adapter_for(connection)
     if isinstance(adapter, ConnectionAdapter):
         raise ConfigError(f"{adapter.name} would block the event loop: use {call} instead of a{call}")
     return adapter
@@ -122,7 +123,8 @@ def _system_name(system: str) -> str:
     return {"postgresql": "Postgres", "sqlite": "SQLite"}.get(system, system)
 
 
-def _adapter_for(connection: object) -> ConnectionAdapter | AsyncConnectionAdapter:
+def adapter_for(connection: object) -> ConnectionAdapter | AsyncConnectionAdapter:
+    """Return the adapter for a connection of any supported driver. Raises `ConfigError` for anything else."""
     for kind in type(connection).__mro__:
         target = _ADAPTERS.get((kind.__module__.partition(".")[0], kind.__name__))
         if target is not None:

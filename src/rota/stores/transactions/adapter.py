@@ -4,12 +4,22 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
+from enum import Enum, auto
 from typing import Any, Protocol, TypeVar, runtime_checkable
 from weakref import ref
 
 from rota.stores.base.dialect import Call, Dialect, Row, Statement, Steps
 
 T = TypeVar("T")
+
+
+class Activity(Enum):
+    """What a caller's connection has yet to commit."""
+
+    NONE = auto()
+    OPEN = auto()
+    """A transaction, which may have only read."""
+    WRITTEN = auto()
 
 
 @runtime_checkable
@@ -28,6 +38,10 @@ class ConnectionAdapter(Protocol):
     @property
     def system(self) -> str:
         """The database system: `postgresql`, `sqlite` or another name."""
+        ...
+
+    def activity(self) -> Activity:
+        """Return whether a transaction is open, without opening one."""
         ...
 
     def check(self, dialect: Dialect) -> None:
@@ -51,6 +65,8 @@ class AsyncConnectionAdapter(Protocol):
 
     @property
     def system(self) -> str: ...
+
+    async def aactivity(self) -> Activity: ...
 
     async def acheck(self, dialect: Dialect) -> None: ...
 

@@ -11,7 +11,7 @@ from typing import TypeVar
 import aiosqlite
 
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps
-from rota.stores.transactions.adapter import aexecute_steps
+from rota.stores.transactions.adapter import Activity, aexecute_steps
 from rota.stores.transactions.sqlite import LEGACY_CONTROL, begin_statement
 
 T = TypeVar("T")
@@ -23,6 +23,9 @@ class AiosqliteConnection:
 
     def __init__(self, connection: aiosqlite.Connection) -> None:
         self.native = connection
+
+    async def aactivity(self) -> Activity:
+        return Activity.OPEN if self.native.in_transaction else Activity.NONE
 
     async def acheck(self, dialect: Dialect) -> None:
         await self._execute(dialect.check(None), dialect)

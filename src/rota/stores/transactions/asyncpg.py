@@ -9,7 +9,7 @@ from typing import Any, TypeVar
 import asyncpg
 
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps
-from rota.stores.transactions.adapter import aexecute_steps, cache_key, if_needed
+from rota.stores.transactions.adapter import Activity, aexecute_steps, cache_key, if_needed
 
 T = TypeVar("T")
 
@@ -25,6 +25,9 @@ class AsyncpgConnection:
 
     def __init__(self, connection: Any) -> None:
         self.native = connection
+
+    async def aactivity(self) -> Activity:
+        return Activity.OPEN if self.native.is_in_transaction() else Activity.NONE
 
     async def acheck(self, dialect: Dialect) -> None:
         wrapped = getattr(self.native, "_con", None)  # the pool wraps the same connection in a new proxy each time

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from contextlib import nullcontext
+import re
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, nullcontext
 from typing import Any, TypeVar
 
 from django import conf
@@ -14,9 +15,11 @@ from django.db.utils import Error
 
 from rota.errors import ConfigError
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps
-from rota.stores.transactions.adapter import cache_key, execute_steps, if_needed
+from rota.stores.transactions.adapter import Activity, cache_key, execute_steps, if_needed
 
 T = TypeVar("T")
+
+_only_reads = re.compile(r"[\s(]*(select|savepoint|release)\b", re.IGNORECASE).match
 
 
 def pending_callbacks() -> list[Callable[[], object]]:
@@ -24,6 +27,13 @@ def pending_callbacks() -> list[Callable[[], object]]:
     if not conf.settings.configured:
         return []
     return [call for connection in connections.all(initialized_only=True) for _, call, *_ in connection.run_on_commit]
+
+
+def in_own_transaction(connection: Any) -> bool:
+    """Return whether the connection is in a transaction other than the one that a `TestCase` never commits."""
+    if connection.in_atomic_block:
+        return not all(getattr(block, "_from_testcase", False) for block in connection.atomic_blocks)
+    return connection.connection is not None and not connection.autocommit
 
 
 class DjangoConnection:
@@ -36,10 +46,32 @@ class DjangoConnection:
                 "this Django connection and its transaction belong to another thread: use django.db.connection or "
                 "connections[…] in the thread that enqueues"
             )
+        self._written: bool | None = None
 
     @property
     def system(self) -> str:
         return str(self.native.vendor)
+
+    def activity(self) -> Activity:
+        """After `watching`, only the writes of that block count. On SQLite, earlier ones hold the store's lock."""
+        if not in_own_transaction(self.native):
+            return Activity.NONE
+        if self._written:
+            return Activity.WRITTEN
+        return Activity.OPEN if self._written is None or self.system == "sqlite" else Activity.NONE
+
+    @contextmanager
+    def watching(self) -> Iterator[None]:
+        """Note whether the block writes on this connection, or registers an `on_commit` callback."""
+
+        def watch(execute: Callable[..., object], sql: object, *rest: object) -> object:
+            self._written = self._written or not _only_reads(str(sql))
+            return execute(sql, *rest)
+
+        self._written, callbacks = False, len(self.native.run_on_commit)
+        with self.native.execute_wrapper(watch):
+            yield
+        self._written = self._written or len(self.native.run_on_commit) > callbacks
 
     def check(self, dialect: Dialect) -> None:
         self.native.ensure_connection()

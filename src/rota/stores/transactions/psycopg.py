@@ -10,7 +10,7 @@ from psycopg.pq import PipelineStatus, TransactionStatus
 from psycopg.rows import tuple_row
 
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps
-from rota.stores.transactions.adapter import aexecute_steps, execute_steps, if_needed
+from rota.stores.transactions.adapter import Activity, aexecute_steps, execute_steps, if_needed
 
 T = TypeVar("T")
 
@@ -21,6 +21,9 @@ class PsycopgConnection:
 
     def __init__(self, connection: psycopg.Connection[Any]) -> None:
         self.native = connection
+
+    def activity(self) -> Activity:
+        return _activity(self.native)
 
     def check(self, dialect: Dialect) -> None:
         if _in_pipeline(self.native):  # sync first, so that errors of the caller's earlier statements are raised untranslated
@@ -59,6 +62,9 @@ class AsyncPsycopgConnection:
     def __init__(self, connection: psycopg.AsyncConnection[Any]) -> None:
         self.native = connection
 
+    async def aactivity(self) -> Activity:
+        return _activity(self.native)
+
     async def acheck(self, dialect: Dialect) -> None:
         if _in_pipeline(self.native):
             async with self.native.pipeline():
@@ -86,6 +92,11 @@ class AsyncPsycopgConnection:
                 return await aexecute_steps(steps, dialect, execute)
         except psycopg.Error as error:
             raise dialect.meaning(error) from error
+
+
+def _activity(connection: psycopg.Connection[Any] | psycopg.AsyncConnection[Any]) -> Activity:
+    closed = (TransactionStatus.IDLE, TransactionStatus.UNKNOWN)
+    return Activity.NONE if connection.info.transaction_status in closed else Activity.OPEN
 
 
 def _is_autocommit(connection: psycopg.Connection[Any] | psycopg.AsyncConnection[Any]) -> bool:

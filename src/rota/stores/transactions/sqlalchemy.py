@@ -11,7 +11,7 @@ from sqlalchemy.exc import DBAPIError, UnboundExecutionError
 
 from rota.errors import ConfigError
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps, postgres_error_details
-from rota.stores.transactions.adapter import cache_key, execute_steps, if_needed
+from rota.stores.transactions.adapter import Activity, cache_key, execute_steps, if_needed
 from rota.stores.transactions.sqlite import autocommit_mode, begin_statement
 
 if TYPE_CHECKING:  # a program that uses one of these may lack the dependencies of the others
@@ -36,6 +36,13 @@ class SqlalchemyConnection:
     @property
     def system(self) -> str:
         return self.native.dialect.name
+
+    def activity(self) -> Activity:
+        if not self.native.in_transaction():
+            return Activity.NONE
+        raw: Any = self.native.connection.driver_connection
+        idle = not raw.in_transaction if self.system == "sqlite" else _is_autocommit(self.native) and _idle(self.native, raw)
+        return Activity.NONE if idle else Activity.OPEN
 
     def check(self, dialect: Dialect) -> None:
         if check := if_needed(dialect.check(cache_key(self.native.connection.driver_connection))):
@@ -72,6 +79,13 @@ class SqlalchemySession:
     def system(self) -> str:
         return _bound_system(self.native)
 
+    def activity(self) -> Activity:
+        if not self.native.in_transaction():
+            return Activity.NONE
+        if self.native.new or self.native.dirty or self.native.deleted:
+            return Activity.WRITTEN
+        return SqlalchemyConnection(self.native.connection()).activity()
+
     def check(self, dialect: Dialect) -> None:
         SqlalchemyConnection(self.native.connection()).check(dialect)
 
@@ -94,6 +108,9 @@ class AsyncSqlalchemyConnection:
     def system(self) -> str:
         return self.native.dialect.name
 
+    async def aactivity(self) -> Activity:
+        return await self.native.run_sync(lambda connection: SqlalchemyConnection(connection).activity())
+
     async def acheck(self, dialect: Dialect) -> None:
         await self.native.run_sync(lambda connection: SqlalchemyConnection(connection).check(dialect))
 
@@ -110,6 +127,9 @@ class AsyncSqlalchemySession:
     @property
     def system(self) -> str:
         return _bound_system(self.native.sync_session)
+
+    async def aactivity(self) -> Activity:
+        return await self.native.run_sync(lambda session: SqlalchemySession(session).activity())
 
     async def acheck(self, dialect: Dialect) -> None:
         await self.native.run_sync(lambda session: SqlalchemySession(session).check(dialect))

@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from typing import Protocol, TypeVar
 
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps
-from rota.stores.transactions.adapter import execute_steps
+from rota.stores.transactions.adapter import Activity, execute_steps
 
 T = TypeVar("T")
 
@@ -19,6 +19,9 @@ class SqliteConnection:
 
     def __init__(self, connection: sqlite3.Connection) -> None:
         self.native = connection
+
+    def activity(self) -> Activity:
+        return Activity.OPEN if self.native.in_transaction else Activity.NONE
 
     def check(self, dialect: Dialect) -> None:
         self._execute(dialect.check(None), dialect)  # takes microseconds, and cannot be cached

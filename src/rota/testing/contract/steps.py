@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+from typing import cast
+
 import pytest
 
 from rota.model import Failed, Link, State, Succeeded, Transition, Waiting
-from rota.stores.base import Store
+from rota.stores.base import Feature, Store, supports
+from rota.stores.base.workflows import AttemptResetStore
 from rota.testing.contract.helpers import (
     BROKEN,
     LEASE,
@@ -60,6 +63,22 @@ class JobSteps:
                 assert not store.save_step(who, job.id, number, name, "2", [new()], NOW)
         assert [(step.name, step.result) for step in store.steps(job.id)] == [("first", "1")]
         assert ids(everything(store)) == [job.id]
+
+    def test_reset_makes_the_running_attempt_the_first(self, store: Store) -> None:
+        if not supports(store, Feature.ATTEMPT_RESET):
+            pytest.skip("the store does not reset attempts")
+        dead = join(store)
+        job = running(store, dead)
+        store.lost(10, NOW + LEASE)
+        worker = join(store)
+        [again] = claim(store, worker)
+        for who, number in ((dead, job.claim), (dead, again.claim), (worker, job.claim)):
+            cast(AttemptResetStore, store).reset_attempts(who, job.id, number)
+        assert row(store, job.id).attempt == 2
+        cast(AttemptResetStore, store).reset_attempts(worker, job.id, again.claim)
+        assert row(store, job.id).attempt == 1
+        finish(store, worker, again, Succeeded())
+        assert (state(store, job.id), row(store, job.id).attempt) == (State.SUCCEEDED, 1)
 
     def test_parked_job_runs_again_when_its_children_have_ended(self, store: Store) -> None:
         store = with_workflows(store)

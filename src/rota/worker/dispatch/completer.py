@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Sequence
+from contextlib import suppress
 
-from rota.errors import StoreUnavailable
+from rota.errors import StoreError, StoreUnavailable
 from rota.execution.attempt import LOST, Attempt
 from rota.execution.history import HistoryRecorder
 from rota.model import (
@@ -17,6 +18,7 @@ from rota.model import (
     JobRow,
     Outcome,
     Released,
+    Report,
     Snoozed,
     State,
     Succeeded,
@@ -59,6 +61,19 @@ class Completer:
     def add(self, ended: EndedAttempt) -> None:
         """Buffer an outcome until the next write."""
         self.pending.setdefault(ended[0].worker, []).append(ended)
+
+    def write_progress(self, worker: str) -> None:
+        """Store the last progress of the buffered attempts that did not succeed, which no heartbeat will report."""
+        if reporting := [
+            attempt
+            for attempt, outcome in self.pending.get(worker, ())
+            if attempt.progress is not None and not isinstance(outcome, Succeeded)
+        ]:
+            reports = [Report(attempt.job.id, attempt.job.claim, attempt.progress) for attempt in reporting]
+            with suppress(StoreError):  # the outcomes matter more
+                self._store.beat(worker, reports, self._app.now())
+            for attempt in reporting:
+                attempt.progress = None
 
     def mark_sent(self, worker: str) -> None:
         """Empty the buffer of this worker id: its outcomes were posted on the channel."""

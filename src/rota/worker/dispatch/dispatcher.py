@@ -288,6 +288,7 @@ class Dispatcher:
         worker = self._registration.id
         for previous in [id for id in self._completer.pending if id != worker]:  # claimed under a lease that has been lost
             self._completer.write_singly(previous)
+        self._completer.write_progress(worker)
         outcomes = self._completer.pending.get(worker, [])
         if self._limit_claims is not None:
             self._limit_claims.exchange(channel, worker)

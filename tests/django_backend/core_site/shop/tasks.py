@@ -115,3 +115,18 @@ def hourly(context, customer):
 @app.task(keep_result=True)
 def plain(order: UUID) -> list[str]:
     return [type(order).__name__, *Order.objects.values_list("item", flat=True)]
+
+
+charges = []
+
+
+@task_with_options(retry=0)
+def checkout():
+    job = current_job()
+    with transaction.atomic():
+        job.step("charge", charges.append, "charge")
+        job.step("order", lambda: [Order.objects.create(item="book").pk, echo.enqueue().id])
+        if job.attempt + job.excused == 1:
+            raise ConnectionError
+    if job.attempt + job.excused == 2:
+        raise ConnectionError

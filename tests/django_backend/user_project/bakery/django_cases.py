@@ -47,6 +47,10 @@ class InTransaction(StartsEmpty, TestCase):
         assert Loaf.objects.get().baked
         assert drain() == []
 
+    def test_a_step_in_a_transaction_is_saved(self):
+        tasks.prove.enqueue("rye")
+        assert [event.kind for event in drain() + drain(now=timezone.now() + timedelta(hours=1))] == ["snoozed", "succeeded"]
+
     def test_a_rollback_leaves_no_job(self):
         with transaction.atomic():
             tasks.add.enqueue(1, 2)

@@ -62,3 +62,10 @@ def finish_with(name: str) -> None:
     with transaction.atomic():
         Loaf.objects.create(name=name)
         current_job().finish_within(connection)
+
+
+@app.task
+def prove(name: str) -> None:
+    with transaction.atomic():
+        current_job().step("knead", lambda: Loaf.objects.create(name=name).pk)
+    current_job().sleep("rise", 60)

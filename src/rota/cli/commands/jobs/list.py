@@ -228,6 +228,8 @@ def _print_steps(steps: list[SavedStep], earlier: int) -> None:
     for step in steps:
         if step.jobs is not None:
             lines.append(f"{step.name}: gather of {_format_counts(step.jobs)}")
+        elif step.error is not None:
+            lines.append(f"{step.name}: caught {step.error}")
         elif step.until is not None:
             lines.append(f"{step.name}: sleep until {iso_timestamp(step.until)}")
         else:

@@ -14,7 +14,7 @@ else
   local first = load_link(id, link_field(name, 1))
   if not first or first[PARENT] ~= first_child or load_link(id, link_field(name, offset + 1)) then return done(pack(true)) end
 end
-job[LINKED] = true
+job[LINKED], job[EXPIRES] = true, nil
 for number, child in ipairs(children) do
   add_one(child)
   link_parent(id, job, name, offset + number, child[1], false, true)

@@ -1,0 +1,92 @@
+"""The names under which steps are stored, and the comparison of a gather's calls with those that it enqueued."""
+
+from __future__ import annotations
+
+from base64 import urlsafe_b64encode
+from collections import Counter
+from collections.abc import Iterable, Mapping, Sequence
+from hashlib import blake2b
+from typing import NamedTuple
+
+ERROR = "error"
+"""The tag of a step's caught error. The other tags name the type of a value."""
+_SEPARATOR = "\x1f"
+"""A step's own name has no control characters."""
+_DIGEST_LENGTH = 8
+_GENERATED_DIGITS = 8
+"""A time, a date or a random id has at least this many digits."""
+
+
+def stored_name(step: str, tag: str = "", number: int = 0) -> str:
+    """Return the name of the link that holds a step's value or, with `ERROR`, the error of its try with this number."""
+    return _SEPARATOR.join((step, tag, str(number))) if tag else step
+
+
+def split_name(stored: str) -> tuple[str, str]:
+    """Return the step and the tag of a stored name.
+
+    >>> split_name(stored_name("ship", ERROR, 2)), split_name("ship")
+    (('ship', 'error'), ('ship', ''))
+    """
+    step, _, rest = stored.partition(_SEPARATOR)
+    return step, rest.partition(_SEPARATOR)[0]
+
+
+class Match(NamedTuple):
+    """How the calls of a gather relate to its jobs."""
+
+    positions: list[int]
+    """For each call, the index of its job."""
+    changed: bool = False
+    """Whether an argument that differs in every call was ignored."""
+
+
+def call_keys(calls: Iterable[Sequence[str]]) -> dict[str, int]:
+    """Return the position of each call by its key: a digest of each value, and a number that tells equal calls apart."""
+    return _positions("".join(map(_digest, call)) for call in calls)
+
+
+def match_calls(saved: Mapping[str, int], calls: Sequence[Sequence[str]]) -> Match | None:
+    """Find the job of each call among the `saved` keys, or return `None` if a call has none. A call is a list of JSON values.
+
+    An argument that differs in every call, such as the current time, is ignored if the others still tell the calls apart, or if
+    it looks like a time or a random id.
+
+    >>> saved = call_keys([['"bo"'], ['"cy"']])
+    >>> match_calls(saved, [['"cy"'], ['"bo"']]).positions, match_calls(saved, [['"abe"'], ['"bo"']])
+    ([1, 0], None)
+    """
+    keys = call_keys(calls)
+    if keys.keys() <= saved.keys():
+        return Match([saved[key] for key in keys])
+    old, new = [_split(key) for key in sorted(saved, key=saved.__getitem__)], [_split(key) for key in keys]
+    if len(old) != len(new) or len(widths := set(map(len, old + new))) != 1:
+        return None
+    columns = range(widths.pop())
+    stable = [at for at in columns if not {call[at] for call in old}.isdisjoint(call[at] for call in new)]
+    before, now = (_positions("".join(call[at] for at in stable) for call in side) for side in (old, new))
+    distinct = len(now) > 1 and all(key.endswith(".0") for key in now)
+    generated = all(_looks_generated(call[at]) for call in calls for at in columns if at not in stable)
+    return Match([before[key] for key in now], True) if before.keys() == now.keys() and (distinct or generated) else None
+
+
+def _positions(digests: Iterable[str]) -> dict[str, int]:
+    seen: Counter[str] = Counter()
+    positions = {}
+    for position, digest in enumerate(digests):
+        positions[f"{digest}.{seen[digest]}"] = position
+        seen[digest] += 1
+    return positions
+
+
+def _digest(value: str) -> str:
+    return urlsafe_b64encode(blake2b(value.encode(), digest_size=_DIGEST_LENGTH * 3 // 4).digest()).decode()
+
+
+def _split(key: str) -> list[str]:
+    digests = key.partition(".")[0]
+    return [digests[at : at + _DIGEST_LENGTH] for at in range(0, len(digests), _DIGEST_LENGTH)]
+
+
+def _looks_generated(value: str) -> bool:
+    return sum(map(str.isdigit, value)) >= _GENERATED_DIGITS

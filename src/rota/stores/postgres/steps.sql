@@ -1,0 +1,5 @@
+-- Postgres's queries for saving the steps of a job.
+
+-- name: has_written
+-- Whether the transaction has written anything.
+select 1 where pg_current_xact_id_if_assigned() is not null

@@ -1,0 +1,10 @@
+-- Count a job's running attempt as its first, if the worker holds the claim: [now, worker, id, claim].
+
+local worker, id, claim = unpack(input, 2, 4)
+
+local job = load(id)
+if job and job[STATE] == 'running' and job[WORKER] == worker and job[CLAIM] == claim then
+  job[EXCUSED] = claim - 1
+  save(id, job)
+end
+return done(pack(true))

@@ -1,0 +1,18 @@
+-- The named queries that save the steps of a job, on Rota's connection or the caller's.
+
+-- name: mark_steps
+-- Make a running job's links end with it. It has started, so it no longer expires.
+update rota_jobs set waits = coalesce(waits, 0), expires_at = null
+where id in :ids and worker = :worker and claim = :number and (waits is null or expires_at is not null)
+
+-- name: holds_claim
+-- Whether this claim is current. It takes no lock, which would last as long as the caller's transaction.
+select 1 from rota_jobs where id in :ids and worker = :worker and claim = :number
+
+-- name: reset_attempts
+-- Count a job's running attempt as its first.
+update rota_jobs set excused = claim - 1 where id in :ids and worker = :worker and claim = :number
+
+-- name: has_written
+-- Whether the transaction may have written anything.
+select 1

@@ -1,0 +1,206 @@
+"""Random task functions have the same effects under failures, kills, cancels, timeouts and shutdowns as when run straight."""
+
+import asyncio
+import itertools
+from contextlib import suppress
+
+import pytest
+from hypothesis import HealthCheck, given, settings
+from hypothesis import strategies as st
+
+from rota import Abandon, JobFailed, current_job
+from rota.execution.attempt import CANCELLED, SHUTDOWN, TIMED_OUT
+from rota.tasks.current_job import attempt_of
+
+
+def blocks(in_try, depth=2):
+    """Statements. Only those inside a `try` may raise, so that the straight run reaches its end."""
+    simple = st.one_of(
+        st.tuples(st.just("step"), st.integers(0, 1 if in_try else 0)),
+        st.tuples(st.just("poll"), st.integers(1, 2)),
+        st.tuples(st.sampled_from(["sleep", "swallowed sleep"])),
+        st.tuples(st.just("gather"), st.lists(st.integers(-1 if in_try else 0, 3), max_size=3)),
+    )
+    if depth:
+        inner = blocks(in_try, depth - 1)
+        simple |= st.tuples(st.just("loop"), inner) | st.tuples(st.just("try"), blocks(True, depth - 1), inner, inner)
+    return st.lists(simple, min_size=1 if depth == 2 else 0, max_size=3)
+
+
+FAULTS = st.dictionaries(st.integers(0, 30), st.sampled_from(["fail", "kill", "cancel", "timeout", "shutdown"]), max_size=6)
+
+
+class Refused(Exception):
+    pass
+
+
+class Crash(BaseException):
+    """Ends a run where the generated code does not catch it."""
+
+
+class World:
+    """Records effects. A call that refuses accepts after further effects, so that repeating it later changes the branch."""
+
+    def __init__(self):
+        self.effects = []
+        self.refused_at = {}
+
+    def call(self, name: str, refusals: int) -> str:
+        if len(self.effects) < self.refused_at.setdefault(name, len(self.effects)) + refusals:
+            raise Refused(name)
+        self.effects.append(name)
+        return name
+
+
+class Straight:
+    """The methods of `CurrentJob` as plain calls."""
+
+    def __init__(self):
+        self.world, self.children = World(), []
+
+    def between(self):
+        pass
+
+    async def step(self, name, refusals=0):
+        return self.world.call(name, refusals)
+
+    async def sleep(self, name):
+        pass
+
+    async def gather(self, name, numbers):
+        self.children += [(name, n) for n in numbers if n >= 0]
+        if -1 in numbers:
+            raise JobFailed
+        return [n * n for n in numbers]
+
+
+class Durable:
+    """The same through the running job, with a fault at each of the chosen points."""
+
+    def __init__(self, app, child, faults, is_async):
+        self.world, self.children = World(), []
+        self.app, self.child, self.faults, self.is_async = app, child, faults, is_async
+        self.points = itertools.count()
+        self.late = []
+
+    def between(self, after_effect=False):
+        job, fault = current_job(), self.faults.get(next(self.points))
+        if fault == "kill":
+            self.app.store.expire(job.worker, self.app.now())
+            self.app.store.lost(10, self.app.now())
+        if fault in ("fail", "kill"):
+            if after_effect:
+                self.world.effects.pop()  # it is repeated, as the manual says
+            raise Crash
+        if fault == "cancel":
+            self.app.get(job.id).cancel()
+        if fault == "shutdown":
+            attempt_of(job).request_stop(SHUTDOWN)
+        elif fault is not None:
+            attempt_of(job).cancel = None  # as for a function that cannot be interrupted
+            attempt_of(job).interrupt(CANCELLED if fault == "cancel" else TIMED_OUT)
+
+    def call(self, name: str, refusals: int) -> str:
+        if attempt_of(current_job()).stop is not None:
+            self.late.append(name)
+        value = self.world.call(name, refusals)
+        self.between(after_effect=True)
+        return value
+
+    async def step(self, name, refusals=0):
+        if self.is_async:
+            return await current_job().astep(name, self.call, name, refusals)
+        return current_job().step(name, self.call, name, refusals)
+
+    async def sleep(self, name):
+        return await current_job().asleep(name, 60) if self.is_async else current_job().sleep(name, 60)
+
+    async def gather(self, name, numbers):
+        order = -1 if current_job().excused % 2 else 1  # results follow the calls
+        calls = [(name, n) for n in numbers][::order]
+        job = current_job()
+        return (await job.agather(name, self.child, calls) if self.is_async else job.gather(name, self.child, calls))[::order]
+
+
+async def run(job, block, path, seen):
+    for index, (kind, *parts) in enumerate(block):
+        name = f"{path}.{index}"
+        job.between()
+        if kind == "step":
+            seen.append(await job.step(name, *parts))
+        elif kind == "poll":
+            for turn in itertools.count():
+                with suppress(Refused):
+                    seen.append(await job.step(name, *parts))
+                    break
+                await job.step(f"{name} complain {turn}")
+                await job.sleep(f"{name} wait {turn}")
+        elif kind == "sleep":
+            await job.sleep(name)
+        elif kind == "swallowed sleep":
+            with suppress(BaseException):
+                await job.sleep(name)
+        elif kind == "gather":
+            seen.append(str(await job.gather(name, *parts)))
+        elif kind == "loop":
+            for turn in range(2):
+                await run(job, parts[0], f"{name}/{turn}", seen)
+        else:
+            try:
+                try:
+                    await run(job, parts[0], f"{name}t", seen)
+                except Exception as error:
+                    seen.append(str(error) if isinstance(error, Refused) else "job failed")
+                    await run(job, parts[1], f"{name}e", seen)
+            finally:
+                job.between()
+            await run(job, parts[2], f"{name}f", seen)
+    return seen
+
+
+def without_loop(coroutine):
+    try:
+        coroutine.send(None)
+    except StopIteration as end:
+        return end.value
+    raise AssertionError("it awaits something")
+
+
+@pytest.mark.parametrize("examples", [25, pytest.param(150, marks=[pytest.mark.slow, pytest.mark.timeout(600)])])
+def test_a_job_with_steps_has_the_effects_of_a_straight_run(clocked, clock, examples):
+    current = {}
+
+    @clocked.task(keep_result=True)
+    def child(name: str, n: int) -> int:
+        if n < 0:
+            raise Abandon("broken")
+        current["job"].children.append((name, n))
+        return n * n
+
+    @clocked.task(keep_result=True, retry=0, max_attempts=7)
+    def blocking() -> list[str]:
+        return without_loop(run(current["job"], current["program"], "", []))
+
+    @clocked.task(keep_result=True, retry=0, max_attempts=7)
+    async def awaiting() -> list[str]:
+        return await run(current["job"], current["program"], "", [])
+
+    @settings(max_examples=examples, deadline=None, database=None, suppress_health_check=list(HealthCheck))
+    @given(blocks(False), FAULTS, st.booleans())
+    def check(program, faults, is_async):
+        straight, durable = Straight(), Durable(clocked, child, faults, is_async)
+        expected = asyncio.run(run(straight, program, "", []))
+        current.update(job=durable, program=program)
+        job = (awaiting if is_async else blocking).enqueue()
+        for _ in range(1000):
+            if clocked.run_one() is None:
+                clock.forward(61)
+            if job.refresh().status == "cancelled":
+                job.retry()
+            elif job.status.final:
+                break
+        clocked.drain()
+        assert (job.result(), durable.world.effects, durable.late) == (expected, straight.world.effects, [])
+        assert sorted(durable.children) == sorted(straight.children)
+
+    check()

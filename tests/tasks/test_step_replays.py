@@ -1,0 +1,486 @@
+"""A job with steps behaves like its function run once: caught errors, stops, attempts, and the calls of a gather."""
+
+import asyncio
+import errno
+import threading
+import time
+import uuid
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from datetime import UTC, datetime, timedelta
+from types import SimpleNamespace
+
+import pytest
+
+from rota import Abandon, JobFailed, Snooze, StepFailed, current_job
+from rota.admin.waits import steps_of
+from rota.codec.step_errors import SavedError, decode_error, encode_error, restore_error, save_error
+from support.workers import eventually, working
+
+
+def run_to_end(app, job):
+    for days in range(1, 20):
+        app.drain(now=datetime.now(UTC) + timedelta(days=days))
+        if job.refresh().status.final:
+            break
+    return job
+
+
+class Shop:
+    """Shipping fails the first time."""
+
+    def __init__(self):
+        self.log = []
+        self.calls = 0
+
+    def ship(self) -> None:
+        self.calls += 1
+        if self.calls == 1:
+            raise ConnectionError("no courier")
+        self.log.append("ship")
+
+    async def aship(self) -> None:
+        self.ship()
+
+    async def note(self, word: str) -> None:
+        self.log.append(word)
+
+
+@pytest.fixture
+def shop():
+    return Shop()
+
+
+def test_a_caught_error_is_raised_again_without_the_call(app, shop):
+    @app.task
+    def order() -> None:
+        job = current_job()
+        try:
+            job.step("ship", shop.ship)
+        except ConnectionError as error:
+            job.step("refund", shop.log.append, "refund")
+            job.sleep("settle", 60)
+            job.step("apologise", shop.log.append, str(error))
+
+    job = run_to_end(app, order.enqueue())
+    assert (job.status, shop.log) == ("succeeded", ["refund", "no courier"])
+    first = steps_of(app.store, job.row)[0][0]
+    assert (first.name, first.kind, first.error) == ("ship", "error", "ConnectionError: no courier")
+
+
+def test_an_error_that_was_compensated_fails_the_job_at_once_and_in_a_manual_retry(memory, shop):
+    @memory.task(retry=0)
+    def order() -> None:
+        try:
+            current_job().step("ship", shop.ship)
+        except ConnectionError:
+            current_job().step("refund", shop.log.append, "refund")
+            raise
+
+    job = order.enqueue()
+    assert len(memory.drain()) == 1
+    job.retry()
+    assert len(memory.drain()) == 1
+    assert (job.refresh().status, shop.log) == ("failed", ["refund"])
+    assert job.reason.startswith("no courier")
+    assert "fresh=True" in job.reason
+
+
+def test_an_error_that_no_step_follows_is_retried(memory, shop):
+    @memory.task(retry=0)
+    def order() -> None:
+        try:
+            current_job().step("ship", shop.ship)
+        except ConnectionError as error:
+            raise RuntimeError("later") from error
+
+    assert (run_to_end(memory, order.enqueue()).status, shop.log) == ("succeeded", ["ship"])
+
+
+def test_a_caught_gather_failure_stays_one_after_its_job_is_retried(memory, shop):
+    ship = memory.task(name="ship", max_attempts=1)(lambda: shop.ship())
+
+    @memory.task(keep_result=True)
+    def order() -> str:
+        try:
+            current_job().gather("ship", ship, [()])
+        except JobFailed:
+            current_job().sleep("settle", 60)
+            return "refunded"
+        return "shipped"
+
+    job = order.enqueue()
+    memory.drain()
+    memory.jobs(task="ship")[0].retry()
+    assert run_to_end(memory, job).result() == "refunded"
+
+
+@pytest.mark.parametrize("how", ["coroutines", "threads"])
+def test_a_concurrent_step_does_not_make_an_error_caught(memory, shop, how):
+    calls = {"ship": shop.ship, "pack": lambda: shop.log.append("pack"), "mail": lambda: shop.log.append("mail")}
+
+    async def coroutines() -> None:
+        one_at_a_time = asyncio.Semaphore(1)
+
+        async def each(name):
+            async with one_at_a_time:
+                await current_job().astep(name, calls[name])
+
+        for result in await asyncio.gather(*map(each, calls), return_exceptions=True):
+            if result is not None:
+                raise result
+
+    def threads() -> None:
+        job = current_job()
+        with ThreadPoolExecutor(1) as pool:
+            for future in [pool.submit(job.step, name, call) for name, call in calls.items()]:
+                future.result()
+
+    job = memory.task(name="t", retry=0)(locals()[how]).enqueue()
+    assert (run_to_end(memory, job).status, shop.log) == ("succeeded", ["pack", "mail", "ship"])
+
+
+def test_concurrent_compensation_makes_a_returned_error_caught(memory, shop):
+    @memory.task(retry=0)
+    async def order() -> None:
+        job = current_job()
+        [error] = await asyncio.gather(job.astep("ship", shop.aship), return_exceptions=True)
+        if error is not None:
+            await asyncio.gather(job.astep("refund", shop.note, "refund"))
+        if job.attempt == 1:
+            raise OSError
+
+    assert (run_to_end(memory, order.enqueue()).status, shop.log) == ("succeeded", ["refund"])
+
+
+@pytest.mark.parametrize("in_handler", [True, False])
+def test_a_step_that_the_task_timed_out_stays_timed_out(memory, shop, in_handler):
+    async def ship() -> None:
+        shop.calls += 1
+        await asyncio.sleep(30 if shop.calls == 1 else 0)
+        shop.log.append("ship")
+
+    @memory.task
+    async def order() -> None:
+        job = current_job()
+        await job.astep("charge", shop.note, "charge")
+        try:
+            async with asyncio.timeout(0.05):
+                return await job.astep("ship", ship)
+        except TimeoutError:
+            if in_handler:
+                await job.astep("log", shop.note, "log")
+        await job.asleep("settle", 60)
+        await job.astep("refund", shop.note, "refund")
+
+    assert run_to_end(memory, order.enqueue()).status == "succeeded"
+    assert (shop.log[-1], shop.calls) == ("refund", 1)
+
+
+class HttpError(OSError):
+    def __init__(self, *, response):
+        super().__init__(f"status {response.status}")
+        self.response, self.retries = response, 2
+
+
+class Shy(Exception):
+    def __init__(self):
+        self.secret = object()
+
+    def __str__(self):
+        return f"shy {self.secret is not None}"
+
+
+def restored(error):
+    return restore_error(decode_error(encode_error(save_error(error))))
+
+
+def test_a_saved_error_keeps_its_class_message_and_plain_attributes():
+    class Local(KeyError):
+        pass
+
+    group = ExceptionGroup("both", [ValueError(1), Shy()])
+    for error in (Local("k"), OSError(errno.ENOENT, "gone", "file"), Shy(), Snooze(5), group, ValueError(object(), "\0")):
+        assert isinstance(restored(error), type(error))
+        assert str(restored(error)) == save_error(error).message
+    assert restored(OSError(errno.ENOSPC, "full")).errno == errno.ENOSPC
+    assert restored(group).subgroup(Shy) is not None
+    error = restored(HttpError(response=SimpleNamespace(status=404, raw=object())))
+    assert (type(error), error.response.status, error.retries) == (HttpError, 404, 2)
+
+
+def test_an_error_of_an_unknown_class_is_a_step_failed_with_its_known_base():
+    error = restore_error(SavedError([("missing.module", "Declined"), ("builtins", "ValueError")], "no"))
+    assert (isinstance(error, StepFailed), isinstance(error, ValueError), str(error)) == (True, True, "no")
+    assert str(restore_error(SavedError([("os", "system")], "no"))) == "system: no"
+
+
+@pytest.mark.parametrize("how", ["return", "raise", "step", "inside a step"])
+def test_a_swallowed_suspension_still_suspends(memory, shop, how):
+    def swallow():
+        try:
+            current_job().sleep("wait", 60)
+        except BaseException:
+            if how == "raise":
+                raise Abandon("not now") from None
+
+    @memory.task
+    def order() -> None:
+        current_job().step("outer", swallow) if how == "inside a step" else swallow()
+        if how == "step":
+            current_job().step("ship", shop.log.append, "ship")
+
+    job = order.enqueue()
+    memory.drain()
+    assert (job.refresh().status, shop.log, [step.name for step in memory.store.steps(job.id)]) == ("scheduled", [], ["wait"])
+    assert run_to_end(memory, job).status == "succeeded"
+
+
+def test_concurrent_gathers_begin_together(memory):
+    double = memory.task(name="double", queue="other", keep_result=True)(lambda n: 2 * n)
+
+    @memory.task(keep_result=True)
+    async def both() -> list[list[int]]:
+        gathers = (current_job().agather(f"g{n}", double, [(n,)]) for n in (1, 2))
+        return await asyncio.gather(*gathers, return_exceptions=True)
+
+    job = both.enqueue()
+    memory.drain(queues=["default"])
+    assert len(memory.jobs(task="double")) == 2
+    assert run_to_end(memory, job).result() == [[2], [4]]
+
+
+def test_a_value_that_cannot_be_saved_is_no_error_of_the_step(memory, shop):
+    @memory.task
+    def order() -> None:
+        try:
+            current_job().step("ship", object)
+        except Exception:
+            shop.log.append("refund")
+
+    assert (run_to_end(memory, order.enqueue()).status, shop.log) == ("failed", [])
+
+
+@pytest.mark.parametrize("stop", ["cancel", "timeout", "shutdown"])
+def test_no_step_begins_once_the_attempt_should_stop(app, shop, stop):
+    begun, ended = threading.Event(), threading.Event()
+
+    def reserve():
+        begun.set()
+        eventually(lambda: current_job().should_stop)
+
+    @app.task(max_attempts=1, timeout=0.1 if stop == "timeout" else None)
+    def order() -> None:
+        try:
+            current_job().step("reserve", reserve)
+            current_job().step("ship", shop.log.append, "ship")
+        except Exception:
+            shop.log.append("refund")
+        finally:
+            ended.set()
+
+    job = order.enqueue()
+    with working(app):
+        assert begun.wait(30)
+        if stop == "cancel":
+            job.cancel()
+        assert stop == "shutdown" or ended.wait(30)
+    assert (job.refresh().status, shop.log) == ({"cancel": "cancelled", "timeout": "failed", "shutdown": "queued"}[stop], [])
+
+
+@pytest.mark.parametrize(("stop", "log"), [("cancel", ["refund"]), ("shutdown", [])])
+def test_an_async_task_cleans_up_only_if_it_does_not_resume(memory, shop, stop, log):
+    begun = threading.Event()
+
+    async def ship() -> None:
+        begun.set()
+        await asyncio.sleep(60)
+
+    @memory.task
+    async def order() -> None:
+        try:
+            await current_job().astep("ship", ship)
+        except asyncio.CancelledError:
+            await current_job().astep("refund", shop.note, "refund")
+            raise
+
+    job = order.enqueue()
+    with working(memory, shutdown_timeout=0.05):
+        assert begun.wait(30)
+        if stop == "cancel":
+            job.cancel()
+            job.wait(30)
+    assert (job.refresh().status, shop.log) == ("cancelled" if log else "queued", log)
+
+
+def test_attempts_count_from_the_last_new_step(app):
+    failed, was_last = set(), []
+
+    def call(n: int) -> None:
+        if n not in failed or n == 5:
+            failed.add(n)
+            was_last.append(current_job().attempt == current_job().max_attempts)
+            raise ConnectionError
+
+    @app.task(retry=0, max_attempts=2)
+    def agent() -> None:
+        for n in range(6):
+            current_job().step(f"turn {n}", call, n)
+
+    job = run_to_end(app, agent.enqueue())
+    assert (job.status, job.attempt, len(app.store.steps(job.id))) == ("failed", 2, 5)
+    assert was_last == [False] * 6 + [True]
+
+
+def test_a_job_whose_step_names_never_repeat_runs_out_of_attempts(memory):
+    @memory.task(retry=0, max_attempts=3)
+    def restless() -> None:
+        current_job().step(str(uuid.uuid4()), int)
+        raise ConnectionError
+
+    restless.enqueue()
+    assert [memory.run_one().kind for _ in range(3)] == ["again", "again", "failed"]
+
+
+def test_a_job_with_a_step_does_not_expire_after_its_worker_is_lost(clocked, clock):
+    @clocked.task(expires=10)
+    def order() -> None:
+        job = current_job()
+        job.step("charge", int)
+        if job.attempt == 1:
+            clocked.store.expire(job.worker, clocked.now())
+            clocked.store.lost(10, clocked.now())
+
+    job = order.enqueue()
+    clocked.run_one()
+    clock.forward(60)
+    clocked.drain()
+    assert job.refresh().status == "succeeded"
+
+
+@pytest.mark.parametrize("pause", ["sleep", "snooze", "retry"])
+def test_the_last_progress_before_a_pause_is_stored(app, pause):
+    @app.task(retry=3600)
+    def report() -> None:
+        current_job().progress(1, 2)
+        if pause == "sleep":
+            current_job().sleep("wait", 3600)
+        raise Snooze(3600) if pause == "snooze" else ConnectionError
+
+    job = report.enqueue()
+    with working(app):
+        eventually(lambda: job.refresh().status == "scheduled")
+    assert job.progress.done == 1
+
+
+def test_ids_and_times_need_no_annotation(app):
+    seen = []
+
+    @app.task
+    def stamp() -> None:
+        job = current_job()
+        seen.append((job.step("id", uuid.uuid4), job.step("now", datetime.now), job.step("utc", lambda: datetime.now(UTC))))
+        job.sleep("wait", 60)
+
+    job = run_to_end(app, stamp.enqueue())
+    assert (seen[0], list(map(type, seen[1]))) == (seen[1], [uuid.UUID, datetime, datetime])
+    assert [step.name for step in steps_of(app.store, job.row)[0]] == ["id", "now", "utc", "wait"]
+
+
+NOW = time.time()
+CALLS = {
+    "reordered": (["bo", "cy", "bo"], ["cy", "bo", "bo"], ["cy", "bo", "bo"]),
+    "added": (["bo", "cy"], ["abe", "bo", "cy"], None),
+    "removed": (["bo", "cy"], ["cy"], None),
+    "added to none": ([], ["cy"], None),
+    "one replaced": (["bo", "cy"], ["abe", "cy"], None),
+    "the only one replaced": (["bo"], ["abe"], None),
+    "a time": ([NOW], [NOW + 1], [NOW]),
+    "reordered with a time": ([("bo", NOW), ("cy", NOW)], [("cy", NOW + 1), ("bo", NOW + 1)], ["cy", "bo"]),
+    "replaced with a time": ([("bo", NOW), ("cy", NOW)], [("abe", NOW + 1), ("bo", NOW + 1)], None),
+    "replaced in a record": ([{"u": u, "at": NOW} for u in "ab"], [{"u": u, "at": NOW + 1} for u in "ca"], None),
+    "swapped lists": ([[1, 2], [2, 1]], [[2, 1], [1, 2]], [[2, 1], [1, 2]]),
+}
+
+
+@pytest.mark.parametrize("case", CALLS)
+def test_a_gather_returns_only_the_results_of_its_calls(memory, caplog, case):
+    first, later, expected = CALLS[case]
+    echo = memory.task(name="echo", keep_result=True)(lambda value, at=None: value)
+
+    @memory.task(keep_result=True)
+    def collect() -> list:
+        calls = later if current_job().excused else first
+        results = current_job().gather("all", echo, (each if isinstance(each, tuple) else (each,) for each in calls))
+        current_job().sleep("wait", 60)
+        return results
+
+    job = run_to_end(memory, collect.enqueue())
+    if expected is None:
+        assert job.status == "failed"
+        assert "compute the calls in a step" in job.reason
+    else:
+        assert (job.result(), "has changed in every call" in caplog.text) == (expected, "time" in case)
+
+
+def test_the_order_of_a_set_does_not_change_a_call(memory):
+    @memory.task(keep_result=True)
+    def size(items: set[int]) -> int:
+        return len(items)
+
+    @memory.task(keep_result=True)
+    def collect() -> list[int]:
+        return current_job().gather("all", size, [({0, 8} if current_job().excused else {8, *[0]},), ({1},)])
+
+    assert run_to_end(memory, collect.enqueue()).result() == [2, 1]
+
+
+def test_calls_without_results_may_drop_out(memory):
+    todo = [1, 2]
+
+    @memory.task
+    def send(n: int) -> None:
+        todo.remove(n)
+
+    job = memory.task(name="all")(lambda: current_job().gather("all", send, [(n,) for n in todo])).enqueue()
+    assert (run_to_end(memory, job).status, todo) == ("succeeded", [])
+
+
+@pytest.mark.parametrize("is_async", [False, True])
+def test_a_step_is_saved_with_the_block_that_it_enqueued_in(app, shop, is_async):
+    receipt = app.task(name="receipt")(lambda: None)
+
+    def block() -> None:
+        current_job().step("charge", shop.log.append, "charge")
+        with app.together():
+            current_job().step("receipt", lambda: receipt.enqueue().id)
+        if current_job().excused + current_job().attempt == 1:
+            raise ConnectionError
+
+    def blocking() -> None:
+        with app.together():
+            block()
+        current_job().sleep("wait", 60)
+
+    async def awaiting() -> None:
+        async with app.together():
+            block()
+        await current_job().asleep("wait", 60)
+
+    job = run_to_end(app, app.task(name="order", retry=0)(awaiting if is_async else blocking).enqueue())
+    assert (job.status, shop.log, len(app.jobs(task="receipt"))) == ("succeeded", ["charge"], 1)
+
+
+def test_a_block_that_raised_can_run_its_steps_again(memory):
+    receipt = memory.task(name="receipt")(lambda: None)
+
+    @memory.task
+    def order() -> None:
+        for fails in (True, False, False):
+            with suppress(ConnectionError), memory.together():
+                current_job().step("receipt", lambda: receipt.enqueue().id)
+                if fails:
+                    raise ConnectionError
+
+    job = run_to_end(memory, order.enqueue())
+    assert ("twice" in job.reason, len(memory.jobs(task="receipt"))) == (True, 1)
