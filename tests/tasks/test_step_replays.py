@@ -166,7 +166,8 @@ def test_a_step_that_the_task_timed_out_stays_timed_out(memory, shop, in_handler
         await job.astep("charge", shop.note, "charge")
         try:
             async with asyncio.timeout(0.05):
-                return await job.astep("ship", ship)
+                await job.astep("ship", ship)
+            return
         except TimeoutError:
             if in_handler:
                 await job.astep("log", shop.note, "log")

@@ -1,6 +1,6 @@
 """On every driver's connection, a step and the transaction that it wrote in are saved together."""
 
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 
 import psycopg
 import pytest
@@ -33,7 +33,7 @@ def test_a_rollback_undoes_the_step_and_a_commit_keeps_it(shop, on, explicit):
                 await own.run(shop.order(len(runs)))
 
             async with own.transaction():
-                with suppress() if explicit else shop.app.within(own.connection):
+                with nullcontext() if explicit else shop.app.within(own.connection):
                     await step(own, "order", write, explicit)
                 if len(runs) == 1:
                     raise Undone
