@@ -91,7 +91,7 @@ HOT: Mapping[str, Mapping[str, object]] = {
     "keep_outcomes": {"ids": IDS},
     "keep_dropped_outcomes": {**BATCH, "entries": "{}"},
     "kept_page": {"name": "", "limit": 1000},
-    "reopen_links": {"ids": IDS},
+    "reopen_links": {"ids": IDS, "name": "x"},
     "ended_follower_links": {"ids": IDS},
     "attempts": {"ids": IDS[:1]},
     "prunable_ids": {"state": "succeeded", "age": 86_400_000_000, "limit": 1000, "now": None},

@@ -62,10 +62,10 @@ class EagerJobClient:
     def attempts_of(self, id: str) -> list[AttemptRow]:
         return self._attempts
 
-    def change(self, move: Transition, ids: Sequence[str]) -> list[Changed]:
+    def change(self, move: Transition, ids: Sequence[str], *, fresh: bool = False) -> list[Changed]:
         raise NotSupported(f"eager mode stores no jobs, so none can be changed ({move}): enqueue it again instead")
 
-    def retry_with_followers(self, id: str) -> Changed:
+    def retry_with_followers(self, id: str, *, fresh: bool = False) -> Changed:
         return self.change(Transition.RETRY, [id])[0]
 
     def edit(self, wanted: Edit, ids: Sequence[str]) -> list[Changed]:

@@ -16,6 +16,8 @@ RESTARTED = "the job that enqueued it started over"
 """The reason of a job that was cancelled by a fresh retry of the job whose step enqueued it."""
 MISSING = "it is no longer stored, so it has to be enqueued again"
 """The reason in a link to a child that a retry would have repeated, had it not been pruned or deleted."""
+CAUGHT = "\x1ferror\x1f0"
+"""Added to the name of a gather, the name of the step that saves its error once the task has caught it and gone on."""
 
 _CAUSE = re.compile(r"dependency (\S+) (?:failed|was cancelled)")
 _CASCADED = re.compile(r"\Adependency \S+ was cancelled: (?=dependency \S+ (?:failed|was cancelled))")

@@ -21,6 +21,8 @@ class OutcomeStore(Protocol):
     - A manual retry of a finished job gives all its links their parents' current outcomes, or else their kept ones. It also
       retries the children whose results were dropped. If a child that it would retry is gone, that link becomes `cancelled`
       with the reason `rota.rules.dependencies.MISSING`.
+    - The links of a gather whose error was caught (`rota.rules.dependencies.CAUGHT`) keep their outcomes in a retry, and its
+      children are not repeated: the job replays the error, and may have undone their work.
     """
 
     def kept_outcome(self, parent: str) -> KeptOutcome | None:

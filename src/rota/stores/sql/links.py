@@ -13,7 +13,7 @@ from rota._utils.clock import Micros
 from rota.errors import ConfigError, StoreUnavailable
 from rota.model import Dependency, Inserted, NewJob, State
 from rota.model.workflows import AFTER
-from rota.rules.dependencies import MISSING, unknown_parent
+from rota.rules.dependencies import CAUGHT, MISSING, unknown_parent
 from rota.stores.base.dialect import Steps, postgres_state
 from rota.stores.base.gates import WORKFLOWS
 from rota.stores.shared.batches import MAX_JOBS, is_linked
@@ -116,7 +116,7 @@ def retry_finished(run: Run, finished: Mapping[str, State], now: Micros | None, 
         sequences |= {id: name for id, name in names if id in moved}
         run("delete_steps", {"ids": [id for id in ids if fresh or level[id] is State.SUCCEEDED]})
         run("delete_predecessors", {"ids": ids})
-        reopened = [new_link(*row) for row in run("reopen_links", {"ids": ids})]
+        reopened = [new_link(*row) for row in run("reopen_links", {"ids": ids, "name": CAUGHT})]
         links += reopened
         level = _lock_repeated(run, [link.parent for link in reopened if link.name != AFTER])
     if links:

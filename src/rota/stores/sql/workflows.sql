@@ -168,7 +168,7 @@ select id, sequence from rota_history where id in :ids and sequence is not null 
 
 -- name: reopen_links
 -- Lock the links of these jobs that a retry has to look at again, and return them. A link that has succeeded is left alone if
--- its parent has the same outcome as then, and its result was not dropped.
+-- its parent has the same outcome as then, and its result was not dropped. So is one of a gather whose error was caught.
 update rota_links as l
 set stage = 'new'
 where job in :ids and n > 0 and (stage <> 'counted' or outcome is null or outcome <> 'succeeded' or coalesce(
@@ -181,6 +181,7 @@ where job in :ids and n > 0 and (stage <> 'counted' or outcome is null or outcom
      from rota_links where parent = l.parent and job = '00000000-0000-0000-0000-000000000000'),
     false
 ))
+  and (outcome is null and stage <> 'counted' or (select true from rota_links where job = l.job and name = l.name || :name and n = 0) is null)
 returning job, name, n, parent, is_strict, output
 
 -- fragment: result_differs

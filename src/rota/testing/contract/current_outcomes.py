@@ -7,8 +7,8 @@ from typing import Protocol, cast
 import pytest
 
 from rota._utils.clock import SECOND
-from rota.model import Claimed, Count, Failed, KeptOutcome, State, Succeeded, Transition
-from rota.rules.dependencies import MISSING, RESTARTED
+from rota.model import Claimed, Count, Failed, KeptOutcome, Outcome, State, Succeeded, Transition
+from rota.rules.dependencies import CAUGHT, MISSING, RESTARTED
 from rota.stores.base import Feature, Store, supports
 from rota.stores.base.outcomes import OutcomeStore, RestartingStore
 from rota.testing.contract.helpers import (
@@ -156,7 +156,7 @@ class CurrentOutcomes:
 
     @pytest.mark.parametrize("first", [Succeeded("1"), _DROPPED, Failed(BROKEN)], ids=["other", "dropped", "failed"])
     @pytest.mark.parametrize("then", ["running", "kept", "not kept"])
-    def test_retried_job_gets_its_parents_latest_output(self, store: Store, first: Succeeded, then: str) -> None:
+    def test_retried_job_gets_its_parents_latest_output(self, store: Store, first: Outcome, then: str) -> None:
         store = _with(store)
         worker = join(store)
         parent = running(store, worker)
@@ -183,12 +183,25 @@ class CurrentOutcomes:
         change(store, Transition.RETRY, job.id)
         assert run_all(store, worker) == [[dropped.id], [job.id]]
 
+    def test_retry_repeats_no_child_whose_failure_was_caught(self, store: Store) -> None:
+        store = _with(store)
+        worker = join(store)
+        job, [child] = parked(store, worker, 1)
+        finish(store, worker, _next(store, worker, child), Failed(BROKEN))
+        job = _next(store, worker, job.id)
+        store.save_step(worker, job.id, job.claim, f"parts{CAUGHT}", "{}", now=NOW)
+        finish(store, worker, job, Failed(BROKEN))
+        change(store, Transition.RETRY, job.id)
+        assert run_all(store, worker) == [[job.id]]
+        assert _outcomes(store, job.id) == [(State.FAILED, None)]
+
     def test_children_that_are_gone_are_replaced_after_a_retry(self, store: Store) -> None:
         store = _with(store)
         worker = join(store)
         job, children = parked(store, worker, 4)
         change(store, Transition.DELETE, children[0])
-        for child, outcome in zip(claim(store, worker), (Failed(BROKEN), _DROPPED, Succeeded("4")), strict=True):
+        outcomes: list[Outcome] = [Failed(BROKEN), _DROPPED, Succeeded("4")]
+        for child, outcome in zip(claim(store, worker), outcomes, strict=True):
             finish(store, worker, child, outcome, keep=False)
         finish(store, worker, _next(store, worker, job.id), Failed(BROKEN))
         change(store, Transition.RETRY, job.id)
