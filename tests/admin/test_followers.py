@@ -182,3 +182,14 @@ def test_a_store_without_fresh_retries_refuses_only_those(memory: Rota) -> None:
     with pytest.raises(NotSupported, match="fresh"):
         jobs.change(store, Transition.RETRY, [job.id], (), None, fresh=True)
     assert jobs.change(store, Transition.RETRY, [job.id], (), None)[0].after == "queued"
+
+
+@pytest.mark.usefixtures("small_batches")
+def test_a_bulk_cancellation_lets_no_job_go_on_without_its_children(memory: Rota) -> None:
+    flow = Flow(memory)
+    gatherers = flow.checkout.enqueue_many([()] * 4)
+    callback = flow.total.using(after=gatherers, when="ended").enqueue([])
+    memory.pause("squares")
+    memory.drain()
+    memory.change_all(Transition.CANCEL, where(), lambda _: memory.drain())
+    assert states(*gatherers, callback) == ["cancelled"] * 5

@@ -9,7 +9,7 @@ from msgspec import Struct
 
 from rota._utils.clock import Micros
 from rota.admin.followers import stranded_by
-from rota.admin.jobs import BATCH_SIZE, change, due_together, edit, oldest_first, order_matters, was_applied
+from rota.admin.jobs import BATCH_SIZE, change, due_together, edit, in_order, order_matters, was_applied
 from rota.admin.search import ArgsMatcher, Search, args_contain, search_jobs
 from rota.codec.json_values import brief
 from rota.errors import ConfigError
@@ -47,8 +47,8 @@ def change_matching(
     The steps go from the newest job to the oldest, so a retried job that fails again is not retried twice. `kept` is
     `app.settings.kept`.
 
-    A retry that meets a job with a sequence or a dependency must go from the oldest job. That step retries all the remaining
-    jobs, in transactions of 500.
+    A retry that meets a job with a sequence or a dependency must go from the oldest job, and a job that gathers must be removed
+    before its children. Such a step changes all the remaining jobs, in transactions of 500.
 
     >>> from rota import Rota
     >>> from rota.admin import count_jobs
@@ -74,9 +74,10 @@ def change_matching(
             yield from older.jobs
 
     transition = Transition.EDIT if isinstance(action, Edit) else Transition(action)
-    ordered = transition is Transition.RETRY and order_matters(store, page.jobs)
+    ordered = order_matters(store, transition, page.jobs)
+    jobs = chain(page.jobs, remaining() if ordered else ())
     results: list[Changed] = []
-    for ids in oldest_first(job for job in chain(page.jobs, remaining() if ordered else ()) if job.created_at <= began):
+    for ids in in_order(transition, (job for job in jobs if job.created_at <= began)):
         if isinstance(action, Edit):
             results += edit(store, due_together(action, began), ids, now, states)
         else:

@@ -20,7 +20,7 @@ from rota.model import AFTER, TRANSITIONS, Changed, Edit, Filter, JobRow, Repair
 from rota.rules.options import MAX_INT32, check_name
 from rota.stores.base import Store
 from rota.stores.base.admin import Repairable
-from rota.stores.base.outcomes import restarting_store
+from rota.stores.base.outcomes import outcome_store, restarting_store
 
 BATCH_SIZE = 500
 """The number of jobs that a bulk change handles in one transaction."""
@@ -130,15 +130,15 @@ def change_all(
 ) -> list[Changed]:
     """Change every job that matches the filter, newest first, in batches of one transaction each.
 
-    A retry that meets a job with a sequence or a dependency takes all the remaining jobs oldest first. A job that left the
-    filter's states after it was found is not changed: it may have succeeded in the meantime.
+    From the first batch for which `order_matters`, the remaining jobs are changed `in_order`. A job that left the filter's
+    states after it was found is not changed: it may have succeeded in the meantime.
     """
     transition = _check_transition(transition)
 
     def apply(ids: Sequence[str]) -> list[Changed]:
         return _applied(transition, change(store, transition, ids, kept, now, which.states, fresh=fresh), which)
 
-    return _in_batches(store, apply, which, now, tell, queues, before, began, keep_order=transition is Transition.RETRY)
+    return _in_batches(store, apply, which, now, tell, queues, before, began, transition)
 
 
 def edit_all(
@@ -155,7 +155,7 @@ def edit_all(
     began = began or now or store.vitals().now
     wanted = due_together(wanted, began)
     apply: _BatchChange = lambda ids: _applied(Transition.EDIT, edit(store, wanted, ids, now, which.states), which)  # noqa: E731
-    return _in_batches(store, apply, which, now, tell, queues, before, began)
+    return _in_batches(store, apply, which, now, tell, queues, before, began, Transition.EDIT)
 
 
 def due_together(wanted: Edit, began: Micros) -> Edit:
@@ -163,16 +163,37 @@ def due_together(wanted: Edit, began: Micros) -> Edit:
     return wanted if wanted.delay is None else replace(wanted, run_at=began + wanted.delay, delay=None)
 
 
-def order_matters(store: Store, rows: Sequence[JobRow]) -> bool:
-    """Return whether one of these jobs must be retried after older ones: those of its sequence, or its parents."""
-    if any(row.sequence is not None for row in rows):
-        return True
-    return bool(rows) and (flows := workflows_of(store)) is not None and bool(flows.waiting([row.id for row in rows], AFTER))
+def order_matters(store: Store, transition: Transition, rows: Sequence[JobRow]) -> bool:
+    """Return whether one of these jobs may have to be changed after older ones.
+
+    A job is retried after its parents and the earlier jobs of its sequence. It is removed after the job that gathers it, which
+    would otherwise go on without it.
+    """
+    if not rows or (flows := workflows_of(store)) is None:
+        return False
+    if transition is Transition.RETRY:
+        return any(row.sequence is not None for row in rows) or bool(flows.waiting([row.id for row in rows], AFTER))
+    if transition is Transition.EDIT or (outcomes := outcome_store(store)) is None:
+        return False
+    followed = outcomes.followed([row.id for row in rows if not row.state.final and row.sequence is None])
+    return any(follower < id for id in followed for follower in flows.followers(id, 1))
 
 
-def oldest_first(rows: Iterable[JobRow]) -> Iterator[list[str]]:
-    """Read all the jobs, and return their ids in batches, in the order in which they were enqueued."""
-    ids = [id for _, id in sorted((row.created_at, row.id) for row in rows)]
+def in_order(transition: Transition, rows: Iterable[JobRow]) -> Iterator[list[str]]:
+    """Read all the jobs, and return their ids in batches, in the order in which to change them.
+
+    A retry takes them in the order in which they were enqueued. Otherwise a job comes before those that it may wait for.
+    """
+
+    def place(row: JobRow) -> tuple[int, int, str]:
+        if transition is Transition.RETRY:
+            return 0, row.created_at, row.id
+        age = UUID(row.id).int
+        if row.blocked and not row.claim:
+            return 0, -age, row.id
+        return (1, age, row.id) if row.claim and not row.state.final else (2, -age, row.id)
+
+    ids = [id for *_, id in sorted(map(place, rows))]
     return (ids[at : at + BATCH_SIZE] for at in range(0, len(ids), BATCH_SIZE))
 
 
@@ -185,8 +206,7 @@ def _in_batches(
     queues: Iterable[str],
     before: str | None,
     began: Micros | None,
-    *,
-    keep_order: bool = False,
+    transition: Transition,
 ) -> list[Changed]:
     """Apply a change in batches. Ids sort by creation time, so newer jobs are skipped unless their clock was behind."""
     if not hasattr(which, "states"):
@@ -202,11 +222,11 @@ def _in_batches(
 
     def batches() -> Iterator[tuple[list[str], str]]:
         for rows in (rest := pages(before)):
-            if keep_order and order_matters(store, rows):
-                # The newest jobs come last, so an interrupted retry resumes above all of them.
+            if order_matters(store, transition, rows):
+                # The newest jobs may come last, so an interrupted change resumes above all of them.
                 above = str(UUID(int=UUID(rows[0].id).int + 1))
                 matching = (row for page in chain([rows], rest) for row in page if row.created_at <= began)
-                yield from ((ids, above) for ids in oldest_first(matching))
+                yield from ((ids, above) for ids in in_order(transition, matching))
             else:
                 yield [row.id for row in rows if row.created_at <= began], rows[-1].id
 

@@ -98,7 +98,7 @@ def _change_selected(page: Page, action: Transition, edit: Edit | None) -> Respo
         return UNFINISHED if seen and not seen[0].final else seen
 
     # A retry goes oldest first, which keeps the order of a sequence.
-    ordered = next(admin_jobs.oldest_first(page.store.get(ids)), []) if action is Transition.RETRY else ids
+    ordered = next(admin_jobs.in_order(action, page.store.get(ids)), []) if action is Transition.RETRY else ids
     changed: list[Changed] = []
     try:
         for only, alike in groupby(ordered, allowed):
