@@ -175,7 +175,7 @@ def order_matters(store: Store, transition: Transition, rows: Sequence[JobRow]) 
         return any(row.sequence is not None for row in rows) or bool(flows.waiting([row.id for row in rows], AFTER))
     if transition is Transition.EDIT or (outcomes := outcome_store(store)) is None:
         return False
-    followed = outcomes.followed([row.id for row in rows if not row.state.final and row.sequence is None])
+    followed = outcomes.followed([row.id for row in rows if not row.state.final])
     return any(follower < id for id in followed for follower in flows.followers(id, 1))
 
 

@@ -2,6 +2,6 @@
 
 local reply = {}
 for _, id in ipairs(input[2]) do
-  if call('EXISTS', followers_key(id)) == 1 then reply[#reply + 1] = pack(id) end
+  if has_followers(id) then reply[#reply + 1] = pack(id) end
 end
 return done(list(reply))

@@ -91,16 +91,21 @@ end
 -- Whether the jobs of this script may have followers (nil if unread). They have none if the store has never had links.
 local may_be_followed
 
--- Keep the outcome of a job that is about to be deleted or retried, if it has followers besides its successors in a sequence.
+-- Return whether a job has followers besides its successors in a sequence. Many successors are taken for followers.
+local function has_followers(id)
+  for number, member in ipairs(call('ZRANGE', followers_key(id), 0, 9)) do
+    if number == 10 or member:sub(33) ~= link_field('', 0) then return true end
+  end
+  return false
+end
+
+-- Keep the outcome of a job that is about to be deleted or retried, if it has followers.
 local function keep_outcome(id, task, outcome, result, reason)
   if may_be_followed == nil then may_be_followed = (tonumber(call('HGET', VERSION, 'needs')) or 1) >= WORKFLOWS_VERSION end
-  for number, member in ipairs(may_be_followed and call('ZRANGE', followers_key(id), 0, 9) or {}) do
-    if number == 10 or member:sub(33) ~= link_field('', 0) then
-      if result == true then result = call('HGET', texts_key(id), RESULT) or nil end
-      if reason == true then reason = call('HGET', texts_key(id), REASON) or nil end
-      return call('HSET', kept_key(id), 'outcome', record(task, outcome, result, reason))
-    end
-  end
+  if not (may_be_followed and has_followers(id)) then return end
+  if result == true then result = call('HGET', texts_key(id), RESULT) or nil end
+  if reason == true then reason = call('HGET', texts_key(id), REASON) or nil end
+  call('HSET', kept_key(id), 'outcome', record(task, outcome, result, reason))
 end
 
 local function unfollow(parent, id, field)
