@@ -51,6 +51,7 @@ HOT: Mapping[str, Mapping[str, object]] = {
     "drop": BATCH,
     "put_back": BATCH,
     "progress": {"worker": "w", "ids": IDS, "reports": ENDS},
+    "record_starts": {"worker": "w", "ids": IDS, "entries": f'{{"{IDS[0]}":[1,true]}}'},
     "promote": {"limit": 1000, "now": None},
     "running_claims": {"worker": "w", "ids": IDS},
     "next_due": {"now": None},

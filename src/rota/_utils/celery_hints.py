@@ -33,7 +33,7 @@ _HINTS: dict[Place, dict[str, str]] = {
         "time_limit": "use timeout= with isolated=True",
         "soft_time_limit": "use timeout=, and check current_job().should_stop in a sync task",
         "rate_limit": "use rate=, which applies to all workers together",
-        "acks_late": "omit it, because a job is always acknowledged after it has run",
+        "acks_late": "omit it, because a job is acknowledged after it has run; for acks_late=False, use at_most_once=True",
         "ignore_result": "omit it, because a result is stored only with keep_result=True",
     },
     "app": {

@@ -28,7 +28,7 @@ from rota.rules.options import (
     check_priority,
 )
 from rota.rules.retry import DEFAULT
-from rota.rules.retry_policies import policy_of
+from rota.rules.retry_policies import Never, never, policy_of
 from rota.rules.settings import DAY, MAX_PAYLOAD, settings
 from rota.stores.base import Store
 from rota.stores.lazy import LazyStore
@@ -110,6 +110,7 @@ class BaseApp:
         concurrency: ConcurrencyOption | None = None,
         rate: RateOption | None = None,
         expires: float | timedelta | str | None = None,
+        at_most_once: bool = False,
     ) -> TaskDecorator: ...
     @hint_keywords("declaration")
     def task(
@@ -128,6 +129,7 @@ class BaseApp:
         concurrency: ConcurrencyOption | None = None,
         rate: RateOption | None = None,
         expires: float | timedelta | str | None = None,
+        at_most_once: bool = False,
     ) -> Any:
         """Declare a function as a task, with `@app.task` or `@app.task(queue="mail")`.
 
@@ -135,6 +137,8 @@ class BaseApp:
         - `queue`, `priority` (higher runs first), `max_attempts`: the defaults for its jobs.
         - `retry`: the backoff between attempts: a policy from `rota.retries`, seconds, a list of seconds, a function of
           `(attempt, error)`, a dict keyed by exception class, or `None` for no retries. The default is attempt⁴ + 2 seconds.
+        - `at_most_once`: never start a job again unless it asks for that or is retried manually. A job that raises, times out
+          or is interrupted by a crash or a shutdown fails.
         - `timeout`: the maximum duration of an attempt, in seconds.
         - `expires`: how long a job may wait once it is due. If it has not started by then, it is cancelled.
         - `keep_result`: store the return value for `job.result()`.
@@ -152,6 +156,14 @@ class BaseApp:
             expires=None if expires is None else check_expires(expires),
         )
         policy = DEFAULT if retry is DEFAULT else policy_of(retry)
+        check_flag("at_most_once", at_most_once)
+        if at_most_once:
+            if retry is not DEFAULT and not isinstance(policy, Never):
+                raise ConfigError(
+                    f"retry={safe_repr(retry)} contradicts at_most_once=True: omit retry, and raise rota.Retry in the task "
+                    "where another attempt is safe"
+                )
+            policy = never
         time_limit = None if timeout is None else to_duration(timeout, "timeout")
         if time_limit == 0:
             raise ConfigError(f"timeout={timeout!r}: a job could never run; omit the timeout for no limit")
@@ -174,6 +186,7 @@ class BaseApp:
                 isolated=isolated,
                 is_coroutine=is_coroutine_function(function),
                 limits=_limits(task_name, function, concurrency, rate),
+                at_most_once=at_most_once,
             )
             self._register(task)
             return task

@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterator, Mapping
 from difflib import get_close_matches
 from typing import Any
 
-TASK_OPTIONS = ("concurrency", "rate", "max_attempts", "retry", "timeout", "isolated", "expires")
+TASK_OPTIONS = ("concurrency", "rate", "max_attempts", "retry", "timeout", "isolated", "expires", "at_most_once")
 APP_OPTIONS = ("keep_succeeded", "keep_failed", "keep_cancelled", "max_payload", "history")
 DASHBOARD_OPTIONS = ("trusted_origins", "redact", "title", "links", "refresh", "max_wait", "max_pause", "ignore")
 SCHEDULE_OPTIONS = ("task", "cron", "args", "kwargs", "zone", "catch_up", "queue_name", "priority", "key")
@@ -48,7 +48,10 @@ class Config:
 
     def task_options(self, path: str, declared: Mapping[str, Any]) -> dict[str, Any]:
         """Return a task's options: its entry in `tasks` overrides its decorator, which overrides `defaults`."""
-        merged = {**self.defaults, **declared, **self.tasks.get(path, {})}
+        own = {**declared, **self.tasks.get(path, {})}
+        merged = {**self.defaults, **own}
+        if own.get("at_most_once") and "retry" not in own:
+            merged.pop("retry", None)  # the default is for the other tasks
         return {name: value for name, value in merged.items() if name in TASK_OPTIONS}
 
     def problems(self) -> Iterator[str]:

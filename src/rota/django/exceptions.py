@@ -6,7 +6,7 @@ class TaskCancelled(Exception):
 
 
 class WorkerLost(Exception):
-    """The worker died or lost its lease while it ran the job, or the job's isolated process died."""
+    """The job's worker or isolated process died, its lease was lost, or it runs at most once and a shutdown interrupted it."""
 
 
 class UnknownTask(Exception):

@@ -67,6 +67,7 @@ class Attempt:
         "finishing",
         "interrupted",
         "job",
+        "may_have_run",
         "permits",
         "progress",
         "raised",
@@ -75,6 +76,8 @@ class Attempt:
         "result",
         "start_by",
         "start_error",
+        "start_recorded",
+        "start_sent",
         "started",
         "started_at",
         "stop",
@@ -112,6 +115,10 @@ class Attempt:
         self.reservation: Reservation | None = None
         self.start_error: Exception | None = None
         """Why the task function cannot start, if that is known in advance."""
+        self.start_sent = self.start_recorded = False
+        """Whether the store may have recorded the start, and whether it has confirmed that."""
+        self.may_have_run = False
+        """Whether the task function may have been called. Set before the last check of `stop`, so a forced stop sees it."""
         self.raised: Raised | None = None
         """The failure, kept for the log and for hooks that need the exception object."""
         self.remote_error: RemoteError | None = None
@@ -159,6 +166,12 @@ class Attempt:
         self.started = time.monotonic_ns()
         if self.task.timeout is not None:
             self.deadline = time.monotonic() + self.task.timeout / SECOND
+
+    def may_run(self) -> bool:
+        """Return whether the attempt has no stop request. If it has none, its task function counts as called."""
+        self.may_have_run = True
+        self.may_have_run = self.stop is None
+        return self.may_have_run
 
     def begin(self) -> bool:
         """Record the time of the start and return true, or return false if the job has expired and must not start."""
@@ -257,7 +270,7 @@ class Attempt:
 
 def perform(attempt: Attempt) -> Outcome:
     """Run a synchronous task function to completion in this thread. Never raises, whatever the task does."""
-    if attempt.stop is not None:
+    if not attempt.may_run():
         return conclude(attempt, not_started(attempt))
     if not attempt.begin():
         return Cancelled(EXPIRED)
@@ -276,7 +289,7 @@ def perform(attempt: Attempt) -> Outcome:
 
 async def aperform(attempt: Attempt) -> Outcome:
     """Run an async task function to completion in its own context. Never raises, whatever the task does."""
-    if attempt.stop is not None:
+    if not attempt.may_run():
         return conclude(attempt, not_started(attempt))
     if not attempt.begin():
         return Cancelled(EXPIRED)
@@ -436,5 +449,5 @@ async def _awrapped(attempt: Attempt, job: CurrentJob, args: tuple[Any, ...], kw
 def _check_not_stopped(attempt: Attempt) -> None:
     """Raise `LeaseLost` if the attempt ended or was asked to stop while its hooks ran, so the task does not start."""
     if attempt.ended is not None or attempt.stop is not None:
-        attempt.stop_noticed = True
+        attempt.stop_noticed, attempt.may_have_run = True, False
         raise LeaseLost(f"the attempt of job {attempt.job.id} ({attempt.job.task}) ended before its task function started")

@@ -8,13 +8,14 @@ import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, cast
 
 from msgspec.structs import replace
 
 from rota._utils.clock import SECOND, Micros
 from rota._utils.ids import new_id
 from rota._utils.version import __version__
+from rota.execution import starts
 from rota.execution.after_hooks import AfterHooks, RestoreContext
 from rota.execution.attempt import Attempt, fail_before_start, perform
 from rota.execution.coroutines import perform_on_loop
@@ -41,7 +42,7 @@ from rota.model import (
 from rota.rules.leases import INLINE_NAME
 from rota.rules.outcomes import Raised, decide, is_retained, unknown_task_reason
 from rota.rules.retry import Polynomial
-from rota.stores.base import Store
+from rota.stores.base import Feature, StartStore, Store, supports
 from rota.stores.shared.completion import record_completions
 from rota.stores.transactions.scope import ConnectionScope
 from rota.tasks.events import Event, ended, log_event, log_ignored_outcome, lost
@@ -146,6 +147,7 @@ def _recording(config: InlineConfig) -> Iterator[HistoryRecorder | None]:
 @contextmanager
 def _registered_worker(config: InlineConfig) -> Iterator[str]:
     """Register a worker in the store for the duration of the block, and yield its id."""
+    starts.check_store(config.store, config.tasks.values())
     if config.limits is not None:
         config.limits.check_store(config.store)
         PermitBackfill(config.store, config.limits, config.clocks.due).begin()
@@ -172,7 +174,8 @@ def _run_next(config: InlineConfig, worker: str, after: AfterHooks, history: His
     job, permits = claim
     attempt, outcome = _run_job(config, worker, job)
     cooldowns, cooldown = ((), 0) if config.limits is None else config.limits.cooldowns(job, outcome)
-    end = Completion(job.id, job.claim, outcome, attempt.took, is_retained(outcome, config.kept), permits, cooldowns, cooldown)
+    final = starts.final_outcome(attempt, outcome)
+    end = Completion(job.id, job.claim, final, attempt.took, is_retained(final, config.kept), permits, cooldowns, cooldown)
     if attempt.finishing:
         end, recorded = _reconcile_completion(config, worker, attempt, end)
     else:
@@ -225,6 +228,10 @@ def _run_job(config: InlineConfig, worker: str, job: Claimed) -> tuple[Attempt, 
     key_error = None if config.limits is None else config.limits.key_errors.pop(job.id, None)
     if key_error is not None:
         return attempt, fail_before_start(attempt, key_error)
+    if starts.needs_record(attempt) and supports(config.store, Feature.STARTS):
+        [result] = cast(StartStore, config.store).record_starts(worker, [starts.start_of(attempt)])
+        if (refusal := starts.accept(attempt, result)) is not None:
+            return attempt, refusal
     if not task.isolated:  # an isolated task is timed from when its process starts it
         attempt.started = time.monotonic_ns()
     try:
@@ -351,4 +358,5 @@ def _worker_row(config: InlineConfig) -> WorkerRow:
         lease=LEASE,
         version=__version__,
         limits=[] if config.limits is None else config.limits.concurrency_limits,
+        records_starts=supports(config.store, Feature.STARTS),
     )

@@ -28,6 +28,7 @@ from rota.execution.process_tree import kill_tree
 from rota.execution.task_loader import source_of
 from rota.model import Cancelled, Claimed, Outcome, Released
 from rota.model.jobs import EXPIRED
+from rota.model.starts import INTERRUPTED_PREFIX
 from rota.rules.outcomes import End, Raised
 from rota.tasks.current_job import CurrentJob
 from rota.tasks.task import Task
@@ -72,7 +73,7 @@ class Child:
         `on_start` is called when the task function starts, so process startup and imports do not count as the job's time. They
         are limited to `START_TIMEOUT` or the task's timeout, whichever is longer, and a stop request ends them at once.
         """
-        if attempt.stop is not None:
+        if not attempt.may_run():
             return conclude(attempt, not_started(attempt))
         if not attempt.begin():
             return Cancelled(EXPIRED)
@@ -92,7 +93,7 @@ class Child:
                 end = _reason_to_kill(attempt, start_deadline)
             return self._terminate(attempt, on_start, end)
         except (EOFError, OSError) as error:
-            return conclude(attempt, self._died(error))
+            return conclude(attempt, self._died(attempt, error))
 
     def kill(self) -> None:
         """Immediately kill the process and the processes that its tasks started."""
@@ -161,6 +162,7 @@ class Child:
                 raise
             log.error("cannot start an isolated process: %s", error)
             attempt.stop_clock()
+            attempt.may_have_run = False
             return Released("no process could be started for it", SECOND)
         return None
 
@@ -255,16 +257,18 @@ class Child:
         except (EOFError, OSError):
             pass
         self._discard()
+        attempt.may_have_run = attempt.started is not None  # the process reports that before it calls the function
         return conclude(attempt, end) if outcome is None else outcome
 
-    def _died(self, reason: EOFError | OSError) -> Raised:
+    def _died(self, attempt: Attempt, reason: EOFError | OSError) -> Raised:
         if self._process is None:
             cause = f"could not be started: {reason}"
         else:
             self._wait(5)
             cause = _describe_exit(self._process.exitcode)
             self.kill()
-        error = ChildDied(f"worker lost: the isolated process {cause}")
+        prefix = INTERRUPTED_PREFIX if attempt.task.at_most_once else ""
+        error = ChildDied(f"{prefix}worker lost: the isolated process {cause}")
         return Raised(error, failure_of(error))
 
 

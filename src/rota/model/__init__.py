@@ -22,6 +22,7 @@ from rota.model.history import Activity, Depth, HistoryRange, HistoryRow
 from rota.model.jobs import AttemptRow, Inserted, JobRow, NewJob, Progress, ScheduleRow, TaskRow
 from rota.model.limits import Adopted, FastClaim, Handover, LimitRow, LimitState, Permits, Reserved, Tally
 from rota.model.outcomes import SUCCEEDED, Again, Cancelled, Cooldown, Failed, Failure, Outcome, Released, Snoozed, Succeeded
+from rota.model.starts import Start, StartResult
 from rota.model.states import FINAL, TRANSITIONS, UNFINISHED, State, Transition
 from rota.model.workers import (
     AdmissionResult,
@@ -96,6 +97,8 @@ __all__ = [
     "ScheduleRow",
     "Settled",
     "Snoozed",
+    "Start",
+    "StartResult",
     "State",
     "StoreHealth",
     "StoreWarning",

@@ -10,6 +10,7 @@ from msgspec import Struct
 from rota._utils.clock import Micros, to_datetime
 from rota.model.jobs import AttemptRow, JobRow
 from rota.model.limits import Permits
+from rota.model.starts import Start
 from rota.model.states import State
 from rota.model.workflows import KeptOutcome, Link
 
@@ -81,6 +82,8 @@ class ExportedJob(Struct, frozen=True):
     """For an unfinished job of a sequence: its place there. A job with a greater ticket runs later."""
     kept: Sequence[KeptOutcome] = ()
     """The kept outcomes of the parents of its links, in the order of their ids."""
+    start: Start | None = None
+    """The recorded start of its running attempt, or an earlier one that keeps the unfinished job from starting again."""
 
 
 class TransferLock(Struct, frozen=True):

@@ -77,6 +77,8 @@ class Released(Struct, frozen=True):
     """How many times in a row, including this one, it was released because the worker did not know its task."""
     keeps_position: bool = False
     """Whether it keeps its due time, and so its position in the queue. `wait` must then be 0. A store may ignore this."""
+    withdraws_start: bool = False
+    """Whether the task function was never called, although its start may have been recorded. See `StartStore`."""
 
 
 class Cancelled(Struct, frozen=True):

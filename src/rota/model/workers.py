@@ -50,6 +50,8 @@ class WorkerRow(Struct, frozen=True):
     """The error that crashed the worker which this row represents or replaces, if one crashed."""
     limits: list[tuple[str, str]] | None = None
     """The limits that its claims enforce, as pairs of task and limit name, or `None` if it does not report them."""
+    records_starts: bool = False
+    """Whether it calls `record_starts` before the last attempt of every job."""
 
     @property
     def fallen(self) -> bool:

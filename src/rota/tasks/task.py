@@ -201,6 +201,7 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
         isolated: bool,
         is_coroutine: bool,
         limits: tuple[Declared, ...] = (),
+        at_most_once: bool = False,
     ) -> None:
         super().__init__(self, options)
         self.client = desk
@@ -212,6 +213,7 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
         self.timeout = timeout
         self.keep_result = keep_result
         self.isolated = isolated
+        self.at_most_once = at_most_once
         self.is_coroutine = is_coroutine
         self.limits = limits
         self.on_loop = is_coroutine and not isolated

@@ -20,6 +20,7 @@ from rota._utils.clock import SECOND, Micros
 from rota.codec import message_of
 from rota.errors import StoreError
 from rota.execution.attempt import SHUTDOWN, Attempt
+from rota.execution.starts import final_outcome
 from rota.model import Completion, Released, WorkerRow
 from rota.stores.base import Store
 from rota.tasks.current_job import entered
@@ -107,7 +108,7 @@ class PermitKeeper:
             Completion(
                 each.job.id,
                 each.job.claim,
-                _RELEASED,
+                final_outcome(each, _RELEASED),
                 each.took,
                 places=each.permits,
                 closes=each.permits if each in running else (),

@@ -12,6 +12,7 @@ from rota._utils.fork import exit_forked_child
 from rota._utils.wakeup import Wakeup
 from rota.execution.attempt import LOST, MISSED, Attempt
 from rota.model import Again, Failed, Outcome, Permits, Released, Succeeded
+from rota.worker.starts import StartRecorder
 
 Start = Callable[[Sequence[Attempt]], None]
 Owns = Callable[[str], bool]
@@ -31,6 +32,8 @@ class Slots:
         """Passes attempts that have a slot to their runners."""
         self.capacity = capacity
         self.wakeup = wakeup
+        self.starts = StartRecorder()
+        """Runners submit each attempt to it before they call the task function."""
         self.wake_after = 1
         """The number of outcomes at which the dispatcher is woken."""
         self.in_flight: set[Attempt] = set()

@@ -6,13 +6,16 @@ import logging
 import os
 import threading
 from collections.abc import Callable, Sequence
-from typing import NamedTuple
+from typing import NamedTuple, cast
+
+from msgspec.structs import replace
 
 from rota.codec import message_of
 from rota.errors import StoreSealed, StoreUnavailable
 from rota.execution.limit_changes import PermitBackfill, StaleHolds
 from rota.model import UNFINISHED, Filter, WorkerRow
-from rota.stores.base import Store, WorkerChannel
+from rota.stores.base import Feature, Store, WorkerChannel, supports
+from rota.stores.base.gates import AT_MOST_ONCE, GatedStore
 from rota.tasks.app_protocol import App
 from rota.tasks.task import declarations
 from rota.worker.backoff import Backoff
@@ -46,6 +49,7 @@ def join_store(app: App, registration: Registration, stopping: threading.Event) 
             channel = _open_channel(store)
             try:
                 store.declare(declarations(app.tasks.values()))
+                _begin_starts(app, store, registration)
                 limit_changes = _begin_limit_changes(app, store)
                 store.join(registration.row, app.now())
                 registration.activate(registration.row)
@@ -98,6 +102,13 @@ def log_startup(app: App, store: Store, row: WorkerRow) -> None:
     )
     for warning in _warnings(app, store, row.queues):
         log.warning("%s", warning)
+
+
+def _begin_starts(app: App, store: Store, registration: Registration) -> None:
+    """Announce that this worker records starts, and shut out older workers, which would repeat jobs that run at most once."""
+    registration.activate(replace(registration.row, records_starts=supports(store, Feature.STARTS)))
+    if supports(store, Feature.GATES) and any(task.at_most_once for task in app.tasks.values()):
+        cast(GatedStore, store).require(AT_MOST_ONCE)
 
 
 def _begin_limit_changes(app: App, store: Store) -> Sequence[PermitBackfill | StaleHolds]:

@@ -25,6 +25,7 @@ from rota.codec import kind_and_message, message_of
 from rota.errors import ConfigError, ResourceError, SchemaMismatch
 from rota.execution.attempt import Attempt
 from rota.execution.rescuer import Rescuer
+from rota.execution.starts import check_store
 from rota.model import WorkerRow
 from rota.rules.options import MAX_INT32, check_queues
 from rota.rules.settings import check_lease
@@ -117,6 +118,9 @@ class Worker(Generic[AppT]):
             with app.holding.borrow() as store:  # does not wait for an unavailable store
                 app.limiting.check_store(store)
             self._poll = app.limiting.poll_interval(poll_seconds, min_poll)
+        if any(task.at_most_once for task in app.tasks.values()):
+            with app.holding.borrow() as store:
+                check_store(store, app.tasks.values())
         self._threads = Threads(self._slots, self._start)
         self._coroutines: Coroutines | None = None  # created on demand, to avoid importing asyncio
         self._coroutines_lock = threading.Lock()
@@ -326,6 +330,7 @@ class Worker(Generic[AppT]):
             return None
         store, channel, limit_changes = joined
         self._store = store
+        self._slots.starts.open(store)
         declared_queues = ["default", *(task.options.queue for task in self.app.tasks.values())]
         limits = self.app.limiting is not None
         poller = Poller(store, self._registration, self.app.now, self.queues, declared_queues, self._poll, limits)
@@ -383,6 +388,7 @@ class Worker(Generic[AppT]):
         bounded(*(thread.stop for thread in (self._scheduler, self._pruner, self._heartbeat) if thread is not None))
         if self._history is not None:
             bounded(self._history.stop)
+        self._slots.starts.close()
         self._threads.close()
         if self._coroutines is not None:
             self._coroutines.close()

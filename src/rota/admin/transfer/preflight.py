@@ -16,6 +16,7 @@ _FEATURES: dict[Feature, tuple[str, Callable[[ExportedJob], object]]] = {
     Feature.WORKFLOWS: ("dependencies, steps or sequences", lambda each: each.links or each.job.sequence),
     Feature.EXPIRY: ("expiry", lambda each: each.job.expires_at),
     Feature.DEBOUNCE: ("debounce", lambda each: each.job.replaced is not None),
+    Feature.STARTS: ("at_most_once", lambda each: each.start and each.start.at_most_once),
 }
 """The features that a target may lack, each with its name and a test of whether a job uses it."""
 

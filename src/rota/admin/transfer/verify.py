@@ -147,7 +147,7 @@ def _difference(one: ExportedJob | None, other: ExportedJob | None) -> str:
     names = [name for name in one.job.__struct_fields__ if getattr(one.job, name) != getattr(other.job, name)]
     pairs = enumerate(zip_longest(one.attempts, other.attempts), start=1)
     names += [f"attempt {number}" for number, (expected, actual) in pairs if expected != actual]
-    names += [name for name in ("looks", "places", "links", "ticket") if getattr(one, name) != getattr(other, name)]
+    names += [name for name in ("looks", "places", "links", "ticket", "start") if getattr(one, name) != getattr(other, name)]
     return f"the job {one.job.id} differs in {', '.join(names)}"
 
 
@@ -156,6 +156,8 @@ def _encoded(exported: ExportedJob) -> bytes:
         exported = replace(exported, job=replace(exported.job, waits=None))
     if exported.kept:  # a custom store need not have them
         exported = replace(exported, kept=())
+    if exported.start is not None and not exported.start.at_most_once:  # a store without `Feature.STARTS` may drop it
+        exported = replace(exported, start=None)
     try:
         return _encode(exported)
     except UnicodeEncodeError as error:

@@ -23,6 +23,7 @@ from rota.stores.base.jobs import JobQueue
 from rota.stores.base.lifecycle import Lifecycle
 from rota.stores.base.limits import Limits, LimitStore
 from rota.stores.base.schedules import ScheduleStore
+from rota.stores.base.starts import StartStore
 from rota.stores.base.store import Store
 from rota.stores.base.transfer import TransferStore
 from rota.stores.base.workers import WorkerRegistry
@@ -37,6 +38,7 @@ __all__ = [
     "LimitStore",
     "Limits",
     "ScheduleStore",
+    "StartStore",
     "Store",
     "TransferStore",
     "WorkerChannel",

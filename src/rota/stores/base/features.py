@@ -47,6 +47,8 @@ class Feature(Enum):
     """Retrying a job without its steps."""
     ATTEMPT_RESET = ("reset_attempts",)
     """Counting a job's attempts from its last new step."""
+    STARTS = ("record_starts",)
+    """Recording starts, for tasks that run at most once and to tell them from prefetched jobs after a crash."""
 
 
 def supports(store: object, feature: Feature) -> bool:

@@ -58,6 +58,7 @@ class WorkerRegistry(Protocol):
         A lease expires at `lease_until`, not after it. The attempt counts. A job with attempts left is requeued immediately;
         any other fails, with the attempt outcome `lost` and the reason "worker lost: …". A job whose cancellation was requested
         is cancelled. A worker that comes back is fenced: it is no longer registered. `next_in` is zero while more jobs remain.
+        `StartStore` has the rules for recorded starts.
         """
         ...
 

@@ -29,7 +29,7 @@ _TYPES = {
     **dict.fromkeys(("names", "queues", "states", "workers"), "text[]"),
     **dict.fromkeys(("entries", "ranges"), "jsonb"),
     **dict.fromkeys(("position", "expires", "expires_at", "max_due", "max_bytes"), "bigint"),
-    "count": "boolean",
+    **dict.fromkeys(("count", "records_starts", "at_most_once"), "boolean"),
     "rowids": "text[]",
     "ids": "uuid[]",
 }

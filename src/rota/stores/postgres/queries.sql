@@ -345,7 +345,8 @@ returning id
 -- name: put_back
 -- Requeue or schedule jobs and record the attempt, if their claim is current. A job whose cancellation was requested is
 -- cancelled instead. The rows are locked first, so that all parts of the query agree about a concurrent cancellation.
--- [claim, took, wait, reason, outcome, type, message, trace, excuse, looks, parked] by id. A job without a wait keeps its due time.
+-- [claim, took, wait, reason, outcome, type, message, trace, excuse, looks, parked, keeps start] by id.
+-- A job without a wait keeps its due time.
 -- A parked job is due `NEVER` if it has links to wait for.
 with owned as materialized (
     select id, claim, excused, cancelling, :ends -> (id::text) as entry
@@ -362,6 +363,7 @@ with owned as materialized (
         excused = excused + ((:ends -> (id::text)) ->> 8)::integer,
         looks = ((:ends -> (id::text)) ->> 9)::integer,
         expires_at = case when (:ends -> (id::text)) ->> 4 = 'released' and (:ends -> (id::text)) ->> 1 = '0' then expires_at end,
+        at_most_once = case when (:ends -> (id::text)) ->> 11 = 'true' then at_most_once end,
         worker = null,
         claimed_at = null
     where id = any(array(select id from owned where not cancelling))
@@ -379,6 +381,15 @@ with owned as materialized (
     from owned
 )
 select id from owned
+
+-- name: record_starts
+-- Record the starts of running jobs, if their claim is current: [claim, at most once] by id. An earlier start of a job that runs
+-- at most once stays. Returns the claim under which each job started.
+update rota_jobs
+set started = case when at_most_once then started else claim end,
+    at_most_once = at_most_once or ((:entries -> (id::text)) ->> 1)::boolean
+where id in :ids and worker = :worker and claim = ((:entries -> (id::text)) ->> 0)::integer
+returning id, claim, started
 
 -- name: progress
 -- Store the progress of running jobs, if their claim is current: [claim, progress] by id. Locked jobs are skipped, so that a
@@ -413,7 +424,7 @@ select (select count(*) from promoted),
 
 -- name: expired_workers
 -- The workers whose lease has expired, locked so that they can neither claim nor renew it during the rescue.
-select id, name from rota_workers where lease_until <= :now order by id for update skip locked
+select id, name, records_starts from rota_workers where lease_until <= :now order by id for update skip locked
 
 -- name: reset_role
 -- Act as the login user for the rest of this transaction: an assumed role may not terminate that user's connections.
@@ -462,7 +473,7 @@ select 1 from rota_workers where id = :worker for update
 -- name: claimed_by
 -- Up to `limit` jobs of these workers, except those that a task's own transaction is finishing. This scans all unfinished jobs:
 -- an index on the worker would slow every claim, and workers rarely die.
-select id, task, queue, claim - excused, worker, max_attempts, cancelling
+select id, task, queue, claim - excused, worker, max_attempts, cancelling, started = claim, at_most_once
 from rota_jobs
 where worker in :workers
 order by id
@@ -471,7 +482,7 @@ for update skip locked
 
 -- name: untracked_claims
 -- A worker's jobs other than these. No task function is running them, so they are never locked for long.
-select id, task, queue, claim - excused, worker, max_attempts, cancelling
+select id, task, queue, claim - excused, worker, max_attempts, cancelling, started = claim, at_most_once
 from rota_jobs
 where worker = :worker and not (id in :ids)
 order by id

@@ -68,6 +68,8 @@ class Fields(Struct, array_like=True, frozen=True, gc=False):
     not_before: Micros | None = None
     sequence: str | None = None
     linked: bool | None = None
+    start_claim: int | None = None
+    at_most_once: bool | None = None
 
 
 Texts = list[str] | None
@@ -98,7 +100,7 @@ _job_reply = msgpack.Decoder(JobReply).decode
 _jobs = msgpack.Decoder(list[JobReply]).decode
 _Worker = tuple[str, str, int, list[str] | None, list[str], int, Micros, str, Micros, str | None]
 """[name, host, pid, queues, tasks, concurrency, lease, version, started at, trouble]"""
-_workers = msgpack.Decoder(list[tuple[str, _Worker, Micros, bool, list[tuple[str, str]] | None]]).decode
+_workers = msgpack.Decoder(list[tuple[str, _Worker, Micros, bool, list[tuple[str, str]] | None, bool]]).decode
 _heartbeat = msgpack.Decoder(tuple[bool, list[str], list[str], int | None]).decode
 _Rescued = tuple[str, str, str, int, str, State, str]
 """[id, task, queue, attempt, worker, state, worker's name]"""
@@ -184,7 +186,10 @@ def encode_completions(completions: Sequence[Completion]) -> tuple[object, list[
 
 
 def _encode_completion(end: Completion) -> tuple[object, ...]:
-    """Return [id, claim, outcome, took, keep, wait, excuse, looks, reason, result, type, message, trace], or a prefix."""
+    """Return [id, claim, outcome, took, keep, wait, excuse, looks, reason, result, type, message, trace, keeps start].
+
+    Values at the end are omitted if they are not set.
+    """
     outcome, head = end.outcome, (compact_id(end.id), end.claim)
     match outcome:
         case Succeeded(result, dropped):
@@ -209,9 +214,10 @@ def _encode_completion(end: Completion) -> tuple[object, ...]:
             return (*head, "again", end.took, True, wait, 0, 0, storable(failure.reason), None, *_failure_fields(failure))
         case Snoozed(wait, parked):
             return (*head, "snoozed", end.took, True, -1 if parked else wait, 1, 0)
-        case Released(reason, wait, looks, keeps_position):
+        case Released(reason, wait, looks, keeps_position, withdraws_start):
             text = storable(reason)
-            return (*head, "released", end.took, True, None if keeps_position else wait, 1, looks, text, None, None, text)
+            release = (None if keeps_position else wait, 1, looks, text, None, None, text, None, not withdraws_start)
+            return (*head, "released", end.took, True, *release)
         case never:
             assert_never(never)
 
@@ -358,8 +364,10 @@ def attempt_row(values: Attempt) -> AttemptRow:
 def workers(reply: bytes) -> list[WorkerRow]:
     """Decode workers, oldest first."""
     rows = [
-        WorkerRow(id, *values[:9], lease_until=lease_until, asleep=asleep, trouble=values[9], limits=limits)
-        for id, values, lease_until, asleep, limits in _workers(reply)
+        WorkerRow(
+            id, *values[:9], lease_until=lease_until, asleep=asleep, trouble=values[9], limits=limits, records_starts=starts
+        )
+        for id, values, lease_until, asleep, limits, starts in _workers(reply)
     ]
     return sorted(rows, key=lambda worker: (worker.started_at, worker.id))
 

@@ -39,6 +39,8 @@ from rota.model import (
     Reserved,
     ScheduleRow,
     Settled,
+    Start,
+    StartResult,
     State,
     StoreHealth,
     TaskRow,
@@ -167,7 +169,14 @@ class RedisStore(RedisReads, RedisHistory, RedisWorkflows, RedisOutcomes):
 
     def join(self, worker: WorkerRow, now: Micros | None = None) -> None:
         self._acl_checked.do(lambda: acl.check(self._ready()))
-        values = (worker.id, worker.lease, records.worker_row(worker), worker.limits, redis_migrate.VERSION)
+        values = (
+            worker.id,
+            worker.lease,
+            records.worker_row(worker),
+            worker.limits,
+            redis_migrate.VERSION,
+            worker.records_starts,
+        )
         added = msgpack.decode(self._ready().run("register_worker", *values, now=now))
         if not isinstance(added, bool):
             redis_migrate.check(added)
@@ -208,6 +217,13 @@ class RedisStore(RedisReads, RedisHistory, RedisWorkflows, RedisOutcomes):
     def reconcile(self, worker: str, in_hand: Sequence[str], now: Micros | None = None) -> int:
         reply = self._ready().run("reconcile", worker, [records.compact_id(id) for id in in_hand], now=now)
         return msgpack.decode(reply, type=int)
+
+    def record_starts(self, worker: str, starts: Sequence[Start]) -> list[StartResult]:
+        results: list[StartResult] = []
+        for batch in batched(starts):
+            values = [(records.compact_id(start.id), start.claim, start.at_most_once) for start in batch]
+            results += msgpack.decode(self._ready().run("record_starts", worker, values), type=list[StartResult])
+        return results
 
     def claim(self, ask: ClaimRequest, now: Micros | None = None) -> list[Claimed]:
         return self.finish(ask.worker, [], ask, now).claimed

@@ -8,7 +8,7 @@ from msgspec import msgpack
 
 from rota._utils.clock import Micros
 from rota.errors import StoreError
-from rota.model import AttemptRow, ExportedJob, TaskRow, TransferLock
+from rota.model import AttemptRow, ExportedJob, Start, TaskRow, TransferLock
 from rota.rules.dependencies import parent_ids
 from rota.stores.redis import records, workflows
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client
@@ -78,12 +78,14 @@ def _exported(client: Client, reply: JobReply, attempts: Sequence[records.Attemp
     links = workflows.exported_links(client, job.id) if reply.fields.linked else ()
     ticket = None if job.sequence is None else workflows.ticket(client, job.id, job.sequence)
     kept = kept_outcomes(client, parent_ids(links))
-    return ExportedJob(job, tuple(map(records.attempt_row, attempts)), looks, permits, links, ticket, kept)
+    claim = reply.fields.start_claim
+    start = None if claim is None else Start(job.id, claim, bool(reply.fields.at_most_once))
+    return ExportedJob(job, tuple(map(records.attempt_row, attempts)), looks, permits, links, ticket, kept, start)
 
 
 def _encode_job(exported: ExportedJob) -> tuple[object, ...]:
     """Return [id, fields, attempts, links, ticket, kept], with the field order of `scripts/prelude/base.lua`."""
-    job = exported.job
+    job, start = exported.job, exported.start
     return (
         records.compact_id(job.id),
         (
@@ -92,6 +94,7 @@ def _encode_job(exported: ExportedJob) -> tuple[object, ...]:
             *(exported.looks or None, job.context, job.result, job.reason, job.progress, job.cancelling or None, job.held_by),
             *(exported.places or None, records.exact_digits(job.due), job.expires_at, job.replaced, job.max_due),
             *(job.waits, job.not_before, job.sequence, bool(exported.links) or None),
+            *(() if start is None else (start.claim, start.at_most_once or None)),
         ),
         [_attempt(each) for each in exported.attempts],
         workflows.encode_links(exported),

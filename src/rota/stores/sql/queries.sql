@@ -66,8 +66,9 @@ select name, queue, priority, max_attempts, expires from rota_tasks where name =
 -- name: join
 -- Register a worker. Adds nothing if its id exists.
 insert into rota_workers (id, name, host, pid, queues, tasks, concurrency, lease, version, started_at, lease_until, trouble, limits,
-                          supports)
-values (:id, :name, :host, :pid, :served, :tasks, :concurrency, :lease, :version, :now, :now + :lease, :trouble, :limits, :supports)
+                          supports, records_starts)
+values (:id, :name, :host, :pid, :served, :tasks, :concurrency, :lease, :version, :now, :now + :lease, :trouble, :limits, :supports,
+        :records_starts)
 on conflict do nothing
 returning id
 
@@ -77,7 +78,8 @@ update rota_workers set queues = '[]' where id = :worker
 
 -- name: workers
 -- Every registered worker, oldest first.
-select id, name, host, pid, queues, tasks, concurrency, lease, version, started_at, lease_until, asleep, trouble, limits
+select id, name, host, pid, queues, tasks, concurrency, lease, version, started_at, lease_until, asleep, trouble, limits,
+       records_starts
 from rota_workers
 order by started_at, id
 
@@ -113,12 +115,12 @@ select min(lease_until), :now from rota_workers
 
 -- name: expired_workers
 -- The workers whose lease has expired.
-select id, name from rota_workers where lease_until <= :now order by id
+select id, name, records_starts from rota_workers where lease_until <= :now order by id
 
 -- name: claimed_by
 -- Up to `limit` jobs of these workers. This scans all unfinished jobs: an index on the worker would slow every claim, and
 -- workers rarely die.
-select id, task, queue, claim - excused, worker, max_attempts, cancelling
+select id, task, queue, claim - excused, worker, max_attempts, cancelling, started = claim, at_most_once
 from rota_jobs
 where worker in :workers
 order by id
@@ -126,7 +128,7 @@ limit :limit
 
 -- name: untracked_claims
 -- A worker's jobs other than these.
-select id, task, queue, claim - excused, worker, max_attempts, cancelling
+select id, task, queue, claim - excused, worker, max_attempts, cancelling, started = claim, at_most_once
 from rota_jobs
 where worker = :worker and not (id in :ids)
 order by id
@@ -507,6 +509,14 @@ select id, task, queue, state, priority, due, created_at, claim, excused,
        progress, false, null, null, key_waiting, context, null, null, null, null, null, sequence, 0
 from rota_history
 where id in :ids
+
+-- name: dump_starts
+-- The recorded starts of these jobs that are still in force.
+select id, started, at_most_once from rota_jobs where id in :ids and (at_most_once or (worker is not null and started = claim))
+
+-- name: load_start
+-- Import the recorded start of a job.
+update rota_jobs set started = :number, at_most_once = :at_most_once where id in :ids
 
 -- name: dump_attempts
 -- The attempts of these jobs that did not succeed, oldest first.

@@ -190,7 +190,7 @@ def completion_calls(worker: str, completions: Sequence[Completion], now: Micros
             case Snoozed(wait, parked):
                 snooze = (0 if parked else wait, None, "snoozed", None, None, None, 1, 0, parked)
                 requeue[completion.id] = (completion.claim, completion.took, *snooze)
-            case Released(reason, delay, looks, keeps_position):
+            case Released(reason, delay, looks, keeps_position, withdraws_start):
                 due_in = None if keeps_position else delay
                 text = _storable(reason)
                 requeue[completion.id] = (
@@ -204,6 +204,8 @@ def completion_calls(worker: str, completions: Sequence[Completion], now: Micros
                     None,
                     1,
                     looks,
+                    False,
+                    not withdraws_start,
                 )
             case never:
                 assert_never(never)
@@ -292,6 +294,7 @@ def worker_params(worker: WorkerRow, now: Micros | None) -> Params:
         "version": worker.version,
         "trouble": None if worker.trouble is None else _storable(worker.trouble),
         "limits": None if worker.limits is None else as_json(worker.limits),
+        "records_starts": worker.records_starts,
         "now": now,
     }
 
@@ -302,6 +305,7 @@ def worker(row: Row) -> WorkerRow:
     fields[5] = msgspec.json.decode(row[5])
     fields[11] = bool(row[11])
     fields[13] = None if row[13] is None else msgspec.json.decode(row[13], type=list[tuple[str, str]])
+    fields[14] = bool(row[14])
     return WorkerRow(*fields)
 
 

@@ -63,6 +63,7 @@ from rota.stores.sql.outcomes import SqlOutcomes
 from rota.stores.sql.reads import SqlReads
 from rota.stores.sql.recount import recount
 from rota.stores.sql.settle import settle, settle_if_pending
+from rota.stores.sql.starts import SqlStarts
 from rota.stores.sql.workflows import SqlWorkflows
 
 _PARTITIONS_PER_JOB = 20
@@ -71,7 +72,7 @@ _MAX_PRUNE_BATCHES = 50
 """Maximum number of such batches per prune, each in its own transaction: new keys may outnumber one batch."""
 
 
-class SqlStore(SqlReads, SqlHistory, SqlWorkflows, SqlOutcomes):
+class SqlStore(SqlReads, SqlHistory, SqlStarts, SqlWorkflows, SqlOutcomes):
     """A `Store` that keeps its jobs in a SQL database. `rota.stores.base` documents each operation."""
 
     def __init__(self, database: Database) -> None:

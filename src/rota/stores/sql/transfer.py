@@ -7,10 +7,10 @@ from collections.abc import Callable, Iterable, Sequence
 from msgspec.structs import astuple
 
 from rota._utils.clock import Micros
-from rota.model import FINAL, AttemptRow, ExportedJob, Failure, LimitState, Link, Permits, State
+from rota.model import FINAL, AttemptRow, ExportedJob, Failure, LimitState, Link, Permits, Start, State
 from rota.rules.dependencies import parent_ids, uncounted
 from rota.stores.base.dialect import Params, Row
-from rota.stores.base.gates import EXPIRY, WORKFLOWS
+from rota.stores.base.gates import AT_MOST_ONCE, EXPIRY, WORKFLOWS
 from rota.stores.sql import rows
 from rota.stores.sql.database import Run, run_steps
 from rota.stores.sql.gate import require_steps
@@ -48,6 +48,7 @@ def dump(read: Read, after: str | None, limit: int) -> list[ExportedJob]:
     parents = parent_ids(each for own in links.values() for each in own)
     kept = {row[0]: kept_outcome(row) for row in read("kept_outcomes", {"ids": parents})} if parents else {}
     tickets = {row[0]: row[1] for row in read("dump_tickets", {"ids": ids})}
+    starts = {id: Start(id, claim, bool(once)) for id, claim, once in read("dump_starts", {"ids": ids})}
     exported_jobs = [
         ExportedJob(
             job,
@@ -57,6 +58,7 @@ def dump(read: Read, after: str | None, limit: int) -> list[ExportedJob]:
             tuple(links.get(job.id, ())),
             tickets.get(job.id),
             tuple(kept[id] for id in parent_ids(links.get(job.id, ())) if id in kept),
+            starts.get(job.id),
         )
         for job, looks in jobs
     ]
@@ -78,6 +80,10 @@ def load(run: Run, jobs: Sequence[ExportedJob], now: Micros | None) -> int:
         if parts:
             run(query, {"jobs": as_json(parts)})
     _restore_partitions(run, unfinished, now)
+    for start in (exported.start for exported in unfinished if exported.start is not None):
+        run("load_start", {"ids": [start.id], "number": start.claim, "at_most_once": start.at_most_once})
+        if start.at_most_once:
+            run_steps(run, require_steps(AT_MOST_ONCE))
     if any(exported.job.expires_at is not None for exported in unfinished):
         run_steps(run, require_steps(EXPIRY))
     if linked := [exported for exported in new.values() if exported.links or exported.job.sequence is not None]:

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Sequence
+from itertools import starmap
+from typing import NamedTuple
 
 from rota._utils.clock import SECOND, Micros
 from rota.model import FINAL, TRANSITIONS, Adopted, Changed, Completion, Edit, JobRow, Lost, Settled, State, Transition
 from rota.model.jobs import EXPIRED
+from rota.model.starts import INTERRUPTED_PREFIX
 from rota.rules.dependencies import RESTARTED
 from rota.stores.base.dialect import Params, Row
 from rota.stores.shared.completion import visible_state, was_requeued
@@ -19,23 +22,50 @@ from rota.stores.sql.transactional import attempt_state
 _NO_LIMIT = 2**31 - 1
 
 
+class _Claim(NamedTuple):
+    """A row of `claimed_by` or `untracked_claims`."""
+
+    id: str
+    task: str
+    queue: str
+    attempt: int
+    worker: str
+    max_attempts: int
+    cancelling: bool
+    started: bool | None
+    """Whether a start is recorded under this claim."""
+    at_most_once: bool | None
+    """Whether it runs at most once and has started."""
+
+
 def rescue(run: Run, limit: int, now: Micros | None) -> list[Lost]:
     """Rescue up to `limit` jobs of dead workers.
 
     The workers' rows are locked before their jobs are read, so they cannot claim in between.
     """
     run("restore_outdated", {"now": now})
-    names: dict[str, str] = {worker: name for worker, name in run("expired_workers", {"now": now})}  # noqa: C416  # mypy does not see rows as pairs
-    if not names:
+    expired = run("expired_workers", {"now": now})
+    if not expired:
         return []
-    claimed = run("claimed_by", {"workers": list(names), "limit": limit})
-    lost = [_lost(names, *row) for row in claimed]
-    for state in (State.QUEUED, State.FAILED, State.CANCELLED):
-        for worker in names:
-            jobs = [job for job in lost if job.state is state and job.worker == worker]
-            if jobs:
-                _record_lost(run, state, [job.id for job in jobs], f"worker lost: the lease of {jobs[0].who} ran out", now)
-    ids = [job.id for job in lost]
+    names: dict[str, str] = {worker: name for worker, name, _ in expired}
+    recording = {worker for worker, _, records_starts in expired if records_starts}
+    claimed = list(starmap(_Claim, run("claimed_by", {"workers": list(names), "limit": limit})))
+    lost: list[Lost] = []
+    unstarted: list[_Claim] = []
+    groups: dict[tuple[State, str], list[str]] = {}
+    for job in claimed:
+        last = job.attempt >= job.max_attempts
+        if last and job.worker in recording and not (job.started or job.at_most_once or job.cancelling):
+            unstarted.append(job)
+            continue
+        state = State.CANCELLED if job.cancelling else State.FAILED if last or job.at_most_once else State.QUEUED
+        lost.append(Lost(job.id, job.task, job.queue, job.attempt, job.worker, state, names[job.worker]))
+        prefix = INTERRUPTED_PREFIX if job.at_most_once and state is State.FAILED else ""
+        groups.setdefault((state, f"{prefix}worker lost: the lease of {lost[-1].who} ran out"), []).append(job.id)
+    for (state, reason), group in groups.items():
+        _record_lost(run, state, group, reason, now)
+    _release_jobs(run, unstarted, "its worker was lost before it started", now)
+    ids = [job.id for job in claimed]
     if len(claimed) < limit:
         _delete_workers(run, list(names), ids, now)
     else:
@@ -48,13 +78,13 @@ def rescue(run: Run, limit: int, now: Micros | None) -> list[Lost]:
 def leave(run: Run, worker: str, now: Micros | None) -> None:
     """Lock a worker so that it cannot claim, release its jobs, and delete it."""
     run("lock_worker", {"worker": worker})
-    claimed = run("claimed_by", {"workers": [worker], "limit": _NO_LIMIT})
+    claimed = list(starmap(_Claim, run("claimed_by", {"workers": [worker], "limit": _NO_LIMIT})))
     _delete_workers(run, [worker], _release_jobs(run, claimed, "its worker left before it was done", now), now)
 
 
 def reconcile(run: Run, worker: str, in_flight: Sequence[str], now: Micros | None) -> int:
     """Release the worker's jobs that are not in `in_flight`, and return how many."""
-    untracked = run("untracked_claims", {"worker": worker, "ids": list(in_flight)})
+    untracked = list(starmap(_Claim, run("untracked_claims", {"worker": worker, "ids": list(in_flight)})))
     _release_permits(run, _release_jobs(run, untracked, "its worker never heard that it had claimed it", now), now)
     return len(untracked)
 
@@ -211,17 +241,20 @@ def _delete_workers(run: Run, workers: list[str], ids: list[str], now: Micros | 
         run("postpone_rescue", {"workers": kept, "wait": SECOND, "now": now})
 
 
-def _release_jobs(run: Run, claimed: Sequence[Row], reason: str, now: Micros | None) -> list[str]:
-    """Requeue the jobs without using an attempt, or cancel them if that was requested. Return the ids of all."""
-    cancelled = [row[0] for row in claimed if row[-1]]
-    requeued = [row[0] for row in claimed if not row[-1]]
+def _release_jobs(run: Run, claimed: Sequence[_Claim], reason: str, now: Micros | None) -> list[str]:
+    """Requeue the jobs without using an attempt, unless they are to be cancelled or run at most once. Return the ids of all."""
+    cancelled = [job.id for job in claimed if job.cancelling]
+    interrupted = [job.id for job in claimed if job.at_most_once and not job.cancelling]
+    requeued = [job.id for job in claimed if not (job.at_most_once or job.cancelling)]
+    if interrupted:
+        _finalize(run, interrupted, State.FAILED, "lost", INTERRUPTED_PREFIX + reason, now)
     if cancelled:
         _finalize(run, cancelled, State.CANCELLED, "cancelled", "cancelled while running", now)
     if requeued:
         run("record_attempts", {"ids": requeued, "outcome": "released", "type": None, "message": reason, "now": now})
         run("requeue", {"ids": requeued, "excuse": 1, "reason": reason})
         run("notify", {})
-    return [row[0] for row in claimed]
+    return [job.id for job in claimed]
 
 
 def _release_permits(run: Run, ids: list[str], now: Micros | None) -> None:
@@ -253,13 +286,6 @@ def prune(run: Run, params: Params) -> int:
 def _delete_finished(run: Run, ids: list[str]) -> None:
     for query in ("end_new_links", "delete_links", "keep_outcomes", "delete_finished"):
         run(query, {"ids": ids})
-
-
-def _lost(
-    names: Mapping[str, str], job: str, task: str, queue: str, attempt: int, worker: str, max_attempts: int, cancelling: bool
-) -> Lost:
-    state = State.CANCELLED if cancelling else State.QUEUED if attempt < max_attempts else State.FAILED
-    return Lost(job, task, queue, attempt, worker, state, names[worker])
 
 
 def _record_lost(run: Run, state: State, ids: list[str], reason: str, now: Micros | None) -> None:

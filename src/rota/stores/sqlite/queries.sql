@@ -224,7 +224,8 @@ where rowid in (
 -- name: put_back
 -- Requeue or schedule jobs and record the attempt, if their claim is current. A job whose cancellation was requested is
 -- cancelled instead.
--- [claim, took, wait, reason, outcome, type, message, trace, excuse, looks, parked] by id. A job without a wait keeps its due time.
+-- [claim, took, wait, reason, outcome, type, message, trace, excuse, looks, parked, keeps start] by id.
+-- A job without a wait keeps its due time.
 -- A parked job is due `NEVER` if it has links to wait for.
 select json_group_array(json_array(j.id)) as packed
 from json_each(:ends) as e cross join rota_jobs as j
@@ -252,15 +253,27 @@ set state = case when requeued.wait > 0 or (requeued.parked and waits > 0) then 
     due = case when requeued.parked and waits > 0 then 253370764800000000 else coalesce(:now + requeued.wait, due) end,
     reason = requeued.reason,
     excused = excused + requeued.excuse, looks = requeued.looks, worker = null, claimed_at = null,
-    expires_at = case when requeued.unstarted then expires_at end
+    expires_at = case when requeued.unstarted then expires_at end,
+    at_most_once = case when requeued.keeps_start then at_most_once end
 from (
     select key as id, json_extract(value, '$[0]') as claim, json_extract(value, '$[2]') as wait,
            json_extract(value, '$[3]') as reason, json_extract(value, '$[8]') as excuse, json_extract(value, '$[9]') as looks,
            json_extract(value, '$[4]') = 'released' and json_extract(value, '$[1]') = 0 as unstarted,
-           json_extract(value, '$[10]') as parked
+           json_extract(value, '$[10]') as parked, json_extract(value, '$[11]') as keeps_start
     from json_each(:ends)
 ) as requeued
 where rota_jobs.id = requeued.id and worker = :worker and rota_jobs.claim = requeued.claim
+
+-- name: record_starts
+-- Record the starts of running jobs, if their claim is current: [claim, at most once] by id. An earlier start of a job that runs
+-- at most once stays. Returns the claim under which each job started.
+update rota_jobs
+set started = case when at_most_once then started else rota_jobs.claim end, at_most_once = at_most_once or entry.once
+from (
+    select key as id, json_extract(value, '$[0]') as claim, json_extract(value, '$[1]') as once from json_each(:entries)
+) as entry
+where rota_jobs.id = entry.id and worker = :worker and rota_jobs.claim = entry.claim
+returning id, claim, started
 
 -- name: progress
 -- Store the progress of running jobs, if their claim is current: [claim, progress] by id.

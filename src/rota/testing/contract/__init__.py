@@ -52,6 +52,7 @@ from rota.testing.contract.races import Races
 from rota.testing.contract.schedules import Schedules
 from rota.testing.contract.search import Searching
 from rota.testing.contract.sequences import Sequences
+from rota.testing.contract.starts import Starts
 from rota.testing.contract.stats import Overview
 from rota.testing.contract.steps import JobSteps
 from rota.testing.contract.transactional import TransactionalCompletion
@@ -85,6 +86,7 @@ class StoreContract(
     ContextPropagation,
     Workers,
     Leases,
+    Starts,
     Searching,
     Overview,
     Changing,

@@ -9,6 +9,7 @@ from contextlib import suppress
 from rota.errors import StoreError, StoreUnavailable
 from rota.execution.attempt import LOST, Attempt
 from rota.execution.history import HistoryRecorder
+from rota.execution.starts import final_outcome
 from rota.model import (
     Again,
     Cancelled,
@@ -91,6 +92,7 @@ class Completer:
         job = attempt.job
         if isinstance(outcome, Succeeded):
             return Completion(job.id, job.claim, outcome, attempt.took, self._keeps_successes, attempt.permits)
+        outcome = final_outcome(attempt, outcome)
         limits = self._app.limiting
         cooldown = None if limits is None else limits.cooldowns(job, outcome)
         cooldown_partitions, cooldown_duration = cooldown or ((), 0)
@@ -177,7 +179,7 @@ class Completer:
             return False
         if isinstance(outcome, Succeeded):
             return state is State.SUCCEEDED or has_succeeded(self._store, attempt.worker, id, claim)
-        name = _OUTCOME_NAMES[type(outcome)]
+        name = _OUTCOME_NAMES[type(final_outcome(attempt, outcome))]
         return any(record.claim == claim and record.outcome in (name, "cancelled") for record in self._store.attempts(id))
 
 

@@ -17,6 +17,7 @@ from rota.execution.attempt import TIMED_OUT, Attempt, conclude, timed_out
 from rota.model import Outcome
 from rota.rules.outcomes import decide
 from rota.rules.retry import BadWait, Polynomial
+from rota.rules.retry_policies import never
 from rota.worker.slots import Slots
 
 log = logging.getLogger("rota")
@@ -120,4 +121,4 @@ class _TimedOutPolicy:
 
 def _default_outcome(attempt: Attempt) -> Outcome:
     attempt.stop_clock()
-    return decide(timed_out(attempt), attempt.job, _TimedOutPolicy(), 0.0)
+    return decide(timed_out(attempt), attempt.job, never if attempt.task.at_most_once else _TimedOutPolicy(), 0.0)

@@ -14,12 +14,13 @@ from functools import partial
 from types import CodeType, FrameType
 
 from rota._utils.loops import ThreadLoop
-from rota.execution.attempt import Attempt, aperform, failed_to_run
-from rota.model import Again, Failed, Released
+from rota.execution.attempt import SHUTDOWN, Attempt, aperform, failed_to_run
+from rota.model import Again, Failed, Outcome, Released
 from rota.tasks.current_job import entered
 from rota.tasks.environment import Environment
 from rota.tasks.job import Job
 from rota.worker.slots import Slots
+from rota.worker.starts import Pending
 
 log = logging.getLogger("rota")
 
@@ -163,14 +164,26 @@ class Loop:
         attempt.cancel = partial(self._call_soon, task.cancel)
         try:
             self._slots.check_lease(attempt)
-            self._slots.start_timer(attempt)
-            outcome = await aperform(attempt)
+            recording = self._slots.starts.submit(attempt)
+            if recording is None or (outcome := await self._recorded(attempt, recording)) is None:
+                self._slots.start_timer(attempt)
+                outcome = await aperform(attempt)
         except Exception as error:  # noqa: BLE001  # an escaping error would leak the slot and the job
             outcome = failed_to_run(attempt, error)
         attempt.cancel = None
         if self._is_borrowed and isinstance(outcome, Failed | Again) and not attempt.interrupted and self.ended:
             outcome = Released("the program ended its event loop")
         return self._slots.end(attempt, outcome)
+
+    async def _recorded(self, attempt: Attempt, recording: Pending) -> Outcome | None:
+        """Wait until the attempt's start is recorded. Return its outcome if it must not start."""
+        try:
+            refusal = await asyncio.wrap_future(recording)
+        except asyncio.CancelledError:
+            attempt.request_stop(SHUTDOWN)  # without an earlier request, the loop is closing
+            return None
+        self._slots.check_lease(attempt)
+        return refusal
 
     def _pong(self) -> None:
         with self._lock:

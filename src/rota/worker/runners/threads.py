@@ -117,6 +117,10 @@ class Threads:
     def _outcome(self, attempt: Attempt) -> Outcome:
         try:
             self._slots.check_lease(attempt)
+            if (recording := self._slots.starts.submit(attempt)) is not None:
+                if (refusal := recording.result()) is not None:
+                    return refusal
+                self._slots.check_lease(attempt)
             if attempt.task.isolated and attempt.start_error is None:
                 return self._children.perform(attempt, self._slots.start_timer)
             self._slots.start_timer(attempt)

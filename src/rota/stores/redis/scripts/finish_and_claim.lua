@@ -2,9 +2,9 @@
 -- skip_paused, handover, skip_tasks].
 --
 -- `succeeded` is [ids, claims, tooks, results] for successful attempts whose jobs are kept. Every other completion is in `ends`
--- as [id, claim, outcome, took, keep, wait, excuse, looks, reason, result, kind, message, trace]. A cooldown is [name, key,
--- duration]. With `handover`, only jobs that take over the freed permits are claimed. Returns the ids of stale completions,
--- whether to promote, the claimed jobs and, after a handover, the partition of each.
+-- as [id, claim, outcome, took, keep, wait, excuse, looks, reason, result, kind, message, trace, keeps_start]. A cooldown is
+-- [name, key, duration]. With `handover`, only jobs that take over the freed permits are claimed. Returns the ids of stale
+-- completions, whether to promote, the claimed jobs and, after a handover, the partition of each.
 
 local worker, succeeded, ends, queues, limit, cooldowns, max_bytes, skip_paused, handover, skip = unpack(input, 2, 11)
 if skip_paused then queues = unpaused(queues) end
@@ -14,7 +14,7 @@ local stale, claimed = {}, {}
 caller_promotes = true
 call('HDEL', OFFERS, worker) -- the worker is awake and claims what it can run
 
-local function finish(id, job, outcome, took, keep, wait, excuse, looks, reason, result, kind, message, trace)
+local function finish(id, job, outcome, took, keep, wait, excuse, looks, reason, result, kind, message, trace, keeps_start)
   if FINAL[outcome] and not keep then
     unindex_job(id, job)
     delete_job(id, job, outcome, result, reason)
@@ -30,6 +30,7 @@ local function finish(id, job, outcome, took, keep, wait, excuse, looks, reason,
     job[EXCUSED] = job[EXCUSED] + excuse
     job[LOOKS] = looks > 0 and looks or nil
     if outcome ~= 'released' or took > 0 then job[EXPIRES] = nil end -- it has started
+    if not keeps_start then job[AT_MOST_ONCE] = nil end
     requeue(id, job, reason, wait)
   end
 end
@@ -87,7 +88,7 @@ local function finish_rest()
     local id, claim = ended[1], ended[2]
     local job = load(id)
     if job and job[STATE] == 'running' and job[WORKER] == worker and job[CLAIM] == claim then
-      finish(id, job, unpack(ended, 3, 13))
+      finish(id, job, unpack(ended, 3, 14))
     else
       if not job then drop_missing_running(worker, id) end
       stale[#stale + 1] = id

@@ -42,6 +42,7 @@ for _, each in ipairs(jobs) do
   if fresh[id] then
     fresh[id] = nil
     if job[EXPIRES] then require_version(EXPIRY_VERSION) end
+    if job[AT_MOST_ONCE] then require_version(AT_MOST_ONCE_VERSION) end
     for _, field in ipairs({ARGS, CONTEXT, RESULT, REASON, PROGRESS}) do set_text(id, job, field, job[field]) end
     if not FINAL[job[STATE]] then acquire_key(id, job) end
     if job[KEY] then add(KEY_INDEX, 0, key_member(job[KEY], id)) end

@@ -1,7 +1,8 @@
--- Register a worker: [now, worker, lease, row, limits, supports], where the row is [name, host, pid, queues, tasks, concurrency,
--- lease, version, started, trouble]. Returns whether its id was new, or the required layout version if it does not support it.
+-- Register a worker: [now, worker, lease, row, limits, supports, records_starts], where the row is [name, host, pid, queues,
+-- tasks, concurrency, lease, version, started, trouble]. Returns whether its id was new, or the required layout version if it
+-- does not support it.
 
-local worker, lease, row, limits, supports = unpack(input, 2, 6)
+local worker, lease, row, limits, supports, records_starts = unpack(input, 2, 7)
 if required_version() > supports then return pack(required_version()) end
 local new = call('HEXISTS', WORKERS, worker) == 0
 if new then
@@ -9,7 +10,9 @@ if new then
   call('HSET', WORKERS, worker, record(unpack(row, 1, WORKER_FIELDS)))
   if limits then call('HSET', WORKER_LIMITS, worker, pack(limits)) end
   call('HSET', WORKER_VERSIONS, worker, supports)
-  for _, key in ipairs({WORKER_LIMITS, WORKER_VERSIONS}) do -- older processes leave these behind when they delete a worker
+  if records_starts then call('HSET', WORKER_STARTS, worker, 1) end
+  -- Older processes leave these behind when they delete a worker.
+  for _, key in ipairs({WORKER_LIMITS, WORKER_VERSIONS, WORKER_STARTS}) do
     for _, other in ipairs(call('HKEYS', key)) do
       if call('HEXISTS', WORKERS, other) == 0 then call('HDEL', key, other) end
     end

@@ -2,32 +2,40 @@
 -- Returns the jobs with the fields of `Lost`, and the time until the next lease expires.
 
 local limit = input[2]
-local lost = {}
+local lost, released = {}, 0
 
-local function rescue(worker, name, id)
+local function rescue(worker, name, records_starts, id)
   local job = owned(worker, id)
   if not job then return end
   local attempt = job[CLAIM] - job[EXCUSED]
+  local last = attempt >= job[MAX_ATTEMPTS]
+  if last and records_starts and not (job[START_CLAIM] or job[CANCELLING]) then
+    release_job(worker, id, 'its worker was lost before it started')
+    released = released + 1
+    return
+  end
   local who = name == '' and worker or name .. ' (' .. worker .. ')'
   local reason = 'worker lost: the lease of ' .. who .. ' ran out'
+  if job[AT_MOST_ONCE] and not job[CANCELLING] then reason = 'interrupted: ' .. reason end
   record_attempt(id, job, 'lost', now - (job[CLAIMED] or now), 'WorkerLost', reason, '')
   if job[CANCELLING] then
     finish_job(id, job, 'cancelled', reason)
-  elseif attempt < job[MAX_ATTEMPTS] then
-    requeue(id, job, reason)
-  else
+  elseif last or job[AT_MOST_ONCE] then
     finish_job(id, job, 'failed', reason)
+  else
+    requeue(id, job, reason)
   end
   lost[#lost + 1] = record(id, job[TASK], job[QUEUE], attempt, worker, job[STATE], name)
 end
 
 for _, worker in ipairs(call('ZRANGEBYSCORE', LEASES, '-inf', now, 'LIMIT', 0, 1000)) do
-  if #lost == limit then break end
+  if #lost + released == limit then break end
   local row = call('HGET', WORKERS, worker)
   local name = row and cmsgpack.unpack(row)[NAME] or ''
-  local ids = call('HRANDFIELD', running_key(worker), limit - #lost) -- a stalled worker may have many
+  local ids = call('HRANDFIELD', running_key(worker), limit - #lost - released) -- a stalled worker may have many
   fetch(ids)
-  for _, id in ipairs(ids) do rescue(worker, name, id) end
+  local records_starts = call('HEXISTS', WORKER_STARTS, worker) == 1
+  for _, id in ipairs(ids) do rescue(worker, name, records_starts, id) end
   flush()
   if call('EXISTS', running_key(worker)) == 0 then delete_worker(worker) end
 end

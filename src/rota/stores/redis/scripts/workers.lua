@@ -1,12 +1,13 @@
--- Return every registered worker's id, row, lease expiry, idle status and limits: [now]. Read-only.
+-- Return every registered worker's id, row, lease expiry, idle status, limits and whether it records starts: [now].
+-- Read-only.
 
 local reply = {}
 local rows = call('HGETALL', WORKERS)
 for at = 1, #rows, 2 do
   local worker = rows[at]
   local lease_until = tonumber(call('ZSCORE', LEASES, worker)) or 0
-  reply[#reply + 1] = array(5) .. pack(worker) .. rows[at + 1]
+  reply[#reply + 1] = array(6) .. pack(worker) .. rows[at + 1]
     .. pack(lease_until, call('SISMEMBER', IDLE_WORKERS, worker) == 1)
-    .. (call('HGET', WORKER_LIMITS, worker) or pack(nil))
+    .. (call('HGET', WORKER_LIMITS, worker) or pack(nil)) .. pack(call('HEXISTS', WORKER_STARTS, worker) == 1)
 end
 return done(list(reply))

@@ -37,13 +37,15 @@ local oom_bypass = call('DEL', base .. ':nothing')
 -- with permits, CLAIMED is followed by three nils, PERMITS, and the length of everything from WORKER on, encoded with
 -- PERMITS_MARK. `load` merges the appended values into the job.
 --
--- EXACT holds the digits of a DUE that is too large to be exact as a Lua number, a few centuries from now.
+-- EXACT holds the digits of a DUE that is too large to be exact as a Lua number, a few centuries from now. START_CLAIM is
+-- the claim under which a start was recorded.
 local TASK, QUEUE, CLAIM, EXCUSED, PLAIN, ARGS, PRIORITY, MAX_ATTEMPTS, CREATED, STATE, DUE = 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11
 local WORKER, CLAIMED, FINISHED, TOOK, KEY, KEY_WAITING, LOOKS, CONTEXT = 12, 13, 14, 15, 16, 17, 18, 19
 local RESULT, REASON, PROGRESS, CANCELLING, PARTITION, PERMITS, EXACT = 20, 21, 22, 23, 24, 25, 26
 local EXPIRES, REPLACED, MAX_DUE = 27, 28, 29
 local WAITS, NOT_BEFORE, SEQUENCE, LINKED = 30, 31, 32, 33
-local FIELDS = 33
+local START_CLAIM, AT_MOST_ONCE = 34, 35
+local FIELDS = 35
 
 local MAX_INLINE = 1000
 

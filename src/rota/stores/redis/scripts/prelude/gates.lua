@@ -1,5 +1,7 @@
 -- Version gates; see `rota.stores.base.gates`.
 
+local AT_MOST_ONCE_VERSION = 4
+
 local function required_version() return tonumber(call('HGET', VERSION, 'needs')) or 1 end
 
 -- A layout 1 worker checks the required version only when its process opens the store, and not when it restarts inside it. It

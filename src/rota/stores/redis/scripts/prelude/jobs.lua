@@ -21,7 +21,7 @@ end
 local function save(id, job)
   local state = job[STATE]
   job[PLAIN] = (state == 'queued' or state == 'scheduled') and not (job[KEY] or job[PARTITION] or job[PERMITS])
-    and not (job[EXPIRES] or job[REPLACED] or job[LINKED] or job[SEQUENCE])
+    and not (job[EXPIRES] or job[REPLACED] or job[LINKED] or job[SEQUENCE] or job[START_CLAIM])
     and job[ARGS] ~= true and job[CONTEXT] ~= true and job[REASON] ~= true and job[PROGRESS] ~= true
   job.parts = nil
   local last = FIELDS
@@ -193,6 +193,7 @@ local function finish_job(id, job, state, reason, took)
   set_text(id, job, REASON, reason)
   job[STATE], job[FINISHED], job[TOOK] = state, now, took
   job[CANCELLING], job[LOOKS], job[PARTITION], job[EXPIRES], job[REPLACED], job[MAX_DUE] = nil, nil, nil, nil, nil, nil
+  job[START_CLAIM], job[AT_MOST_ONCE] = nil, nil
   index_job(id, job)
   save(id, job)
 end
@@ -203,6 +204,7 @@ local function requeue(id, job, reason, wait)
   unindex_job(id, job)
   set_text(id, job, REASON, reason)
   job[WORKER], job[CLAIMED] = nil, nil
+  if not job[AT_MOST_ONCE] then job[START_CLAIM] = nil end
   job[STATE] = wait and wait > 0 and 'scheduled' or 'queued'
   if wait then job[DUE] = now + math.max(wait, 0) end
   if wait == -1 and (job[WAITS] or 0) > 0 then make_waiting(job) end

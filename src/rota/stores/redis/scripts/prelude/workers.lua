@@ -6,6 +6,9 @@ local NAME, LEASE, STARTED, WORKER_FIELDS = 1, 7, 9, 10
 -- The limits that each worker declares. They are kept outside its row, whose format older processes depend on.
 local WORKER_LIMITS = base .. ':worker_limits'
 
+-- The workers that record starts.
+local WORKER_STARTS = base .. ':worker_starts'
+
 -- Clean up a running job whose key was deleted, using the copy in the worker's running hash.
 local function drop_missing_running(worker, id)
   job_cache[id] = call('HGET', running_key(worker), id)
@@ -29,7 +32,8 @@ local function owned(worker, id)
   remove_running(running_key(worker), id)
 end
 
--- Requeue a worker's job without using an attempt, or cancel it if that was requested. Returns whether the worker had the job.
+-- Requeue a worker's job without using an attempt, unless it is to be cancelled or runs at most once. Returns whether the
+-- worker had the job.
 local function release_job(worker, id, reason)
   local job = owned(worker, id)
   if not job then return false end
@@ -37,6 +41,9 @@ local function release_job(worker, id, reason)
   if job[CANCELLING] then
     record_attempt(id, job, 'cancelled', took, nil, 'cancelled while running', '')
     finish_job(id, job, 'cancelled', 'cancelled while running')
+  elseif job[AT_MOST_ONCE] then
+    record_attempt(id, job, 'lost', took, 'WorkerLost', 'interrupted: ' .. reason, '')
+    finish_job(id, job, 'failed', 'interrupted: ' .. reason)
   else
     record_attempt(id, job, 'released', took, nil, reason, '')
     job[EXCUSED] = job[EXCUSED] + 1
@@ -53,6 +60,7 @@ local function delete_worker(worker)
   call('HDEL', WORKERS, worker)
   call('HDEL', WORKER_LIMITS, worker)
   call('HDEL', WORKER_VERSIONS, worker)
+  call('HDEL', WORKER_STARTS, worker)
   call('ZREM', LEASES, worker)
   call('SREM', IDLE_WORKERS, worker)
   call('HDEL', OFFERS, worker)

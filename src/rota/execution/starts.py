@@ -1,0 +1,66 @@
+"""Records that a task function starts, where a rescue must know it, and fails interrupted jobs that run at most once."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Any, assert_never
+
+from msgspec.structs import replace
+
+from rota.errors import NotSupported
+from rota.execution.attempt import LOST, Attempt
+from rota.model import Failed, Failure, Outcome, Released, Start, StartResult
+from rota.model.starts import INTERRUPTED_PREFIX
+from rota.stores.base import Feature, Store, supports
+from rota.tasks.task import Task
+
+
+def check_store(store: Store, tasks: Iterable[Task[..., Any, Any]]) -> None:
+    """Raise `NotSupported` if a task runs at most once and the store cannot record its starts."""
+    if not supports(store, Feature.STARTS) and (name := next((task.name for task in tasks if task.at_most_once), None)):
+        raise NotSupported(
+            f"task {name} has at_most_once=True, but the store {type(store).__name__} cannot record starts: "
+            "use a built-in store, or implement `rota.stores.base.StartStore`"
+        )
+
+
+def needs_record(attempt: Attempt) -> bool:
+    """Return whether the attempt is about to start, and its job would fail if the worker died afterwards."""
+    job = attempt.job
+    if job.claim - job.excused < job.max_attempts and not attempt.task.at_most_once:
+        return False
+    return attempt.stop is None and attempt.start_error is None and not attempt.start_recorded
+
+
+def start_of(attempt: Attempt) -> Start:
+    """Return the start to send to the store."""
+    attempt.start_sent = True
+    return Start(attempt.job.id, attempt.job.claim, attempt.task.at_most_once)
+
+
+def accept(attempt: Attempt, result: StartResult) -> Outcome | None:
+    """Apply the store's reply to the attempt. Return its outcome if the task function must not start."""
+    attempt.start_recorded = attempt.start_sent = result is StartResult.RECORDED
+    match result:
+        case StartResult.RECORDED:
+            return None
+        case StartResult.LOST:
+            return Released("the lease was lost", keeps_position=True)
+        case StartResult.REPEATED:
+            return _interrupted("an earlier attempt started and did not end")
+        case _:
+            assert_never(result)
+
+
+def final_outcome(attempt: Attempt, outcome: Outcome) -> Outcome:
+    """Return the outcome to store. A job that runs at most once is released only if its task function was never called."""
+    if not (isinstance(outcome, Released) and attempt.start_sent and attempt.task.at_most_once):
+        return outcome
+    if attempt.may_have_run:
+        return _interrupted(outcome.reason)
+    # If a crash of the store undid the claim, its number is used again, and the recorded start may be another attempt's.
+    return replace(outcome, withdraws_start=not (attempt.interrupted and attempt.stop == LOST))
+
+
+def _interrupted(reason: str) -> Failed:
+    return Failed(Failure("Interrupted", INTERRUPTED_PREFIX + reason))

@@ -1,0 +1,22 @@
+-- Record the starts of running jobs: [now, worker, starts], where a start is [id, claim, at_most_once]. Returns the value of a
+-- `StartResult` for each.
+
+local worker, starts = input[2], input[3]
+local ids, results, gated = {}, {}, false
+for number, start in ipairs(starts) do ids[number] = start[1] end
+fetch(ids)
+for number, start in ipairs(starts) do
+  local id, claim, at_most_once = unpack(start)
+  local job = load(id)
+  if not (job and job[STATE] == 'running' and job[WORKER] == worker and job[CLAIM] == claim) then
+    results[number] = 'lost'
+  elseif job[AT_MOST_ONCE] then
+    results[number] = job[START_CLAIM] == claim and 'recorded' or 'repeated'
+  else
+    job[START_CLAIM], job[AT_MOST_ONCE] = claim, at_most_once or nil
+    save(id, job)
+    results[number], gated = 'recorded', gated or at_most_once
+  end
+end
+if gated then require_version(AT_MOST_ONCE_VERSION) end
+return done(pack(results))

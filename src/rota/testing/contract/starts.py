@@ -1,0 +1,144 @@
+"""Tests of recorded starts: which jobs a rescue fails, and jobs that run at most once."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Protocol, cast
+
+import pytest
+
+from rota.model import Claimed, Outcome, Released, Start, StartResult, State, Transition
+from rota.stores.base import Feature, StartStore, Store, supports
+from rota.testing.contract.helpers import LEASE, MINUTE, NOW, OUTCOMES, change, claim, finish, join, row, running, state
+from rota.testing.contract.transfer import load
+
+RECORDED, LOST, REPEATED = StartResult.RECORDED, StartResult.LOST, StartResult.REPEATED
+_INTERRUPTIONS: Mapping[str, Callable[[Store, str], object]] = {
+    "lost": lambda store, _: store.lost(10, NOW + LEASE),
+    "leave": lambda store, worker: store.leave(worker, NOW),
+    "reconcile": lambda store, worker: store.reconcile(worker, [], NOW),
+}
+_NEW_STARTS: Mapping[str, Outcome] = {
+    "again": OUTCOMES["again"],
+    "snoozed": OUTCOMES["snoozed"],
+    "withdrawn": Released("it did not start", withdraws_start=True),
+}
+
+
+class _RecordingStore(Store, StartStore, Protocol): ...
+
+
+def _with_starts(store: Store) -> _RecordingStore:
+    if not supports(store, Feature.STARTS):
+        pytest.skip("the store does not record starts")
+    return cast(_RecordingStore, store)
+
+
+def _start(store: StartStore, worker: str, job: Claimed, at_most_once: bool = False) -> StartResult:
+    [result] = store.record_starts(worker, [Start(job.id, job.claim, at_most_once)])
+    return result
+
+
+class Starts:
+    def test_start_is_fenced_and_can_be_repeated(self, store: Store) -> None:
+        store = _with_starts(store)
+        worker = join(store, records_starts=True)
+        one, two = running(store, worker), running(store, worker)
+        assert _start(store, join(store), one) is LOST
+        starts = [Start(one.id, 2), Start(two.id, 1, at_most_once=True), Start(two.id, 0)]
+        assert store.record_starts(worker, starts) == store.record_starts(worker, starts) == [LOST, RECORDED, LOST]
+        assert finish(store, worker, two, OUTCOMES["succeeded"])
+        assert (state(store, two.id), _start(store, worker, two)) == (State.SUCCEEDED, LOST)
+
+    def test_rescue_fails_a_last_attempt_only_if_it_started(self, store: Store) -> None:
+        store = _with_starts(store)
+        worker = join(store, records_starts=True)
+        started, prefetched, cancelled = (running(store, worker, max_attempts=1) for _ in range(3))
+        earlier = running(store, worker, max_attempts=2)
+        _start(store, worker, started)
+        change(store, Transition.CANCEL, cancelled.id)
+        lost = {job.id: job.state for job in store.lost(10, NOW + LEASE).lost}
+        assert lost == {started.id: State.FAILED, cancelled.id: State.CANCELLED, earlier.id: State.QUEUED}
+        released = row(store, prefetched.id)
+        assert (released.state, released.attempt, released.due) == (State.QUEUED, 0, NOW)
+        assert [attempt.outcome for attempt in store.attempts(prefetched.id)] == ["released"]
+        assert (row(store, earlier.id).attempt, store.workers()) == (1, [])
+
+    def test_rescue_fails_every_last_attempt_of_a_worker_that_records_no_starts(self, store: Store) -> None:
+        store = _with_starts(store)
+        job = running(store, worker := join(store), max_attempts=1)
+        other = join(store, records_starts=True)
+        assert {each.id: each.records_starts for each in store.workers()} == {worker: False, other: True}
+        store.lost(10, NOW + LEASE)
+        assert state(store, job.id) is State.FAILED
+
+    def test_released_jobs_count_toward_the_limit_of_a_rescue(self, store: Store) -> None:
+        store = _with_starts(store)
+        worker = join(store, records_starts=True)
+        jobs = [running(store, worker, max_attempts=1) for _ in range(3)]
+        assert store.lost(2, NOW + LEASE).next_in == 0
+        assert [state(store, job.id) for job in jobs].count(State.QUEUED) == 2
+        assert store.lost(2, NOW + LEASE).next_in is None
+
+    def test_start_does_not_count_for_a_later_claim(self, store: Store) -> None:
+        store = _with_starts(store)
+        worker = join(store, records_starts=True)
+        job = running(store, worker, max_attempts=1)
+        _start(store, worker, job)
+        finish(store, worker, job, OUTCOMES["released"])
+        assert claim(store, worker)
+        store.lost(10, NOW + LEASE)
+        assert state(store, job.id) is State.QUEUED
+
+    @pytest.mark.parametrize("how", _INTERRUPTIONS)
+    def test_interrupted_job_that_runs_at_most_once_fails_until_a_manual_retry(self, store: Store, how: str) -> None:
+        store = _with_starts(store)
+        worker = join(store, records_starts=True)
+        job, cancelled = running(store, worker), running(store, worker)
+        assert _start(store, worker, job, True) is _start(store, worker, cancelled, True) is RECORDED
+        change(store, Transition.CANCEL, cancelled.id)
+        _INTERRUPTIONS[how](store, worker)
+        assert (state(store, job.id), state(store, cancelled.id)) == (State.FAILED, State.CANCELLED)
+        assert str(row(store, job.id).reason).startswith("interrupted: ")
+        assert [attempt.outcome for attempt in store.attempts(job.id)] == ["lost"]
+        change(store, Transition.RETRY, job.id)
+        worker = join(store, records_starts=True)
+        assert _start(store, worker, claim(store, worker)[0], True) is RECORDED
+
+    def test_released_job_that_runs_at_most_once_does_not_start_again(self, store: Store) -> None:
+        store = _with_starts(store)
+        worker = join(store, records_starts=True)
+        job = running(store, worker)
+        _start(store, worker, job, True)
+        finish(store, worker, job, OUTCOMES["released"])
+        [again] = claim(store, worker)
+        assert _start(store, worker, again, True) is _start(store, worker, again, True) is REPEATED
+
+    @pytest.mark.parametrize("outcome", _NEW_STARTS)
+    def test_job_that_runs_at_most_once_starts_again_on_request(self, store: Store, outcome: str) -> None:
+        store = _with_starts(store)
+        worker = join(store, records_starts=True)
+        job = running(store, worker)
+        _start(store, worker, job, True)
+        finish(store, worker, job, _NEW_STARTS[outcome])
+        store.promote(10, NOW + MINUTE)
+        assert claim(store, worker, now=NOW + MINUTE)
+        store.reconcile(worker, [], NOW + MINUTE)  # it has not started under this claim
+        assert _start(store, worker, claim(store, worker, now=NOW + MINUTE)[0], True) is RECORDED
+
+    def test_starts_are_exported_and_imported(self, store: Store) -> None:
+        store = _with_starts(store)
+        if not supports(store, Feature.TRANSFER):
+            pytest.skip("the store does not support transfers")
+        worker = join(store, records_starts=True)
+        jobs = [running(store, worker), running(store, worker, max_attempts=1), running(store, worker, max_attempts=1)]
+        starts = [Start(jobs[0].id, 1, at_most_once=True), Start(jobs[1].id, 1)]
+        store.record_starts(worker, starts)
+        exported = store.dump(None, 10)
+        assert [each.start for each in exported] == [*starts, None]
+        for job in jobs:
+            finish(store, worker, job, OUTCOMES["succeeded"], keep=False)
+        assert load(store, *exported) == 3
+        assert store.dump(None, 10) == exported
+        store.lost(10, NOW + LEASE)
+        assert [state(store, job.id) for job in jobs] == [State.FAILED, State.FAILED, State.QUEUED]

@@ -1,0 +1,111 @@
+"""The thread that records starts in the store. Starts that arrive during one round trip share the next."""
+
+from __future__ import annotations
+
+import logging
+import threading
+from concurrent.futures import Future
+from contextlib import suppress
+from typing import cast
+
+from rota._utils.clock import SECOND
+from rota.codec import message_of
+from rota.errors import StoreUnavailable
+from rota.execution.attempt import Attempt
+from rota.execution.starts import accept, needs_record, start_of
+from rota.model import Outcome, Released
+from rota.stores.base import Feature, StartStore, Store, supports
+
+log = logging.getLogger("rota")
+
+_MIN_DELAY, _MAX_DELAY = 0.05, 0.5
+"""Shortest and longest delay in seconds between tries. A job that waits for its record notices a stop request after each."""
+_CLOSE_TIMEOUT = 1.0
+_UNRECORDED = Released("its start could not be recorded", SECOND)
+
+Pending = Future[Outcome | None]
+"""Resolves to `None` once the start is recorded or the attempt has a stop request, or else to the attempt's outcome."""
+
+
+class StartRecorder:
+    """Records the starts that a rescue must know. Any thread may call `submit`. The thread starts with the first call."""
+
+    def __init__(self) -> None:
+        self._store: StartStore | None = None
+        self._changed = threading.Condition()
+        self._pending: dict[Attempt, Pending] = {}
+        self._thread: threading.Thread | None = None
+        self._closed = threading.Event()
+
+    def open(self, store: Store) -> None:
+        """Use this store, if it can record starts. Call it before the first claim."""
+        self._store = cast(StartStore, store) if supports(store, Feature.STARTS) else None
+
+    def submit(self, attempt: Attempt) -> Pending | None:
+        """Begin to record the attempt's start, or return `None` if it needs no record. An unavailable store is retried."""
+        if self._store is None or not needs_record(attempt):
+            return None
+        pending: Pending = Future()
+        pending.set_running_or_notify_cancel()  # a coroutine that is cancelled must not cancel it
+        with self._changed:
+            if self._closed.is_set() or not self._ensure_thread(self._store):
+                pending.set_result(_UNRECORDED)
+            else:
+                self._pending[attempt] = pending
+                self._changed.notify()
+        return pending
+
+    def close(self) -> None:
+        """Stop the thread. A thread that the store blocks ends when the call returns."""
+        with self._changed:
+            self._closed.set()
+            self._changed.notify()
+        if self._thread is not None:
+            self._thread.join(_CLOSE_TIMEOUT)
+
+    def _ensure_thread(self, store: StartStore) -> bool:
+        if self._thread is None:
+            thread = threading.Thread(target=self._serve, args=(store,), name="rota-starts", daemon=True)
+            try:
+                thread.start()
+            except RuntimeError as error:
+                log.error("no thread can be started: %s", error)
+                return False
+            self._thread = thread
+        return True
+
+    def _serve(self, store: StartStore) -> None:
+        delay = _MIN_DELAY
+        while batch := self._next_batch():
+            try:
+                results = store.record_starts(batch[0].worker, [start_of(attempt) for attempt in batch])
+                outcomes = [accept(attempt, result) for attempt, result in zip(batch, results, strict=True)]
+            except StoreUnavailable as error:
+                if delay == _MIN_DELAY:
+                    with suppress(Exception):  # a logging error must not end this thread
+                        log.warning("jobs wait until the store can record their start: %s", message_of(error))
+                self._closed.wait(delay)
+                delay = min(2 * delay, _MAX_DELAY)
+                continue
+            except Exception:
+                with suppress(Exception):
+                    log.exception("the start of %d jobs could not be recorded: they are released", len(batch))
+                outcomes = [_UNRECORDED] * len(batch)
+            delay = _MIN_DELAY
+            with self._changed:
+                for attempt, outcome in zip(batch, outcomes, strict=True):
+                    self._pending.pop(attempt).set_result(outcome)
+
+    def _next_batch(self) -> list[Attempt]:
+        """Wait for attempts that have no stop request, and return those of one worker id. Return none after `close`."""
+        with self._changed:
+            while True:
+                closed = self._closed.is_set()
+                for attempt in [each for each in self._pending if closed or each.stop is not None]:
+                    self._pending.pop(attempt).set_result(_UNRECORDED if closed else None)
+                if self._pending:
+                    worker = next(iter(self._pending)).worker
+                    return [attempt for attempt in self._pending if attempt.worker == worker]
+                if closed:
+                    return []
+                self._changed.wait()
