@@ -7,6 +7,7 @@ import subprocess
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import closing
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from zipfile import ZipFile
 
@@ -20,7 +21,7 @@ from rota.stores.base.gates import EXPIRY
 from rota.testing.contract.helpers import join, running
 from rota.testing.contract.workflow_helpers import with_workflows
 from support.newer_schema import GO_ON, migrated
-from support.workers import eventually
+from support.workers import eventually, working
 
 SERVED = pytest.mark.parametrize("store_url", ["sqlite", "postgres", "redis"], indirect=True)
 PROGRAM = """
@@ -160,3 +161,22 @@ def test_an_older_worker_never_runs_a_job_of_a_workflow(app: Rota, old_worker: S
     assert [job.refresh().row.claim for job in (parent, follower)] == [0, 0]
     app.task(lambda: None, name="quick")
     assert [job.id for job in app.drain()] == [parent.id, follower.id]
+
+
+@SERVED
+@pytest.mark.slow
+@pytest.mark.parametrize("use", ["worker", "drain"])
+def test_at_most_once_shuts_out_an_older_worker(app: Rota, old_worker: Start, use: str) -> None:
+    old = old_worker()
+    busy = app.send("endless")
+    eventually(lambda: busy.refresh().status is State.RUNNING)
+    charge = app.task(name="charge", queue="new", at_most_once=True)(lambda: None)
+    if use == "worker":
+        with working(app, queues=["new"]):
+            eventually(lambda: any(worker.records_starts for worker in app.store.workers()))
+    else:
+        app.store.pause("new", span=3600 * SECOND)  # the older worker serves all queues
+        job = charge.enqueue()
+        app.drain(["new"], now=datetime.now(UTC) + timedelta(hours=2))
+        assert job.refresh().status is State.SUCCEEDED
+    assert "install a newer Rota here" in old.communicate(timeout=60)[1]

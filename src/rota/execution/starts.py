@@ -63,4 +63,4 @@ def final_outcome(attempt: Attempt, outcome: Outcome) -> Outcome:
 
 
 def _interrupted(reason: str) -> Failed:
-    return Failed(Failure("Interrupted", INTERRUPTED_PREFIX + reason))
+    return Failed(Failure("Interrupted", reason if reason.startswith("interrupted") else INTERRUPTED_PREFIX + reason))

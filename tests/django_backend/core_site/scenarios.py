@@ -204,6 +204,12 @@ def options():
         assert "shop.tasks.too_slow" in dict(app.limiting.concurrency_limits)
     assert app.limiting.concurrency_limits == []
 
+    changed = {"defaults": {"retry": 0}, "tasks": {"shop.tasks.count_orders": {"at_most_once": True}}}
+    with override_settings(TASKS={"default": {"BACKEND": "rota.django.RotaBackend", "OPTIONS": changed}}):
+        misfit = drained(tasks.count_orders.enqueue(no_such_parameter=1))
+        assert (misfit.status, misfit.attempts, app.tasks["shop.tasks.count_orders"].at_most_once) == ("FAILED", 1, True)
+    assert "contradicts" in raises(api.InvalidTask, api.task_with_options(at_most_once=True, retry=5), tasks.echo.func)
+
 
 anonymous = [lambda: None]
 

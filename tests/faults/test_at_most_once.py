@@ -1,0 +1,71 @@
+"""Crashes repeat no job that runs at most once, and fail no job that never started."""
+
+from __future__ import annotations
+
+import json
+from collections import Counter
+from pathlib import Path
+from typing import Any
+
+import pytest
+from fleet import Fleet, Program, all_final, rows_of
+
+from rota import Rota, State
+from rota.admin.transfer import move
+from support.execution_log import lines, starts
+from support.postgres_servers import PostgresServer
+from support.workers import eventually
+
+
+def worker(fleet: Fleet, url: str = "", **options: Any) -> Program:
+    return fleet.program("support.at_most_once_tasks", json.dumps({"lease": 1.5, "poll": 0.2} | options), url=url)
+
+
+def start_counts(ledger: Path) -> Counter[str]:
+    return Counter(line.job for line in lines(ledger))
+
+
+def test_a_crash_fails_no_prefetched_job(app: Rota, fleet: Fleet, ledger: Path) -> None:
+    jobs = app.named("one attempt").using(max_attempts=1).enqueue_many([(str(ledger), n == 300) for n in range(600)])
+    ids = [job.id for job in jobs]
+    assert worker(fleet, concurrency=1).wait() != 0
+    worker(fleet)
+    eventually(lambda: all_final(app, ids))
+    assert start_counts(ledger) == dict.fromkeys(ids, 1)
+    assert str(jobs[300].refresh().row.reason).startswith("worker lost")
+
+
+@pytest.mark.parametrize("moved", [False, True])
+def test_a_killed_worker_fails_the_job(app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path, moved: bool) -> None:
+    job = app.send("thread", str(ledger), 600)
+    first = worker(fleet)
+    eventually(lambda: starts(ledger))
+    first.kill()
+    url = f"sqlite:///{tmp_path / 'moved.db'}" if moved else fleet.url
+    if moved:
+        app.store.expire(app.store.workers()[0].id)
+        assert move(fleet.url, url).differences == []
+    worker(fleet, url)
+    with Rota(url) as other:
+        failed = other.get(job.id).wait(60)
+    assert (failed.status, starts(ledger)) == (State.FAILED, 1)
+    assert str(failed.row.reason).startswith("interrupted: worker lost")
+
+
+def test_crashes_of_postgres_repeat_no_job(frail: PostgresServer, tmp_path: Path, ledger: Path) -> None:
+    fleet = Fleet(tmp_path, frail.url(), ledger)
+    try:
+        with Rota(fleet.url) as app:
+            ids = [
+                job.id for task in ("thread", "coroutine") for job in app.named(task).enqueue_many([(str(ledger), 0.005)] * 750)
+            ]
+            for _ in range(2):
+                worker(fleet, lease=30)
+            for count in (200, 600, 1000):
+                eventually(lambda count=count: starts(ledger) >= count)
+                frail.restart("immediate")
+            eventually(lambda: all_final(app, ids))
+            assert start_counts(ledger) == dict.fromkeys(ids, 1)
+            assert {row.state for row in rows_of(app, ids)} <= {State.SUCCEEDED, State.FAILED}
+    finally:
+        fleet.close()

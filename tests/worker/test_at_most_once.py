@@ -1,0 +1,215 @@
+"""A job that runs at most once starts again only on request, and fails as interrupted only if it did start."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Callable, Iterator, Sequence
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from rota import ConfigError, NotSupported, Retry, Rota, Snooze, State, StoreUnavailable, current_job
+from rota.model import Start, StartResult
+from rota.stores.base import Store
+from rota.testing.contract.helpers import OUTCOMES, finish
+from rota.worker import Worker
+from support import at_most_once_tasks
+from support.app_helpers import claimed
+from support.execution_log import starts
+from support.workers import eventually, working
+
+IN_MEMORY = pytest.mark.parametrize("store_url", ["memory"], indirect=True)
+
+
+class Observed:
+    """A real store that calls `after` when it has recorded starts. Without `after`, it lacks that operation."""
+
+    def __init__(self, store: Store, after: Callable[[], object] | None) -> None:
+        self._store: Any = store
+        self._after = after
+
+    def twin(self) -> Observed:
+        return Observed(self._store.twin(), self._after)
+
+    def __getattr__(self, name: str) -> Any:
+        if name != "record_starts":
+            return getattr(self._store, name)
+        if (after := self._after) is None:
+            raise AttributeError(name)
+
+        def record_starts(worker: str, starts: Sequence[Start]) -> list[StartResult]:
+            results: list[StartResult] = self._store.record_starts(worker, starts)
+            after()
+            return results
+
+        return record_starts
+
+
+def observe(app: Rota, after: Callable[[], object] | None) -> None:
+    app.holding._store = Observed(app.store, after)  # type: ignore[assignment]
+
+
+@pytest.fixture
+def once(store_url: str) -> Iterator[Rota]:
+    at_most_once_tasks.app.url = store_url
+    with at_most_once_tasks.app as app:
+        yield app
+
+
+@pytest.mark.parametrize("retry", [30, [1, 2], {OSError: 5}])
+def test_a_retry_policy_is_refused(retry: object) -> None:
+    app = Rota("memory://")
+    app.task(at_most_once=True, retry=None)
+    with pytest.raises(ConfigError, match="contradicts at_most_once=True"):
+        app.task(at_most_once=True, retry=retry)
+
+
+@IN_MEMORY
+def test_only_the_task_or_a_person_starts_it_again(app: Rota) -> None:
+    errors = [Retry(after=0), Snooze(0), ValueError("no")]
+
+    @app.task(name="charge", at_most_once=True)
+    def charge() -> None:
+        if errors:
+            raise errors.pop(0)
+
+    job = app.send("charge")
+    with working(app):
+        assert (job.wait(60).status, job.attempt, errors) == (State.FAILED, 2, [])
+    job.retry()
+    app.drain()
+    assert job.refresh().status is State.SUCCEEDED
+
+
+@IN_MEMORY
+def test_it_continues_after_a_sleep(app: Rota) -> None:
+    @app.task(at_most_once=True)
+    def remind() -> None:
+        current_job().sleep("pause", 0.01)
+
+    with working(app):
+        assert remind.enqueue().wait(60).status is State.SUCCEEDED
+
+
+@IN_MEMORY
+def test_a_timeout_fails_it(app: Rota, go: threading.Event) -> None:
+    job = app.task(name="slow", at_most_once=True, timeout=0.05)(lambda: go.wait(60)).enqueue()
+    with working(app):
+        assert (job.wait(60).status, job.attempt) == (State.FAILED, 1)
+        go.set()
+
+
+@IN_MEMORY
+def test_ctrl_c_in_a_drain_fails_it(app: Rota) -> None:
+    @app.task(at_most_once=True)
+    def charge() -> None:
+        raise KeyboardInterrupt
+
+    job = charge.enqueue()
+    with pytest.raises(KeyboardInterrupt):
+        app.drain()
+    assert (job.refresh().status, job.row.reason) == (State.FAILED, "interrupted from the keyboard")
+
+
+@pytest.mark.parametrize("task", ["coroutine", "process"])
+def test_the_shutdown_timeout_fails_it(once: Rota, ledger: Path, task: str) -> None:
+    job = once.send(task, str(ledger), 600)
+    with working(once, shutdown_timeout=0):
+        eventually(lambda: starts(ledger))
+    assert (job.refresh().status, job.row.reason) == (State.FAILED, "interrupted: the worker was shut down")
+
+
+@IN_MEMORY
+@pytest.mark.parametrize("concurrency", [None, 1])
+def test_a_thread_that_outlasts_the_shutdown_fails(app: Rota, go: threading.Event, concurrency: int | None) -> None:
+    begun = threading.Event()
+
+    @app.task(at_most_once=True, concurrency=concurrency)
+    def charge() -> None:
+        begun.set()
+        go.wait(60)
+
+    job = charge.enqueue()
+    with working(app, shutdown_timeout=0):
+        assert begun.wait(60)
+    go.set()
+    assert job.wait(60).status is State.FAILED
+    assert job.row.reason == "interrupted: the worker shut down before it ended"
+    eventually(lambda: not app.store.workers())
+
+
+@pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
+def test_a_killed_isolated_process_fails_it(once: Rota) -> None:
+    job = once.send("killed process")
+    once.drain()
+    assert job.refresh().status is State.FAILED
+    assert str(job.row.reason).startswith("interrupted: worker lost")
+
+
+@pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
+@pytest.mark.parametrize("task", ["thread", "coroutine", "process"])
+@pytest.mark.parametrize("reply", ["late", "lost"])
+def test_a_stop_while_the_start_is_recorded_releases_it(once: Rota, ledger: Path, task: str, reply: str) -> None:
+    def stop() -> None:
+        if not worker.wait(0):
+            worker.request_stop(60)
+            eventually(lambda: all(attempt.stop for attempt in list(worker._slots.in_flight)))
+            if reply == "lost":
+                raise StoreUnavailable("the reply was lost")
+
+    observe(once, stop)
+    job = once.send(task, str(ledger), 0)
+    worker = Worker(once)
+    worker.start()
+    assert worker.wait(60)
+    assert (job.refresh().status, job.attempt, starts(ledger)) == (State.QUEUED, 0, 0)
+    once.drain()
+    assert (job.refresh().status, starts(ledger)) == (State.SUCCEEDED, 1)
+
+
+@IN_MEMORY
+def test_a_lost_reply_neither_blocks_the_loop_nor_repeats_the_job(app: Rota, go: threading.Event) -> None:
+    ran: list[str] = []
+    unavailable = threading.Event()
+
+    def lose_reply() -> None:
+        if not go.is_set():
+            unavailable.set()
+            raise StoreUnavailable("the reply was lost")
+
+    async def note(name: str) -> None:
+        ran.append(name)
+
+    observe(app, lose_reply)
+    job = app.task(name="once", at_most_once=True)(note).enqueue("once")
+    ordinary = app.task(name="ordinary")(note)
+    with working(app):
+        assert unavailable.wait(60)
+        assert ordinary.enqueue("ordinary").wait(60).status is State.SUCCEEDED
+        go.set()
+        assert (job.wait(60).status, job.row.claim) == (State.SUCCEEDED, 1)
+    assert ran == ["ordinary", "once"]
+
+
+@IN_MEMORY
+def test_a_job_that_was_requeued_after_its_start_fails(once: Rota, ledger: Path) -> None:
+    job = once.send("thread", str(ledger), 0)
+    worker, claim = claimed(once)
+    once.store.record_starts(worker, [Start(claim.id, claim.claim, at_most_once=True)])  # type: ignore[attr-defined]
+    finish(once.store, worker, claim, OUTCOMES["released"])
+    with working(once):
+        assert (job.wait(60).status, starts(ledger)) == (State.FAILED, 0)
+
+
+@IN_MEMORY
+def test_a_store_that_records_no_starts_is_refused_only_this_option(app: Rota) -> None:
+    observe(app, None)
+    task = app.task(name="one attempt", max_attempts=1)(lambda: None)
+    with working(app):
+        assert task.enqueue().wait(60).status is State.SUCCEEDED
+        assert [worker.records_starts for worker in app.store.workers()] == [False]
+    app.task(name="charge", at_most_once=True)(lambda: None)
+    for run in (app.drain, lambda: Worker(app)):
+        with pytest.raises(NotSupported, match="task charge has at_most_once=True"):
+            run()
