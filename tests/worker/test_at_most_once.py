@@ -93,6 +93,38 @@ def test_it_continues_after_a_sleep(app: Rota) -> None:
 
 
 @IN_MEMORY
+def test_its_steps_go_on_until_the_shutdown_timeout(app: Rota) -> None:
+    @app.task(at_most_once=True)
+    def order() -> None:
+        worker.request_stop(60)
+        eventually(lambda: current_job().should_stop)
+        current_job().step("ship", lambda: None)
+
+    job = order.enqueue()
+    worker = Worker(app)
+    worker.start()
+    assert worker.wait(60)
+    assert job.refresh().status is State.SUCCEEDED
+
+
+@IN_MEMORY
+def test_an_outage_between_its_steps_does_not_repeat_it(app: Rota) -> None:
+    class Unreadable(Observed):
+        def steps(self, job: str) -> None:
+            raise StoreUnavailable("the connection broke")
+
+    @app.task(at_most_once=True)
+    def order() -> None:
+        current_job().step("ship", lambda: None)
+
+    app.holding._store = Unreadable(app.store, lambda: None)  # type: ignore[assignment]
+    job = order.enqueue()
+    app.drain()
+    assert job.refresh().status is State.FAILED
+    assert job.row.reason == "interrupted: the store is unavailable: the connection broke"
+
+
+@IN_MEMORY
 def test_a_timeout_fails_it(app: Rota, go: threading.Event) -> None:
     job = app.task(name="slow", at_most_once=True, timeout=0.05)(lambda: go.wait(60)).enqueue()
     with working(app):

@@ -21,13 +21,13 @@ from rota.codec import failure_of
 from rota.codec.json_values import check_size
 from rota.codec.pending import PENDING_PREFIX
 from rota.codec.remote_errors import RemoteError, rebuild_error
-from rota.errors import ConfigError, LeaseLost
+from rota.errors import ConfigError, LeaseLost, StoreUnavailable
 from rota.execution.awaitables import check_awaited
 from rota.execution.before_hooks import acall_wrapped, call_wrapped
 from rota.execution.inputs import filled_arguments
 from rota.execution.steps import Steps
 from rota.model import SUCCEEDED, Again, Cancelled, Claimed, Completion, Failed, Failure, Outcome, Permits, Succeeded
-from rota.model.control import Halt, find_job_control
+from rota.model.control import Halt, Suspend, find_job_control
 from rota.model.jobs import EXPIRED
 from rota.rules.outcomes import End, Interrupted, Raised, Stopped, decide
 from rota.tasks.current_job import CurrentJob, enter
@@ -219,12 +219,15 @@ class Attempt:
 
     def must_stop(self) -> bool:
         """Return whether no further step may begin."""
+        if self.task.at_most_once and self.stop == SHUTDOWN and not self.interrupted:
+            return self.ended is not None  # it could not resume, so it gets the shutdown timeout to finish
         return self.stop is not None or self.ended is not None
 
     @property
     def stops_for_good(self) -> bool:
         """Whether the task is being interrupted and its job will not run again."""
-        return self.stop == CANCELLED or (self.stop == TIMED_OUT and self.job.attempt >= self.job.max_attempts)
+        last = self.task.at_most_once or self.job.attempt >= self.job.max_attempts
+        return self.stop == CANCELLED or (self.stop == TIMED_OUT and last)
 
     def disown(self) -> None:
         """Note that the store has refused a write, because the job is no longer this attempt's."""
@@ -323,6 +326,8 @@ def classify_error(attempt: Attempt, error: BaseException) -> End:
         return timed_out(attempt)
     if (steps := attempt._steps) is not None:
         error = steps.halt or error
+        if attempt.task.at_most_once and _is_outage(control := find_job_control(error)):
+            return Interrupted(str(control))  # the task did not ask to run again
         if isinstance(error, Halt):
             if error.error is None:
                 return _stopped(attempt.stop or LOST)
@@ -400,6 +405,11 @@ def conclude(attempt: Attempt, end: End) -> Outcome:
     except BaseException as error:  # a user's retry function may even raise SystemExit
         log.exception("the retry policy of %s failed, so job %s fails", attempt.task.name, attempt.job.id)
         return Failed(failure_of(error))
+
+
+def _is_outage(control: BaseException | None) -> bool:
+    """Return whether this suspends the job because the store is unavailable."""
+    return isinstance(control, Suspend) and isinstance(control.__cause__, StoreUnavailable)
 
 
 def _stopped(reason: str) -> End:
