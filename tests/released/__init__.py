@@ -1,6 +1,6 @@
-"""Compatibility with the first release: its programs keep working, and its stores open whole.
+"""Compatibility with the releases: their programs keep working, and their stores open whole.
 
-The files in `recorded/` were written by that release (see `record.py`). Import Rota by released paths only here.
+The files in `recorded/` were written by those releases (see `record.py`). Import Rota by released paths only here.
 """
 
 import json
@@ -12,11 +12,12 @@ from typing import Any
 
 HERE = Path(__file__).parent
 RECORDED = HERE / "recorded"
+RELEASES = FIRST, SECOND = "b9f8489", "e864245"
 
 
-def recorded(name: str) -> Any:
-    """Load a JSON file of `recorded/`."""
-    return json.loads((RECORDED / f"{name}.json").read_text(encoding="utf-8"))
+def recorded(name: str, release: str = FIRST) -> Any:
+    """Load a JSON file that a release wrote."""
+    return json.loads((RECORDED / release / f"{name}.json").read_text(encoding="utf-8"))
 
 
 def run_module(name: str, *arguments: str, cwd: Path = HERE) -> Any:

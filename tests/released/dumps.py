@@ -8,24 +8,34 @@ from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import Any
 
-from released import RECORDED, recorded
+from released import FIRST, RECORDED, recorded
 
 NAMESPACE = "released"
 """The Postgres schema and the Redis prefix of the dumps."""
 
 
-def load_sqlite(folder: Path) -> str:
+@contextmanager
+def loaded(kind: str, request: Any, folder: Path, release: str = FIRST) -> Iterator[str]:
+    """Yield the URL of a release's store of this kind."""
+    if kind == "sqlite":
+        yield load_sqlite(folder, release)
+        return
+    with (loaded_postgres if kind == "postgres" else loaded_redis)(request.getfixturevalue(f"{kind}_server"), release) as url:
+        yield url
+
+
+def load_sqlite(folder: Path, release: str = FIRST) -> str:
     """Create `jobs.db` in the folder and return its URL."""
     with closing(sqlite3.connect(folder / "jobs.db")) as connection:
-        connection.executescript((RECORDED / "sqlite.sql").read_text(encoding="utf-8"))
+        connection.executescript((RECORDED / release / "sqlite.sql").read_text(encoding="utf-8"))
     return f"sqlite:///{folder / 'jobs.db'}"
 
 
 @contextmanager
-def loaded_postgres(server: Any) -> Iterator[str]:
+def loaded_postgres(server: Any, release: str = FIRST) -> Iterator[str]:
     """Yield the URL of the recorded schema, and drop it afterwards."""
     with server.connect() as connection:
-        connection.execute((RECORDED / "postgres.sql").read_bytes())
+        connection.execute((RECORDED / release / "postgres.sql").read_bytes())
     try:
         yield server.url(schema=NAMESPACE)
     finally:
@@ -34,10 +44,10 @@ def loaded_postgres(server: Any) -> Iterator[str]:
 
 
 @contextmanager
-def loaded_redis(server: Any) -> Iterator[str]:
+def loaded_redis(server: Any, release: str = FIRST) -> Iterator[str]:
     """Yield the URL of the recorded keys, and delete them afterwards. The dump holds bytes as Latin-1 text."""
     with server.client(encoding="latin-1") as client:
-        for command in recorded("redis"):
+        for command in recorded("redis", release):
             client.execute_command(*command)
     try:
         yield server.url(prefix=NAMESPACE)

@@ -1,6 +1,8 @@
-"""The released import paths. Only the recording reads this list; the tests read `recorded/surface.json`."""
+"""The released import paths. Only the recording reads this list; the tests read the recorded `surface.json`."""
 
+import re
 from importlib import import_module
+from pathlib import Path
 
 LISTED = {
     "rota.app": "Rota",
@@ -66,3 +68,16 @@ def released_names() -> dict[str, list[str]]:
         defined = [name for name, value in vars(import_module(path)).items() if getattr(value, "__module__", None) == path]
         names.setdefault(path, []).extend(name for name in defined if name[0].isupper())
     return dict(sorted(names.items()))
+
+
+def documented_names() -> dict[str, list[str]]:
+    """Return the names of a later release by module: those of its API reference, and those that its packages export.
+
+    `extras.py` covers `rota.django`, which needs settings.
+    """
+    names = {path: set(import_module(path).__all__) for path in (*WITH_ALL, "rota.admin", "rota.mail", "rota.stores.base")}
+    for page in Path("docs/reference/api").glob("*.md"):
+        for path, name in re.findall(r"^::: ([a-z_.]+)\.(\w+)$", page.read_text(encoding="utf-8"), re.MULTILINE):
+            if not path.startswith("rota.django"):
+                names.setdefault(path, set()).add(name)
+    return {path: sorted(names[path]) for path in sorted(names)}

@@ -1,4 +1,4 @@
-"""Write `recorded/` with the released code: `python tests/released/record.py`. It needs the git history.
+"""Write `recorded/` with a release's code: `python tests/released/record.py COMMIT`. It needs the git history.
 
 Record again only to cover more of the release, never to make a failing test pass.
 """
@@ -9,6 +9,7 @@ import io
 import json
 import os
 import pickle
+import pkgutil
 import shutil
 import sqlite3
 import subprocess
@@ -21,33 +22,42 @@ from importlib import import_module
 from pathlib import Path
 from typing import Any
 
-COMMIT = "b9f8489"
+COMMIT = sys.argv[1]
 HERE = Path(__file__).resolve().parent
 
 
 def main() -> None:
     """Record in a temporary copy of the release, so that stored tracebacks name nobody's checkout."""
-    archive = subprocess.run(["git", "archive", COMMIT, "src", "tests"], cwd=HERE.parents[1], capture_output=True, check=True)
+    archive = subprocess.run(
+        ["git", "archive", COMMIT, "src", "tests", "docs"], cwd=HERE.parents[1], capture_output=True, check=True
+    )
     with tempfile.TemporaryDirectory() as folder:
         root = Path(folder)
         with tarfile.open(fileobj=io.BytesIO(archive.stdout)) as files:
             files.extractall(root, filter="data")
+        shutil.rmtree(root / "tests" / "released", ignore_errors=True)
         copy = shutil.copytree(HERE, root / "tests" / "released")
         env = os.environ | {"PYTHONPATH": os.pathsep.join([str(root / "src"), str(root / "tests")])}
-        subprocess.run([sys.executable, "-c", "from released.record import record; record()"], cwd=root, env=env, check=True)
-        shutil.copytree(copy / "recorded", HERE / "recorded", dirs_exist_ok=True)
+        subprocess.run(
+            [sys.executable, "-c", "from released.record import record; record()", COMMIT], cwd=root, env=env, check=True
+        )
+        shutil.copytree(copy / "recorded" / COMMIT, HERE / "recorded" / COMMIT, dirs_exist_ok=True)
 
 
 def record() -> None:
     import rota
-    from released import differences, run_module
+    from released import FIRST, differences, run_module
 
     assert Path(rota.__file__).is_relative_to(Path.cwd()), f"{rota.__file__} is not the released code"
+    (HERE / "recorded" / COMMIT).mkdir(exist_ok=True)
     record_surface()
     record_sqlite()
     record_postgres()
     record_redis()
     write("flags", run_module("flags"))
+    if COMMIT != FIRST:
+        write("extras", run_module("extras"))
+        return
     with tempfile.TemporaryDirectory() as first, tempfile.TemporaryDirectory() as second:
         outputs = run_module("commands", cwd=Path(first))
         write("commands", outputs)
@@ -56,14 +66,16 @@ def record() -> None:
 
 
 def record_surface() -> None:
-    from released import run_module
+    from released import FIRST, run_module
     from released.failures import released_exceptions
-    from released.names import released_names
+    from released.names import documented_names, released_names
     from released.surface import describe, fields_of
 
-    names = released_names()
+    names = released_names() if COMMIT == FIRST else documented_names()
     values = {(path, name): getattr(import_module(path), name) for path in names for name in names[path]}
     write("surface", {path: {name: describe(values[path, name]) for name in names[path]} for path in names})
+    if COMMIT != FIRST:
+        return
     write("attributes", run_module("attributes", *names, *(f"{path}.{name}" for path, name in values)))
     write("exceptions", released_exceptions(names))
     # A pickle names the module that defined the class, which is not always the one that users import it from.
@@ -127,9 +139,9 @@ def record_redis() -> None:
 
 
 def fill(kind: str, url: str) -> None:
-    from released.shop import Shop
+    from released import FIRST
 
-    shop = Shop(url, Path("outbox"))
+    shop = pkgutil.resolve_name("released.shop:Shop" if COMMIT == FIRST else "released.workshop:Workshop")(url, Path("outbox"))
     with closing(shop.app):
         write(f"{kind}-contents", {"ids": shop.fill(), "contents": shop.contents()})
 
@@ -139,7 +151,7 @@ def write(name: str, value: Any) -> None:
 
 
 def write_lines(name: str, lines: list[str]) -> None:
-    (HERE / "recorded" / name).write_text("\n".join(lines) + "\n", encoding="utf-8")
+    (HERE / "recorded" / COMMIT / name).write_text("\n".join(lines) + "\n", encoding="utf-8")
 
 
 if __name__ == "__main__":

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import inspect
+import json
 from enum import Enum
 from inspect import Parameter
 from typing import Any
@@ -25,7 +26,7 @@ def describe(value: object) -> dict[str, Any]:
     if not inspect.isclass(value) or not _is_ours(value):
         return {}
     if issubclass(value, Enum):
-        return {"values": {name: member.value for name, member in value.__members__.items()}}
+        return {"values": {name: json.loads(json.dumps(member.value)) for name, member in value.__members__.items()}}
     if value.__name__ == "StoreContract":
         return {"members": {name: {} for name in dir(value) if name.startswith("test_")}}
     names = {name for base in value.__mro__ if _is_ours(base) for name in vars(base)}

@@ -1,15 +1,14 @@
-"""A store of each kind that the release wrote opens whole, and its jobs run."""
+"""A store of each kind that the first release wrote opens whole, and its jobs run."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
-from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
 
 from released import differences, recorded
-from released.dumps import load_sqlite, loaded_postgres, loaded_redis
+from released.dumps import loaded
 from released.shop import Shop, wait_until
 from rota import State
 from rota.mail import read_folder
@@ -27,15 +26,10 @@ def ids(kind: str) -> dict[str, str]:
 
 @pytest.fixture
 def shop(kind: str, request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Shop]:
-    with ExitStack() as stack:
-        if kind == "sqlite":
-            url = load_sqlite(tmp_path)
-        else:
-            loaded = loaded_postgres if kind == "postgres" else loaded_redis
-            url = stack.enter_context(loaded(request.getfixturevalue(f"{kind}_server")))
+    with loaded(kind, request, tmp_path) as url:
         shop = Shop(url, tmp_path / "outbox")
-        stack.callback(shop.app.close)
-        yield shop
+        with shop.app:
+            yield shop
 
 
 def test_the_store_opens_whole(shop: Shop, kind: str, ids: dict[str, str]) -> None:

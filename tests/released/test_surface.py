@@ -13,20 +13,27 @@ from typing import Any
 import pytest
 
 import rota
-from released import differences, recorded, run_module
+from released import RELEASES, SECOND, differences, recorded, run_module
 from released.failures import PRIVATE, stored_name
 from released.surface import breaks, describe
 
 SURFACE = recorded("surface")
 EXCEPTIONS = recorded("exceptions")
+SURFACES = {release: recorded("surface", release) for release in RELEASES}
 
 
-@pytest.mark.parametrize("path", SURFACE)
-def test_a_module_has_its_names_with_compatible_signatures(path: str) -> None:
-    module = import_module(path)
-    assert [name for name in SURFACE[path] if not hasattr(module, name)] == []
-    found = [breaks(old, describe(getattr(module, name)), f"{path}.{name}") for name, old in SURFACE[path].items()]
+@pytest.mark.parametrize(("release", "path"), [(release, path) for release in RELEASES for path in SURFACES[release]])
+def test_a_module_has_its_names_with_compatible_signatures(release: str, path: str) -> None:
+    module, names = import_module(path), SURFACES[release][path]
+    assert [name for name in names if not hasattr(module, name)] == []
+    found = [breaks(old, describe(getattr(module, name)), f"{path}.{name}") for name, old in names.items()]
     assert [line for lines in found for line in lines] == []
+
+
+def test_django_names_metrics_and_routes_are_still_there() -> None:
+    old, new = recorded("extras", SECOND), run_module("extras")
+    assert [line for path, each in old.pop("django").items() for line in breaks(each, new["django"][path], path)] == []
+    assert differences(old, new) == []
 
 
 @pytest.mark.parametrize("path", ["rota", "rota.stores", "rota.testing"])
@@ -51,7 +58,8 @@ def test_classes_pickled_by_the_release_unpickle() -> None:
 
 
 def test_commands_keep_their_flags_and_arguments() -> None:
-    assert differences(recorded("flags"), run_module("flags")) == []
+    flags = run_module("flags")
+    assert [line for release in RELEASES for line in differences(recorded("flags", release), flags)] == []
 
 
 @pytest.mark.parametrize("path", [path for path in EXCEPTIONS if path not in PRIVATE])

@@ -21,6 +21,9 @@ NOT_APPLICABLE = {
     "tasks.test_immediate_backend.ImmediateBackendTestCase.test_cannot_get_result",
     "tasks.test_immediate_backend.ImmediateBackendTestCase.test_cannot_refresh_result",
     "tasks.test_immediate_backend.ImmediateBackendTestCase.test_cannot_pass_run_after",
+    # These assert that a job exists, or has run, before its transaction commits. Rota enqueues it with the commit.
+    "tasks.test_dummy_backend.DummyBackendTransactionTestCase.test_doesnt_wait_until_transaction_commit_by_default",
+    "tasks.test_immediate_backend.ImmediateBackendTransactionTestCase.test_doesnt_wait_until_transaction_commit_by_default",
 }
 
 

@@ -28,8 +28,7 @@ settings.configure(
 django.setup()
 
 from rota import State  # noqa: E402
-from rota.django import RotaBackend, get_app, transactions  # noqa: E402
-from rota.django import backend as backend_module  # noqa: E402
+from rota.django import RotaBackend, get_app  # noqa: E402
 
 
 class Backend(RotaBackend):
@@ -76,8 +75,6 @@ class Result(unittest.TextTestResult):
 
 def main() -> None:
     dummy.DummyBackend, immediate.ImmediateBackend = DummyBackend, ImmediateBackend
-    # Two tests expect a job to be stored before the commit, as it is for a caller without a transaction.
-    backend_module.open_transaction = transactions.open_transaction = lambda config: None
     sys.path.insert(0, FOLDER)
     runner = DiscoverRunner(verbosity=0)
     runner.get_resultclass = lambda: Result
