@@ -22,7 +22,7 @@ SELDOM: dict[str, Any] = {"poll": 600.0, "lease": 1800.0}
 
 def knows(worker: Worker, *queues: str) -> bool:
     """Whether a worker knows that these queues are paused, and no others."""
-    return worker._dispatcher is not None and worker._dispatcher._poller.paused == set(queues)
+    return worker._dispatcher is not None and worker._dispatcher._poller.queues.paused == set(queues)
 
 
 def heard(worker: Worker, *queues: str) -> None:
@@ -78,7 +78,7 @@ def test_a_pause_that_ends_while_a_claim_is_pending_is_followed_by_another_claim
         observe_claim = fetcher.observe_claim
 
         def after_the_pause(*reply: Any) -> None:
-            eventually(lambda: poller.check_pauses(jobs_wait=False) or not poller.paused)
+            eventually(lambda: poller.check_pauses(jobs_wait=False) or not poller.queues.paused)
             observe_claim(*reply)
 
         monkeypatch.setattr(fetcher, "observe_claim", after_the_pause)
@@ -119,10 +119,10 @@ def test_a_busy_worker_finishes_what_runs_and_hands_back_what_has_not_begun(app:
         assert begun.acquire(timeout=PATIENCE)
         app.pause("mail")
         assert worker._dispatcher is not None
-        poller = worker._dispatcher._poller
+        queues = worker._dispatcher._poller.queues
         # Where jobs wait in its hands it looks now and then, else before it asks for more, if its last look is a second old.
         eventually(
-            lambda: not worker._slots.waiting and ("mail" in poller.paused or poller._paused_as_of < time.monotonic() - 1)
+            lambda: not worker._slots.waiting and ("mail" in queues.paused or queues.paused_as_of < time.monotonic() - 1)
         )
         go.set()
         assert quick.enqueue().wait(PATIENCE).status is State.SUCCEEDED

@@ -36,6 +36,8 @@ from rota.tasks.environment import Environment
 from rota.worker.burst import CHECK_INTERVAL, Burst
 from rota.worker.dispatch.dispatcher import Dispatcher
 from rota.worker.dispatch.poller import Poller
+from rota.worker.dispatch.promoter import Promoter
+from rota.worker.dispatch.queue_set import QueueSet
 from rota.worker.heartbeat import Heartbeat
 from rota.worker.history import HistoryFlusher
 from rota.worker.liveness import STALL_TOLERANCE, Health, Liveness, NullLiveness
@@ -333,7 +335,9 @@ class Worker(Generic[AppT]):
         self._slots.starts.open(store)
         declared_queues = ["default", *(task.options.queue for task in self.app.tasks.values())]
         limits = self.app.limiting is not None
-        poller = Poller(store, self._registration, self.app.now, self.queues, declared_queues, self._poll, limits)
+        queues = QueueSet(store, self.app.now, time.monotonic, self.queues, declared_queues)
+        promoter = Promoter(store, self.app.now, time.monotonic, self._poll)
+        poller = Poller(store, self._registration, time.monotonic, queues, promoter, self._poll, limits)
         sleep = self._poll if self.burst is None else min(self._poll, CHECK_INTERVAL)
         dispatcher = Dispatcher(
             self.app, store, self._slots, self._wakeup, self._registration, poller, sleep, self.signs, self._shut_out

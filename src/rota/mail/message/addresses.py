@@ -86,11 +86,6 @@ def render_address_header(name: str, header: object) -> tuple[str, bool]:
     return "\n".join([join_tokens([f"{name}:", *first]), *(join_tokens([f" {head}", *tail]) for head, *tail in others)]), utf8
 
 
-def format_mailbox(name: str, address: str) -> str:
-    """Format a mailbox as unparsed header text."""
-    return f"{_quoted(name)} <{address}>" if name else address
-
-
 def _to_mailbox(address: Address, header_name: str) -> Mailbox:
     return mailbox(address.addr_spec, address.display_name, header_name)
 

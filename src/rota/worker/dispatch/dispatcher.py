@@ -227,11 +227,11 @@ class Dispatcher:
                 return
         if not self._shutdown.begun:
             self._poller.check_pauses(jobs_wait=self._slots.waiting > 0)
-            release_jobs(self._slots, self._slots.take_waiting_in(self._poller.paused), "its queue was paused")
+            release_jobs(self._slots, self._slots.take_waiting_in(self._poller.queues.paused), "its queue was paused")
             self._poller.promote()
             if self.before_sleep is not None:
                 self.before_sleep()
-        elif self._poller.releasing:  # for the other workers
+        elif self._poller.promoter.releasing:  # for the other workers
             self._poller.promote()
         if not self._has_work() and not self._done():
             self._sleep(channel)
@@ -333,7 +333,7 @@ class Dispatcher:
         """Start the claimed jobs, report the written outcomes and update the prefetch estimate."""
         self._note_reply()
         if result.promote:
-            self._poller.promote_now()
+            self._poller.promoter.release_followers()
         request = sent.claim
         if self._limit_claims is not None:
             self._limit_claims.handle_reply(sent, result)

@@ -190,9 +190,7 @@ class Fetcher:
     def observe_claim(self, request: ClaimRequest, claimed: list[Claimed], notifications: int) -> None:
         """Decide from a claim's result whether to claim again. `notifications` is the poller's count when it was sent."""
         self._prefetch = self._prefetch.with_queues(len(request.queues))
-        self._poller.after_claim(request, claimed)
-        if notifications < self._poller.notifications:
-            self._poller.should_claim = True  # a job may have become available after this claim ran
+        self._poller.after_claim(request, claimed, notifications)
 
     def _release(self, attempts: list[Attempt]) -> None:
         """Release prefetched jobs, and discard the throughput estimate, which no longer holds."""

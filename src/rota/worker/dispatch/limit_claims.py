@@ -87,7 +87,7 @@ class LimitClaims:
             self._completer.add((attempt, _OTHER_KEY))
         self._begin([job for job in result.claimed if job not in stale], sent.worker, result.places)
         if len(result.claimed) < sum(bool(completion.places) for completion in sent.completions):
-            self._poller.should_claim = True
+            self._poller.claim_again()
 
     def _handover_request(self, channel: WorkerChannel, worker: str, freeing: Collection[Attempt]) -> ClaimRequest | None:
         """Return the request that passes on the permits of these ended attempts, if the store can and slots are free."""

@@ -1,0 +1,59 @@
+"""The promoter, which decides when to queue the scheduled jobs that are due or no longer wait for others."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable
+
+from rota._utils.clock import SECOND, Micros
+from rota.codec.pending import PENDING_PREFIX
+from rota.model import Claimed
+from rota.stores.base import Store
+from rota.worker.dispatch.queue_set import REFRESH_INTERVAL, RETRY_DELAY
+
+log = logging.getLogger("rota")
+_BATCH = 500
+"""Maximum number of scheduled jobs to promote in one call."""
+
+
+class Promoter:
+    """Used only by the dispatcher thread."""
+
+    def __init__(self, store: Store, now: Callable[[], Micros | None], clock: Callable[[], float], poll: float) -> None:
+        self._store = store
+        self._now = now
+        self._clock = clock
+        self._poll = poll
+        self._was_asked = False
+        self.due_at = 0.0
+        self.releasing = False
+        """Whether this worker has finished a job that others wait for, and `promote` has not dealt with all of them."""
+        self.in_chain = False
+        """Whether the latest job received an output without `promote`. Its completion may then release the next to claim."""
+
+    def promote_within(self, seconds: float) -> None:
+        self.due_at = min(self.due_at, self._clock() + seconds)
+
+    def release_followers(self) -> None:
+        """Make the next `promote` call the store, because jobs are waiting for one that has finished."""
+        self.due_at, self.releasing, self._was_asked = 0.0, True, True
+
+    def observe(self, last_claimed: Claimed) -> None:
+        self.in_chain = not self._was_asked and last_claimed.args.startswith(PENDING_PREFIX)
+        self._was_asked = False
+
+    def promote(self, asleep: bool) -> bool:
+        """Call the store if that is due, and return whether it queued any job. Only a worker that is `asleep` is notified."""
+        now = self._clock()
+        if now < self.due_at:
+            return False
+        promoted = self._store.promote(_BATCH, self._now())
+        self.releasing = self.releasing and promoted.more
+        if promoted.expired:
+            log.warning("jobs expired before they started and were cancelled: %d", promoted.expired)
+        # A due job that was not promoted is locked by someone else, so do not retry in a tight loop.
+        shortest = 0.0 if promoted.count or promoted.more else RETRY_DELAY
+        wait = self._poll if promoted.next_in is None else max(promoted.next_in / SECOND, shortest)
+        # A new job may be due sooner and notifies only idle workers, so a busy worker checks every second.
+        self.due_at = now + (0.0 if promoted.count == _BATCH else min(wait, self._poll if asleep else REFRESH_INTERVAL))
+        return promoted.count > 0

@@ -1,0 +1,114 @@
+"""The poller, its queue set and its promoter, on a real store and a manual clock."""
+
+from types import SimpleNamespace
+
+import pytest
+
+from rota import Rota
+from rota.testing import Clock
+from rota.testing.contract.helpers import join
+from rota.worker.dispatch.poller import Poller
+from rota.worker.dispatch.promoter import Promoter
+from rota.worker.dispatch.queue_set import QueueSet
+
+POLL = 5.0
+
+
+class Rig:
+    def __init__(self, app, clock):
+        self.app, self.clock = app, clock
+        self.queues = QueueSet(app.store, app.now, self.seconds, None, ["default"])
+        self.promoter = Promoter(app.store, app.now, self.seconds, POLL)
+        self.poller = Poller(
+            app.store,
+            SimpleNamespace(id=join(app.store), row=app.store.workers()[0]),
+            self.seconds,
+            self.queues,
+            self.promoter,
+            POLL,
+        )
+        self.task = app.named("task")
+
+    def seconds(self):
+        return self.app.now() / 1e6
+
+    def claim(self, size=10, meanwhile=lambda: None):
+        request = self.poller.claim_request(size, finishing=False)
+        notifications = self.poller.notifications
+        claimed = self.app.store.claim(request, self.app.now())
+        meanwhile()
+        self.poller.after_claim(request, claimed, notifications)
+        return claimed
+
+    def fall_asleep(self):
+        while self.poller.should_claim:
+            self.claim()
+
+
+@pytest.fixture
+def rig():
+    clock = Clock()
+    with Rota("memory://", clock=clock) as app:
+        yield Rig(app, clock)
+
+
+def test_a_discovered_queue_is_forgotten_a_minute_after_it_emptied(rig):
+    job = rig.task.using(queue="mail").enqueue()
+    assert (rig.queues.discover(), rig.queues.names) == (True, ("default", "mail"))
+    job.cancel()
+    for seconds, names in ((59, ("default", "mail")), (2, ("default",))):
+        rig.clock.move(seconds=seconds)
+        assert (rig.queues.discover(), rig.queues.names) == (False, names)
+
+
+def test_a_paused_queue_returns_when_its_pause_ends(rig):
+    rig.app.pause("default", until=10)
+    assert (rig.queues.refresh_if_due(), rig.queues.names) == (False, ())
+    rig.clock.move(seconds=9)
+    assert not rig.queues.refresh_if_due()
+    rig.clock.move(seconds=2)
+    assert (rig.queues.refresh_if_due(), rig.queues.names) == (True, ("default",))
+
+
+@pytest.mark.parametrize(("asleep", "wait"), [(True, 3), (False, 1)])
+def test_the_promoter_waits_for_the_next_job_and_at_most_a_second_while_busy(rig, asleep, wait):
+    job = rig.task.using(delay=3).enqueue()
+    assert not rig.promoter.promote(asleep)
+    assert rig.promoter.due_at - rig.seconds() == pytest.approx(wait)
+    rig.clock.move(seconds=3.1)
+    assert (rig.promoter.promote(asleep), job.refresh().status) == (True, "queued")
+
+
+def test_a_worker_claims_once_more_after_it_falls_asleep(rig):
+    assert rig.claim() == []
+    assert (rig.poller.asleep, rig.poller.should_claim) == (True, True)
+    rig.claim()
+    assert rig.poller.claim_request(10, finishing=True) is None
+
+
+def test_a_poll_finds_a_job_that_sent_no_notification(rig):
+    rig.fall_asleep()
+    job = rig.task.enqueue()
+    rig.poller.update()
+    assert not rig.poller.should_claim
+    rig.clock.move(seconds=POLL)
+    rig.poller.update()
+    assert [each.id for each in rig.claim()] == [job.id]
+
+
+def test_a_notification_during_a_claim_needs_another_claim(rig):
+    rig.fall_asleep()
+    rig.poller.claim_again()
+    rig.claim(meanwhile=lambda: (rig.poller.notify(), rig.poller.update()))
+    assert rig.poller.should_claim
+
+
+def test_a_backlog_wakes_the_worker_and_is_claimed_from_the_cursor(rig):
+    rig.fall_asleep()
+    rig.task.enqueue_many([()] * 5)
+    rig.poller.claim_again()
+    rig.claim(2)
+    last = rig.claim(2)[-1]
+    assert (rig.poller.asleep, rig.poller.claim_request(2, finishing=False).behind) == (False, {"default": last})
+    rig.clock.move(seconds=1.1)
+    assert rig.poller.claim_request(2, finishing=False).behind == {}
