@@ -301,3 +301,27 @@ def test_a_retry_gets_the_output_that_was_dropped_at_first(memory):
     job.retry()
     memory.drain()
     assert job.result() == 3
+
+
+def test_a_retry_enqueues_the_gathered_jobs_again_that_are_gone(app):
+    broken, ran = {1, 3}, []
+
+    @app.task(keep_result=True)
+    def square(n: int) -> int:
+        if n in broken:
+            raise Abandon("broken")
+        ran.append(n)
+        return n * n
+
+    @app.task(keep_result=True)
+    def squares() -> list[int]:
+        return current_job().gather("squares", square, ((n,) for n in (range(4) if broken else reversed(range(4)))))
+
+    job = squares.enqueue()
+    app.drain()
+    for child in app.jobs(task=square.name):
+        child.delete()
+    broken.clear()
+    job.retry()
+    app.drain()
+    assert (job.result(), sorted(ran)) == ([9, 4, 1, 0], [0, 1, 2, 3])

@@ -26,12 +26,14 @@ from rota.codec.step_errors import SavedError, decode_error, encode_error, resto
 from rota.errors import ArgumentsError, ConfigError, JobFailed, StoreError, StoreUnavailable
 from rota.execution.caught_errors import Origin, being_handled, is_cancellation
 from rota.execution.inputs import each_link, suspended_if_unavailable
-from rota.model import AFTER, NewJob, State
+from rota.model import AFTER, Link, NewJob, State
 from rota.model.control import Abandon, Halt, Suspend
 from rota.model.workflows import Joined
+from rota.rules.dependencies import MISSING
 from rota.rules.options import check_name
 from rota.rules.steps import ERROR, Match, call_keys, match_calls, split_name, stored_name
 from rota.stores.base import Feature, supports
+from rota.stores.base.outcomes import outcome_store
 from rota.stores.base.workflows import AttemptResetStore
 from rota.tasks.children import Children, children_of
 from rota.tasks.parents import Parent
@@ -217,8 +219,11 @@ class Steps:
             counts = store.waiting([self._job.id], name).get(self._job.id)
             if counts is not None and counts.open:
                 raise Suspend(0, f"waits for {counts.open:,} of the {counts.total:,} jobs of the step {name!r}", parked=True)
+            calls = calls if saved is None else list(calls)
             positions = None if saved is None else self._match(name, saved, children, calls)
             links = [] if counts is None else list(each_link(store, self._job.id, name))
+            if positions is not None:
+                self._replace_missing(name, children, [(links[at], call) for at, call in zip(positions, calls, strict=True)])
             with self._calling(name):
                 if failed := [link for link in links if link.outcome is not State.SUCCEEDED]:
                     raise GatherFailed(
@@ -226,6 +231,20 @@ class Steps:
                         f"job {failed[0].parent} {failed[0].outcome}: {failed[0].reason}"
                     )
                 return [children.result(links[at]) for at in (range(len(links)) if positions is None else positions)]
+
+    def _replace_missing(self, name: str, children: Children, calls: list[tuple[Link, Sequence[Any]]]) -> None:
+        """Enqueue the calls again whose jobs a manual retry found pruned or deleted, and wait for them."""
+        missing = {link.n: call for link, call in calls if link.reason == MISSING}
+        if not missing or (store := outcome_store(self._client.workflow_store())) is None:
+            return
+        self._check_not_stopped()
+        with children.created(list(missing.values())) as (jobs, _):
+            new = dict(zip(missing, jobs, strict=True))
+            if not store.replace_children(
+                self._attempt.worker, self._job.id, self._job.claim, name, new, self._client.app.now()
+            ):
+                self._lose()
+        raise Suspend(0, f"waits for {len(new):,} jobs of the step {name!r}", parked=True)
 
     def _match(self, name: str, saved: str, children: Children, calls: Iterable[Sequence[Any]]) -> list[int]:
         """Return the index of each call's job. Fail the job unless these are the calls that an earlier run enqueued."""
