@@ -1,31 +1,81 @@
-"""The `Rota` class, and its methods that run jobs."""
+"""The `Rota` class: declares tasks and hooks, enqueues and runs jobs, and manages its store."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
-from contextlib import AbstractAsyncContextManager
-from datetime import datetime
-from typing import TYPE_CHECKING, Any, Self, Unpack
+import os
+from collections.abc import AsyncIterator, Callable, Coroutine, Iterable, Iterator, Sequence
+from contextlib import AbstractAsyncContextManager, AbstractContextManager
+from contextvars import ContextVar
+from datetime import datetime, timedelta
+from typing import TYPE_CHECKING, Any, ParamSpec, Self, TypeVar, Unpack, overload
 
-from rota._utils.clock import Micros, to_timestamp
-from rota.app.admin import AdminMethods
-from rota.app.history import HistoryMethods
-from rota.app.resources import ResourceMethods
+from rota._utils.celery_hints import hint_keywords
+from rota._utils.clock import Clock, Micros, to_duration, to_timestamp
+from rota._utils.text import safe_repr
+from rota._utils.threads import in_new_thread
+from rota.admin import health
+from rota.admin import jobs as admin_jobs
+from rota.admin.followers import warn_of_stranded
+from rota.admin.health import Stats
+from rota.admin.history import GroupBy, Series, Step, Summary, Total, series, summaries, totals
+from rota.admin.jobs import ProgressCallback, Where
+from rota.admin.limits import list_limits, set_size
+from rota.admin.queues import Queue, pause, queues, resume
+from rota.admin.schedules import Schedule, scheduled_job, schedules
+from rota.app.async_methods import async_variant
+from rota.app.client import Client
 from rota.app.together import Together
-from rota.app.workflows import WorkflowMethods
-from rota.errors import ConfigError
+from rota.codec.json_values import brief, describe_type
+from rota.errors import ConfigError, JobNotFound, NotSupported
 from rota.execution import inline
 from rota.execution.inline import InlineConfig
-from rota.rules.options import check_flag, check_queues
+from rota.execution.isolated import check_isolated
+from rota.model import Changed, Migration, State, Transition, WorkerRow
+from rota.rules.explain import Explanation
+from rota.rules.health import Problem, ignored_names
+from rota.rules.limit_status import LimitStatus
+from rota.rules.limits import ConcurrencyOption, Declared, RateOption
+from rota.rules.options import (
+    Options,
+    UserConnection,
+    check_attempts,
+    check_expires,
+    check_flag,
+    check_name,
+    check_priority,
+    check_queues,
+    edit_of,
+)
+from rota.rules.retry import DEFAULT
+from rota.rules.retry_policies import Never, never, policy_of
+from rota.rules.settings import DAY, MAX_PAYLOAD, ages, settings
+from rota.stores.base import Store
+from rota.stores.lazy import LazyStore
+from rota.stores.transactions import check_known
+from rota.stores.transactions.scope import ConnectionScope
+from rota.tasks.decorators import is_coroutine_function
 from rota.tasks.events import Event
-from rota.tasks.runtime import run_lending_loop
+from rota.tasks.hooks import AroundHook, EnqueueHook, FailureHook, Hooks, StartHook, SuccessHook, When
+from rota.tasks.job import Job, not_found
+from rota.tasks.limits import LimitRegistry, declared_limits
+from rota.tasks.named_task import NamedTask
+from rota.tasks.names import is_second_import, name_conflict, name_of
+from rota.tasks.propagation import ContextPropagator
+from rota.tasks.resources import Resource
+from rota.tasks.runtime import Runtime, run_lending_loop
+from rota.tasks.schedules import ScheduleRegistry
+from rota.tasks.task import Task, TaskDecorator, check_function, declarations
 
 if TYPE_CHECKING:  # imported on first use, to keep a worker process small
     from rota.worker.embedded.asgi import Lifespan
     from rota.worker.embedded.worker import EmbeddedWorker, EmbeddedWorkerOptions
 
+P = ParamSpec("P")
+R = TypeVar("R")
+T = TypeVar("T")
 
-class Rota(AdminMethods, HistoryMethods, ResourceMethods, WorkflowMethods):
+
+class Rota:
     """A Rota application: declares tasks, enqueues jobs and manages them in one store.
 
     `url` selects the store: `sqlite:///jobs.db` (three slashes: relative to the current directory), `sqlite:////var/jobs.db`,
@@ -52,6 +102,368 @@ class Rota(AdminMethods, HistoryMethods, ResourceMethods, WorkflowMethods):
     <State.SUCCEEDED: 'succeeded'>
     >>> app.close()
     """
+
+    def __init__(
+        self,
+        url: str | None = None,
+        *,
+        keep_succeeded: float | timedelta | str | None = DAY,
+        keep_failed: float | timedelta | str | None = None,
+        keep_cancelled: float | timedelta | str | None = 7 * DAY,
+        max_payload: int = MAX_PAYLOAD,
+        clock: Clock | None = None,
+        eager: bool = False,
+        context: Sequence[ContextVar[Any]] = (),
+        history: bool = True,
+        **store_options: Any,
+    ) -> None:
+        url = _url(url)
+        if clock is not None and not callable(clock):
+            raise ConfigError(f"clock={safe_repr(clock)}: pass a function that returns an aware datetime")
+        check_flag("eager", eager)
+        check_flag("history", history)
+        self.settings = settings(keep_succeeded, keep_failed, keep_cancelled, max_payload, history)
+        self.max_payload = max_payload
+        self.clock = clock
+        self.eager = eager
+        self.carried = ContextPropagator(context) if context else None
+        """Propagates context variables to jobs; `None` if the app declares none."""
+        self.tasks: dict[str, Task[..., Any, Any]] = {}
+        """The declared tasks by name."""
+        self.hooks = Hooks()
+        self.runtime = Runtime()
+        self.limiting: LimitRegistry | None = None
+        """The registry of concurrency and rate limits; `None` while no task has a limit."""
+        self.timetable: ScheduleRegistry | None = None
+        """The registry of schedules; `None` while no task has a schedule."""
+        self.holding = LazyStore(url, store_options)
+        """The app's store, opened on first use."""
+        self._client = Client(self)
+
+    @overload
+    def task(self, function: Callable[P, Coroutine[Any, Any, R]], /) -> Task[P, R, Coroutine[Any, Any, R]]: ...
+    @overload
+    def task(self, function: Callable[P, R], /) -> Task[P, R, R]: ...
+    @overload
+    def task(
+        self,
+        /,
+        *,
+        name: str | None = None,
+        queue: str = "default",
+        priority: int = 0,
+        max_attempts: int = 5,
+        retry: object = DEFAULT,
+        timeout: float | timedelta | str | None = None,
+        keep_result: bool = False,
+        isolated: bool = False,
+        concurrency: ConcurrencyOption | None = None,
+        rate: RateOption | None = None,
+        expires: float | timedelta | str | None = None,
+        at_most_once: bool = False,
+    ) -> TaskDecorator: ...
+    @hint_keywords("declaration")
+    def task(
+        self,
+        function: Any = None,
+        /,
+        *,
+        name: str | None = None,
+        queue: str = "default",
+        priority: int = 0,
+        max_attempts: int = 5,
+        retry: object = DEFAULT,
+        timeout: float | timedelta | str | None = None,
+        keep_result: bool = False,
+        isolated: bool = False,
+        concurrency: ConcurrencyOption | None = None,
+        rate: RateOption | None = None,
+        expires: float | timedelta | str | None = None,
+        at_most_once: bool = False,
+    ) -> Any:
+        """Declare a function as a task, with `@app.task` or `@app.task(queue="mail")`.
+
+        - `name`: the name that jobs refer to. The default is the function's module and name.
+        - `queue`, `priority` (higher runs first), `max_attempts`: the defaults for its jobs.
+        - `retry`: the backoff between attempts: a policy from `rota.retries`, seconds, a list of seconds, a function of
+          `(attempt, error)`, a dict keyed by exception class, or `None` for no retries. The default is attempt⁴ + 2 seconds.
+        - `at_most_once`: never start a job again unless it asks for that or is retried manually. A job that raises, times out
+          or is interrupted by a crash or a shutdown fails.
+        - `timeout`: the maximum duration of an attempt, in seconds.
+        - `expires`: how long a job may wait once it is due. If it has not started by then, it is cancelled.
+        - `keep_result`: store the return value for `job.result()`.
+        - `isolated`: run jobs in a separate process, which is killed on timeout or cancellation.
+        - `concurrency`: the most jobs that run at once across all workers: a number, a `Limit` or a list of these.
+        - `rate`: a rate limit across all workers, with evenly spaced starts: a string such as `"10/m"`, a `Limit` or a list of
+          these.
+
+        Raises `ConfigError` for an invalid option or a duplicate name.
+        """
+        options = Options(
+            queue=check_name("queue", queue),
+            priority=check_priority(priority),
+            max_attempts=check_attempts(max_attempts),
+            expires=None if expires is None else check_expires(expires),
+        )
+        policy = DEFAULT if retry is DEFAULT else policy_of(retry)
+        check_flag("at_most_once", at_most_once)
+        if at_most_once:
+            if retry is not DEFAULT and not isinstance(policy, Never):
+                raise ConfigError(
+                    f"retry={safe_repr(retry)} contradicts at_most_once=True: omit retry, and raise rota.Retry in the task "
+                    "where another attempt is safe"
+                )
+            policy = never
+        time_limit = None if timeout is None else to_duration(timeout, "timeout")
+        if time_limit == 0:
+            raise ConfigError(f"timeout={timeout!r}: a job could never run; omit the timeout for no limit")
+        if name is not None:
+            check_name("task", name)
+        check_flag("keep_result", keep_result)
+        check_flag("isolated", isolated)
+
+        def declare(function: Callable[..., Any]) -> Task[..., Any, Any]:
+            check_function(function)
+            task_name = check_name("task", name_of(function) if name is None else name)
+            task: Task[..., Any, Any] = Task(
+                self._client,
+                function,
+                task_name,
+                options,
+                policy=policy,
+                timeout=time_limit,
+                keep_result=keep_result,
+                isolated=isolated,
+                is_coroutine=is_coroutine_function(function),
+                limits=_limits(task_name, function, concurrency, rate),
+                at_most_once=at_most_once,
+            )
+            self._register(task)
+            return task
+
+        return declare if function is None else declare(function)
+
+    def named(self, name: str) -> NamedTask:
+        """Refer to a task by name, in a process that does not have its code. The result supports `using` and `enqueue`.
+
+        The task's declared queue, priority and `max_attempts` apply once a worker has recorded them in the store.
+        """
+        return NamedTask(self._client, name)
+
+    def within(self, connection: UserConnection) -> ConnectionScope:
+        """Transaction scope: enqueue every job of this app on your own connection, as `using(connection=…)` does.
+
+        Use `with app.within(connection):`, or `async with` for an async connection. The scope covers this thread and coroutines
+        started inside the block, until the block exits. It does not begin or end a transaction, so nest it in your own.
+
+        >>> import sqlite3
+        >>> from rota import Rota
+        >>> app = Rota("sqlite:///shop.db")
+        >>> made = app.migrate()
+        >>> shop = sqlite3.connect("shop.db")
+        >>> with shop, app.within(shop):
+        ...     job = app.send("shop.send_receipt", 42)
+        >>> job.status
+        <State.QUEUED: 'queued'>
+        >>> shop.close()
+        >>> app.close()
+        """
+        check_known(connection)
+        return ConnectionScope(self._client, connection)
+
+    def send(self, name: str, /, *args: Any, **kwargs: Any) -> Job[Any]:
+        """Enqueue a task by name. Short for `app.named(name).enqueue(…)`."""
+        return self.named(name).enqueue(*args, **kwargs)
+
+    async def asend(self, name: str, /, *args: Any, **kwargs: Any) -> Job[Any]:
+        return await self.named(name).aenqueue(*args, **kwargs)
+
+    def declare(self) -> None:
+        """Record every task's declared defaults in the store, as a worker does at startup."""
+        self.store.declare(declarations(self.tasks.values()))
+
+    adeclare = async_variant(declare)
+
+    def _register(self, task: Task[..., Any, Any]) -> None:
+        if (first := self.tasks.get(task.name)) is not None:
+            if not is_second_import(first.function, task.function):
+                raise name_conflict(task.name, first.function, task.function)
+            task.second_import = True
+            return
+        if task.isolated:
+            check_isolated(task)
+        if task.limits:
+            if self.limiting is None:
+                self.limiting = LimitRegistry()
+            self.limiting.add(task)
+        self.tasks[task.name] = task
+
+    def together(self) -> Together:
+        """Enqueue all jobs of a `with` or `async with` block atomically, when the block exits. If it raises, none is enqueued.
+
+        Inside the block, a job can be passed to `after` and its `output` to another job, but it cannot be read or changed. A
+        block inside another adds its jobs to the outer one. Inside `within`, the jobs join your transaction.
+
+        >>> from rota import Rota
+        >>> app = Rota("memory://")
+        >>> with app.together():
+        ...     first = app.send("shop.charge", 42)
+        ...     second = app.named("shop.ship").using(after=first).enqueue(42)
+        >>> second.waiting
+        Waiting(total=1, succeeded=0, failed=0, open=1)
+        >>> app.close()
+        """
+        return Together(self._client)
+
+    def on_enqueue(self, function: EnqueueHook) -> EnqueueHook:
+        """Register a hook that is called with an `EnqueueCall` once per enqueue call, in the caller, before jobs are stored.
+
+        Strings that it puts in `call.metadata` are stored with the jobs. A generator function wraps the call: after its
+        `yield`, `call.jobs` has the result, or the call's exception is raised there. The hook must be synchronous. An exception
+        from it is logged and does not affect the call.
+
+        >>> from rota import Rota, current_job
+        >>> app = Rota("memory://")
+        >>> @app.on_enqueue
+        ... def stamp(call):
+        ...     call.metadata["release"] = "2.4"
+        >>> @app.task
+        ... def report() -> None:
+        ...     print(current_job().metadata)
+        >>> job = report.enqueue()
+        >>> _ = app.run_one()
+        {'release': '2.4'}
+        >>> app.close()
+        """
+        return self.hooks.add(When.ENQUEUE, function)
+
+    def on_start(self, function: StartHook) -> StartHook:
+        """Register a hook that is called with the job before each attempt.
+
+        The hook runs where the task function runs, inside the `around` hooks, and its time counts as part of the attempt. It
+        may be a coroutine function. An exception from a hook is logged and does not affect the job. Use `@task.on_start` for a
+        single task; every kind of hook has such a form.
+
+        >>> from rota import Rota
+        >>> app = Rota("memory://")
+        >>> @app.on_start
+        ... def note(job):
+        ...     print("attempt", job.attempt, "with", job.arguments)
+        >>> @app.task
+        ... def greet(name: str) -> None: ...
+        >>> job = greet.enqueue("Ada")
+        >>> _ = app.run_one()
+        attempt 1 with {'name': 'Ada'}
+        >>> app.close()
+        """
+        return self.hooks.add(When.START, function)
+
+    def around(self, function: AroundHook) -> AroundHook:
+        """Register a generator function, sync or async, as a hook that wraps each attempt.
+
+        The task function runs at the hook's single `yield`, and its exception is raised there. The hook shares the task
+        function's thread, event loop or process, and its context, so the task sees context variables that the hook sets. The
+        first hook registered is the outermost. A hook cannot prevent the task from running or change its outcome.
+
+        >>> from rota import Rota
+        >>> app = Rota("memory://")
+        >>> @app.around
+        ... def trace(job):
+        ...     print("before", job.attempt)
+        ...     try:
+        ...         yield
+        ...     finally:
+        ...         print("after")
+        >>> @app.task
+        ... def greet(name: str) -> None:
+        ...     print("hello,", name)
+        >>> job = greet.enqueue("Ada")
+        >>> _ = app.run_one()
+        before 1
+        hello, Ada
+        after
+        >>> app.close()
+        """
+        return self.hooks.add(When.AROUND, function)
+
+    def on_success(self, function: SuccessHook) -> SuccessHook:
+        """Register a hook that is called with the job and its result after a success has been recorded.
+
+        The result is what `job.result()` returns, or `None` if the task does not keep results. A worker calls these hooks one
+        at a time in a dedicated thread. A hook runs at most once: it is skipped if the worker is killed after recording the
+        success.
+
+        >>> from rota import Rota
+        >>> app = Rota("memory://")
+        >>> @app.on_success
+        ... def note(job, result):
+        ...     print(job.task, "returned", result)
+        >>> @app.task(name="add", keep_result=True)
+        ... def add(a: int, b: int) -> int:
+        ...     return a + b
+        >>> job = add.enqueue(1, 2)
+        >>> _ = app.run_one()
+        add returned 3
+        >>> app.close()
+        """
+        return self.hooks.add(When.SUCCESS, function)
+
+    def on_failure(self, function: FailureHook) -> FailureHook:
+        """Register a hook that is called with the job and a `FailedAttempt` after a failed attempt has been recorded.
+
+        `failure.final` is true if the job will not be retried. Failures include timeouts, unknown tasks and lost workers; for a
+        lost worker, the worker that rescues the job calls the hook. It is not called for jobs that were cancelled, snoozed or
+        released. It runs in the same way as an `on_success` hook.
+
+        >>> from rota import Rota
+        >>> app = Rota("memory://")
+        >>> @app.on_failure
+        ... def alert(job, failure):
+        ...     if failure.final:
+        ...         print(job.task, "failed permanently:", failure.reason)
+        >>> @app.task(name="charge", max_attempts=1)
+        ... def charge() -> None:
+        ...     raise ConnectionError("the bank is unreachable")
+        >>> job = charge.enqueue()
+        >>> _ = app.run_one()
+        charge failed permanently: the bank is unreachable
+        >>> app.close()
+        """
+        return self.hooks.add(When.FAILURE, function)
+
+    @overload
+    def resource(self, function: Callable[[], AbstractAsyncContextManager[T]], /) -> Resource[T]: ...
+    @overload
+    def resource(self, function: Callable[[], AbstractContextManager[T]], /) -> Resource[T]: ...
+    @overload
+    def resource(self, function: Callable[[], AsyncIterator[T]], /) -> Resource[T]: ...
+    @overload
+    def resource(self, function: Callable[[], Iterator[T]], /) -> Resource[T]: ...
+    def resource(self, function: Callable[[], Any], /) -> Resource[Any]:
+        """Register a start-up and shutdown hook. Tasks call `get()` on the returned `Resource` for the value that it yields.
+
+        The hook is a generator function with one `yield`, or a function that returns a context manager; sync or async. Each
+        process that runs jobs enters it before the first job and exits it after the last. An async hook runs on the tasks'
+        event loop. If it raises at start-up, no job is claimed and `ResourceError` is raised.
+
+        >>> from rota import Rota
+        >>> app = Rota("memory://")
+        >>> @app.resource
+        ... def prices():
+        ...     print("loading")
+        ...     yield {"tea": 3}
+        ...     print("unloading")
+        >>> @app.task
+        ... def quote(item: str) -> None:
+        ...     print(prices.get()[item])
+        >>> job = quote.enqueue("tea")
+        >>> _ = app.drain()
+        loading
+        3
+        >>> app.close()
+        unloading
+        """
+        return self.runtime.add(function)
 
     def run_one(self, queues: Sequence[str] | None = None, now: datetime | None = None) -> Event | None:
         """Claim one due job and run it in the caller. Return the resulting `Event`, or `None` if no job is due.
@@ -137,6 +549,351 @@ class Rota(AdminMethods, HistoryMethods, ResourceMethods, WorkflowMethods):
             raise ConfigError(f"lifespan({', '.join(f'{name}=…' for name in options)}) needs a worker: add worker=True")
         return Lifespan(self, inner, (lambda: self.beside(**options)) if worker else None)
 
+    def get(self, id: str) -> Job[Any]:
+        """Return the job with this id. Raises `JobNotFound`."""
+        if self.eager:
+            raise JobNotFound(f"no job {brief(id)}: eager mode stores no jobs; use the Job that enqueue returned")
+        rows = self._client.rows([id])
+        if not rows:
+            raise not_found(id)
+        return Job(self._client, id, rows[0])
+
+    aget = async_variant(get)
+
+    def jobs(
+        self,
+        *,
+        status: str | Sequence[str] | None = None,
+        queue: str | None = None,
+        task: str | None = None,
+        key: str | None = None,
+        limit: int = 50,
+        before: str | None = None,
+    ) -> list[Job[Any]]:
+        """List jobs, newest first. For the next page, pass the id of the last job as `before`.
+
+        Raises `ConfigError` for an unknown status, and for a queue that has no jobs and that no worker serves.
+        """
+        rows = admin_jobs.find(self.store, admin_jobs.where(status, queue, task, key), limit, before, self._queues())
+        return [Job(self._client, row.id, row) for row in rows]
+
+    ajobs = async_variant(jobs)
+
+    def stats(self) -> Stats:
+        """Return job counts by state, queue and task, how long the oldest job has waited, and the workers."""
+        return health.stats(self.store, self.now())
+
+    astats = async_variant(stats)
+
+    def check(
+        self,
+        max_wait: float | timedelta | str | None = None,
+        max_pause: float | timedelta | str | None = None,
+        *,
+        ignore: str | Iterable[str] = (),
+    ) -> list[Problem]:
+        """Run a health check and return the problems found.
+
+        It reports:
+
+        - expired leases
+        - jobs whose task no live worker knows, or whose queue no live worker serves
+        - due jobs that have waited longer than `max_wait`, except in paused queues
+        - queues that have been paused for longer than `max_pause`
+        - overdue schedules that this app declares and, while no worker is alive, any overdue or new schedule
+
+        `ignore` omits problems by their `name`, for example `ignore=["fsync"]`. An unknown name raises `ConfigError`.
+        """
+        ignored = ignored_names(ignore)
+        wait_limit = None if max_wait is None else to_duration(max_wait, "max_wait")
+        pause_limit = None if max_pause is None else to_duration(max_pause, "max_pause")
+        declared = () if self.timetable is None else self.timetable.entries
+        return health.check(self.store, wait_limit, self.now(), pause_limit, declared, ignored)
+
+    acheck = async_variant(check)
+
+    def queues(self) -> list[Queue]:
+        """List the queues by name, each with its unfinished jobs by state, since when its first job has waited, and its pause.
+
+        Reads every unfinished job and no finished ones.
+        """
+        return queues(self.store, self._queues(), self.now())
+
+    aqueues = async_variant(queues)
+
+    def workers(self) -> list[WorkerRow]:
+        """List the workers registered in the store, oldest first."""
+        return self.store.workers()
+
+    aworkers = async_variant(workers)
+
+    def explain(self, id: str) -> Explanation:
+        """Explain why a job is waiting, where it runs, or how it ended; see `Job.explain`. Raises `JobNotFound`."""
+        return self.get(id).explain()
+
+    aexplain = async_variant(explain)
+
+    def limits(self) -> list[LimitStatus]:
+        """List each partition of each limit: its declared size and override, its running and held jobs, and whether it is full.
+
+        A keyed limit has one partition for each recently used key. Limits of other apps on the same store are included, without
+        their declared sizes.
+        """
+        return list_limits(self.store, self.limiting, self.now())
+
+    alimits = async_variant(limits)
+
+    def schedules(self) -> list[Schedule]:
+        """List the schedules by task and name, each with its next run, its last run and the number of missed runs.
+
+        Includes schedules of other apps on the same store, and schedules of this app that no worker has registered yet.
+        """
+        return schedules(self.store, self.timetable, self.now())
+
+    aschedules = async_variant(schedules)
+
+    def run_schedule(self, task: str, name: str | None = None) -> Job[Any]:
+        """Enqueue a periodic job now, with its schedule's arguments and options. The schedule's next run does not change.
+
+        `name` may be omitted if the task has one schedule. If an unfinished job has the schedule's unique key, that job is
+        returned instead. Raises `ConfigError` if this app does not declare the schedule.
+        """
+        return self._client.enqueue([scheduled_job(self.timetable, task, name)])[0]
+
+    arun_schedule = async_variant(run_schedule)
+
+    def cancel(self, id: str) -> State:
+        """Cancel a job and return its resulting state; see `Job.cancel`."""
+        return Job[Any](self._client, id).cancel()
+
+    acancel = async_variant(cancel)
+
+    def retry(self, id: str, *, followers: bool = False, fresh: bool = False) -> Job[Any]:
+        """Queue a job to run now, with a full set of attempts; see `Job.retry`."""
+        return Job[Any](self._client, id).retry(followers=followers, fresh=fresh)
+
+    aretry = async_variant(retry)
+
+    def delete(self, id: str) -> None:
+        """Delete a job from the store; see `Job.delete`."""
+        Job[Any](self._client, id).delete()
+
+    adelete = async_variant(delete)
+
+    def edit(
+        self,
+        id: str,
+        *,
+        priority: int | None = None,
+        queue: str | None = None,
+        delay: float | timedelta | str | None = None,
+        run_at: datetime | None = None,
+    ) -> Job[Any]:
+        """Change the priority, queue or due time of a waiting job; see `Job.edit`."""
+        return Job[Any](self._client, id).edit(priority=priority, queue=queue, delay=delay, run_at=run_at)
+
+    aedit = async_variant(edit)
+
+    def change(self, move: Transition, ids: Sequence[str]) -> list[Changed]:
+        """Cancel, retry or delete these jobs in one transaction. Return the change to each, in the order of `ids`."""
+        return self._client.change(move, ids)
+
+    achange = async_variant(change)
+
+    def change_all(
+        self, move: Transition, where: Where, tell: ProgressCallback = admin_jobs.no_progress, before: str | None = None
+    ) -> list[Changed]:
+        """Cancel, retry or delete every job that matches `where`, and return the jobs that changed.
+
+        Build the filter with `rota.admin.where`. Jobs are changed newest first, in transactions of 500. Jobs enqueued after the
+        call began are not changed. `tell` is called with a `rota.admin.Step` after each transaction. To resume an interrupted
+        change, pass that step's `last` as `before`.
+
+        A retry goes oldest first if it meets a sequence or a dependency, and logs a warning if it leaves followers cancelled.
+        """
+        changed = admin_jobs.change_all(self.store, move, where, self.settings.kept, self.now(), tell, self._queues(), before)
+        if move == Transition.RETRY:
+            warn_of_stranded(self.store, changed)
+        return changed
+
+    achange_all = async_variant(change_all)
+
+    def edit_all(
+        self,
+        where: Where,
+        tell: ProgressCallback = admin_jobs.no_progress,
+        before: str | None = None,
+        *,
+        priority: int | None = None,
+        queue: str | None = None,
+        delay: float | timedelta | str | None = None,
+        run_at: datetime | None = None,
+    ) -> list[Changed]:
+        """Edit every waiting job that matches `where`; see `Job.edit`. Works in batches, like `change_all`."""
+        changes = edit_of(queue, priority, delay, run_at)
+        return admin_jobs.edit_all(self.store, changes, where, self.now(), tell, self._queues(), before)
+
+    aedit_all = async_variant(edit_all)
+
+    def pause(self, queue: str, until: datetime | timedelta | float | str | None = None, by: str | None = None) -> None:
+        """Pause a queue until a `datetime`, for a duration, or until `resume` is called.
+
+        Running jobs continue and new jobs can be enqueued, but due jobs wait. Each worker notices the pause within about a
+        second and may claim jobs until then. `run_one`, `drain` and embedded workers honour it too.
+
+        A pause expires by the store's clock. A queue can be paused before it has jobs. `by` records who paused it. A second
+        pause replaces the first. Raises `ConfigError` if `until` is in the past.
+        """
+        pause(self.store, queue, until, by, self.now())
+
+    apause = async_variant(pause)
+
+    def resume(self, queue: str) -> bool:
+        """Resume a queue and return whether it was paused. Idle workers are woken immediately."""
+        return resume(self.store, queue, self.now())
+
+    aresume = async_variant(resume)
+
+    def set_limit(self, name: str, size: int | str | None) -> None:
+        """Override the declared size of a limit, immediately and on all workers. Pass `None` to clear the override.
+
+        For a concurrency limit, `size` is a number, as an `int` or a string. For a rate limit, it is a rate such as `"10/m"`.
+        Raises `ConfigError` for the wrong kind of size, and for a name that neither this app nor the store knows.
+        """
+        set_size(self.store, self.limiting, name, size, self.now())
+
+    aset_limit = async_variant(set_limit)
+
+    def purge(self, /, **keep: float | timedelta | str | None) -> dict[State, int]:
+        """Delete finished jobs whose retention period has ended, and return how many were deleted in each state.
+
+        The app's `keep_…` settings apply by default. Pass other periods by state, as in `purge(failed=86400)`. If keys of a
+        Redis store were deleted externally, the store is repaired first, in small steps. That takes a few seconds per 100,000
+        jobs.
+        """
+        return admin_jobs.purge(self.store, ages(keep) if keep else self.settings.ages, self.now())
+
+    apurge = async_variant(purge)
+
+    def purgeable(self, /, **keep: float | timedelta | str | None) -> dict[State, int]:
+        """Return how many finished jobs `purge` would delete now, by state."""
+        return self.store.prunable(ages(keep) if keep else self.settings.ages, self.now())
+
+    apurgeable = async_variant(purgeable)
+
+    def migrate(self) -> list[str]:
+        """Create the store's tables or upgrade them to this version. Return the names of the migrations that ran.
+
+        An app does this on first use. Call it to migrate earlier, for example during a deploy. On SQLite and Postgres,
+        the call also reads all finished jobs and corrects their counts, which a partial restore can leave wrong.
+        """
+        with self.holding.borrow() as store:
+            return store.migrate()
+
+    amigrate = async_variant(migrate)
+
+    def pending(self) -> list[Migration]:
+        """List the migrations that `migrate` would run, in order, each with its effect on running processes. Changes nothing.
+
+        Raises `SchemaMismatch` if a newer Rota has upgraded the tables to a schema that this version cannot use.
+        """
+        with self.holding.borrow() as store:
+            return store.pending()
+
+    apending = async_variant(pending)
+
+    def there(self) -> bool:
+        """Check that the schema exists: return whether the store has its tables. Never creates them, unlike other calls."""
+        if self.holding.is_open:
+            return True
+        with self.holding.borrow() as store:
+            return store.there()
+
+    athere = async_variant(there)
+
+    def schema(self) -> list[tuple[str, str]]:
+        """Return the name and SQL of each migration that builds the store's tables from scratch. Does not access the store."""
+        return self.holding.unopened().schema()
+
+    def _queues(self) -> set[str]:
+        """Return the queues of the tasks that this app declares."""
+        return {task.options.queue for task in self.tasks.values()}
+
+    def history(
+        self,
+        since: float | timedelta | str = 3_600.0,
+        *,
+        step: Step | None = None,
+        queue: str | None = None,
+        task: str | None = None,
+    ) -> Series:
+        """Return outcomes, run times, wait times and queue depth over time, for everything or for a queue or task.
+
+        The period is the last `since` seconds, at most 30 days. `step` is `"minute"`, for at most 24 hours, or `"hour"`. The
+        default is minutes for up to three hours. Raises `ConfigError` for a period that is longer than the history is kept.
+
+        >>> from rota import Rota
+        >>> app = Rota("memory://")
+        >>> @app.task(name="greet")
+        ... def greet() -> None: ...
+        >>> job = greet.enqueue()
+        >>> _ = app.drain()
+        >>> app.history(task="greet").total.succeeded
+        1
+        >>> [(each.name, each.activity.attempts) for each in app.history_by("queue")]
+        [('default', 1)]
+        >>> app.close()
+        """
+        return series(self.store, since, step, queue, task, self.now())
+
+    ahistory = async_variant(history)
+
+    def history_by(
+        self, by: GroupBy, since: float | timedelta | str = DAY, *, queue: str | None = None, task: str | None = None
+    ) -> list[Summary]:
+        """Sum the last `since` seconds by `"task"` or `"queue"`, busiest first. Those without attempts are omitted."""
+        return summaries(self.store, by, since, queue, task, self.now())
+
+    ahistory_by = async_variant(history_by)
+
+    def history_totals(self) -> list[Total]:
+        """Return counters and histograms that only grow, for each queue and task that had an attempt in the last 30 days."""
+        return totals(self.store)
+
+    ahistory_totals = async_variant(history_totals)
+
+    @property
+    def url(self) -> str:
+        """The store's URL. A new value takes effect the next time the store is opened."""
+        return self.holding.url
+
+    @url.setter
+    def url(self, url: str) -> None:
+        self.holding.url = url
+
+    @property
+    def store(self) -> Store:
+        """The open store. First access creates any missing tables. Raises `NotSupported` in eager mode, which has no store."""
+        if self.eager:
+            raise NotSupported("eager mode has no store: use the Job that enqueue returned, or an app without eager=True")
+        return self.holding.open()
+
+    def now(self) -> Micros | None:
+        """Return the time of the app's `clock`, or `None` if the app uses the store's clock."""
+        return None if self.clock is None else to_timestamp(self.clock(), "clock")
+
+    async def _in_thread(self, call: Callable[[], T]) -> T:
+        return await self._client.in_thread(call)
+
+    def close(self) -> None:
+        """Close the app's resources and connections, and stop its threads. The app can be used again afterwards."""
+        self.runtime.close()
+        self._client.batcher.close()
+        self.holding.close()
+
+    async def aclose(self) -> None:
+        await in_new_thread(self.close)
+
     def __enter__(self) -> Rota:
         return self
 
@@ -152,3 +909,17 @@ class Rota(AdminMethods, HistoryMethods, ResourceMethods, WorkflowMethods):
 
 def _timestamp_or_none(now: datetime | None) -> Micros | None:
     return None if now is None else to_timestamp(now, "now")
+
+
+def _limits(
+    task: str, function: Callable[..., Any], concurrency: ConcurrencyOption | None, rate: RateOption | None
+) -> tuple[Declared, ...]:
+    if concurrency is None and rate is None:
+        return ()
+    return declared_limits(task, function, concurrency, rate)
+
+
+def _url(url: str | None) -> str:
+    if url is not None and not isinstance(url, str):
+        raise ConfigError(f"url= is {describe_type(url)}: pass a string, for example 'sqlite:///jobs.db'")
+    return url if url is not None else os.environ.get("ROTA_URL") or "sqlite:///rota.db"
