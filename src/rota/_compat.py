@@ -14,7 +14,9 @@ from types import ModuleType
 from typing import TYPE_CHECKING, cast
 
 from rota._utils.wakeup import Wakeup
+from rota.app import Rota
 from rota.app.client import Client
+from rota.model import WorkerRow
 from rota.tasks.enqueuer import Enqueuer
 from rota.tasks.task import Task
 
@@ -26,7 +28,7 @@ MOVED_MODULES: dict[str, tuple[str, ...]] = {
     "rota.beside": ("rota.worker.embedded.worker",),
     "rota.carrying": ("rota.tasks.propagation",),
     "rota.clock": ("rota._utils.clock",),
-    "rota.codec.wire": ("rota.codec.json_values",),
+    "rota.codec.wire": ("rota.codec.json_values", "rota.codec.values"),
     "rota.context": ("rota.tasks.current_job",),
     "rota.demo": ("rota.cli.demo",),
     "rota.demo.tasks": ("rota.cli.demo.tasks",),
@@ -150,10 +152,13 @@ _ENQUEUER_METHODS = {
 RENAMED_MEMBERS: dict[type, dict[str, str]] = {
     Client: _ENQUEUER_METHODS,
     Enqueuer: _ENQUEUER_METHODS,
+    Rota: {"carried": "propagator", "holding": "lazy_store", "limiting": "limit_registry", "timetable": "schedule_registry"},
     Task: {"desk": "client"},
     Wakeup: {"ring": "notify"},
+    WorkerRow: {"fallen": "crashed"},
 }
-"""The old method and attribute names of each class, with their current names."""
+"""The old method and attribute names of each class, with their current names. `Worker`, which is imported only when it is
+needed, keeps its own."""
 
 
 def install() -> None:

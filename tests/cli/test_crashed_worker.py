@@ -10,13 +10,13 @@ from rota.worker import Worker
 
 
 @pytest.fixture
-def fallen(call: Call, url: str) -> None:
+def crashed(call: Call, url: str) -> None:
     """The store knows of a worker that is down."""
     with Rota(url) as app:
-        app.store.join(Worker(app, name="web-1").fallen("OSError: the log is full", lease=60))
+        app.store.join(Worker(app, name="web-1").crash_row("OSError: the log is full", lease=60))
 
 
-@pytest.mark.usefixtures("fallen")
+@pytest.mark.usefixtures("crashed")
 def test_it_is_told_by_those_who_look(call: Call) -> None:
     assert "fallen: the embedded worker web-1 crashed (OSError: the log is full); it is down" in call("check", status=1)
     assert "crashed" in call("stats")

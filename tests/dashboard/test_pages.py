@@ -190,7 +190,7 @@ class Recording:
 def recorded(app: Rota, required_only: bool = False) -> Recording:
     store = Recording(open_store(app.url), required_only)
     app.close()
-    app.holding = LazyStore(app.url, {}, lambda: store)
+    app.lazy_store = LazyStore(app.url, {}, lambda: store)
     return store
 
 

@@ -27,3 +27,14 @@ def test_the_desk_of_a_task_takes_jobs() -> None:
         asyncio.run(task.desk.atake(second))
         asyncio.run(task.desk.atake_many([third]))
         assert {event.id for event in app.drain()} == {job.id for job in jobs}
+
+
+def test_the_old_attributes_of_an_app_and_a_worker_are_the_new_ones() -> None:
+    with Rota("memory://") as app:
+        old: Any = app
+        app.task(name="noop", concurrency=1)(lambda: None).schedule("0 * * * *")
+        new = (app.lazy_store, app.limit_registry, app.schedule_registry, app.propagator)
+        assert (old.holding, old.limiting, old.timetable, old.carried) == new
+        worker: Any = import_module("rota.worker").Worker(app)
+        worker.signs = signs = import_module("rota.worker.signs").Unwatched()
+        assert worker.liveness is signs

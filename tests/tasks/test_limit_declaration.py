@@ -40,14 +40,14 @@ def limits(task: Task[..., Any, Any]) -> dict[str, object]:
     return {limit.name: limit.size for limit in task.limits}
 
 
-def limiting(app: Rota) -> LimitRegistry:
-    assert app.limiting is not None
-    return app.limiting
+def limit_registry(app: Rota) -> LimitRegistry:
+    assert app.limit_registry is not None
+    return app.limit_registry
 
 
 def test_a_task_without_limits_has_none(here: Rota) -> None:
     assert declared(here).limits == ()
-    assert here.limiting is None
+    assert here.limit_registry is None
 
 
 @pytest.mark.parametrize(
@@ -69,7 +69,7 @@ def test_a_task_without_limits_has_none(here: Rota) -> None:
 )
 def test_limits_are_declared_alone_together_and_several_at_once(here: Rota, options: Any, found: dict[str, object]) -> None:
     assert limits(declared(here, **options)) == found
-    assert limiting(here).sizes({}) == found
+    assert limit_registry(here).sizes({}) == found
 
 
 @pytest.mark.parametrize(
@@ -100,14 +100,18 @@ def test_what_cannot_be_a_limit_is_refused_where_the_task_is_declared(here: Rota
         declared(here, **options)
     assert said in str(refused.value)
     assert here.tasks == {}
-    assert here.limiting is None
+    assert here.limit_registry is None
 
 
 def test_tasks_that_share_a_name_share_the_limit(here: Rota) -> None:
     here.task(name="one", rate=Limit("10/m", name="partner"))(lambda: None)
     here.task(name="two", rate=Limit("1/6s", name="partner"))(lambda: None)
-    assert limiting(here).tasks_of("partner") == ["one", "two"]
-    assert limiting(here).instances("id", "one", "{}") == limiting(here).instances("id", "two", "{}") == (Partition("partner"),)
+    assert limit_registry(here).tasks_of("partner") == ["one", "two"]
+    assert (
+        limit_registry(here).instances("id", "one", "{}")
+        == limit_registry(here).instances("id", "two", "{}")
+        == (Partition("partner"),)
+    )
 
 
 def test_tasks_that_share_a_name_must_agree(here: Rota) -> None:
@@ -117,46 +121,46 @@ def test_tasks_that_share_a_name_must_agree(here: Rota) -> None:
     with pytest.raises(ConfigError, match=r"limit 'partner' is 10/m for task one and 2 at once for task three"):
         here.task(name="three", concurrency=Limit(2, name="partner"))(lambda: None)
     assert list(here.tasks) == ["one"]
-    assert limiting(here).tasks_of("partner") == ["one"]
+    assert limit_registry(here).tasks_of("partner") == ["one"]
 
 
 def test_a_size_that_was_set_outweighs_the_declared_one(here: Rota) -> None:
     declared(here, concurrency=2, rate="10/m")
     name = "concurrency of build"
-    assert limiting(here).sizes({name: Concurrency(5)})[name] == Concurrency(5)
-    assert limiting(here).sizes({})[name] == Concurrency(2)
-    assert limiting(here).sizes({name: Rate(1, MINUTE)})[name] == Concurrency(2)
+    assert limit_registry(here).sizes({name: Concurrency(5)})[name] == Concurrency(5)
+    assert limit_registry(here).sizes({})[name] == Concurrency(2)
+    assert limit_registry(here).sizes({name: Rate(1, MINUTE)})[name] == Concurrency(2)
 
 
 def test_a_job_is_in_the_room_of_its_key_however_its_arguments_were_given(here: Rota) -> None:
     declared(here, concurrency=[Limit(2, key=lambda tenant, report: (tenant, report)), 20])
     room = Partition("concurrency of build by tenant, report", '["acme",1]')
     for args in ('{"tenant":"acme"}', '{"*":["acme"]}', '{"*":["acme",1]}', '{"report":1,"tenant":"acme"}'):
-        assert limiting(here).instances("id", "build", args) == (room, Partition("concurrency of build"))
+        assert limit_registry(here).instances("id", "build", args) == (room, Partition("concurrency of build"))
 
 
 @pytest.mark.parametrize("args", ["{}", '{"shop":1}', '{"tenant":7}', "[]", "no json", ""])
 def test_a_job_whose_arguments_do_not_fit_is_in_no_room(here: Rota, args: str) -> None:
     declared(here, concurrency=Limit(2, key=lambda tenant: tenant))
-    assert limiting(here).instances("id", "build", args) == ()
-    assert limiting(here).key_errors == {}
+    assert limit_registry(here).instances("id", "build", args) == ()
+    assert limit_registry(here).key_errors == {}
 
 
 def test_a_task_that_is_unknown_or_has_no_limits_is_in_no_room(here: Rota) -> None:
     declared(here, concurrency=2)
     here.task(name="free")(lambda: None)
-    assert limiting(here).instances("id", "free", "{}") == limiting(here).instances("id", "elsewhere", "{}") == ()
+    assert limit_registry(here).instances("id", "free", "{}") == limit_registry(here).instances("id", "elsewhere", "{}") == ()
 
 
 def test_a_job_without_a_usable_key_is_remembered_for_whoever_claims_it(here: Rota) -> None:
     declared(here, concurrency=Limit(2, key=lambda tenant: {"a": 1}[tenant]))
-    assert limiting(here).instances("id", "build", '{"tenant":"b"}') == ()
-    assert "the key of limit 'concurrency of build by tenant' raised KeyError" in str(limiting(here).key_errors.pop("id"))
+    assert limit_registry(here).instances("id", "build", '{"tenant":"b"}') == ()
+    assert "the key of limit 'concurrency of build by tenant' raised KeyError" in str(limit_registry(here).key_errors.pop("id"))
 
 
 def test_only_so_many_jobs_without_a_key_are_remembered(here: Rota) -> None:
     declared(here, concurrency=Limit(2, key=lambda tenant: object()))
     for number in range(_MAX_KEY_ERRORS + 5):
-        limiting(here).instances(f"{number}", "build", '{"tenant":"b"}')
-    assert len(limiting(here).key_errors) == _MAX_KEY_ERRORS
-    assert f"{_MAX_KEY_ERRORS + 4}" in limiting(here).key_errors
+        limit_registry(here).instances(f"{number}", "build", '{"tenant":"b"}')
+    assert len(limit_registry(here).key_errors) == _MAX_KEY_ERRORS
+    assert f"{_MAX_KEY_ERRORS + 4}" in limit_registry(here).key_errors

@@ -47,7 +47,7 @@ class Observed:
 
 
 def observe(app: Rota, after: Callable[[], object] | None) -> None:
-    app.holding._store = Observed(app.store, after)  # type: ignore[assignment]
+    app.lazy_store._store = Observed(app.store, after)  # type: ignore[assignment]
 
 
 @pytest.fixture
@@ -117,7 +117,7 @@ def test_an_outage_between_its_steps_does_not_repeat_it(app: Rota) -> None:
     def order() -> None:
         current_job().step("ship", lambda: None)
 
-    app.holding._store = Unreadable(app.store, lambda: None)  # type: ignore[assignment]
+    app.lazy_store._store = Unreadable(app.store, lambda: None)  # type: ignore[assignment]
     job = order.enqueue()
     app.drain()
     assert job.refresh().status is State.FAILED

@@ -79,7 +79,7 @@ def test_a_worker_that_stood_still_right_after_a_beat_does_not_take_itself_for_l
         answer = beat(store, worker, running, now)
         if running and not stood_still.is_set():
             time.sleep(2 * SHORT)
-            alone.bury("another")  # which has it look in this very round
+            alone.expire_worker("another")  # which has it look in this very round
             stood_still.set()
         return answer
 

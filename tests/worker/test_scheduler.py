@@ -36,7 +36,7 @@ def test_a_firing_that_fails_or_whose_reply_is_lost_is_one_job(error: type[Excep
         app.task(name="tick")(lambda: None).schedule("* * * * * *")
         app.drain()
         clock.move(2)
-        app.holding._store = Faulty(app.store, plan)
+        app.lazy_store._store = Faulty(app.store, plan)
         with working(app):
             eventually(lambda: app.schedules()[0].last_at == app.now())
         assert plan.happened.is_set()
@@ -50,7 +50,7 @@ def test_between_firings_a_worker_looks_seldom_and_writes_nothing(operation: str
         task = app.task(name="seldom")(lambda: None)
         task.schedule("0 0 * feb mon#5")
         app.drain()
-        app.holding._store = Faulty(app.store, plan)
+        app.lazy_store._store = Faulty(app.store, plan)
         began = time.monotonic()
         with working(app, poll=0.05):
             task.using(delay=0.3).enqueue().wait(60)

@@ -11,7 +11,7 @@ from rota._utils.clock import Micros
 from rota.admin.followers import stranded_by
 from rota.admin.jobs import BATCH_SIZE, change, due_together, edit, in_order, order_matters, was_applied
 from rota.admin.search import ArgsMatcher, Search, args_contain, search_jobs
-from rota.codec.json_values import brief
+from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import Changed, Edit, JobRow, State, Transition
 from rota.stores.base import Store

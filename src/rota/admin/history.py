@@ -9,7 +9,7 @@ from typing import Literal
 from msgspec import Struct
 
 from rota._utils.clock import SECOND, Micros, to_duration
-from rota.codec.json_values import brief
+from rota.codec.values import brief
 from rota.errors import ConfigError, NotSupported
 from rota.model import Activity, Depth, HistoryRange
 from rota.rules.history import HOUR, INDEX, MINUTE, PENDING, RETENTION, Cell, Scope, floor, roll_up, series_name

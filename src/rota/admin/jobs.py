@@ -14,7 +14,7 @@ from rota._utils.clock import Micros
 from rota._utils.ids import is_id
 from rota.admin.counts import all_counts
 from rota.admin.waits import workflows_of
-from rota.codec.json_values import brief
+from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import AFTER, TRANSITIONS, Changed, Edit, Filter, JobRow, RepairProgress, State, Transition
 from rota.rules.options import MAX_INT32, check_name

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import cast
 
 from rota._utils.clock import Micros
-from rota.codec.json_values import brief
+from rota.codec.values import brief
 from rota.errors import ConfigError, NotSupported
 from rota.model import LimitRow, State
 from rota.model.queries import LimitJobs

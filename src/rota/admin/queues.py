@@ -9,7 +9,7 @@ from msgspec import Struct
 
 from rota._utils.clock import Micros, to_datetime, to_duration, to_timestamp
 from rota.admin.counts import unfinished_by_queue
-from rota.codec.json_values import brief
+from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import UNFINISHED, PauseRow, State, Unfinished, WorkerRow
 from rota.rules.options import check_name

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from rota._utils.clock import Micros
 from rota._utils.ids import new_id
-from rota.codec.json_values import brief
+from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import NewJob, ScheduleRow
 from rota.rules.cron import Cron, run_times

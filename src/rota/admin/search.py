@@ -13,7 +13,7 @@ from rota._utils.clock import SECOND, Micros
 from rota._utils.ids import is_id
 from rota.admin.counts import all_counts, finished_counts, unfinished_counts
 from rota.admin.jobs import where
-from rota.codec.json_values import brief
+from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import FINAL, Count, Filter, JobRow, State
 from rota.rules.options import check_name

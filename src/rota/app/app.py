@@ -25,7 +25,7 @@ from rota.admin.schedules import Schedule, scheduled_job, schedules
 from rota.app.async_methods import async_variant
 from rota.app.client import Client
 from rota.app.together import Together
-from rota.codec.json_values import brief, describe_type
+from rota.codec.values import brief, describe_type
 from rota.errors import ConfigError, JobNotFound, NotSupported
 from rota.execution import inline
 from rota.execution.inline import InlineConfig
@@ -126,17 +126,17 @@ class Rota:
         self.max_payload = max_payload
         self.clock = clock
         self.eager = eager
-        self.carried = ContextPropagator(context) if context else None
+        self.propagator = ContextPropagator(context) if context else None
         """Propagates context variables to jobs; `None` if the app declares none."""
         self.tasks: dict[str, Task[..., Any, Any]] = {}
         """The declared tasks by name."""
         self.hooks = Hooks()
         self.runtime = Runtime()
-        self.limiting: LimitRegistry | None = None
+        self.limit_registry: LimitRegistry | None = None
         """The registry of concurrency and rate limits; `None` while no task has a limit."""
-        self.timetable: ScheduleRegistry | None = None
+        self.schedule_registry: ScheduleRegistry | None = None
         """The registry of schedules; `None` while no task has a schedule."""
-        self.holding = LazyStore(url, store_options)
+        self.lazy_store = LazyStore(url, store_options)
         """The app's store, opened on first use."""
         self._client = Client(self)
 
@@ -293,9 +293,9 @@ class Rota:
         if task.isolated:
             check_isolated(task)
         if task.limits:
-            if self.limiting is None:
-                self.limiting = LimitRegistry()
-            self.limiting.add(task)
+            if self.limit_registry is None:
+                self.limit_registry = LimitRegistry()
+            self.limit_registry.add(task)
         self.tasks[task.name] = task
 
     def together(self) -> Together:
@@ -498,7 +498,7 @@ class Rota:
 
     def _inline_config(self, queues: Sequence[str] | None, now: datetime | None) -> InlineConfig:
         clocks = inline.Clocks(self.now, _timestamp_or_none(now))
-        restore = None if self.carried is None else self.carried.unpack
+        restore = None if self.propagator is None else self.propagator.unpack
         served = check_queues(queues)
         return inline.InlineConfig(
             self.store,
@@ -508,9 +508,9 @@ class Rota:
             clocks,
             self.hooks,
             self.runtime,
-            self.limiting,
+            self.limit_registry,
             restore,
-            self.timetable,
+            self.schedule_registry,
             self.settings.history,
         )
 
@@ -607,7 +607,7 @@ class Rota:
         ignored = ignored_names(ignore)
         wait_limit = None if max_wait is None else to_duration(max_wait, "max_wait")
         pause_limit = None if max_pause is None else to_duration(max_pause, "max_pause")
-        declared = () if self.timetable is None else self.timetable.entries
+        declared = () if self.schedule_registry is None else self.schedule_registry.entries
         return health.check(self.store, wait_limit, self.now(), pause_limit, declared, ignored)
 
     acheck = async_variant(check)
@@ -639,7 +639,7 @@ class Rota:
         A keyed limit has one partition for each recently used key. Limits of other apps on the same store are included, without
         their declared sizes.
         """
-        return list_limits(self.store, self.limiting, self.now())
+        return list_limits(self.store, self.limit_registry, self.now())
 
     alimits = async_variant(limits)
 
@@ -648,7 +648,7 @@ class Rota:
 
         Includes schedules of other apps on the same store, and schedules of this app that no worker has registered yet.
         """
-        return schedules(self.store, self.timetable, self.now())
+        return schedules(self.store, self.schedule_registry, self.now())
 
     aschedules = async_variant(schedules)
 
@@ -658,7 +658,7 @@ class Rota:
         `name` may be omitted if the task has one schedule. If an unfinished job has the schedule's unique key, that job is
         returned instead. Raises `ConfigError` if this app does not declare the schedule.
         """
-        return self._client.enqueue([scheduled_job(self.timetable, task, name)])[0]
+        return self._client.enqueue([scheduled_job(self.schedule_registry, task, name)])[0]
 
     arun_schedule = async_variant(run_schedule)
 
@@ -760,7 +760,7 @@ class Rota:
         For a concurrency limit, `size` is a number, as an `int` or a string. For a rate limit, it is a rate such as `"10/m"`.
         Raises `ConfigError` for the wrong kind of size, and for a name that neither this app nor the store knows.
         """
-        set_size(self.store, self.limiting, name, size, self.now())
+        set_size(self.store, self.limit_registry, name, size, self.now())
 
     aset_limit = async_variant(set_limit)
 
@@ -787,7 +787,7 @@ class Rota:
         An app does this on first use. Call it to migrate earlier, for example during a deploy. On SQLite and Postgres,
         the call also reads all finished jobs and corrects their counts, which a partial restore can leave wrong.
         """
-        with self.holding.borrow() as store:
+        with self.lazy_store.borrow() as store:
             return store.migrate()
 
     amigrate = async_variant(migrate)
@@ -797,23 +797,23 @@ class Rota:
 
         Raises `SchemaMismatch` if a newer Rota has upgraded the tables to a schema that this version cannot use.
         """
-        with self.holding.borrow() as store:
+        with self.lazy_store.borrow() as store:
             return store.pending()
 
     apending = async_variant(pending)
 
     def there(self) -> bool:
         """Check that the schema exists: return whether the store has its tables. Never creates them, unlike other calls."""
-        if self.holding.is_open:
+        if self.lazy_store.is_open:
             return True
-        with self.holding.borrow() as store:
+        with self.lazy_store.borrow() as store:
             return store.there()
 
     athere = async_variant(there)
 
     def schema(self) -> list[tuple[str, str]]:
         """Return the name and SQL of each migration that builds the store's tables from scratch. Does not access the store."""
-        return self.holding.unopened().schema()
+        return self.lazy_store.unopened().schema()
 
     def _queues(self) -> set[str]:
         """Return the queues of the tasks that this app declares."""
@@ -865,18 +865,18 @@ class Rota:
     @property
     def url(self) -> str:
         """The store's URL. A new value takes effect the next time the store is opened."""
-        return self.holding.url
+        return self.lazy_store.url
 
     @url.setter
     def url(self, url: str) -> None:
-        self.holding.url = url
+        self.lazy_store.url = url
 
     @property
     def store(self) -> Store:
         """The open store. First access creates any missing tables. Raises `NotSupported` in eager mode, which has no store."""
         if self.eager:
             raise NotSupported("eager mode has no store: use the Job that enqueue returned, or an app without eager=True")
-        return self.holding.open()
+        return self.lazy_store.open()
 
     def now(self) -> Micros | None:
         """Return the time of the app's `clock`, or `None` if the app uses the store's clock."""
@@ -889,7 +889,7 @@ class Rota:
         """Close the app's resources and connections, and stop its threads. The app can be used again afterwards."""
         self.runtime.close()
         self._client.batcher.close()
-        self.holding.close()
+        self.lazy_store.close()
 
     async def aclose(self) -> None:
         await in_new_thread(self.close)

@@ -136,9 +136,9 @@ class Client:
         return await self.batcher.run(lambda: self.insert_now(jobs, None), may_wait=may_wait)
 
     def schedule(self, when: str | Cron, job: NewJob) -> None:
-        schedules = self.app.timetable or ScheduleRegistry(self.hooks, self.max_payload)
+        schedules = self.app.schedule_registry or ScheduleRegistry(self.hooks, self.max_payload)
         schedules.add(when, job)
-        self.app.timetable = schedules
+        self.app.schedule_registry = schedules
 
     def defaults(self, name: str, connection: object = None) -> Options:
         """Return a task's default options: from its declaration here, else from the store, else Rota's own."""
@@ -155,13 +155,13 @@ class Client:
 
     def capture_context(self, args: str) -> str | None:
         """Serialize the context variables for a job with these arguments; see `rota.tasks.propagation`."""
-        propagator = self.app.carried
+        propagator = self.app.propagator
         return None if propagator is None else propagator.pack(len(args.encode()), self.max_payload)
 
     def restore_context(self, context: str) -> None:
         """Set a job's propagated context variables in the current context."""
-        if self.app.carried is not None:
-            self.app.carried.unpack(context)
+        if self.app.propagator is not None:
+            self.app.propagator.unpack(context)
 
     def finish_within(self, connection: object, worker: str, end: Completion, progress: str | None) -> None:
         adapter = sync_adapter(connection, "finish_within")
@@ -257,14 +257,14 @@ class Client:
         rows = self.rows([id])
         if not rows:
             raise not_found(id)
-        return explanation(self.app.store, self.app.limiting, rows[0], self.app.now())
+        return explanation(self.app.store, self.app.limit_registry, rows[0], self.app.now())
 
     def _handles(self, inserted: list[Inserted]) -> list[Job[Any]]:
         return [Job(self, each.id, None, each.existed) for each in inserted]
 
     def _insert(self, jobs: Iterable[NewJob], connection: object) -> list[Inserted]:
         if connection is not None:
-            return insert(connection, jobs, self.app.holding.open_for_transaction, self.app.now)
+            return insert(connection, jobs, self.app.lazy_store.open_for_transaction, self.app.now)
         store = self.app.store
         if State.SUCCEEDED not in self.app.settings.kept:
             jobs = parents_together(jobs)
@@ -292,7 +292,7 @@ class Client:
     async def _aopen_store(self) -> Store:
         return (
             lazy_store.open()
-            if (lazy_store := self.app.holding).is_open
+            if (lazy_store := self.app.lazy_store).is_open
             else await self.in_thread(lazy_store.open_for_transaction)
         )
 

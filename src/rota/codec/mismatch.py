@@ -9,7 +9,7 @@ from typing import Any
 import msgspec
 from msgspec.json import Decoder
 
-from rota.codec.json_values import brief
+from rota.codec.values import brief
 
 _MAX_SEARCH_BYTES = 1_000_000
 """Larger payloads are not searched for the offending key, because each step of the search decodes the whole payload."""

@@ -13,8 +13,8 @@ from uuid import UUID
 
 from msgspec import UnsetType
 
-from rota.codec.json_values import brief, children, describe_type, fields_of, is_model
 from rota.codec.subclasses import as_builtin
+from rota.codec.values import brief, children, describe_type, fields_of, is_model
 from rota.errors import ArgumentsError
 
 EXACT_TYPES: frozenset[type] = frozenset({str, int, float, bool, type(None), bytes, date, timedelta, UUID, UnsetType})

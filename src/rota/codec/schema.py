@@ -14,8 +14,9 @@ from typing import Annotated, Any, NamedTuple, get_args, get_origin
 import msgspec
 from msgspec.json import Decoder
 
-from rota.codec.converters.base import ANY, Converter, Native, Unsupported
+from rota.codec.converters.base import ANY, Native, Unsupported
 from rota.codec.converters.build import converter_for
+from rota.codec.converters.converter import Converter
 from rota.codec.json_values import decode_hook
 from rota.errors import ArgumentsError
 

@@ -13,7 +13,8 @@ from msgspec import UNSET, Raw
 from msgspec.json import Decoder
 from msgspec.structs import asdict, astuple
 
-from rota.codec.converters.base import ANY, Converter, Native, to_raw
+from rota.codec.converters.base import ANY, Native, to_raw
+from rota.codec.converters.converter import Converter
 from rota.codec.json_values import check_size, encode_json, encoding_error, user_cause
 from rota.codec.mismatch import describe_mismatch
 from rota.codec.pending import Pending, slots_of, split_payload

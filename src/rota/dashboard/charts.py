@@ -9,7 +9,7 @@ from typing import Literal
 
 from rota._utils.clock import SECOND, Micros
 from rota.admin import Point, Series
-from rota.codec.json_values import brief
+from rota.codec.values import brief
 from rota.errors import ConfigError
 
 PERIODS = {"1h": 3_600, "24h": 86_400, "7d": 7 * 86_400, "30d": 30 * 86_400}

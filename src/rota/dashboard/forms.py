@@ -10,7 +10,7 @@ from datetime import UTC, datetime
 from rota._utils.clock import Micros, to_timestamp
 from rota._utils.ids import is_id
 from rota.admin import Search
-from rota.codec.json_values import brief
+from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import Edit, State
 from rota.rules.options import edit_of

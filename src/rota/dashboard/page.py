@@ -94,7 +94,7 @@ class Page:
 
     @cached_property
     def live_workers(self) -> list[WorkerRow]:
-        return [worker for worker in self.workers if worker.lease_until > self.now and not worker.fallen]
+        return [worker for worker in self.workers if worker.lease_until > self.now and not worker.crashed]
 
     @cached_property
     def root(self) -> str:

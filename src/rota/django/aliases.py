@@ -151,7 +151,7 @@ class Alias:
             executor = self._executors.pop(path, None)
             if executor is not None and executor.app.tasks.pop(path).limits:
                 limited = [task for task in executor.app.tasks.values() if task.limits]
-                executor.app.limiting = registry = LimitRegistry() if limited else None
+                executor.app.limit_registry = registry = LimitRegistry() if limited else None
                 for task in limited if registry else ():
                     registry.add(task)  # type: ignore[union-attr]
 
@@ -180,7 +180,7 @@ class Alias:
             manage_connections(app)
             app.on_success(self._succeeded)
             app.on_failure(self._failed)
-            app.holding.loader = AppLoader(self.name)
+            app.lazy_store.loader = AppLoader(self.name)
             protect(app)
         for path in declared_tasks:
             with suppress(ConfigError):  # as in `update`

@@ -33,13 +33,13 @@ def active() -> bool:
 
 def protect(app: Rota) -> None:
     """Make the app use an in-memory store whenever a test run is active."""
-    if not isinstance(app.holding, _Switch):
-        app.holding = cast(LazyStore, _Switch(app.holding))
+    if not isinstance(app.lazy_store, _Switch):
+        app.lazy_store = cast(LazyStore, _Switch(app.lazy_store))
 
 
 def store_in_use(app: Rota) -> LazyStore:
     """Return the store to which the app's calls go at present."""
-    return app.holding.current() if isinstance(app.holding, _Switch) else app.holding
+    return app.lazy_store.current() if isinstance(app.lazy_store, _Switch) else app.lazy_store
 
 
 def remember_databases() -> None:

@@ -26,9 +26,9 @@ class RotaTask(Task):  # type: ignore[misc]
     timeout: Any = UNSET
     isolated: Any = UNSET
     expires: Any = UNSET
-    at_most_once: Any = UNSET
     job_options: Mapping[str, Any] = field(default_factory=dict)
     """Rota's options from `using`."""
+    at_most_once: Any = UNSET
 
     def using(
         self,

@@ -15,7 +15,7 @@ from django.utils import timezone
 
 from rota.app import Rota
 from rota.app.step_scope import DeferredStep
-from rota.codec.json_values import brief
+from rota.codec.values import brief
 from rota.django import sandbox
 from rota.django.aliases import declared_tasks, get_alias, rota_aliases
 from rota.django.database import database_url, why_no_store

@@ -29,7 +29,7 @@ class ProjectApp(Rota):
 
     def __init__(self, config: Config) -> None:
         super().__init__("", **config.app_options)
-        self.holding = self.project_store = ProjectStore(config)
+        self.lazy_store = self.project_store = ProjectStore(config)
         self._client = _ProjectClient(self, self.project_store)
 
 
@@ -84,7 +84,7 @@ def find_job(app: Rota, config: Config, id: str) -> StoredJob | None:
     The store is asked first, because the transaction's snapshot may hide a worker's progress.
     """
     connection = open_transaction(config)
-    store = app.store if connection is None else app.holding.open_for_transaction()
+    store = app.store if connection is None else app.lazy_store.open_for_transaction()
     for row in store.get([id]):
         return row, store.attempts(id) if _has_attempt_rows(row) else []
     if connection is None:

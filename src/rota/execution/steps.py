@@ -13,7 +13,7 @@ from contextvars import ContextVar
 from dataclasses import dataclass
 from datetime import date, datetime
 from decimal import Decimal
-from typing import TYPE_CHECKING, Any, NoReturn, cast
+from typing import Any, NoReturn, Protocol, cast
 from uuid import UUID
 
 import msgspec
@@ -21,12 +21,13 @@ import msgspec
 from rota._utils.clock import SECOND, Duration, Micros, machine_now, to_duration, to_timestamp
 from rota._utils.threads import in_new_thread, sleep
 from rota.codec import Signature
-from rota.codec.json_values import brief, check_size
+from rota.codec.json_values import check_size
 from rota.codec.step_errors import SavedError, decode_error, encode_error, restore_error, save_error
+from rota.codec.values import brief
 from rota.errors import ArgumentsError, ConfigError, JobFailed, StoreError, StoreUnavailable
 from rota.execution.caught_errors import Origin, being_handled, is_cancellation
 from rota.execution.inputs import each_link, suspended_if_unavailable
-from rota.model import AFTER, Link, NewJob, State
+from rota.model import AFTER, Claimed, Link, NewJob, State
 from rota.model.control import Abandon, Halt, Suspend
 from rota.model.workflows import Joined
 from rota.rules.dependencies import MISSING
@@ -37,9 +38,7 @@ from rota.stores.base.outcomes import outcome_store
 from rota.stores.base.workflows import AttemptResetStore
 from rota.tasks.children import Children, children_of
 from rota.tasks.parents import Parent
-
-if TYPE_CHECKING:
-    from rota.execution.attempt import Attempt
+from rota.tasks.task import Task
 
 log = logging.getLogger("rota")
 
@@ -60,6 +59,22 @@ class GatherFailed(JobFailed, Abandon):
     """A job of a `gather` did not succeed. Uncaught, this fails the job at once: another attempt would find the same."""
 
 
+class StepAttempt(Protocol):
+    """What steps need of `rota.execution.attempt.Attempt`, which documents it."""
+
+    job: Claimed
+    task: Task[..., Any, Any]
+    worker: str
+    interrupted: bool
+    stop_noticed: bool
+
+    @property
+    def stops_for_good(self) -> bool: ...
+    def must_stop(self) -> bool: ...
+    def disown(self) -> None: ...
+    def count_as_first(self) -> None: ...
+
+
 @dataclass(eq=False)
 class _Error:
     """An error of a step, which is saved if the task catches it and goes on."""
@@ -73,7 +88,7 @@ class _Error:
 class Steps:
     """The steps of a running job. Any thread of the task may use it. Implements `rota.tasks.steps.StepRunner`."""
 
-    def __init__(self, attempt: Attempt) -> None:
+    def __init__(self, attempt: StepAttempt) -> None:
         self._attempt = attempt
         self._client = attempt.task.client
         self._job = attempt.job

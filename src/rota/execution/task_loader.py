@@ -38,8 +38,8 @@ def source_of(task: Task[..., Any, Any]) -> TaskSource:
     app = task.client.app
     hooks = [hook.location for hook in task.hooks.before_hooks(task.name)]
     resources = [resource.module for resource in app.runtime.resources]
-    store = app.holding.export()
-    return TaskSource(task.__module__, task.__qualname__, task.name, hooks, app.holding.loader, store, app.eager, resources)
+    store = app.lazy_store.export()
+    return TaskSource(task.__module__, task.__qualname__, task.name, hooks, app.lazy_store.loader, store, app.eager, resources)
 
 
 def load_task(source: TaskSource) -> Task[..., Any, Any]:
@@ -54,7 +54,7 @@ def load_task(source: TaskSource) -> Task[..., Any, Any]:
     for module in source.resources:
         importlib.import_module(module)
     app = task.client.app
-    app.holding.adopt(*source.store)
+    app.lazy_store.adopt(*source.store)
     app.eager = source.eager
     return task
 

@@ -15,7 +15,7 @@ from msgspec.structs import replace
 from rota._utils.clock import MAX_TIMEOUT, SECOND, machine_now, to_datetime, to_duration
 from rota._utils.ids import new_id
 from rota.app import Rota
-from rota.codec.json_values import brief
+from rota.codec.values import brief
 from rota.errors import ConfigError, DriverMissing, PayloadTooLarge
 from rota.mail.delivery import Delivery
 from rota.mail.errors import DeliveryFailed, DeliveryPutOff, MessageRefused

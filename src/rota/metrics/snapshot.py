@@ -47,8 +47,8 @@ def read_snapshot(app: Rota) -> Snapshot:
     now, stored_schedules = store.schedules(app.now())
     counts = unfinished_counts(store, app.now())
     pauses = store.pauses()
-    workers = [worker for worker in store.workers() if worker.lease_until > now and not worker.fallen]
-    entries = {} if app.timetable is None else app.timetable.entries
+    workers = [worker for worker in store.workers() if worker.lease_until > now and not worker.crashed]
+    entries = {} if app.schedule_registry is None else app.schedule_registry.entries
     schedules = [row for row in stored_schedules if (row.task, row.name) in entries or not _removed(app, row, workers, now)]
     return Snapshot(
         now=now,
@@ -75,7 +75,7 @@ def _removed(app: Rota, row: ScheduleRow, workers: Sequence[WorkerRow], now: Mic
 
 def _due_schedules(app: Rota, schedules: Sequence[ScheduleRow], now: Micros) -> Counter[str]:
     """Count the schedules that are due, or that no worker has registered yet, by the queue of their jobs."""
-    entries = {} if app.timetable is None else app.timetable.entries
+    entries = {} if app.schedule_registry is None else app.schedule_registry.entries
     rows = {(row.task, row.name): row for row in schedules}
     due = Counter(entry.job.queue for key, entry in entries.items() if key not in rows or rows[key].next_at <= now)
     for key, row in rows.items():
@@ -88,7 +88,7 @@ def _due_schedules(app: Rota, schedules: Sequence[ScheduleRow], now: Micros) -> 
 def _held_by_limit(app: Rota) -> Counter[str] | None:
     if not supports(app.store, Feature.LIMIT_STATUS):
         return None
-    held = Counter(dict.fromkeys(() if app.limiting is None else app.limiting.declared(), 0))
+    held = Counter(dict.fromkeys(() if app.limit_registry is None else app.limit_registry.declared(), 0))
     for partition in app.store.rooms():
         held[partition.name] += partition.held
     return held

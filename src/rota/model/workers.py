@@ -54,7 +54,7 @@ class WorkerRow(Struct, frozen=True):
     """Whether it calls `record_starts` before the last attempt of every job."""
 
     @property
-    def fallen(self) -> bool:
+    def crashed(self) -> bool:
         """Whether the row represents a worker that has no slots and claims no jobs: it crashed, or it is `outdated`."""
         return self.concurrency == 0
 

@@ -11,7 +11,7 @@ from itertools import islice
 from cronsim import CronSim, CronSimError
 
 from rota._utils.clock import Micros, to_datetime, to_duration, to_timestamp
-from rota.codec.json_values import brief
+from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.rules.cron_syntax import SYNTAX_HINT, standard_form
 from rota.rules.options import check_name

@@ -9,7 +9,7 @@ from typing import NamedTuple, NoReturn
 from cronsim import CronSim, CronSimError
 
 from rota._utils.text import trim
-from rota.codec.json_values import brief
+from rota.codec.values import brief
 from rota.errors import ConfigError
 
 SYNTAX_HINT = "write minute, hour, day of the month, month and day of the week, such as '30 3 * * mon-fri'"

@@ -10,7 +10,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from rota._utils.clock import SECOND, Micros
-from rota.codec.json_values import brief
+from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import FINAL, Count, PauseRow, ScheduleRow, State, StoreWarning, TransferLock, WorkerRow
 from rota.rules.schedules import overdue
@@ -114,7 +114,7 @@ def problems(
     paused_counts = [count for count in counts if count.queue in paused]
     counts = [count for count in counts if count.queue not in paused]
     leased = [worker for worker in workers if worker.lease_until > now]
-    live = [worker for worker in leased if not worker.fallen]
+    live = [worker for worker in leased if not worker.crashed]
     waiting = due_counts(counts, now)
     found = _expired_leases([worker for worker in expired_workers(workers, now) if running.get(worker.id)], running, now)
     found += _crashed_workers(leased, now)
@@ -171,9 +171,9 @@ def _expired_leases(expired: Sequence[WorkerRow], running: Mapping[str, int], no
 def _crashed_workers(workers: Sequence[WorkerRow], now: Micros) -> list[Problem]:
     found = []
     for worker in workers:
-        if worker.trouble is None or worker.outdated or (not worker.fallen and now - worker.started_at >= _CRASH_REPORTED_FOR):
+        if worker.trouble is None or worker.outdated or (not worker.crashed and now - worker.started_at >= _CRASH_REPORTED_FOR):
             continue
-        since = "it is down until it is restarted" if worker.fallen else "it was restarted"
+        since = "it is down until it is restarted" if worker.crashed else "it was restarted"
         found.append(
             Problem(ProblemKind.FALLEN, f"the embedded worker {worker.name} crashed ({worker.trouble}); {since}: see its log")
         )

@@ -14,8 +14,8 @@ from uuid import UUID
 from msgspec import Struct
 
 from rota.codec import clean, failure_of
-from rota.codec.json_values import describe_type
 from rota.codec.text import escape
+from rota.codec.values import describe_type
 from rota.errors import ArgumentsError
 from rota.rules.limits import Declared
 

@@ -13,7 +13,7 @@ from msgspec import Struct
 from rota._utils.clock import LONGEST, SECOND, Micros
 from rota._utils.durations import UNITS
 from rota._utils.text import trim
-from rota.codec.json_values import brief
+from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.rules.options import MAX_INT32
 

@@ -14,7 +14,7 @@ from typing import Literal
 
 from msgspec import Struct
 
-from rota.codec.json_values import brief
+from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.rules.limit_sizes import Rate, Size, describe_size, equivalent, read_concurrency, read_rate
 from rota.rules.options import check_name

@@ -12,7 +12,7 @@ from msgspec import Struct, structs
 
 from rota._utils.clock import SECOND, Duration, Micros, to_duration, to_timestamp
 from rota._utils.ids import is_id
-from rota.codec.json_values import brief
+from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import Dependency, Edit, NewJob
 

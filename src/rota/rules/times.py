@@ -8,7 +8,7 @@ from datetime import UTC, datetime, timedelta, timezone, tzinfo
 from zoneinfo import ZoneInfo, available_timezones
 
 from rota._utils.text import trim
-from rota.codec.json_values import brief
+from rota.codec.values import brief
 from rota.errors import ConfigError
 
 _TIME = re.compile(

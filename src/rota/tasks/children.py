@@ -10,7 +10,7 @@ from typing import Any
 
 import msgspec
 
-from rota.codec.json_values import brief, fields_of
+from rota.codec.values import brief, fields_of
 from rota.errors import ConfigError
 from rota.model import Inserted, Link, NewJob
 from rota.model.control import Abandon

@@ -10,7 +10,7 @@ from typing import Any, TypeVar
 from msgspec import Struct, field
 
 from rota._utils.clock import Micros
-from rota.codec.json_values import brief
+from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import Failure, Inserted
 from rota.tasks.current_job import CurrentJob

@@ -14,7 +14,7 @@ from rota._utils.celery_hints import hint_attributes
 from rota._utils.clock import SECOND, Micros, to_datetime, to_duration
 from rota._utils.ids import is_id
 from rota._utils.threads import sleep
-from rota.codec.json_values import brief, describe_type
+from rota.codec.values import brief, describe_type
 from rota.errors import JobFailed, JobNotFound, MoveRefused, ResultNotKept, WaitTimeout
 from rota.model import TRANSITIONS, AttemptRow, Changed, Edit, JobRow, Progress, State, Transition, Waiting
 from rota.rules.explain import Explanation

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import msgspec
 
-from rota.codec.json_values import brief
+from rota.codec.values import brief
 
 RESERVED_NAME = "rota.metadata"
 

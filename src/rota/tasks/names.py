@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from rota._utils.modules import import_root
-from rota.codec.json_values import brief
+from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.tasks.decorators import held_functions
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Protocol, TypeVar, cast
 
-from rota.codec.json_values import brief
 from rota.codec.pending import Pending, Slot
+from rota.codec.values import brief
 from rota.errors import ArgumentsError
 from rota.model import Dependency
 

@@ -9,8 +9,9 @@ from typing import Any
 
 import msgspec
 
-from rota.codec.json_values import brief, check_size, encode_json, encoding_error
+from rota.codec.json_values import check_size, encode_json, encoding_error
 from rota.codec.roundtrip import find_loss, has_subclass
+from rota.codec.values import brief
 from rota.errors import ArgumentsError, ConfigError
 from rota.tasks.metadata import RESERVED_NAME
 

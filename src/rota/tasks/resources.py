@@ -7,7 +7,7 @@ from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, asynccontextmanager, contextmanager
 from typing import Any, Generic, TypeVar
 
-from rota.codec.json_values import brief
+from rota.codec.values import brief
 from rota.errors import ConfigError
 
 T = TypeVar("T")

@@ -11,7 +11,7 @@ from rota._utils.celery_hints import hint_attributes, hint_keywords
 from rota._utils.clock import Micros
 from rota._utils.ids import new_id
 from rota.codec import Signature
-from rota.codec.json_values import brief
+from rota.codec.values import brief
 from rota.errors import ArgumentsError, ConfigError
 from rota.model import NewJob, TaskRow
 from rota.rules.cron import Cron
@@ -160,8 +160,8 @@ class BoundTask(Generic[P, R]):
             raise ConfigError(f"a periodic job cannot wait for other jobs: omit `after` and `sequence` for {task.name}")
         if options.expires_at is not None:
             raise ConfigError(f"every scheduled run of {task.name} would expire at the same time: pass a duration as expires")
-        timetable = task.client.app.timetable
-        if task.second_import and timetable is not None and timetable.has(task.name, when):
+        schedule_registry = task.client.app.schedule_registry
+        if task.second_import and schedule_registry is not None and schedule_registry.has(task.name, when):
             return
         text = task.signature.encode(args, kwargs, task.client.max_payload)
         task.client.schedule(when, new_job("", task.name, text, None, options))

@@ -78,9 +78,9 @@ def _next_event_time(app: Rota) -> Micros | None:
         promoted = app.store.promote(_BATCH_SIZE, now)
     times = [None if span is None else now + span for span in (promoted.next_in, app.store.paused(now).next_in)]
     times += [worker.lease_until for worker in app.store.workers()]
-    if app.limiting is not None:
+    if app.limit_registry is not None:
         times += [status.opens_at for status in app.limits() if status.held]
-    if app.timetable is not None:
+    if app.schedule_registry is not None:
         _, rows = app.store.schedules(now)
-        times += [row.next_at for row in rows if (row.task, row.name) in app.timetable.entries]
+        times += [row.next_at for row in rows if (row.task, row.name) in app.schedule_registry.entries]
     return min((each for each in times if each is not None and each > now), default=None)

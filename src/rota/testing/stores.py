@@ -12,7 +12,7 @@ from rota._utils.clock import LONGEST, Clock
 from rota._utils.ids import new_id
 from rota.app import Rota
 from rota.app.client import Client
-from rota.codec.json_values import brief, describe_type
+from rota.codec.values import brief, describe_type
 from rota.errors import ConfigError
 from rota.execution.inline import LEASE
 from rota.execution.limit_changes import requeue_held
@@ -55,7 +55,7 @@ def fresh_store(app: Rota, url: str = "memory://", *, clock: Clock | None = None
         "clock": clock,
         "eager": False,
         "settings": _keep_all_jobs(app.settings),
-        "holding": LazyStore(url, options, store.twin),
+        "lazy_store": LazyStore(url, options, store.twin),
     }
     originals = {name: vars(app).get(name, _ABSENT) for name in overrides}
     try:

@@ -235,7 +235,7 @@ class Heartbeat:
             self._relay.add(rescued.lost)
             self._notify()
         self._relay.flush(self._registration.id)
-        if self._app.limiting is None:
+        if self._app.limit_registry is None:
             limit_changes.requeue_held(self._store, self._registration.id, self._app.now())
         else:
             workers = self._store.workers()

@@ -121,7 +121,7 @@ class HookThread:
         return self._called_at > 0 and time.monotonic() - self._called_at > STUCK_AFTER
 
     def _serve(self) -> None:
-        propagator = self._app.carried
+        propagator = self._app.propagator
         with AfterHooks(self._app.hooks, None if propagator is None else propagator.unpack) as after:
             while (event := self._queue.get()) is not None and not self._abandoned:
                 self._called_at = time.monotonic()

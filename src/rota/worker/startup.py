@@ -113,11 +113,11 @@ def _begin_starts(app: App, store: Store, registration: Registration) -> None:
 
 def _begin_limit_changes(app: App, store: Store) -> Sequence[PermitBackfill | StaleHolds]:
     """Backfill permits for jobs that are already running. This can be slow, so it runs before there is a lease to renew."""
-    if app.limiting is None:
+    if app.limit_registry is None:
         return ()
-    backfill = PermitBackfill(store, app.limiting, app.now)
+    backfill = PermitBackfill(store, app.limit_registry, app.now)
     backfill.begin()
-    return (backfill, StaleHolds(store, app.limiting, app.tasks, app.now))
+    return (backfill, StaleHolds(store, app.limit_registry, app.tasks, app.now))
 
 
 def _open_channel(store: Store) -> WorkerChannel | None:
@@ -140,8 +140,8 @@ def _warnings(app: App, store: Store, queues: Sequence[str] | None) -> list[str]
 def _unknown_queues(app: App, store: Store, queues: Sequence[str] | None) -> list[str]:
     """Return warnings about configured queues that nothing uses. A misspelt name would otherwise go unnoticed."""
     declared = {task.options.queue for task in app.tasks.values()}
-    if app.timetable is not None:
-        declared |= {entry.job.queue for entry in app.timetable.entries.values()}
+    if app.schedule_registry is not None:
+        declared |= {entry.job.queue for entry in app.schedule_registry.entries.values()}
     if not (undeclared := set(queues or ()) - declared):
         return []
     known = declared.union(store.queues())

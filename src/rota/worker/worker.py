@@ -110,18 +110,18 @@ class Worker(Generic[AppT]):
         for task in app.tasks.values():
             task.signature.check()
         self._wakeup = Wakeup()
-        limits = [] if app.limiting is None else app.limiting.concurrency_limits
+        limits = [] if app.limit_registry is None else app.limit_registry.concurrency_limits
         self._registration = Registration(
             name, self.queues, list(app.tasks), limits, concurrency, check_lease(lease), __version__
         )
         self._slots = Slots(concurrency, self._wakeup, self._start, self._registration.owns)
         self._poll = poll_seconds
-        if app.limiting is not None:
-            with app.holding.borrow() as store:  # does not wait for an unavailable store
-                app.limiting.check_store(store)
-            self._poll = app.limiting.poll_interval(poll_seconds, min_poll)
+        if app.limit_registry is not None:
+            with app.lazy_store.borrow() as store:  # does not wait for an unavailable store
+                app.limit_registry.check_store(store)
+            self._poll = app.limit_registry.poll_interval(poll_seconds, min_poll)
         if any(task.at_most_once for task in app.tasks.values()):
-            with app.holding.borrow() as store:
+            with app.lazy_store.borrow() as store:
                 check_store(store, app.tasks.values())
         self._threads = Threads(self._slots, self._start)
         self._coroutines: Coroutines | None = None  # created on demand, to avoid importing asyncio
@@ -149,7 +149,7 @@ class Worker(Generic[AppT]):
         self._signals_handled = 0
         self._main_wakeup = Wakeup()  # wakes the main thread in `run`
         self.burst = Burst(self.queues, app.now, lambda: self.request_stop(self.shutdown_timeout)) if burst else None
-        self.signs: Liveness = NullLiveness()
+        self.liveness: Liveness = NullLiveness()
         """Receives liveness signals from the worker's threads. Set it before starting the worker."""
 
     @property
@@ -168,9 +168,9 @@ class Worker(Generic[AppT]):
         try:
             self.start()
             while not self._ended.is_set():
-                self._main_wakeup.wait(min(_SIGNAL_CHECK_INTERVAL, self.signs.every))
+                self._main_wakeup.wait(min(_SIGNAL_CHECK_INTERVAL, self.liveness.every))
                 self._handle_signals()
-                self.signs.alive()
+                self.liveness.alive()
         finally:
             for number, handler in previous.items():
                 signal.signal(number, handler)
@@ -225,7 +225,7 @@ class Worker(Generic[AppT]):
             with suppress(Exception):  # a logging failure must not prevent the stop
                 limit = "no deadline" if math.isinf(handback_in) else f"{handback_in:g} s"
                 log.info("stopping: %d running, with %s to finish%s", running, limit, hint)
-            self.signs.stopping()
+            self.liveness.stopping()
         self._release_in = handback_in
         self._stopping.set()
         if self._dispatcher is not None:
@@ -233,7 +233,7 @@ class Worker(Generic[AppT]):
         if self._started:
             self._watchdog.begin(handback_in)
 
-    def bury(self, worker: str) -> None:
+    def expire_worker(self, worker: str) -> None:
         """Rescue, within a second, the jobs of another worker whose process is known to have exited.
 
         Their attempts count, as if its lease had expired.
@@ -275,11 +275,11 @@ class Worker(Generic[AppT]):
             return Health(True, "the store is unavailable")
         return Health()
 
-    def after_fall(self, trouble: str) -> None:
+    def report_crash(self, trouble: str) -> None:
         """Record in this worker's row why its predecessor crashed. Call it before starting the worker."""
         self._registration.activate(structs.replace(self._registration.row, trouble=trouble))
 
-    def fallen(self, trouble: str, lease: float) -> WorkerRow:
+    def crash_row(self, trouble: str, lease: float) -> WorkerRow:
         """Return a row without slots that lists this worker as down in the store for at most `lease` seconds."""
         return structs.replace(
             self._registration.new_row(), queues=[], tasks=[], concurrency=0, lease=to_duration(lease, "lease"), trouble=trouble
@@ -334,13 +334,13 @@ class Worker(Generic[AppT]):
         self._store = store
         self._slots.starts.open(store)
         declared_queues = ["default", *(task.options.queue for task in self.app.tasks.values())]
-        limits = self.app.limiting is not None
+        limits = self.app.limit_registry is not None
         queues = QueueSet(store, self.app.now, time.monotonic, self.queues, declared_queues)
         promoter = Promoter(store, self.app.now, time.monotonic, self._poll)
         poller = Poller(store, self._registration, time.monotonic, queues, promoter, self._poll, limits)
         sleep = self._poll if self.burst is None else min(self._poll, CHECK_INTERVAL)
         dispatcher = Dispatcher(
-            self.app, store, self._slots, self._wakeup, self._registration, poller, sleep, self.signs, self._shut_out
+            self.app, store, self._slots, self._wakeup, self._registration, poller, sleep, self.liveness, self._shut_out
         )
         if (burst := self.burst) is not None:
             dispatcher.before_sleep = lambda: burst.step(
@@ -352,7 +352,7 @@ class Worker(Generic[AppT]):
             store,
             self._slots,
             self._registration,
-            self.signs,
+            self.liveness,
             dispatcher.hooks,
             dispatcher.notify,
             dispatcher.fail,
@@ -366,7 +366,7 @@ class Worker(Generic[AppT]):
         self._dispatcher = dispatcher
         if self._release_in is not None:  # the stop was requested before the dispatcher existed
             dispatcher.stop(self._release_in)
-        self.signs.joined(self._registration.id)
+        self.liveness.joined(self._registration.id)
         self._heartbeat.start()
         self._pruner = Pruner(store, self.app.settings.ages, self.app.now)
         self._pruner.start()
@@ -374,9 +374,9 @@ class Worker(Generic[AppT]):
             self._history = HistoryFlusher(dispatcher.history)
             self._history.start()
         log_startup(self.app, store, self._registration.row)
-        if self.app.timetable is not None:
+        if self.app.schedule_registry is not None:
             self._scheduler = Scheduler(
-                self.app.timetable, store, self._registration, self.app.now, self._poll, dispatcher.fail
+                self.app.schedule_registry, store, self._registration, self.app.now, self._poll, dispatcher.fail
             )
             self._scheduler.start()
         return dispatcher
@@ -426,3 +426,7 @@ class Worker(Generic[AppT]):
                 assert self._environment is not None
                 self._coroutines = Coroutines(self._slots, self._start, self._environment)
             return self._coroutines
+
+    # The names of earlier releases.
+    bury, after_fall, fallen = expire_worker, report_crash, crash_row
+    signs = property(lambda self: self.liveness, lambda self, value: setattr(self, "liveness", value))

@@ -215,11 +215,11 @@ def _supervisor_pipe() -> SupervisorPipe | None:
 def _run(worker: Worker, pipe: SupervisorPipe | None) -> int:
     """Run the worker until it stops, reporting liveness to the supervisor or systemd if there is one."""
     if pipe is not None:
-        worker.signs = pipe
+        worker.liveness = pipe
         pipe.report(worker.health, worker.burst)
-        pipe.attach(worker, worker.bury)
+        pipe.attach(worker, worker.expire_worker)
     elif "NOTIFY_SOCKET" in os.environ:
-        worker.signs = Announcer(Notifier())
+        worker.liveness = Announcer(Notifier())
     known = threading.enumerate()
     try:
         status = worker.run()

@@ -96,7 +96,7 @@ def jobs_cell(number: int) -> Cell | str:
 def _lease_cell(worker: WorkerRow, now: Micros) -> Cell | str:
     if worker.outdated:
         return Cell("outdated", "yellow")
-    if worker.fallen:
+    if worker.crashed:
         return Cell("crashed", "red")
     if worker.lease_until <= now:
         return Cell(f"lost {elapsed(worker.lease_until, now)} ago", "red")

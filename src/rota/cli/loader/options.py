@@ -60,7 +60,7 @@ def load_app(ctx: click.Context) -> Rota:
     """Import the app, for a command that needs its code. The app is closed when the command ends."""
     loader = host_loader(ctx) or partial(find_app, *app_spec(ctx))
     app = loader()
-    app.holding.loader = loader
+    app.lazy_store.loader = loader
     return _close_on_exit(ctx, app)
 
 

@@ -1,8 +1,7 @@
-"""The interface of a converter, and the converters for single values."""
+"""The converters for single values."""
 
 from __future__ import annotations
 
-from abc import ABC, abstractmethod
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
@@ -10,24 +9,14 @@ from typing import Any
 from msgspec import Raw
 from msgspec.json import Decoder
 
-from rota.codec.json_values import brief, decode_hook, describe_type, encode_json, encoding_error, user_cause
+from rota.codec.converters.converter import Converter, check_instance
+from rota.codec.json_values import decode_hook, encode_json, encoding_error, user_cause
 from rota.codec.mismatch import describe_mismatch
 from rota.codec.registry import Registration
 from rota.codec.roundtrip import check_finite, find_loss, roundtrip_error
 from rota.codec.subclasses import as_builtin
+from rota.codec.values import brief, describe_type
 from rota.errors import ArgumentsError
-
-
-class Converter(ABC):
-    """Converts the values of one annotation. Both methods raise `ArgumentsError`, starting with `path`."""
-
-    @abstractmethod
-    def dump(self, value: Any, path: str) -> Any:
-        """Return what `encode_json` writes for the value, after checking that `load` would restore it."""
-
-    @abstractmethod
-    def load(self, raw: Raw, path: str) -> Any:
-        """Return the value for this JSON."""
 
 
 class Native(Converter):
@@ -155,11 +144,6 @@ def to_raw(value: object, path: str) -> Raw:
         raise encoding_error(value, path, error) from user_cause(error)
 
 
-def check_instance(value: object, cls: type, path: str) -> None:
-    if not isinstance(value, cls):
-        raise wrong_type(value, cls.__name__, path)
-
-
 def check_exact_class(value: object, cls: type, path: str) -> None:
     """Reject an instance of a subclass too, because it would be restored as `cls`."""
     check_instance(value, cls, path)
@@ -168,10 +152,6 @@ def check_exact_class(value: object, cls: type, path: str) -> None:
             f"{path} is {describe_type(value)} and would come back as its base class {cls.__name__}: "
             f"annotate it with {type(value).__name__}, or with a union that includes it"
         )
-
-
-def wrong_type(value: object, expected: str, path: str) -> ArgumentsError:
-    return ArgumentsError(f"{path}: expected `{expected}`, got {describe_type(value)}; pass a value of the annotated type")
 
 
 @contextmanager

@@ -16,13 +16,14 @@ import msgspec
 from msgspec import Raw
 
 from rota.codec.converters.annotations import field_types, is_native, is_plain, is_union, members_of, name_of, unwrap
-from rota.codec.converters.base import ANY, Converter, Native, Reference, Registered, Subclass, Unsupported
+from rota.codec.converters.base import ANY, Native, Reference, Registered, Subclass, Unsupported
 from rota.codec.converters.containers import Array, Field, Map, Record, Tuple, WholeMap
+from rota.codec.converters.converter import Converter
 from rota.codec.converters.pydantic import is_pydantic, model_keys, pydantic_converter
 from rota.codec.converters.unions import Member, Union
-from rota.codec.json_values import fields_of, is_model
 from rota.codec.registry import REGISTERED
 from rota.codec.subclasses import builtin_base
+from rota.codec.values import fields_of, is_model
 from rota.errors import ArgumentsError
 
 _ARRAYS: dict[Any, Callable[[list[Any]], Any]] = {

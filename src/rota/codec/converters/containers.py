@@ -8,9 +8,10 @@ from typing import Any, NamedTuple
 
 from msgspec import UNSET, Raw
 
-from rota.codec.converters.base import ANY, Converter, Native, check_exact_class, check_instance, to_raw, user_code, wrong_type
-from rota.codec.json_values import brief
+from rota.codec.converters.base import ANY, Native, check_exact_class, to_raw, user_code
+from rota.codec.converters.converter import Converter, check_instance, wrong_type
 from rota.codec.roundtrip import find_loss, roundtrip_error
+from rota.codec.values import brief
 from rota.errors import ArgumentsError, PayloadTooLarge
 
 MAX_ITERATOR_ITEMS = 10_000_000

@@ -11,11 +11,12 @@ from decimal import Decimal
 from functools import lru_cache
 from typing import Any, Literal, get_origin
 
+import msgspec
 from msgspec import Raw
 
-from rota.codec.converters.base import Converter, check_instance, to_raw
-from rota.codec.json_values import brief, is_model
+from rota.codec.converters.converter import Converter, check_instance
 from rota.codec.roundtrip import check_finite, find_loss, roundtrip_error
+from rota.codec.values import brief, is_model
 from rota.errors import ArgumentsError
 
 
@@ -59,7 +60,7 @@ class Pydantic(Converter):
         if any(repr(float(number)).encode() != number for number in _FRACTION.findall(text)):
             # Pydantic reads a JSON number through a float, even for a Decimal. It reads a string exactly.
             tree = json.loads(text, parse_float=lambda number: Raw(number.encode()))
-            exact = bytes(to_raw(_quote_decimals(tree, value), path))
+            exact = msgspec.json.encode(_quote_decimals(tree, value))
             return value if exact == text else self._validate(exact, path)
         return value
 

@@ -7,9 +7,10 @@ from typing import Any, NamedTuple
 
 from msgspec import Raw
 
-from rota.codec.converters.base import ANY, Converter, to_raw, wrong_type
+from rota.codec.converters.base import ANY, to_raw
 from rota.codec.converters.containers import RAW_OBJECT, read_items
-from rota.codec.json_values import brief
+from rota.codec.converters.converter import Converter, wrong_type
+from rota.codec.values import brief
 from rota.errors import ArgumentsError
 
 TAG = "$type"

@@ -20,7 +20,7 @@ from rota._utils.ids import is_id
 from rota.admin import Search, change_matching, count_jobs
 from rota.admin import jobs as admin_jobs
 from rota.admin.followers import Stranded, retry_with_followers, stranded_by
-from rota.codec.json_values import brief
+from rota.codec.values import brief
 from rota.dashboard import forms
 from rota.dashboard.formats import plural
 from rota.dashboard.page import Page

@@ -69,7 +69,7 @@ def show(page: Page, id: str) -> Response:
     if not rows:
         raise not_found(id)
     job, attempts = rows[0], page.store.attempts(id)
-    explained = explanation(page.store, page.app.limiting, job, page.app.now())
+    explained = explanation(page.store, page.app.limit_registry, job, page.app.now())
     graph = graph_of(page.store, job)
     steps, earlier_steps = steps_of(page.store, job)
     around = [] if graph is None else [member.row for row in graph.rows for node in row for member in node.members]

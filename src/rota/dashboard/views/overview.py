@@ -17,7 +17,7 @@ _MAX_QUEUES = 8
 def show(page: Page) -> Response:
     values, site, app = page.request.args, page.site, page.app
     period, queue, task = period_of(values), values.get("queue") or None, values.get("task") or None
-    declared = () if app.timetable is None else app.timetable.entries
+    declared = () if app.schedule_registry is None else app.schedule_registry.entries
     problems = health.check(page.store, site.max_wait, app.now(), site.max_pause, declared, site.ignore, counts=page.counts)
     states: Counter[str] = Counter()
     for count in (*page.counts, *finished_counts(page.store)):

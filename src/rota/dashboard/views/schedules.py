@@ -8,7 +8,7 @@ from rota.dashboard.page import Page
 
 
 def index(page: Page) -> Response:
-    declared = () if page.app.timetable is None else page.app.timetable.entries
+    declared = () if page.app.schedule_registry is None else page.app.schedule_registry.entries
     return page.render("schedules.html", schedules=page.app.schedules(), declared=declared)
 
 

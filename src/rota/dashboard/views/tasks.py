@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from werkzeug.wrappers import Response
 
 from rota.admin import Activity, Summary
-from rota.codec.json_values import brief
+from rota.codec.values import brief
 from rota.dashboard.charts import PERIODS, period_of
 from rota.dashboard.page import Page
 from rota.errors import ConfigError

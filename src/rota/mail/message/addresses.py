@@ -8,7 +8,7 @@ from email.headerregistry import Address, AddressHeader, Group
 
 from msgspec import Struct
 
-from rota.codec.json_values import brief
+from rota.codec.values import brief
 from rota.errors import DriverMissing
 from rota.mail.errors import MessageRefused
 from rota.mail.message.encoding import encoded_words, join_tokens

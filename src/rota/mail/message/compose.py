@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from email.message import EmailMessage
 from pathlib import Path
 
-from rota.codec.json_values import brief
+from rota.codec.values import brief
 from rota.mail.errors import MessageRefused
 from rota.mail.message.headers import check_text
 

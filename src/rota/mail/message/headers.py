@@ -9,7 +9,7 @@ from email.message import EmailMessage, Message
 from email.utils import format_datetime
 from typing import Any
 
-from rota.codec.json_values import brief
+from rota.codec.values import brief
 from rota.mail.errors import MessageRefused
 from rota.mail.message.addresses import Mailbox, mailboxes, render_address_header
 from rota.mail.message.encoding import structured_header, text_header

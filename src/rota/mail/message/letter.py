@@ -11,7 +11,7 @@ from email.message import EmailMessage
 
 from msgspec import Struct
 
-from rota.codec.json_values import brief
+from rota.codec.values import brief
 from rota.mail.errors import MessageRefused
 from rota.mail.message.addresses import Mailbox
 from rota.mail.message.body import render_body

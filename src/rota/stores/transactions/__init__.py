@@ -10,7 +10,7 @@ from collections.abc import Callable
 from importlib import import_module
 from typing import TypeVar
 
-from rota.codec.json_values import brief
+from rota.codec.values import brief
 from rota.errors import ConfigError, NotSupported
 from rota.stores.base import Feature, Store, supports
 from rota.stores.base.dialect import Dialect, Steps, Unverified, WrongDatabase

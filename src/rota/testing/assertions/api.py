@@ -11,7 +11,7 @@ from typing import Any
 
 from rota.admin import jobs
 from rota.app import Rota
-from rota.codec.json_values import brief
+from rota.codec.values import brief
 from rota.errors import ArgumentsError, ConfigError, NotSupported
 from rota.model import JobRow, State
 from rota.tasks.job import Job

@@ -14,8 +14,9 @@ from rota._utils.clock import SECOND, to_datetime
 from rota.app import Rota
 from rota.app.client import Client
 from rota.codec import encode_untyped
-from rota.codec.json_values import brief, decode_hook
+from rota.codec.json_values import decode_hook
 from rota.codec.pending import slots_of, split_payload
+from rota.codec.values import brief
 from rota.errors import ArgumentsError, ConfigError
 from rota.model import Dependency, JobRow, State
 from rota.rules.options import Options, changed, explicit_options

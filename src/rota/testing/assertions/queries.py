@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable
 from rota._utils.clock import Micros
 from rota.admin.waits import workflows_of
 from rota.app import Rota
-from rota.codec.json_values import brief
+from rota.codec.values import brief
 from rota.errors import ConfigError, NotSupported
 from rota.execution.inputs import each_link
 from rota.model import AFTER, FINAL, Filter, JobRow, Link, NewJob, State
@@ -60,7 +60,7 @@ def rows_of(
         return _stored_jobs(app, task, states, parents)
     adapter = sync_adapter(connection, "assert_enqueued")
     try:
-        return run_steps(app.holding.open_for_transaction(), adapter, _find_steps(task, states, parents))
+        return run_steps(app.lazy_store.open_for_transaction(), adapter, _find_steps(task, states, parents))
     except (WrongDatabase, NotSupported):
         callbacks: Callable[[], list[object]] | None = getattr(adapter, "pending_callbacks", None)
         if callbacks is None:
@@ -77,7 +77,7 @@ async def arows_of(
         return await app._client.in_thread(lambda: _stored_jobs(app, task, states, parents))
     adapter = async_adapter(connection, "assert_enqueued")
     return await arun_steps(
-        await app._client.in_thread(app.holding.open_for_transaction), adapter, _find_steps(task, states, parents)
+        await app._client.in_thread(app.lazy_store.open_for_transaction), adapter, _find_steps(task, states, parents)
     )
 
 

@@ -44,10 +44,10 @@ class Workers:
         join(store, now=NOW)
         join(store, trouble="RuntimeError: it broke\0", concurrency=0, queues=[], now=NOW + 1)
         plain, crashed = store.workers()
-        assert (plain.trouble, plain.fallen) == (None, False)
+        assert (plain.trouble, plain.crashed) == (None, False)
         assert crashed.trouble is not None
         assert crashed.trouble.startswith("RuntimeError: it broke")
-        assert (crashed.fallen, crashed.queues) == (True, [])
+        assert (crashed.crashed, crashed.queues) == (True, [])
 
     def test_a_worker_of_all_queues_is_told_from_one_of_none(self, store: Store) -> None:
         join(store, queues=None, now=NOW)

@@ -93,7 +93,7 @@ class Completer:
         if isinstance(outcome, Succeeded):
             return Completion(job.id, job.claim, outcome, attempt.took, self._keeps_successes, attempt.permits)
         outcome = final_outcome(attempt, outcome)
-        limits = self._app.limiting
+        limits = self._app.limit_registry
         cooldown = None if limits is None else limits.cooldowns(job, outcome)
         cooldown_partitions, cooldown_duration = cooldown or ((), 0)
         return Completion(

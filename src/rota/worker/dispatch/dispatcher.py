@@ -85,10 +85,18 @@ class Dispatcher:
         self._requests: deque[PendingRequest] = deque()
         self._fetcher = Fetcher(app, slots, registration, poller, self._shutdown, self.hooks, self._requests)
         self._prefetch_check = self._limit_claims = None
-        if app.limiting is not None:
-            self._prefetch_check = PrefetchCheck(slots, store, app.limiting, app.now)
+        if app.limit_registry is not None:
+            self._prefetch_check = PrefetchCheck(slots, store, app.limit_registry, app.now)
             self._limit_claims = LimitClaims(
-                app, app.limiting, store, slots, self._fetcher, poller, self._completer, send=self._send, accept=self._accept
+                app,
+                app.limit_registry,
+                store,
+                slots,
+                self._fetcher,
+                poller,
+                self._completer,
+                send=self._send,
+                accept=self._accept,
             )
         self._reconciler = Reconciler(app, store, slots, registration, self._completer, self._transactional, shut_out)
         self._backoff = Backoff(self._shutdown.interrupt_backoff, fail=self.fail)

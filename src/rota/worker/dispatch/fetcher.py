@@ -97,7 +97,7 @@ class Fetcher:
 
     def request_on_notify(self) -> ClaimRequest | None:
         """Return the claim to send on a notification. There is none with a custom clock, whose time the claim would need."""
-        if self._app.clock is not None or self._app.limiting is not None:
+        if self._app.clock is not None or self._app.limit_registry is not None:
             return None
         return self._poller.request_on_notify(self.claim_size())
 
@@ -110,7 +110,7 @@ class Fetcher:
         if self._claims_suspended():
             return 0
         requested = self._requested()
-        limits = self._app.limiting
+        limits = self._app.limit_registry
         if limits is not None and not self.free_slots() and not self.limit_prefetch.may_prefetch(limits):
             return 0  # a limited job is claimed only when it can start
         if self._hooks.enabled and self._hooks.backlogged:
@@ -172,7 +172,7 @@ class Fetcher:
         tasks = self._app.tasks
         self._prefetch = self._prefetch.with_payloads(sum(len(job.args) for job in claimed), len(claimed))
         known = [Attempt(job, tasks[job.task], worker) for job in claimed if job.task in tasks]
-        if (limits := self._app.limiting) is not None:
+        if (limits := self._app.limit_registry) is not None:
             for attempt in known:
                 attempt.permits = permits.get(attempt.job.id, ())
                 if limits.key_errors:

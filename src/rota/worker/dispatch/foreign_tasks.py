@@ -57,7 +57,7 @@ class ForeignTasks:
         return task in self.by_queue.get(queue, ())
 
     def _read_workers(self) -> None:
-        self._workers = [worker for worker in self._store.workers() if not worker.fallen]
+        self._workers = [worker for worker in self._store.workers() if not worker.crashed]
         self._read_at = time.monotonic()
 
     def _select(self, queues: set[str]) -> None:

@@ -97,7 +97,7 @@ class Restarter:
 
     def _replace(self, reason: str) -> None:
         worker = self._make()
-        worker.after_fall(reason)
+        worker.report_crash(reason)
         with self._lock:
             self._worker = worker
             if self._release_in is not None:
@@ -113,7 +113,7 @@ class Restarter:
     @contextmanager
     def _crash_reported(self, reason: str, wait: float) -> Iterator[None]:
         """List the worker as down in the store for the duration of the block, if the store accepts the write."""
-        row = self._worker.fallen(reason, wait + _CRASH_ROW_LEASE)
+        row = self._worker.crash_row(reason, wait + _CRASH_ROW_LEASE)
         with suppress(Exception):
             self._app.store.join(row, self._app.now())
         try:

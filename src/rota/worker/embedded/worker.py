@@ -245,10 +245,10 @@ class EmbeddedWorker(Generic[AppT]):
             worker._use_environment(environment)
             return worker
 
-        if not self.app.holding.is_open:
+        if not self.app.lazy_store.is_open:
             # Validate the URL and import the driver in this thread: a fork during another thread's import would leave
             # the child permanently without that module.
-            self.app.holding.unopened()
+            self.app.lazy_store.unopened()
         return Restarter(self.app, make)
 
     def _end(self) -> None:

@@ -68,7 +68,7 @@ def _allocate_rows(wanted: Sequence[int], height: int) -> list[int]:
 
 
 def _header(snapshot: Snapshot, width: int | None) -> list[str]:
-    total, live = snapshot.total, [row for row in snapshot.workers if row.lease_until > snapshot.now and not row.fallen]
+    total, live = snapshot.total, [row for row in snapshot.workers if row.lease_until > snapshot.now and not row.crashed]
     down = f" ({len(snapshot.workers) - len(live)} down)" if len(live) < len(snapshot.workers) else ""
     slots = sum(row.concurrency for row in live)
     running = sum(queue.states[State.RUNNING] for queue in snapshot.queues)
