@@ -167,6 +167,7 @@ def test_an_older_worker_never_runs_a_job_of_a_workflow(app: Rota, old_worker: S
 @pytest.mark.slow
 @pytest.mark.parametrize("use", ["worker", "drain"])
 def test_at_most_once_shuts_out_an_older_worker(app: Rota, old_worker: Start, use: str) -> None:
+    app.store.pause("new", span=3600 * SECOND)  # the older worker serves all queues
     old = old_worker()
     busy = app.send("endless")
     eventually(lambda: busy.refresh().status is State.RUNNING)
@@ -175,7 +176,6 @@ def test_at_most_once_shuts_out_an_older_worker(app: Rota, old_worker: Start, us
         with working(app, queues=["new"]):
             eventually(lambda: any(worker.records_starts for worker in app.store.workers()))
     else:
-        app.store.pause("new", span=3600 * SECOND)  # the older worker serves all queues
         job = charge.enqueue()
         app.drain(["new"], now=datetime.now(UTC) + timedelta(hours=2))
         assert job.refresh().status is State.SUCCEEDED
