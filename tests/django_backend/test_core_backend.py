@@ -23,7 +23,7 @@ def test_store_in_the_projects_database(shared_url: str, tmp_path: Path) -> None
     own = ["renamed_database"] if shared_url.startswith("sqlite") else ["postgres_urls", "drain_keeps_the_callers_transaction"]
     common = ["transactions", "results", "failures", "signals", "options", "times", "plain_tasks_and_mail", "connections"]
     output = project.scenario(
-        *common, "first_attempt_reads_nothing", "unknown_task", "commands", "steps_follow_the_transaction", *own
+        *common, "first_attempt_reads_nothing", "unknown_task", "commands", "dependencies", "steps_follow_the_transaction", *own
     )
     assert output.count("Migrated Rota's tables") == 1
     with Rota(shared_url) as app:
@@ -39,6 +39,7 @@ def test_another_store_gets_jobs_on_commit(store_url: str, tmp_path: Path) -> No
         "failures",
         "unknown_task",
         "drain_keeps_the_callers_transaction",
+        "dependencies",
         "steps_follow_the_transaction",
     )
     assert "Rota's tables" not in output

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, fields
 from datetime import datetime, timedelta
 from typing import Any, Literal, Self
@@ -12,7 +12,8 @@ from msgspec import UNSET
 
 from rota.django.config import TASK_OPTIONS
 from rota.django.framework import Task
-from rota.rules.options import Options, changed
+from rota.rules.options import Options, Parents, apply
+from rota.tasks.task import CALL_OPTIONS
 
 
 @dataclass(frozen=True, kw_only=True, eq=False, repr=False)
@@ -43,12 +44,16 @@ class RotaTask(Task):  # type: ignore[misc]
         expires: float | timedelta | str | datetime | None = None,
         replace: bool | None = None,
         max_delay: float | timedelta | str | None = None,
+        after: Parents | None = None,
+        when: Literal["succeeded", "ended"] | None = None,
+        sequence: str | None = None,
     ) -> Self:
-        """Return this task with other options for its jobs. Those from `key` on are as in `Task.using`."""
-        given = _given(key=key, key_until=key_until, max_attempts=max_attempts, expires=expires, replace=replace)
-        job_options = {**self.job_options, **given, **_given(max_delay=max_delay)}
-        unset = dict.fromkeys(("key", "key_until", "max_attempts"))
-        changed(Options(), None, None, None, None, **unset | job_options)  # validate now, not at enqueue time
+        """Return this task with other options for its jobs. From `key` on, see `Task.using`; `after` takes results."""
+        given = {name: value for name, value in locals().items() if name in CALL_OPTIONS and name != "priority"}
+        job_options = {**self.job_options, **_given(**given)}
+        if isinstance(after, Iterator):  # the options are applied again at each enqueue
+            job_options["after"] = list(after)
+        apply(Options(), job_options)  # validate now, not at enqueue time
         changes = _given(priority=priority, queue_name=queue_name, run_after=run_after, backend=backend)
         return dataclasses.replace(self, job_options=job_options, **changes)
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime, timedelta
-from typing import Any, Literal, Protocol
+from typing import Any, Protocol
 from uuid import UUID
 
 from msgspec import Struct, structs
@@ -73,60 +73,58 @@ Parents = HasId | str | Iterable[HasId | str]
 """One job or several, each as a handle or an id."""
 
 
-def changed(
-    base: Options,
-    queue: str | None,
-    priority: int | None,
-    delay: float | timedelta | str | None,
-    run_at: datetime | None,
-    key: str | None,
-    key_until: Literal["finished", "started"] | None,
-    max_attempts: int | None,
-    expires: Duration | datetime | None = None,
-    replace: bool | None = None,
-    max_delay: Duration | None = None,
-    after: Parents | None = None,
-    when: Literal["succeeded", "ended"] | None = None,
-    sequence: str | None = None,
-) -> Options:
-    """Return `base` with the options that are not `None` replaced. Raises `ConfigError` for an invalid option."""
+def apply(base: Options, given: Mapping[str, Any]) -> Options:
+    """Return `base` with these options of `using` set, unless they are `None`. Raises `ConfigError` for an invalid one."""
     changes: dict[str, Any] = {}
-    if queue is not None:
-        changes["queue"] = check_name("queue", queue)
-    if priority is not None:
-        changes["priority"] = check_priority(priority)
-    if delay is not None and run_at is not None:
+    if given.get("delay") is not None and given.get("run_at") is not None:
         raise ConfigError("delay and run_at are both given: pass one of them")
-    if delay is not None:
-        changes |= {"delay": to_duration(delay, "delay"), "run_at": None}
-    if run_at is not None:
-        changes |= {"delay": 0, "run_at": to_timestamp(run_at, "run_at")}
-    if key is not None:
-        changes["key"] = check_name("key", key)
-    if key_until is not None:
-        if key_until not in ("finished", "started"):
-            raise ConfigError(f"key_until={brief(key_until)}: pass 'finished' (the default) or 'started'")
-        changes["key_waiting"] = key_until == "started"
-    if max_attempts is not None:
-        changes["max_attempts"] = check_attempts(max_attempts)
-    if isinstance(expires, datetime):
-        changes |= {"expires": None, "expires_at": max(0, min(to_timestamp(expires, "expires"), _LATEST_EXPIRY))}
-    elif expires is not None:
-        changes |= {"expires": check_expires(expires), "expires_at": None}
-    if replace is not None:
-        changes["replace"] = check_flag("replace", replace)
-    if replace is False:
-        changes["max_delay"] = None
-    if max_delay is not None:
-        changes["max_delay"] = to_duration(max_delay, "max_delay")
-    if after is not None or when is not None:
-        changes |= _dependencies(base, after, when)
-    if sequence is not None:
-        changes["sequence"] = check_name("sequence", sequence)
+    for name, value in given.items():
+        if value is not None and name not in ("after", "when"):
+            changes |= _fields(name, value)
+    if given.get("replace") is False:
+        changes.setdefault("max_delay", None)
+    if given.get("after") is not None or given.get("when") is not None:
+        changes |= _dependencies(base, given.get("after"), given.get("when"))
     options = structs.replace(base, **changes)
     if options.replace or options.max_delay is not None:
-        _check_debounce(options, key_until)
+        _check_debounce(options, given.get("key_until"))
     return options
+
+
+def changed(
+    base: Options, queue: Any, priority: Any, delay: Any, run_at: Any, key: Any, key_until: Any, max_attempts: Any, **more: Any
+) -> Options:
+    """`apply` in its released form."""
+    return apply(base, {name: value for name, value in locals().items() if name not in ("base", "more")} | more)
+
+
+def _fields(name: str, value: Any) -> dict[str, Any]:
+    """Validate an option, and return the fields of `Options` that it sets."""
+    match name:
+        case "queue" | "key" | "sequence":
+            return {name: check_name(name, value)}
+        case "priority":
+            return {name: check_priority(value)}
+        case "max_attempts":
+            return {name: check_attempts(value)}
+        case "delay":
+            return {"delay": to_duration(value, name), "run_at": None}
+        case "run_at":
+            return {"delay": 0, "run_at": to_timestamp(value, name)}
+        case "key_until":
+            if value not in ("finished", "started"):
+                raise ConfigError(f"key_until={brief(value)}: pass 'finished' (the default) or 'started'")
+            return {"key_waiting": value == "started"}
+        case "expires" if isinstance(value, datetime):
+            return {"expires": None, "expires_at": max(0, min(to_timestamp(value, name), _LATEST_EXPIRY))}
+        case "expires":
+            return {"expires": check_expires(value), "expires_at": None}
+        case "replace":
+            return {name: check_flag(name, value)}
+        case "max_delay":
+            return {name: to_duration(value, name)}
+        case _:
+            raise TypeError(f"{name} is not an enqueue option")
 
 
 def _dependencies(base: Options, after: Parents | None, when: str | None) -> dict[str, Any]:

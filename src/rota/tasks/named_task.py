@@ -3,23 +3,23 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from datetime import datetime, timedelta
-from typing import Any, Literal
+from functools import reduce
+from typing import Any
 
-from rota._utils.celery_hints import hint_attributes, hint_keywords
+from rota._utils.celery_hints import hint_attributes
 from rota._utils.ids import new_id
 from rota.codec import encode_untyped
 from rota.errors import ArgumentsError
 from rota.model import NewJob
-from rota.rules.options import Options, Parents, UserConnection, changed, check_name, new_job
+from rota.rules.options import Options, UserConnection, apply, check_name, new_job
 from rota.tasks.calls import job_with_outputs
 from rota.tasks.enqueuer import Enqueuer
 from rota.tasks.job import Job, of_task
-from rota.tasks.task import CALL_OPTIONS, checked_connection, each_call
+from rota.tasks.task import Configurable, each_call
 
 
 @hint_attributes("task")
-class NamedTask:
+class NamedTask(Configurable["NamedTask"]):
     """A task referred to by name, in a process without its code. Its declared defaults apply if the store has them."""
 
     def __init__(
@@ -33,35 +33,12 @@ class NamedTask:
     def __repr__(self) -> str:
         return f"<NamedTask {self.name}>"
 
-    @hint_keywords("using")
-    def using(
-        self,
-        *,
-        queue: str | None = None,
-        priority: int | None = None,
-        delay: float | timedelta | str | None = None,
-        run_at: datetime | None = None,
-        key: str | None = None,
-        key_until: Literal["finished", "started"] | None = None,
-        max_attempts: int | None = None,
-        connection: UserConnection | None = None,
-        expires: float | timedelta | str | datetime | None = None,
-        replace: bool | None = None,
-        max_delay: float | timedelta | str | None = None,
-        after: Parents | None = None,
-        when: Literal["succeeded", "ended"] | None = None,
-        sequence: str | None = None,
-    ) -> NamedTask:
-        """Return this task with different options for the jobs that it enqueues; see `BoundTask.using`."""
-        if isinstance(after, Iterator):  # the options are applied again at each enqueue
-            after = list(after)
-        values = (
-            queue, priority, delay, run_at, key, key_until, max_attempts, expires, replace, max_delay, after, when, sequence,
-        )  # fmt: skip
-        changes = (*self._changes, dict(zip(CALL_OPTIONS, values, strict=True)))
-        _applied(Options(), changes)  # validate now, not at enqueue time
-        chosen = self._connection if connection is None else checked_connection(connection)
-        return NamedTask(self._client, self.name, changes, chosen)
+    def _with(self, given: dict[str, Any], connection: UserConnection | None) -> NamedTask:
+        if isinstance(given.get("after"), Iterator):  # the options are applied again at each enqueue
+            given["after"] = list(given["after"])
+        changes = (*self._changes, given)
+        reduce(apply, changes, Options())  # validate now, not at enqueue time
+        return NamedTask(self._client, self.name, changes, connection)
 
     def enqueue(self, /, *args: Any, **kwargs: Any) -> Job[Any]:
         """Store a job and return it. Its arguments are validated later, by the worker that runs it."""
@@ -86,10 +63,10 @@ class NamedTask:
         return each_call(calls, lambda args: self._new_job(args, {}, options))
 
     def _options(self) -> Options:
-        return _applied(self._client.defaults(self.name, self._connection), self._changes)
+        return reduce(apply, self._changes, self._client.defaults(self.name, self._connection))
 
     async def _aoptions(self) -> Options:
-        return _applied(await self._client.adefaults(self.name, self._connection), self._changes)
+        return reduce(apply, self._changes, await self._client.adefaults(self.name, self._connection))
 
     def _new_job(self, args: tuple[Any, ...], kwargs: dict[str, Any], options: Options) -> NewJob:
         try:
@@ -101,9 +78,3 @@ class NamedTask:
         if job := job_with_outputs(self._client, self.name, (args, kwargs), options):
             return job
         raise failure
-
-
-def _applied(options: Options, changes: Iterable[dict[str, Any]]) -> Options:
-    for given in changes:
-        options = changed(options, **given)
-    return options

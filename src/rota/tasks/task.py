@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import inspect
+from abc import abstractmethod
 from collections.abc import Callable, Coroutine, Iterable, Iterator, Sequence
 from datetime import datetime, timedelta
 from typing import Any, Generic, Literal, ParamSpec, Protocol, TypeVar, overload
@@ -16,7 +17,7 @@ from rota.errors import ArgumentsError, ConfigError
 from rota.model import NewJob, TaskRow
 from rota.rules.cron import Cron
 from rota.rules.limits import Declared
-from rota.rules.options import Options, Parents, UserConnection, changed, explicit_options, new_job
+from rota.rules.options import Options, Parents, UserConnection, apply, explicit_options, new_job
 from rota.rules.retry import RetryPolicy
 from rota.stores.transactions import check_known
 from rota.tasks.calls import job_with_outputs
@@ -29,29 +30,13 @@ from rota.tasks.names import named_function
 P = ParamSpec("P")
 R = TypeVar("R")
 C_co = TypeVar("C_co", covariant=True)
-CALL_OPTIONS = (
-    "queue", "priority", "delay", "run_at", "key", "key_until", "max_attempts", "expires", "replace", "max_delay", "after",
-    "when", "sequence",
-)  # fmt: skip
-"""The options of `using`, in the parameter order of `rota.rules.options.changed`."""
+U_co = TypeVar("U_co", covariant=True)
 
 
-@hint_attributes("task")
-class BoundTask(Generic[P, R]):
-    """A task with enqueue options applied, as returned by `using`."""
+class Configurable(Generic[U_co]):
+    """A task whose jobs take options. The signature of `using` is the list of those options."""
 
-    def __init__(
-        self,
-        task: Task[P, R, Any],
-        options: Options,
-        connection: UserConnection | None = None,
-        given: frozenset[str] = frozenset(),
-    ) -> None:
-        self._task = task
-        self._options = options
-        self._connection = connection
-        self._given = given
-        """The names of the options that were set explicitly, not inherited from the task's declaration."""
+    _connection: UserConnection | None
 
     @hint_keywords("using")
     def using(
@@ -71,7 +56,7 @@ class BoundTask(Generic[P, R]):
         after: Parents | None = None,
         when: Literal["succeeded", "ended"] | None = None,
         sequence: str | None = None,
-    ) -> BoundTask[P, R]:
+    ) -> U_co:
         """Return this task with different options for the jobs that it enqueues. Omitted options keep their values.
 
         `delay` (seconds or a `timedelta`) or `run_at` (an aware `datetime`) sets when the job is due. Raises `ConfigError` for
@@ -107,12 +92,38 @@ class BoundTask(Generic[P, R]):
         >>> connection.close()
         >>> app.close()
         """
-        values = (
-            queue, priority, delay, run_at, key, key_until, max_attempts, expires, replace, max_delay, after, when, sequence,
-        )  # fmt: skip
-        options = changed(self._options, *values)
-        given = explicit_options(self._given, dict(zip(CALL_OPTIONS, values, strict=True)))
-        return BoundTask(self._task, options, self._connection if connection is None else checked_connection(connection), given)
+        given = {name: value for name, value in locals().items() if value is not None and name in CALL_OPTIONS}
+        if connection is not None:
+            check_known(connection)
+        return self._with(given, self._connection if connection is None else connection)
+
+    @abstractmethod
+    def _with(self, given: dict[str, Any], connection: UserConnection | None) -> U_co: ...
+
+
+CALL_OPTIONS = tuple(name for name in inspect.signature(Configurable.using).parameters if name not in ("self", "connection"))
+"""The options of `using` that describe a job."""
+
+
+@hint_attributes("task")
+class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
+    """A task with enqueue options applied, as returned by `using`."""
+
+    def __init__(
+        self,
+        task: Task[P, R, Any],
+        options: Options,
+        connection: UserConnection | None = None,
+        given: frozenset[str] = frozenset(),
+    ) -> None:
+        self._task = task
+        self._options = options
+        self._connection = connection
+        self._given = given
+        """The names of the options that were set explicitly, not inherited from the task's declaration."""
+
+    def _with(self, given: dict[str, Any], connection: UserConnection | None) -> BoundTask[P, R]:
+        return BoundTask(self._task, apply(self._options, given), connection, explicit_options(self._given, given))
 
     def enqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> Job[R]:
         """Store a job durably and return it. Raises `ArgumentsError` if the arguments are invalid or cannot be serialized."""
@@ -280,11 +291,6 @@ def each_call(calls: Iterable[Sequence[Any]], new: Callable[[tuple[Any, ...]], N
             yield new(args)
         except ArgumentsError as error:
             raise type(error)(f"call {number}: {error}") from error.__cause__
-
-
-def checked_connection(connection: UserConnection) -> UserConnection:
-    check_known(connection)
-    return connection
 
 
 def declarations(tasks: Iterable[Task[..., Any, Any]]) -> list[TaskRow]:

@@ -381,6 +381,17 @@ def survives_killed_sessions():
     assert {finished(each).return_value[1] for each in many} == {1}
 
 
+def dependencies():
+    with transaction.atomic():
+        first = tasks.echo.using(run_after=timedelta(hours=1), sequence="s").enqueue()
+        second = tasks.echo.using(sequence="s").enqueue()
+        strict, lenient = (tasks.echo.using(after=iter([first]), when=when).enqueue() for when in ("succeeded", "ended"))
+    assert [drained(each).status for each in (second, strict, lenient)] == ["READY"] * 3
+    app.get(first.id).cancel()
+    assert [drained(each).status for each in (second, strict, lenient)] == ["SUCCESSFUL", "FAILED", "SUCCESSFUL"]
+    assert "pass after=" in raises(ValueError, tasks.echo.using, when="ended")
+
+
 def steps_follow_the_transaction():
     assert drained(tasks.checkout.enqueue()).status == "SUCCESSFUL"
     assert (Order.objects.count(), len(app.jobs(task="shop.tasks.echo"))) == (1, 1)

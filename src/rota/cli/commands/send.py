@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import math
 from collections import Counter
-from datetime import datetime
 from typing import Any
 
 import click
@@ -35,29 +34,26 @@ from rota.tasks.job import Job
 @click.option("--delay", type=duration, help="Run the job after this delay, such as 90s or 1h30m.")
 @click.option("--run-at", type=timestamp, metavar="TIMESTAMP", help="Run the job at this time, such as 2030-01-31T09:00+01:00.")
 @click.option("--key", help="Unique key: enqueue nothing if an unfinished job of this task has it.")
+@click.option("--key-until", type=click.Choice(["finished", "started"]), help="When the key is released. Default: finished.")
 @click.option("--replace", is_flag=True, help="Debounce: replace the waiting job that has the key, and restart its delay.")
 @click.option("--max-delay", type=duration, help="With --replace: the longest delay after the first call.")
 @click.option("--expires", type=duration, help="Cancel the job if it has not started this long after it is due.")
+@click.option("--after", multiple=True, metavar="ID", help="Wait until this job has succeeded. Can be repeated.")
+@click.option("--when", type=click.Choice(["succeeded", "ended"]), help="How the jobs of --after must end. Default: succeeded.")
+@click.option("--sequence", help="Run after all earlier jobs of this sequence.")
 @click.option("--max-attempts", type=click.IntRange(min=1), help="Maximum attempts, including the first. Default: the task's.")
 @click.option("--json", "as_json", is_flag=True, help="Print the job as JSON.")
 @app_or_url_options
 @click.pass_context
 def send(
     ctx: click.Context,
+    /,
     name: str,
     args: tuple[str, ...],
     json_args: str | None,
     kwargs: str | None,
-    queue: str | None,
-    priority: int | None,
-    delay: float | None,
-    run_at: datetime | None,
-    key: str | None,
-    replace: bool,
-    max_delay: float | None,
-    expires: float | None,
-    max_attempts: int | None,
     as_json: bool,
+    **options: Any,
 ) -> None:
     """Enqueue a job for task NAME and print its id.
 
@@ -78,17 +74,7 @@ def send(
         [_json_or_text(arg) for arg in args] if json_args is None else _parse_json("--json-args", json_args, list, "a list")
     )
     named = {} if kwargs is None else _parse_json("--kwargs", kwargs, dict, "an object")
-    options: dict[str, Any] = {
-        "queue": queue,
-        "priority": priority,
-        "delay": delay,
-        "run_at": run_at,
-        "key": key,
-        "max_attempts": max_attempts,
-        "expires": expires,
-        "replace": replace,
-        "max_delay": max_delay,
-    }
+    options["after"] = options["after"] or None
     app = open_app(ctx)
     if app.url.startswith("memory:"):
         raise click.UsageError("a job in memory:// would be lost when this command exits: use a persistent store")
@@ -98,8 +84,8 @@ def send(
         positional = [_as_annotated(signature, index, arg, positional[index]) for index, arg in enumerate(args)]
     job = _enqueue(app, name, positional, named, options)
     if job.existed:
-        effect = "it was replaced" if replace else "none was added"
-        echo(f"rota: an unfinished job of {name} has the key {key!r}, so {effect}", err=True)
+        effect = "it was replaced" if options["replace"] else "none was added"
+        echo(f"rota: an unfinished job of {name} has the key {options['key']!r}, so {effect}", err=True)
     if as_json:
         write_json(job_record(job.row) | {"existed": job.existed})
     else:

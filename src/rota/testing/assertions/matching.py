@@ -19,18 +19,14 @@ from rota.codec.pending import slots_of, split_payload
 from rota.codec.values import brief
 from rota.errors import ArgumentsError, ConfigError
 from rota.model import Dependency, JobRow, State
-from rota.rules.options import Options, changed, explicit_options
+from rota.rules.options import Options, apply, explicit_options
 from rota.tasks.calls import job_with_outputs
 from rota.tasks.named_task import NamedTask
 from rota.tasks.outputs import Output
-from rota.tasks.task import BoundTask, Task
+from rota.tasks.task import CALL_OPTIONS, BoundTask, Task
 from rota.testing.assertions.dependencies import after_option, output_for, parents_of, with_outputs
 from rota.testing.assertions.values import diff_lines, encode_arguments, encode_value, equivalent, format_arguments, short_repr
 
-_COMPARED = (
-    *("queue", "priority", "delay", "run_at", "key", "key_until", "max_attempts", "expires", "replace", "max_delay"),
-    *("after", "when", "sequence"),
-)
 _REQUEUED = "no longer known, because the job was requeued"
 _REPLACED = "no longer known, because a later call replaced the job"
 _WAITED = "no longer known, because the job waited for other jobs"
@@ -94,7 +90,7 @@ class Expected:
             app, name = _app(target._client), target.name
             options, given = Options(), frozenset[str]()
             for changes in target._changes:
-                options, given = changed(options, **changes), explicit_options(given, changes)
+                options, given = apply(options, changes), explicit_options(given, changes)
         else:
             raise ConfigError(
                 f"{brief(target)} is not a task: pass a task of your app, optionally with .using(…), or app.named(…)"
@@ -114,7 +110,7 @@ class Expected:
 
     def __str__(self) -> str:
         inside = "…" if self.payload is None else format_arguments(self.arguments)
-        options = [f"{name}={self._expected_option(name)!r}" for name in _COMPARED if name in self.given]
+        options = [f"{name}={self._expected_option(name)!r}" for name in CALL_OPTIONS if name in self.given]
         return f"{self.task}({inside}){' with ' if options else ''}{', '.join(options)}"
 
     def differences(self, row: JobRow) -> list[Difference]:
@@ -124,7 +120,7 @@ class Expected:
             if self.payload in (None, row.args) and not self.has_outputs
             else self._argument_differences(arguments_by_name(self.app, self.task, row.args, parents_of(row)))
         )
-        for name in _COMPARED:
+        for name in CALL_OPTIONS:
             if name in self.given:
                 known, actual = _enqueued_option(self._stored_as(name), row)
                 expected = self._expected_option(name)
