@@ -24,18 +24,18 @@ def test_a_queued_job_is_behind_those_with_more_priority_or_due_before_it(clocke
     assert "behind 2 jobs with a higher priority" in str(job.explain())
 
 
-def test_a_scheduled_job_says_when_it_is_due(clocked: Rota) -> None:
+def test_a_scheduled_job_reports_when_it_is_due(clocked: Rota) -> None:
     joined(clocked, tasks=["t"])
     found = clocked.named("t").using(delay=90).enqueue().explain()
     assert (found.status, str(found)) == (State.SCHEDULED, "It is due at 2030-01-01 00:01:30+00:00, in 90 s.")
 
 
-def test_a_job_that_nobody_serves_says_so(clocked: Rota) -> None:
+def test_a_job_that_nobody_serves_reports_it(clocked: Rota) -> None:
     joined(clocked, queues=["mail"], tasks=["t"])
     assert "No live worker serves queue 'default'" in str(clocked.explain(clocked.send("t").id))
 
 
-def test_a_finished_job_says_how_it_ended(clocked: Rota, clock: Clock) -> None:
+def test_a_finished_job_reports_how_it_ended(clocked: Rota, clock: Clock) -> None:
     @clocked.task(name="t")
     def refuse() -> None:
         raise Abandon("order 42 was refunded")
@@ -60,16 +60,14 @@ def test_coroutines_may_ask_too(app: Rota) -> None:
     assert asyncio.run(app.aexplain(job.id)).sentences[-1] == asyncio.run(job.aexplain()).sentences[-1]
 
 
-def test_an_eager_job_says_how_it_ended() -> None:
+def test_an_eager_job_reports_how_it_ended() -> None:
     app = Rota(eager=True)
     app.task(name="t", concurrency=1, rate="1/d")(lambda: None)
     assert [str(app.send("t").explain())[:12] for _ in range(3)] == ["It succeeded"] * 3
 
 
 @pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
-def test_a_store_that_was_written_before_stores_had_seals_is_asked_as_before(
-    app: Rota, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_a_custom_store_without_transfer_locks_can_be_explained(app: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delattr(SqlStore, "sealed")
     job = app.send("t")
     assert app.explain(job.id).ahead == 0

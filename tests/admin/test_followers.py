@@ -120,7 +120,7 @@ def test_a_bulk_retry_takes_parents_before_their_followers(memory: Rota) -> None
     assert flow.ran == list(range(8))
 
 
-def test_followers_keep_their_place_among_the_jobs_of_a_sequence(memory: Rota) -> None:
+def test_followers_keep_their_position_among_the_jobs_of_a_sequence(memory: Rota) -> None:
     flow = Flow(memory)
     flow.broken = {1, 3}
     task = flow.square.using(sequence="s")

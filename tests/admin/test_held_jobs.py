@@ -52,7 +52,7 @@ def test_a_held_job_is_found_counted_and_shown(clocked: Rota, clock: Clock, held
     assert clocked.stats().oldest_wait == 30_000_000
 
 
-def test_a_held_job_that_waits_too_long_is_told_in_words_of_its_own(clocked: Rota, clock: Clock, held: Job[Any]) -> None:
+def test_a_held_job_that_waits_too_long_has_its_own_message(clocked: Rota, clock: Clock, held: Job[Any]) -> None:
     joined(clocked, seconds=3600)
     clock.forward(30)
     assert clocked.check(max_wait=30) == []
@@ -61,7 +61,7 @@ def test_a_held_job_that_waits_too_long_is_told_in_words_of_its_own(clocked: Rot
     assert "has been held for 30 s" in problem.text
 
 
-def test_a_held_job_says_why_it_does_not_run(clocked: Rota, clock: Clock, held: Job[Any]) -> None:
+def test_a_held_job_reports_why_it_does_not_run(clocked: Rota, clock: Clock, held: Job[Any]) -> None:
     joined(clocked)
     clock.forward(20)
     found = held.explain()
@@ -73,7 +73,7 @@ def test_a_held_job_says_why_it_does_not_run(clocked: Rota, clock: Clock, held: 
     assert "has capacity now" in str(held.explain())
 
 
-def test_a_held_job_names_those_that_fill_its_room(clocked: Rota) -> None:
+def test_a_held_job_names_those_that_fill_its_partition(clocked: Rota) -> None:
     @clocked.task(name="build", concurrency=Limit(1, key=lambda tenant: tenant))
     def build(tenant: str) -> None: ...
 
@@ -87,7 +87,7 @@ def test_a_held_job_names_those_that_fill_its_room(clocked: Rota) -> None:
     assert f'is full for key "b": 1 of 1 running, {jobs[1].id}.' in str(found)
 
 
-def test_a_queued_job_says_that_its_limit_is_full_before_a_claim_meets_it(clocked: Rota) -> None:
+def test_a_queued_job_reports_that_its_limit_is_full_before_a_claim_meets_it(clocked: Rota) -> None:
     clocked.task(name="build", concurrency=[Limit(5, key=lambda tenant: tenant), 1])(lambda tenant: None)
     first, job = clocked.send("build", "a"), clocked.send("build", "b")
     assert job.explain().room is None

@@ -34,14 +34,14 @@ def test_a_change_by_the_handle_itself_is_seen_at_the_next_look(app: Rota) -> No
         job.status
 
 
-def test_an_id_that_is_written_otherwise_is_told_as_it_should_be(app: Rota) -> None:
+def test_an_id_in_another_format_is_reported_in_its_canonical_form(app: Rota) -> None:
     job = app.send("t")
     for id in (UUID(job.id), job.id.upper()):
         with pytest.raises(JobNotFound, match=f"pass it as a lowercase string: '{job.id}'"):
             app.get(id)  # type: ignore[arg-type]
 
 
-def test_a_job_in_place_of_its_id_is_told_as_such(app: Rota) -> None:
+def test_a_job_passed_instead_of_its_id_gets_a_clear_error(app: Rota) -> None:
     job = app.send("t")
     for call in (app.get, app.cancel, app.retry, app.delete):
         with pytest.raises(JobNotFound, match=r"instead of an id: pass job\.id"):
@@ -116,7 +116,7 @@ def test_every_change_can_be_awaited(app: Rota) -> None:
     asyncio.run(main())
 
 
-def test_a_change_of_many_goes_in_steps_and_tells_how_far_it_is(app: Rota) -> None:
+def test_a_change_of_many_goes_in_steps_and_reports_how_far_it_is(app: Rota) -> None:
     many = 2 * BATCH_SIZE + 7
     app.named("t").enqueue_many(() for _ in range(many))
     other = app.send("other")
@@ -138,7 +138,7 @@ def test_many_are_retried_then_deleted(app: Rota) -> None:
     assert app.jobs() == []
 
 
-def test_only_what_changed_is_answered(app: Rota) -> None:
+def test_only_changed_jobs_are_returned(app: Rota) -> None:
     app.send("first")
     claimed(app)
     waiting = app.send("second")
@@ -167,7 +167,7 @@ def test_a_job_that_left_its_state_since_it_was_found_stays_as_it_is(app: Rota, 
     assert [app.get(job.id).status for job in (jobs[0], jobs[2], jobs[3])] == [State.QUEUED, State.CANCELLED, State.QUEUED]
 
 
-def test_a_cancel_of_many_answers_those_that_were_asked_to_stop(app: Rota) -> None:
+def test_a_cancel_of_many_returns_those_that_were_asked_to_stop(app: Rota) -> None:
     app.send("first")
     claimed(app)
     [changed] = app.change_all(Transition.CANCEL, where())

@@ -16,7 +16,7 @@ from support.app_helpers import claimed
 from support.apps import Clock
 
 
-def test_a_job_gets_another_priority_queue_and_moment(clocked: Rota, clock: Clock) -> None:
+def test_a_job_gets_another_priority_queue_and_time(clocked: Rota, clock: Clock) -> None:
     job = clocked.send("t")
     at = clock.now + timedelta(hours=1)
     assert job.edit(priority=5, queue="mail", run_at=at) is job

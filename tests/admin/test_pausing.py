@@ -38,7 +38,7 @@ def test_run_one_and_drain_leave_a_paused_queue_alone(mailed: Rota, queues: list
     assert ran(mailed, queues=queues) == ["send"]
 
 
-def test_a_body_that_pauses_its_queue_is_the_last_of_it(app: Rota) -> None:
+def test_a_task_function_that_pauses_its_queue_is_the_last_of_it(app: Rota) -> None:
     @app.task(name="stop", queue="mail")
     def stop() -> None:
         app.pause("mail")
@@ -47,7 +47,7 @@ def test_a_body_that_pauses_its_queue_is_the_last_of_it(app: Rota) -> None:
     assert ran(app) == ["stop"]
 
 
-def test_a_pause_until_a_moment_is_over_at_it(mailed: Rota, clock: Clock) -> None:
+def test_a_pause_until_a_time_is_over_at_it(mailed: Rota, clock: Clock) -> None:
     mailed.send("send")
     mailed.pause("mail", until=clock.now + timedelta(minutes=5))
     clock.forward(299)
@@ -56,7 +56,7 @@ def test_a_pause_until_a_moment_is_over_at_it(mailed: Rota, clock: Clock) -> Non
     assert ran(mailed) == ["send"]
 
 
-def test_a_chosen_moment_may_lie_behind_the_pause(mailed: Rota, clock: Clock) -> None:
+def test_a_chosen_time_may_lie_behind_the_pause(mailed: Rota, clock: Clock) -> None:
     mailed.send("send")
     mailed.pause("mail", until=60)
     assert ran(mailed, now=clock.now + timedelta(seconds=59)) == []
@@ -122,7 +122,7 @@ def test_what_is_no_end_of_a_pause_is_refused(mailed: Rota, until: Any, said: st
     assert not [each for each in mailed.queues() if each.paused]
 
 
-def test_a_moment_that_is_past_is_refused(mailed: Rota, clock: Clock) -> None:
+def test_a_time_that_is_past_is_refused(mailed: Rota, clock: Clock) -> None:
     with pytest.raises(ConfigError, match=r"that time is in the past \(it is 2030-01-01 00:00:00\+00:00\); pass a future time"):
         mailed.pause("mail", until=clock.now)
 
@@ -134,7 +134,7 @@ def test_what_is_no_name_is_refused(mailed: Rota, name: Any) -> None:
             do(name)
 
 
-def test_a_resume_says_whether_there_was_a_pause(mailed: Rota) -> None:
+def test_a_resume_reports_whether_there_was_a_pause(mailed: Rota) -> None:
     assert not mailed.resume("mail")
     mailed.pause("mail")
     assert (mailed.resume("mail"), mailed.resume("mail")) == (True, False)
@@ -174,14 +174,14 @@ def test_what_is_due_and_was_not_promoted_waits_too(mailed: Rota, clock: Clock) 
     assert post.oldest == int(clock.now.timestamp()) * 1_000_000
 
 
-def test_a_pause_that_is_over_is_not_told(mailed: Rota, clock: Clock) -> None:
+def test_a_pause_that_is_over_is_not_reported(mailed: Rota, clock: Clock) -> None:
     mailed.pause("mail", until=5)
     mailed.pause("gone", until=5)
     clock.forward(5)
     assert [(queue.name, queue.paused) for queue in mailed.queues()] == [("default", False), ("mail", False)]
 
 
-def test_a_job_says_that_its_queue_is_paused(mailed: Rota, clock: Clock) -> None:
+def test_a_job_reports_that_its_queue_is_paused(mailed: Rota, clock: Clock) -> None:
     job, later = mailed.send("send"), mailed.named("send").using(delay=60).enqueue()
     mailed.pause("mail", by="Ada")
     clock.forward(5)
@@ -198,7 +198,7 @@ def test_a_job_says_that_its_queue_is_paused(mailed: Rota, clock: Clock) -> None
     assert "paused" not in str(job.explain())
 
 
-def test_a_held_job_says_it_too(clocked: Rota) -> None:
+def test_a_held_job_reports_it_too(clocked: Rota) -> None:
     @clocked.task(name="a", queue="mail", rate="1/h")
     def limited() -> None: ...
 

@@ -71,7 +71,7 @@ def test_all_is_well_while_a_worker_serves_what_waits(clocked: Rota) -> None:
     assert clocked.check(max_wait=60) == []
 
 
-def test_jobs_of_a_worker_whose_lease_ran_out_are_told(clocked: Rota, clock: Clock) -> None:
+def test_jobs_of_a_worker_whose_lease_ran_out_are_reported(clocked: Rota, clock: Clock) -> None:
     clocked.send("t")
     claimed(clocked, seconds=30)
     joined(clocked, seconds=10)  # it holds nothing, so nothing of its is late
@@ -90,7 +90,7 @@ def test_running_jobs_of_live_workers_are_not_taken_for_late_ones(clocked: Rota,
     assert troubles(clocked) == {}
 
 
-def test_a_queue_that_nobody_serves_is_told(clocked: Rota) -> None:
+def test_a_queue_that_nobody_serves_is_reported(clocked: Rota) -> None:
     clocked.named("t").using(queue="Mail Out").enqueue_many([(), ()])
     joined(clocked, queues=["default"], tasks=["t"])
     text = "no live worker serves queue 'Mail Out': start one with --queues 'Mail Out'"
@@ -112,7 +112,7 @@ def test_due_jobs_that_nobody_promotes_are_unserved_and_wait(clocked: Rota, cloc
     assert troubles(clocked, max_wait=5) == {ProblemKind.UNSERVED_QUEUE: 1, ProblemKind.WAITING: 1}
 
 
-def test_a_task_that_no_worker_of_its_queue_knows_is_told(clocked: Rota) -> None:
+def test_a_task_that_no_worker_of_its_queue_knows_is_reported(clocked: Rota) -> None:
     clocked.named("ship").using(queue="goods").enqueue()
     clocked.named("ship").using(queue="goods", delay=60).enqueue()
     joined(clocked, queues=["default"], tasks=["ship"])
@@ -123,7 +123,7 @@ def test_a_task_that_no_worker_of_its_queue_knows_is_told(clocked: Rota) -> None
     assert clocked.check() == []
 
 
-def test_a_job_that_waits_too_long_is_told(clocked: Rota, clock: Clock) -> None:
+def test_a_job_that_waits_too_long_is_reported(clocked: Rota, clock: Clock) -> None:
     joined(clocked, seconds=3600, tasks=["t"])
     clocked.send("t")
     clock.forward(300)
@@ -134,7 +134,7 @@ def test_a_job_that_waits_too_long_is_told(clocked: Rota, clock: Clock) -> None:
     assert clocked.check(ignore="stalled") == []
 
 
-def test_workers_of_several_versions_are_told_once_a_deploy_should_be_over(clocked: Rota, clock: Clock) -> None:
+def test_workers_of_several_versions_are_reported_once_a_deploy_should_be_over(clocked: Rota, clock: Clock) -> None:
     def join(name: str, version: str, seconds: float = 9000) -> None:
         row = WorkerRow(new_id(), name, "here", 1, None, [], 1, int(seconds * SECOND), version)
         clocked.store.join(row, clocked.now())
@@ -153,7 +153,7 @@ def test_workers_of_several_versions_are_told_once_a_deploy_should_be_over(clock
 
 
 @pytest.mark.parametrize("store_url", ["postgres"], indirect=True)
-def test_what_the_store_warns_of_is_told(store_url: str) -> None:
+def test_what_the_store_warns_of_is_reported(store_url: str) -> None:
     with Rota(f"{store_url}&options=-c%20synchronous_commit%3Doff") as app:
         [problem] = app.check()
         assert problem.trouble is ProblemKind.STORE

@@ -112,7 +112,7 @@ async def _caught(door: AsyncBatcher, given: NewJob) -> object:
         return error
 
 
-def test_an_absent_store_is_told_to_all_at_once(door: AsyncBatcher, counter: Counter) -> None:
+def test_an_unavailable_store_fails_all_pending_calls_at_once(door: AsyncBatcher, counter: Counter) -> None:
     counter.refuses = lambda group: StoreUnavailable("away")
 
     async def main() -> None:
@@ -244,7 +244,7 @@ def test_many_callers_share_few_transactions_on_every_store(app: Rota) -> None:
     assert len(groups) < 160
 
 
-def test_callers_with_one_key_at_the_same_moment_make_one_job(app: Rota) -> None:
+def test_callers_with_one_key_at_the_same_time_make_one_job(app: Rota) -> None:
     async def main() -> None:
         task = app.named("t").using(key="k")
         jobs = await asyncio.gather(*(task.aenqueue() for _ in range(32)))

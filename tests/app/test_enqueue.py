@@ -125,7 +125,7 @@ def test_a_task_declared_here_needs_no_word_from_the_store(app: Rota) -> None:
     assert app.named("ship").enqueue().queue == "goods"
 
 
-def test_a_named_task_says_what_it_is(app: Rota) -> None:
+def test_a_named_task_reports_what_it_is(app: Rota) -> None:
     task = app.named("shop.ship")
     assert isinstance(task, NamedTask)
     assert (task.name, repr(task)) == ("shop.ship", "<NamedTask shop.ship>")

@@ -31,7 +31,7 @@ def test_a_hundred_thousand_jobs_come_from_a_generator(app: Rota) -> None:
     assert app.get(jobs[-1].id).row.args == f'{{"number":{MANY - 1}}}'
 
 
-def test_the_answers_come_in_the_order_of_the_calls(app: Rota) -> None:
+def test_the_returns_come_in_the_order_of_the_calls(app: Rota) -> None:
     jobs = counting(app).enqueue_many([(number,) for number in range(5_000)])
     found = {row.id: row.args for row in app.store.get([job.id for job in jobs])}
     assert [found[job.id] for job in jobs] == [f'{{"number":{number}}}' for number in range(5_000)]
@@ -100,7 +100,7 @@ def test_an_error_of_the_generators_own_database_is_not_taken_for_the_stores(app
     assert app.jobs() == []
 
 
-def test_what_the_generator_looks_up_meanwhile_is_answered(app: Rota) -> None:
+def test_a_generator_may_read_jobs_during_the_insert(app: Rota) -> None:
     first = app.send("first")
     jobs = app.named("t").enqueue_many((app.get(first.id).task if number % 100 == 99 else "",) for number in range(5_000))
     assert jobs[-1].row.args == '{"*":["first"]}'

@@ -50,7 +50,7 @@ def test_the_url_comes_from_the_environment_where_none_is_given(monkeypatch: pyt
 
 
 @pytest.mark.parametrize("url", ["sqlite://", "sqlite:///", "sqlite://jobs.db", "sqlite:///jobs.db?mode=ro", "memory://jobs"])
-def test_a_url_that_names_no_place_shows_one_that_does(url: str) -> None:
+def test_a_url_without_a_location_shows_an_example(url: str) -> None:
     assert "write " in refused(url)
 
 
@@ -63,7 +63,7 @@ def test_a_missing_directory_is_named(tmp_path: Path) -> None:
     assert f"there is no directory {tmp_path}/no" in refused(f"sqlite:///{tmp_path}/no/jobs.db")
 
 
-def test_a_directory_in_the_place_of_the_file_is_named(tmp_path: Path) -> None:
+def test_a_directory_at_the_files_path_is_named(tmp_path: Path) -> None:
     assert refused(f"sqlite:///{tmp_path}").startswith(f"{tmp_path} is a directory: name a file in it")
 
 
@@ -85,7 +85,7 @@ def test_an_app_that_could_not_open_tries_again_at_the_next_use(tmp_path: Path) 
 
 
 @pytest.mark.parametrize("place", ["127.0.0.1:{port}", "no-such-host.invalid"])
-def test_an_unreachable_postgres_is_told_fast_and_clearly(place: str) -> None:
+def test_an_unreachable_postgres_is_reported_fast_and_clearly(place: str) -> None:
     with socket.socket() as closed:
         closed.bind(("127.0.0.1", 0))  # bound and not listening, so nobody else can answer there
         url = f"postgresql://ada:s3cret@{place.format(port=closed.getsockname()[1])}/jobs"
@@ -97,7 +97,7 @@ def test_an_unreachable_postgres_is_told_fast_and_clearly(place: str) -> None:
     assert str(said.value)
 
 
-def test_a_postgres_that_accepts_and_never_answers_is_given_up_in_time() -> None:
+def test_a_postgres_that_accepts_and_never_returns_is_given_up_in_time() -> None:
     with socket.create_server(("127.0.0.1", 0)) as silent:
         begun = time.monotonic()
         with (

@@ -151,7 +151,7 @@ def test_a_worker_killed_after_it_handed_a_job_on_queues_none_twice(
         assert printed + shop.run() == ["receipt for order 7"]
 
 
-def test_jobs_wait_in_the_outbox_while_redis_is_away(tmp_path: Path, database: str) -> None:
+def test_jobs_wait_in_the_outbox_while_redis_is_unavailable(tmp_path: Path, database: str) -> None:
     from support.redis_servers import serving
 
     with serving() as server, Rota(database) as outbox, Rota(server.url()) as app:

@@ -115,7 +115,7 @@ def test_a_factory_is_called(place: Path) -> None:
         ("queue.py", "the name 'queue' is taken by"),
     ],
 )
-def test_what_is_not_found_is_told_in_one_line(place: Path, spec: str, said: str) -> None:
+def test_what_is_not_found_is_reported_in_one_line(place: Path, spec: str, said: str) -> None:
     with pytest.raises(AppNotFound) as caught:
         find_app(spec, place)
     assert said.format(place=place) in caught.value.message
@@ -145,7 +145,7 @@ def test_an_error_in_the_apps_code_shows_where_in_that_code(
     assert caught.value.exit_code == 1
 
 
-def test_a_module_that_exits_says_so(place: Path) -> None:
+def test_a_module_that_exits_reports_it(place: Path) -> None:
     (place / "fnd_exits.py").write_text("import sys\nsys.exit(3)\n")
     with pytest.raises(AppLoadError, match=r"called sys\.exit\(3\)"):
         find_app("fnd_exits:app", place)
@@ -186,6 +186,6 @@ def test_the_app_is_named_by_option_or_variable_before_or_after_the_command(plac
         assert (ended.returncode, ended.stderr) == (0, "")
 
 
-def test_a_url_in_place_of_an_app_is_refused_without_its_password(tmp_path: Path) -> None:
+def test_a_url_instead_of_an_app_is_refused_without_its_password(tmp_path: Path) -> None:
     ended = run("check", "--app", "postgresql://me:s3cret@db/shop", cwd=tmp_path)
     assert (ended.returncode, "--url" in ended.stderr, "s3cret" in ended.stderr) == (2, True, False)

@@ -49,7 +49,7 @@ def test_a_retry_gives_a_job_that_lost_all_its_workers_its_attempts_again(url: s
             assert (job.refresh().status, job.attempt) == (State.SUCCEEDED, 1)
 
 
-def test_json_tells_each_jobs_state_before_and_after(shop: Shop, call: Call) -> None:
+def test_json_reports_each_jobs_state_before_and_after(shop: Shop, call: Call) -> None:
     told = call.json("jobs", "delete", shop.greeted.id, NOWHERE, status=1)
     assert told == {
         "changed": [
@@ -140,7 +140,7 @@ def test_jobs_named_by_id_are_edited(shop: Shop, call: Call) -> None:
     assert told == {"changed": [{"id": shop.waiting.id, "before": "scheduled", "after": "queued"}], "next": None}
 
 
-def test_an_edit_that_lacks_something_says_with_which_options_of_its_own(shop: Shop, call: Call) -> None:
+def test_an_edit_that_lacks_something_reports_with_which_options_of_its_own(shop: Shop, call: Call) -> None:
     result = call.result("jobs", "edit", shop.waiting.id)
     assert (result.exit_code, "nothing to change: pass --priority, --queue, --delay or --run-at" in result.stderr) == (2, True)
     result = call.result("jobs", "edit", "--priority", "5")
@@ -177,7 +177,7 @@ def test_a_dry_run_only_counts(shop: Shop, call: Call) -> None:
     assert shop.refused[0].refresh().status is State.FAILED
 
 
-def test_a_dry_run_by_ids_says_what_would_become_of_each(shop: Shop, call: Call) -> None:
+def test_a_dry_run_by_ids_reports_what_would_become_of_each(shop: Shop, call: Call) -> None:
     said = call("jobs", "edit", shop.waiting.id, shop.greeted.id, NOWHERE, "--priority", "1", "--dry-run").splitlines()
     assert said[0] == f"{shop.waiting.id}  would be edited (is queued)"
     assert said[1] == f"{shop.greeted.id}  would be skipped (is succeeded)"
@@ -186,14 +186,14 @@ def test_a_dry_run_by_ids_says_what_would_become_of_each(shop: Shop, call: Call)
     assert call.json("jobs", "cancel", shop.waiting.id, "--dry-run")["total"] == 1
 
 
-def test_without_a_terminal_a_line_now_and_then_says_how_far_it_is(shop: Shop, call: Call) -> None:
+def test_without_a_terminal_a_line_now_and_then_reports_how_far_it_is(shop: Shop, call: Call) -> None:
     shop.greet.enqueue_many((str(number),) for number in range(10_100))
     result = call.result("jobs", "edit", "--status", "queued", "--priority", "3", "--yes")
     assert result.stderr.splitlines() == ["edit: 5000 of 10101 processed", "edit: 10000 of 10101 processed"]
     assert result.stdout == "edited 10101 of 10101 jobs\n"
 
 
-def test_an_interrupted_change_says_how_to_go_on(shop: Shop, call: Call, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_interrupted_change_reports_how_to_go_on(shop: Shop, call: Call, monkeypatch: pytest.MonkeyPatch) -> None:
     jobs = shop.greet.enqueue_many((str(number),) for number in range(1_200))
     real, calls = admin_jobs.edit, []
 
@@ -231,7 +231,7 @@ def test_what_goes_on_counts_and_asks_about_what_is_left_alone(shop: Shop, call:
     assert "no queue is named 'mial'" in call.result("jobs", "cancel", "--queue", "mial", "--before", jobs[0].id).stderr
 
 
-def test_only_what_was_looked_at_and_not_changed_is_said_to_have_stayed(
+def test_only_what_was_looked_at_and_not_changed_is_reported_to_have_stayed(
     shop: Shop, call: Call, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     again = [bill.retry() for bill in shop.refused] and shop.app.drain() and shop.greet.using(key="later").enqueue("Eve")
@@ -252,7 +252,7 @@ def test_only_what_was_looked_at_and_not_changed_is_said_to_have_stayed(
     ]
 
 
-def test_jobs_that_come_in_while_the_question_is_answered_stay(shop: Shop, call: Call, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_jobs_that_arrive_during_the_confirmation_stay(shop: Shop, call: Call, monkeypatch: pytest.MonkeyPatch) -> None:
     new = []
 
     def answer(*_: Any, **__: Any) -> bool:

@@ -17,7 +17,7 @@ def crashed(call: Call, url: str) -> None:
 
 
 @pytest.mark.usefixtures("crashed")
-def test_it_is_told_by_those_who_look(call: Call) -> None:
+def test_check_and_workers_report_it(call: Call) -> None:
     assert "fallen: the embedded worker web-1 crashed (OSError: the log is full); it is down" in call("check", status=1)
     assert "crashed" in call("stats")
     assert "crashed" in call("workers")

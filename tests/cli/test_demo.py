@@ -139,7 +139,7 @@ def test_work_of_a_failed_job_is_noticed() -> None:
     assert wrong(kept, rows, [*effects, did("crash", 6)]) > 0
 
 
-def test_a_body_after_the_end_is_noticed() -> None:
+def test_a_task_function_after_the_end_is_noticed() -> None:
     kept, rows, effects = books()
     assert wrong(kept, rows, [*effects, began("mail", time.time_ns())]) > 0
 

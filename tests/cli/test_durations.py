@@ -47,5 +47,5 @@ def test_what_is_no_span_is_refused_with_examples(text: str) -> None:
         (86_400, "1d"),
     ],
 )
-def test_a_span_is_told_in_two_units_at_most(span: float, text: str) -> None:
+def test_a_span_is_reported_in_two_units_at_most(span: float, text: str) -> None:
     assert format_duration(span) == text

@@ -44,7 +44,7 @@ def test_pages_follow_one_another(shop: Shop, call: Call) -> None:
     assert len(seen) == len(set(seen)) == 6
 
 
-def test_a_list_of_nothing_says_so(call: Call) -> None:
+def test_a_list_of_nothing_reports_it(call: Call) -> None:
     assert call("jobs") == "no jobs\n"
     assert call.json("jobs") == {"jobs": [], "next": None}
     assert call("jobs", "--status", "failed") == "no matching jobs\n"
@@ -68,7 +68,7 @@ def test_json_has_the_documented_fields(shop: Shop, call: Call) -> None:
     assert 0 <= job["took"] < 5
 
 
-def test_show_tells_everything(shop: Shop, call: Call) -> None:
+def test_show_reports_everything(shop: Shop, call: Call) -> None:
     told = call("jobs", "show", shop.refused[0].id)
     for part in (
         shop.refused[0].id,
@@ -84,13 +84,13 @@ def test_show_tells_everything(shop: Shop, call: Call) -> None:
         assert part in told
 
 
-def test_what_is_told_to_be_done_next_can_be_copied(shop: Shop, call: Call, url: str) -> None:
+def test_suggested_commands_can_be_copied(shop: Shop, call: Call, url: str) -> None:
     failed = shop.refused[0].id
     place = "…" if "@" in url else shlex.quote(url)
     assert f"rota jobs retry {failed} --url {place}  (" in call("jobs", "show", failed, "--url", url)
 
 
-def test_show_tells_what_a_job_carries_along(url: str, call: Call) -> None:
+def test_show_reports_what_a_job_carries_along(url: str, call: Call) -> None:
     tenant: ContextVar[object] = ContextVar("tenant")
     with Rota(url, context=[tenant]) as app:
         context = copy_context()
@@ -111,7 +111,7 @@ def test_show_as_json_has_the_attempts_with_their_errors(shop: Shop, call: Call)
     assert set(attempt["error"]) == {"type", "message", "trace"}
 
 
-def test_explain_says_why_a_job_is_not_running(shop: Shop, call: Call) -> None:
+def test_explain_reports_why_a_job_is_not_running(shop: Shop, call: Call) -> None:
     told = call("jobs", "explain", shop.later.id)
     assert told.startswith("shop.greet  scheduled\n  It is due at ")
     assert "No worker is alive" in told

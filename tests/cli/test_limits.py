@@ -52,13 +52,13 @@ def coded(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> list[str]:
     return ["--app", "limited:app", "--app-dir", str(tmp_path)]
 
 
-def test_limits_are_listed_with_who_is_in_them(limited: list[Job[Any]], call: Call) -> None:
+def test_limits_are_listed_with_their_running_jobs(limited: list[Job[Any]], call: Call) -> None:
     heads, *lines = [line.split() for line in call("limits").splitlines()]
     assert heads == ["LIMIT", "KEY", "SIZE", "SET", "RUNNING", "HELD", "AVAILABLE", "TASKS"]
     assert lines == [["partner", '"a"', "?", "-", "0", "2", "?", "-"], ["partner", '"b"', "?", "-", "0", "-", "?", "-"]]
 
 
-def test_a_terminal_is_told_where_sizes_are_known(limited: list[Job[Any]], url: str, coded: list[str], tmp_path: Path) -> None:
+def test_a_terminal_shows_the_sizes_that_are_known(limited: list[Job[Any]], url: str, coded: list[str], tmp_path: Path) -> None:
     def shown(*args: str) -> str:
         return on_terminal("limits", *args, cwd=tmp_path, env=environment(ROTA_URL=url), columns=120)
 
@@ -86,7 +86,7 @@ def test_limits_as_json_have_the_documented_fields(limited: list[Job[Any]], code
     assert ([each["name"] for each in short["limits"]], short["more"]) == (["concurrency of shop.build"], 2)
 
 
-def test_a_list_of_no_limits_says_so(call: Call) -> None:
+def test_a_list_of_no_limits_reports_it(call: Call) -> None:
     assert call("limits") == "no limits\n"
     assert call.json("limits") == {"limits": [], "more": 0}
 
@@ -118,7 +118,7 @@ def test_a_held_job_shows_its_limit(limited: list[Job[Any]], coded: list[str], c
     assert call.json("jobs", "explain", held.id, *coded)["limit"]["size"] == "1/h"
 
 
-def test_without_the_app_it_is_said_where_more_is_known(
+def test_without_the_app_it_is_reported_where_more_is_known(
     limited: list[Job[Any]], coded: list[str], folder: Path, url: str, call: Call, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.delitem(sys.modules, "shop", raising=False)  # as above
@@ -144,7 +144,7 @@ def test_a_held_job_is_cancelled_like_a_queued_one(limited: list[Job[Any]], call
     assert call.json("limits")["limits"][0]["held"] == 1
 
 
-def test_a_closed_room_says_for_how_long(url: str, call: Call, tmp_path: Path) -> None:
+def test_a_partition_in_a_cooldown_shows_its_duration(url: str, call: Call, tmp_path: Path) -> None:
     with Rota(url) as app:
 
         @app.task(name="shop.call", concurrency=1)

@@ -47,7 +47,7 @@ def test_each_outcome_has_its_line(told: Event, line: str) -> None:
     assert text_formatter(coloured=False)(record(str(told), event=told))[9:] == line
 
 
-def test_one_of_several_processes_says_who_it_is() -> None:
+def test_each_of_several_processes_logs_its_name() -> None:
     told = event(EventKind.RELEASED, "bye")
     line = text_formatter(coloured=False, process="front-1\u202e")(record(str(told), event=told))
     assert line[8:] == " [front-1\\u202e] handed back shop.greet: bye  [9f3a61]"
@@ -77,7 +77,7 @@ def test_a_line_is_coloured_by_its_level() -> None:
     assert "\x1b" not in line(record("x"))
 
 
-def test_a_trace_is_told() -> None:
+def test_a_trace_is_reported() -> None:
     try:
         raise ValueError("it broke")
     except ValueError as error:
@@ -101,7 +101,7 @@ def test_lines_come_in_order_and_all_of_them() -> None:
     assert [int(line.split()[-1]) for line in stream.getvalue().splitlines()] == list(range(5_000))
 
 
-def test_a_record_that_does_not_fit_its_text_is_told_of() -> None:
+def test_a_record_with_a_bad_format_string_is_reported() -> None:
     stream = io.StringIO()
     written(stream, record("%d", "x"), record("after"))
     assert "cannot format log record" in stream.getvalue()

@@ -89,7 +89,7 @@ def test_purge_deletes_no_job_that_comes_of_age_when_nothing_was_to_be_asked(
     assert shop.waiting.refresh().status is State.SUCCEEDED
 
 
-def test_purge_of_a_sealed_store_is_refused_where_there_is_something_to_delete(shop: Shop, call: Call) -> None:
+def test_purge_of_a_locked_store_is_refused_where_there_is_something_to_delete(shop: Shop, call: Call) -> None:
     shop.app.store.seal(TransferLock("a move", shop.app.url, "sqlite:////there.db", 1, leaving=True))
     assert "no finished job is old enough" in call("purge")
     assert "no finished job is old enough" in call("purge", "--yes")
@@ -125,14 +125,14 @@ def test_a_file_that_is_not_there_is_not_made_by_a_look(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("url", ["sqlite", "postgres"], indirect=True)
-def test_tables_that_are_not_there_are_told_of_with_what_makes_them(url: str, tmp_path: Path) -> None:
+def test_missing_tables_are_reported_with_the_command_that_creates_them(url: str, tmp_path: Path) -> None:
     ended = run("stats", "--url", url, cwd=tmp_path)
     assert ended.returncode == 1
     assert "nothing has been enqueued there yet; `rota migrate` creates it" in ended.stderr
     assert ("relative to" in ended.stderr) == url.startswith("sqlite:")  # only a file's place depends on the directory
 
 
-def test_bench_without_a_checkout_says_what_to_do(tmp_path: Path) -> None:
+def test_bench_without_a_checkout_reports_what_to_do(tmp_path: Path) -> None:
     # The package under test lies in a checkout, so it is made to believe that it was installed elsewhere.
     code = """
 import rota
@@ -145,7 +145,7 @@ commands(["bench"])
     assert "clone the repository and run `rota bench`" in ended.stderr
 
 
-def test_where_the_jobs_are_has_to_be_said(tmp_path: Path) -> None:
+def test_where_the_jobs_are_has_to_be_reported(tmp_path: Path) -> None:
     ended = run("stats", cwd=tmp_path)
     assert ended.returncode == 2
     assert "ROTA_URL" in ended.stderr
@@ -153,7 +153,7 @@ def test_where_the_jobs_are_has_to_be_said(tmp_path: Path) -> None:
     assert (both.returncode, "pass only one" in both.stderr) == (2, True)
 
 
-def test_a_store_that_cannot_be_used_is_told_in_one_line(tmp_path: Path) -> None:
+def test_a_store_that_cannot_be_used_is_reported_in_one_line(tmp_path: Path) -> None:
     (tmp_path / "text.db").write_text("this is no database, " * 100)
     for url in ("sqlite:///text.db", "nosql://x", "postgresql://nobody@127.0.0.1:1/none"):
         ended = run("stats", cwd=tmp_path, env=environment(ROTA_URL=url))
@@ -170,7 +170,7 @@ def test_json_is_json_alone(tmp_path: Path) -> None:
     assert json.loads(ended.stdout)["jobs"][0]["args"] == ["é😀"]
 
 
-def test_who_knows_the_url_alone_leaves_the_log_of_a_file_as_the_app_chose_it(tmp_path: Path) -> None:
+def test_a_command_with_only_the_url_keeps_the_files_journal_mode(tmp_path: Path) -> None:
     file, new = tmp_path / "jobs.db", tmp_path / "new.db"
     url = f"sqlite:///{file}"
     with Rota(url, journal="delete") as app:

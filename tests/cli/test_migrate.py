@@ -26,7 +26,7 @@ def fresh(tmp_path: Path) -> str:
     return f"sqlite:///{tmp_path / 'fresh.db'}"
 
 
-def test_a_plan_for_no_tables_makes_none_and_says_what_does(fresh: str, tmp_path: Path) -> None:
+def test_a_plan_for_no_tables_makes_none_and_reports_what_does(fresh: str, tmp_path: Path) -> None:
     call = Call()
     assert "there are no tables yet; `rota migrate` runs" in call("migrate", "--plan", "--url", fresh)
     planned = call.json("migrate", "--plan", "--url", fresh)
@@ -49,7 +49,7 @@ def test_a_file_of_other_tables_is_a_store_that_has_none_yet(fresh: str, tmp_pat
 
 
 @pytest.mark.parametrize("url", ["sqlite", "postgres"], indirect=True)
-def test_a_plan_says_whether_workers_may_stay_up(call: Call) -> None:
+def test_a_plan_reports_whether_workers_may_stay_up(call: Call) -> None:
     with newer(GO_ON.replace("go on", "go on: they see no colours")):
         said = call("migrate", "--plan")
         assert "0999_later: older workers can keep running (they see no colours)" in said
@@ -71,7 +71,7 @@ def test_newer_tables_that_may_be_used_are_not_called_this_versions(call: Call) 
 
 
 @pytest.mark.parametrize("url", ["sqlite", "postgres"], indirect=True)
-def test_a_check_that_cannot_tell_is_none_that_says_no(call: Call, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_failed_check_differs_from_a_pending_migration(call: Call, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     def told(*args: str) -> str:
         ended = call.result("migrate", "--check", *args)
         assert ended.exit_code == 2
@@ -125,7 +125,7 @@ def test_sql_of_a_plan_is_that_of_what_is_due(call: Call, url: str) -> None:
         app.send("x")  # it may be used, and it is noted that it may
 
 
-def test_a_plan_for_tables_from_before_older_processes_could_start_says_so(fresh: str, tmp_path: Path) -> None:
+def test_a_plan_for_tables_from_before_older_processes_could_start_reports_it(fresh: str, tmp_path: Path) -> None:
     made = [(name, text) for name, text in Rota(fresh).schema() if name < "0003"]
     with closing(sqlite3.connect(tmp_path / "fresh.db")) as other:
         other.executescript("\n".join(text for _, text in made))

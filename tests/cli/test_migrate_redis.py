@@ -18,7 +18,7 @@ def redis_url(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[str]:
         yield url
 
 
-def test_a_plan_for_an_empty_redis_makes_nothing_and_says_what_does(redis_url: str) -> None:
+def test_a_plan_for_an_empty_redis_makes_nothing_and_reports_what_does(redis_url: str) -> None:
     call = Call()
     assert "there is no store yet; `rota migrate` runs 1 migration and creates it" in call(
         "migrate", "--plan", "--url", redis_url
@@ -35,7 +35,7 @@ def test_where_nothing_is_another_prefix_is_named_as_a_cause(redis_url: str) -> 
     assert "nothing has been enqueued there yet, or the URL has the wrong prefix; `rota migrate` creates it" in said
 
 
-def test_a_url_that_says_valkey_is_of_keys_too() -> None:
+def test_a_url_that_reports_valkey_is_of_keys_too() -> None:
     with serving(listen="tcp") as server:
         url = server.url().replace("redis", "valkey", 1)
         call = Call()

@@ -36,7 +36,7 @@ def call(monkeypatch: pytest.MonkeyPatch) -> Call:
     return Call()
 
 
-def test_what_was_moved_is_said(urls: tuple[str, str], call: Call) -> None:
+def test_what_was_moved_is_reported(urls: tuple[str, str], call: Call) -> None:
     source, target = urls
     fill(source, 3)
     assert re.match(r"would move \d+ jobs \(.*3 failed", call("move", "--from", source, "--to", target, "--dry-run"))
@@ -49,7 +49,7 @@ def test_what_was_moved_is_said(urls: tuple[str, str], call: Call) -> None:
     assert "nothing to do" in call("move", "--from", source, "--to", target)
 
 
-def test_json_tells_the_same(files: tuple[str, str], call: Call, tmp_path: Path) -> None:
+def test_json_reports_the_same(files: tuple[str, str], call: Call, tmp_path: Path) -> None:
     source, target = files
     planned = call.json("move", "--from", source, "--to", target, "--dry-run")
     assert (planned["dry_run"], planned["total"], planned["jobs"]["queued"]) == (True, 3, 3)
@@ -68,7 +68,7 @@ def test_json_tells_the_same(files: tuple[str, str], call: Call, tmp_path: Path)
     assert (again["total"], again["written"], again["digest"]) == (3, 0, None)
 
 
-def test_the_old_store_says_where_its_jobs_are(files: tuple[str, str], call: Call) -> None:
+def test_the_old_store_reports_where_its_jobs_are(files: tuple[str, str], call: Call) -> None:
     source, target = files
     call("move", "--from", source, "--to", target)
     result = call.result("send", "shop.some", "1", "--url", source)
@@ -99,7 +99,9 @@ def test_why_a_job_of_the_old_store_does_not_run_is_where_it_went(urls: tuple[st
     assert "No worker is alive: start one with rota worker." in there["sentences"]
 
 
-def test_a_worker_on_the_old_store_ends_and_says_where_its_jobs_are(files: tuple[str, str], folder: Path, call: Call) -> None:
+def test_a_worker_on_the_old_store_ends_and_reports_where_its_jobs_are(
+    files: tuple[str, str], folder: Path, call: Call
+) -> None:
     source, target = files
     call("move", "--from", source, "--to", target)
     ended = in_process("worker", "--app", "shop:app", cwd=folder, env=environment(ROTA_URL=source))
@@ -145,7 +147,7 @@ def test_no_password_is_shown(tmp_path: Path, request: pytest.FixtureRequest, ca
     assert "postgres@" in said
 
 
-def test_lines_tell_how_far_it_is_where_there_is_no_terminal(files: tuple[str, str], tmp_path: Path) -> None:
+def test_progress_is_printed_as_lines_without_a_terminal(files: tuple[str, str], tmp_path: Path) -> None:
     source, target = files
     some(source, 4_997)
     ended = in_process("move", "--from", source, "--to", target, "--json", cwd=tmp_path)
@@ -153,7 +155,7 @@ def test_lines_tell_how_far_it_is_where_there_is_no_terminal(files: tuple[str, s
     assert json.loads(ended.stdout)["written"] == 5_000
 
 
-def test_a_bar_tells_how_far_it_is_on_a_terminal(files: tuple[str, str], tmp_path: Path) -> None:
+def test_a_bar_reports_how_far_it_is_on_a_terminal(files: tuple[str, str], tmp_path: Path) -> None:
     source, target = files
     some(source, 4_997)
     said = on_terminal("move", "--from", source, "--to", target, cwd=tmp_path, env=environment(TERM="xterm"), columns=200)
@@ -204,7 +206,7 @@ main()
 """
 
 
-def test_ctrl_c_leaves_both_sealed(urls: tuple[str, str], tmp_path: Path) -> None:
+def test_ctrl_c_leaves_both_locked(urls: tuple[str, str], tmp_path: Path) -> None:
     source, target = urls
     some(source, 3)
     asked = [sys.executable, "-c", STOPPED, "move", "--from", source, "--to", target]
@@ -216,7 +218,7 @@ def test_ctrl_c_leaves_both_sealed(urls: tuple[str, str], tmp_path: Path) -> Non
             assert store.sealed() is not None
 
 
-def test_a_difference_is_said_and_ends_with_status_1(files: tuple[str, str], tmp_path: Path, call: Call) -> None:
+def test_a_difference_is_reported_and_ends_with_status_1(files: tuple[str, str], tmp_path: Path, call: Call) -> None:
     source, target = files
     some(source, 11_997)
     asked = command("move", "--from", source, "--to", target, "--json")

@@ -58,7 +58,7 @@ def _refused(source: str, target: str) -> str:
     return str(said.value)
 
 
-def test_ctrl_c_says_that_the_same_command_goes_on(source: str, target: str, after_a_page: AfterAPage) -> None:
+def test_ctrl_c_reports_that_the_same_command_goes_on(source: str, target: str, after_a_page: AfterAPage) -> None:
     after_a_page(lambda: signal.raise_signal(signal.SIGINT))
     ended = Call().result("move", "--from", source, "--to", target)
     assert ended.exit_code == 130
@@ -68,7 +68,7 @@ def test_ctrl_c_says_that_the_same_command_goes_on(source: str, target: str, aft
     assert ended.stderr.endswith("with --reopen to abort it\n")
 
 
-def test_a_server_that_goes_away_halfway_leaves_a_move_that_goes_on(source: str, after_a_page: AfterAPage) -> None:
+def test_a_move_resumes_after_an_outage_halfway(source: str, after_a_page: AfterAPage) -> None:
     with serving() as server:
         after_a_page(server.kill)
         ended = Call().result("move", "--from", source, "--to", server.url())
@@ -80,13 +80,13 @@ def test_a_server_that_goes_away_halfway_leaves_a_move_that_goes_on(source: str,
         assert move(source, server.url()).differences == []
 
 
-def test_a_server_that_is_away_from_the_beginning_is_no_move_that_goes_on(source: str) -> None:
+def test_a_move_does_not_begin_on_an_unavailable_server(source: str) -> None:
     said = Call().result("move", "--from", source, "--to", "redis://127.0.0.1:1").stderr
     assert "cannot be reached" in said
     assert "run the same command again" not in said
 
 
-def test_a_store_that_was_moved_away_is_no_target_until_it_is_deleted(source: str, target: str) -> None:
+def test_a_moved_store_is_no_target_until_it_is_deleted(source: str, target: str) -> None:
     move(source, target)
     said = _refused(target, source)
     assert said.startswith("nothing else can be moved to sqlite:///")
@@ -94,7 +94,7 @@ def test_a_store_that_was_moved_away_is_no_target_until_it_is_deleted(source: st
     assert said.endswith("Name another file, schema or prefix, or delete this one first")
 
 
-def test_a_target_of_a_move_that_was_given_up_is_told_to_be_emptied(source: str, target: str) -> None:
+def test_the_target_of_an_abandoned_move_must_be_emptied(source: str, target: str) -> None:
     def stop(_: object) -> None:
         raise KeyboardInterrupt
 
@@ -106,7 +106,7 @@ def test_a_target_of_a_move_that_was_given_up_is_told_to_be_emptied(source: str,
     assert said.endswith("If that transfer was abandoned, delete the partial copy, or name another file, schema or prefix")
 
 
-def test_the_same_store_under_another_name_is_told_by_its_jobs() -> None:
+def test_the_same_store_under_another_name_is_recognised_by_its_jobs() -> None:
     with serving(listen="tcp") as server:
         url = server.url()
         some(url, 3)
@@ -114,7 +114,7 @@ def test_the_same_store_under_another_name_is_told_by_its_jobs() -> None:
     assert "has the newest of them too: if both are the same store, there is nothing to move" in said
 
 
-def test_a_prefix_is_among_the_places_to_move_to(source: str, target: str) -> None:
+def test_a_prefix_can_be_a_target(source: str, target: str) -> None:
     some(target, 1)
     assert "move to an empty store, such as another file, schema or prefix" in _refused(source, target)
 
@@ -128,7 +128,7 @@ def test_where_nothing_is_the_prefix_is_named_as_a_cause(asked: object, source: 
     assert "relative to" not in str(said.value)
 
 
-def test_a_job_that_is_refused_is_not_said_to_wait(source: str, target: str) -> None:
+def test_a_job_that_is_refused_is_not_reported_to_wait(source: str, target: str) -> None:
     move(source, target)
     refused = Call().result("send", "shop.other", "1", "--url", source).stderr
     assert "were moved to unix://" in refused

@@ -109,7 +109,7 @@ def test_a_closed_output_ends_nothing_with_a_traceback(place: Path) -> None:
     assert (ended.returncode, ended.stderr) == (0, "")
 
 
-def test_the_version_is_told(tmp_path: Path) -> None:
+def test_the_version_is_reported(tmp_path: Path) -> None:
     from rota import __version__
 
     assert run("--version", cwd=tmp_path).stdout.startswith(f"rota {__version__} (Python ")

@@ -31,7 +31,7 @@ def test_queues_are_listed_with_their_jobs(shop: Shop, call: Call) -> None:
     assert datetime.fromisoformat(told["oldest_run_at"]) == shop.waiting.run_at
 
 
-def test_where_there_are_no_queues_that_is_said(call: Call) -> None:
+def test_where_there_are_no_queues_that_is_reported(call: Call) -> None:
     assert call("queues") == "no queues\n"
     assert call.json("queues") == {"queues": []}
 
@@ -47,7 +47,7 @@ def test_a_queue_is_paused_until_it_is_resumed(shop: Shop, call: Call) -> None:
     assert len(shop.app.drain()) == 1
 
 
-def test_a_queue_is_paused_for_a_while_and_until_a_moment(shop: Shop, call: Call) -> None:
+def test_a_queue_is_paused_for_a_while_and_until_a_time(shop: Shop, call: Call) -> None:
     call("queues", "pause", "mail", "--for", "10m")
     told = queue(call, "mail")
     length = datetime.fromisoformat(told["paused_until"]) - datetime.fromisoformat(told["paused_at"])
@@ -59,19 +59,19 @@ def test_a_queue_is_paused_for_a_while_and_until_a_moment(shop: Shop, call: Call
     assert queue(call, "mail")["paused_until"] == "2100-01-31T08:00:00+00:00"
 
 
-def test_a_pause_that_is_over_already_is_told_as_such(shop: Shop, call: Call) -> None:
+def test_a_pause_that_is_over_already_is_reported_as_such(shop: Shop, call: Call) -> None:
     said = call("queues", "pause", "mail", "--for", "0.000001")
     assert said == "mail was paused and has already resumed; 1 due job is waiting\n"
     assert call.json("queues", "pause", "mail", "--for", "0.000001")["paused"] is False
 
 
-def test_json_tells_the_queue_after_a_pause_and_a_resume(shop: Shop, call: Call) -> None:
+def test_json_reports_the_queue_after_a_pause_and_a_resume(shop: Shop, call: Call) -> None:
     told = call.json("queues", "pause", "mail")
     assert (set(told), told["paused"], told["jobs"]) == (QUEUE, True, 2)
     assert call.json("queues", "resume", "mail")["paused"] is False
 
 
-def test_a_queue_that_nobody_knows_is_paused_and_that_is_said(shop: Shop, call: Call) -> None:
+def test_a_queue_that_nobody_knows_is_paused_and_that_is_reported(shop: Shop, call: Call) -> None:
     result = call.result("queues", "pause", "mial")
     assert result.exit_code == 0
     assert result.stdout == "mial is paused until it is resumed; no due jobs are waiting\n"
@@ -90,7 +90,7 @@ def test_what_is_no_end_is_refused(shop: Shop, call: Call) -> None:
     assert shop.app.store.pauses() == []
 
 
-def test_check_tells_of_a_pause_and_is_content(shop: Shop, call: Call) -> None:
+def test_check_reports_a_pause_and_is_content(shop: Shop, call: Call) -> None:
     assert "unserved-queue" in call("check", status=1)
     call("queues", "pause", "mail", "--by", "Ada")
     said = call("check", "--max-wait", "0")
@@ -101,7 +101,7 @@ def test_check_tells_of_a_pause_and_is_content(shop: Shop, call: Call) -> None:
 
 
 @pytest.mark.parametrize("url", ["sqlite"], indirect=True)
-def test_on_a_terminal_what_is_said_is_broken_between_words(shop: Shop, url: str, tmp_path: Path) -> None:
+def test_terminal_output_wraps_between_words(shop: Shop, url: str, tmp_path: Path) -> None:
     for number in range(30):
         shop.greet.using(queue=f"a-queue-with-a-long-name-{number:02}").enqueue("Ada")
     shop.app.pause("mail", by="Ada")

@@ -84,7 +84,7 @@ def test_a_document_is_nothing_but_what_it_was(damaged: str, call: Call) -> None
     assert counted(damaged) == MENDED
 
 
-def test_of_a_few_jobs_no_progress_is_told(server: RedisServer, keys: Redis, call: Call) -> None:
+def test_of_a_few_jobs_no_progress_is_reported(server: RedisServer, keys: Redis, call: Call) -> None:
     with Rota(server.url()) as app:
         app.named("shop.some").enqueue_many([()] * 3)
     keys.delete("{rota}:counts")
@@ -180,7 +180,7 @@ def test_a_process_that_is_interrupted_ends_without_a_traceback(damaged: str, ke
     assert counted(damaged) == MENDED
 
 
-def test_a_server_that_goes_away_halfway_is_told_with_how_to_go_on(
+def test_an_outage_halfway_is_reported_with_how_to_resume(
     server: RedisServer, damaged: str, call: Call, small_steps: None, after_steps: AfterSteps
 ) -> None:
     after_steps(10, server.kill)
@@ -190,7 +190,7 @@ def test_a_server_that_goes_away_halfway_is_told_with_how_to_go_on(
     assert "run the same command again to resume it" in ended.stderr
 
 
-def test_that_another_process_is_at_it_is_said(damaged: str, keys: Redis, call: Call) -> None:
+def test_that_another_process_is_at_it_is_reported(damaged: str, keys: Redis, call: Call) -> None:
     now, _ = keys.time()
     keys.hset("{rota}:damage", mapping={"since": now * 1_000_000, "mender": "another", "seen": now * 1_000_000})
     result = call.result("purge", "--url", damaged)

@@ -86,11 +86,11 @@ def test_options_are_the_jobs_own(call: Call) -> None:
     assert datetime.fromisoformat(told["run_at"]) == datetime.fromisoformat("2040-01-31T08:00+00:00")
 
 
-def test_both_delay_and_moment_are_refused(call: Call) -> None:
+def test_both_delay_and_time_are_refused(call: Call) -> None:
     call("send", "shop.greet", "--delay", "5m", "--run-at", "2040-01-31T09:00Z", status=1)
 
 
-def test_a_key_that_waits_already_is_told(call: Call) -> None:
+def test_a_key_that_waits_already_is_reported(call: Call) -> None:
     first = sent(call, "shop.greet", "--key", "one", "--delay", "1h")
     again = call.result("send", "shop.greet", "--key", "one", "--json")
     assert first["existed"] is False
@@ -118,7 +118,7 @@ def test_a_job_is_not_sent_to_a_store_that_ends_with_the_command(folder: Path) -
         assert "memory:// would be lost" in refused.stderr
 
 
-def test_a_moment_that_is_not_written_whole_is_refused_with_one_that_is(folder: Path) -> None:
+def test_a_time_that_is_not_written_whole_is_refused_with_one_that_is(folder: Path) -> None:
     (folder / "late.py").write_text(
         "from datetime import datetime\nfrom rota import Rota\napp = Rota()\n@app.task\ndef remind(at: datetime) -> None: ...\n"
     )

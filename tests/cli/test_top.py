@@ -25,7 +25,7 @@ GLANCE = {"at", "store", "window", "took", "rates", "queues", "workers", "limits
 ANSI = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]")
 
 
-def test_one_look_tells_of_queues_workers_limits_and_failures(shop: Shop, call: Call) -> None:
+def test_one_look_reports_queues_workers_limits_and_failures(shop: Shop, call: Call) -> None:
     @shop.app.task(name="shop.call", queue="calls", rate=Limit("1/h", name="partner"))
     def partner() -> None: ...
 
@@ -64,7 +64,7 @@ def test_one_look_as_json_has_the_documented_fields(shop: Shop, call: Call) -> N
     assert (told["window"], told["limits"]) == (60.0, [])
 
 
-def test_what_is_cancelled_is_not_told_as_failed(shop: Shop, call: Call) -> None:
+def test_what_is_cancelled_is_not_reported_as_failed(shop: Shop, call: Call) -> None:
     assert "<0.1 failed, <0.1 cancelled (over 60 s)" in call("top", "--once", "--interval", "60s")
     shop.app.purge(failed=0)
     assert ", 0 failed, <0.1 cancelled" in call("top", "--once", "--interval", "60s")

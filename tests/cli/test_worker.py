@@ -53,7 +53,7 @@ def stopped(process: subprocess.Popen[str], number: int = signal.SIGTERM) -> lis
     return told.splitlines()
 
 
-def test_jobs_are_run_and_told_of_in_lines(folder: Path, url: str, app: Rota) -> None:
+def test_jobs_are_run_and_reported_in_lines(folder: Path, url: str, app: Rota) -> None:
     greeted, broken = app.send("shop.greet", "Ada"), app.named("shop.broken").using(max_attempts=2).enqueue()
     with worker(folder, url, "--name", "front") as process:
         assert greeted.wait(60).status is State.SUCCEEDED
@@ -88,7 +88,7 @@ def test_an_app_that_sets_up_logging_of_its_own_hides_no_line(folder: Path, url:
     assert lines[-1].endswith("stopped")
 
 
-def test_jobs_are_told_of_in_json(folder: Path, url: str, app: Rota) -> None:
+def test_jobs_are_reported_in_json(folder: Path, url: str, app: Rota) -> None:
     greeted, broken = app.send("shop.greet", "é\n"), app.named("shop.broken").using(max_attempts=1).enqueue()
     with worker(folder, url, "--log-format", "json") as process:
         greeted.wait(60)
@@ -166,7 +166,7 @@ def test_a_closed_standard_error_stream_stops_nothing(folder: Path, url: str, ap
         (("--queues", ","), 1),
     ],
 )
-def test_a_setting_that_cannot_be_right_is_told_in_a_line(tmp_path: Path, options: tuple[str, ...], status: int) -> None:
+def test_a_setting_that_cannot_be_right_is_reported_in_a_line(tmp_path: Path, options: tuple[str, ...], status: int) -> None:
     (tmp_path / "shop.py").write_text("from rota import Rota\napp = Rota('memory://')\n")
     ended = run("worker", "--app", "shop:app", *options, cwd=tmp_path)
     assert ended.returncode == status

@@ -19,7 +19,7 @@ WORKER = {"id", "name", "host", "pid", "queues", "tasks", "concurrency", "lease"
 PATIENCE = 30.0
 
 
-def test_where_nobody_works_that_is_said(call: Call) -> None:
+def test_where_nobody_works_that_is_reported(call: Call) -> None:
     assert call("workers") == "no workers are running\n"
     assert call.json("workers") == {"workers": [], "more": False}
 
@@ -60,7 +60,7 @@ def test_workers_are_listed_with_the_jobs_that_they_run(url: str, call: Call) ->
 
 
 @pytest.mark.parametrize("url", ["sqlite"], indirect=True)
-def test_names_are_told_apart_by_their_ends_on_a_terminal(url: str, tmp_path: Path) -> None:
+def test_names_are_distinguished_by_their_ends_on_a_terminal(url: str, tmp_path: Path) -> None:
     long = "a.department.of.long.winded.names.and.its.many.subsidiaries"
     with Rota(url) as app:
         workers = [

@@ -84,7 +84,7 @@ def test_retry_with_followers(flow: Flow, call: Call, by: str) -> None:
     assert last.result() == 169
 
 
-def test_a_retry_says_how_to_revive_the_followers_that_stay_cancelled(flow: Flow, call: Call) -> None:
+def test_a_retry_reports_how_to_revive_the_followers_that_stay_cancelled(flow: Flow, call: Call) -> None:
     flow.broken = {1, 2, 3, 4, 5}
     roots = flow.square.enqueue_many([(n,) for n in range(1, 6)])
     followers = [flow.total.enqueue(outputs([root])) for root in roots]

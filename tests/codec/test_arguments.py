@@ -189,12 +189,14 @@ LOSSY_BUT_DOCUMENTED = [
 @pytest.mark.parametrize(
     ("annotation", "value", "expected"), LOSSY_BUT_DOCUMENTED, ids=[str(n) for n in range(len(LOSSY_BUT_DOCUMENTED))]
 )
-def test_tuples_become_lists_and_ints_floats_where_the_annotation_says_so(annotation: Any, value: Any, expected: Any) -> None:
+def test_tuples_become_lists_and_ints_floats_where_the_annotation_reports_it(
+    annotation: Any, value: Any, expected: Any
+) -> None:
     assert round_trip(annotation, value) == expected
 
 
 @pytest.mark.parametrize("fold", [0, 1])
-def test_a_zoned_datetime_comes_back_as_the_same_moment(fold: int) -> None:
+def test_a_zoned_datetime_comes_back_as_the_same_time(fold: int) -> None:
     given = datetime(2024, 10, 27, 2, 30, fold=fold, tzinfo=BERLIN)
     back = round_trip(datetime, given)
     assert back.timestamp() == given.timestamp()
@@ -321,7 +323,7 @@ def test_a_payload_of_sixteen_megabytes_comes_back_whole() -> None:
     ("annotation", "value"),
     [(int, "5"), (Any, object()), (float, float("nan")), (list[int], [1, None]), (str, "a" * LIMIT), (str, "\ud800")],
 )
-def test_a_refusal_tells_no_error_but_its_own(annotation: Any, value: Any) -> None:
+def test_a_refusal_reports_no_error_but_its_own(annotation: Any, value: Any) -> None:
     """Neither where arguments go by name alone nor where they are bound first."""
 
     def positional(x: Any, /) -> None: ...
@@ -333,13 +335,13 @@ def test_a_refusal_tells_no_error_but_its_own(annotation: Any, value: Any) -> No
         assert failure_of(refused.value).trace.count("Traceback") == 1
 
 
-def test_a_payload_that_does_not_fit_tells_no_error_but_its_own() -> None:
+def test_a_payload_that_does_not_fit_reports_no_error_but_its_own() -> None:
     with pytest.raises(ArgumentsError) as refused:
         taking(int).decode('{"*":["x"]}')
     assert failure_of(refused.value).trace.count("Traceback") == 1
 
 
-def test_an_error_in_a_types_own_code_is_told_along_with_the_refusal() -> None:
+def test_an_error_in_a_types_own_code_is_reported_along_with_the_refusal() -> None:
     with pytest.raises(ArgumentsError) as refused:
         taking(Positive).decode('{"x":{"x":-1}}')
     assert isinstance(refused.value.__cause__, ValueError)

@@ -104,7 +104,7 @@ NO_CALLS: list[tuple[Any, tuple[Any, ...], dict[str, Any], str]] = [
 
 
 @pytest.mark.parametrize(("function", "args", "kwargs", "words"), NO_CALLS)
-def test_a_call_that_does_not_fit_is_refused_in_words(function: Any, args: Any, kwargs: Any, words: str) -> None:
+def test_a_call_that_does_not_fit_is_refused_with_a_clear_error(function: Any, args: Any, kwargs: Any, words: str) -> None:
     with pytest.raises(ArgumentsError, match=words):
         Signature(function).encode(args, kwargs, LIMIT)
 
@@ -132,7 +132,7 @@ NO_PAYLOADS = [
 
 
 @pytest.mark.parametrize(("text", "words"), NO_PAYLOADS, ids=[text[:30] for text, _ in NO_PAYLOADS])
-def test_a_payload_that_does_not_fit_is_refused_in_words(text: str, words: str) -> None:
+def test_a_payload_that_does_not_fit_is_refused_with_a_clear_error(text: str, words: str) -> None:
     with pytest.raises(ArgumentsError, match=words):
         Signature(plain).decode(text)
 

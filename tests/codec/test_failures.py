@@ -197,12 +197,12 @@ CASES: list[tuple[str, Any, str]] = [
     ],
     ids=repr,
 )
-def test_a_reason_has_the_type_where_the_message_alone_says_nothing(error: BaseException, reason: str) -> None:
+def test_a_reason_has_the_type_where_the_message_alone_reports_nothing(error: BaseException, reason: str) -> None:
     assert failure_of(error).reason == reason
 
 
 @pytest.mark.parametrize(("make", "message"), [(make, message) for _, make, message in CASES], ids=[name for name, *_ in CASES])
-def test_a_failure_is_safe_to_store_and_says_what_was_wrong(make: Any, message: str) -> None:
+def test_a_failure_is_safe_to_store_and_reports_what_was_wrong(make: Any, message: str) -> None:
     error = raised(make())
     began = time.thread_time()
     failure = failure_of(error)
@@ -220,7 +220,7 @@ def test_the_type_is_named_with_its_module() -> None:
     assert failure_of(renamed()).type == "m.Bad\\x00\\udc80Ärger"
 
 
-def test_a_cut_message_says_how_much_is_missing() -> None:
+def test_a_cut_message_reports_how_much_is_missing() -> None:
     failure = failure_of(raised(RuntimeError("x" * 20_000_000)))
     kept = failure.message.count("x")
     assert failure.message.endswith(f"… ({20_000_000 - kept:,} characters cut)")
@@ -245,7 +245,7 @@ def test_a_long_trace_is_cut_in_its_middle() -> None:
     assert "number 19" in trace
 
 
-def test_causes_are_told_eldest_first_with_their_links() -> None:
+def test_causes_are_reported_eldest_first_with_their_links() -> None:
     try:
         try:
             raise KeyError("inner")

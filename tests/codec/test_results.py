@@ -67,7 +67,7 @@ def test_a_result_that_would_not_come_back_is_refused(function: Any, value: Any,
 
 
 @pytest.mark.parametrize("text", ["", "{", '"x"', "[" * 100_000, "\udc80"])
-def test_a_stored_result_that_does_not_fit_is_refused_in_words(text: str) -> None:
+def test_a_stored_result_that_does_not_fit_is_refused_with_a_clear_error(text: str) -> None:
     with pytest.raises(ArgumentsError, match="coroutine: the stored result does not fit"):
         Signature(coroutine).decode_result(text)
 

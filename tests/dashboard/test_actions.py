@@ -84,7 +84,7 @@ def test_a_long_change_reports_progress_and_any_process_continues_it(
     assert logged(caplog) == [("ada", "edit")] * 2
 
 
-def test_an_incomplete_count_says_so_and_can_go_on(memory: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_incomplete_count_reports_that_and_can_go_on(memory: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(search, "MAX_LOADED", 10)
     for _ in range(15):
         memory.send("greet", name="Ada")

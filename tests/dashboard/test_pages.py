@@ -159,7 +159,7 @@ def test_bad_input_gets_a_page_that_explains_it(memory: Rota, path: str, status:
     assert message in text(response)
 
 
-def test_a_store_that_is_down_gets_a_page_that_says_so() -> None:
+def test_a_store_that_is_down_gets_a_page_that_reports_it() -> None:
     with serving() as server, Rota(server.url()) as app:
         client = client_of(app)
         assert client.get("/").status_code == 200

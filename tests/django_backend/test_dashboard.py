@@ -10,7 +10,7 @@ from django_backend.user_project import WITH_ADMIN, backend, python, sqlite
 
 
 @pytest.mark.parametrize("interface", ["wsgi", pytest.param("asgi", marks=pytest.mark.slow)])
-def test_permissions_decide_who_can_see_and_retry_a_failed_task(interface: str, tmp_path: Path) -> None:
+def test_permissions_control_viewing_and_retrying_a_failed_task(interface: str, tmp_path: Path) -> None:
     schedules = {"nightly": {"task": "bakery.tasks.count", "cron": "0 3 1 1 *"}}
     output = python(
         tmp_path,

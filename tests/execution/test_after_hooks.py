@@ -15,7 +15,7 @@ from support.apps import Clock
 from support.hook_helpers import said
 
 
-def test_a_success_is_told_once_it_is_recorded_with_what_the_task_keeps(app: Rota) -> None:
+def test_a_success_is_reported_once_it_is_recorded_with_what_the_task_keeps(app: Rota) -> None:
     told: list[object] = []
 
     @app.on_success
@@ -28,7 +28,7 @@ def test_a_success_is_told_once_it_is_recorded_with_what_the_task_keeps(app: Rot
     assert told == [(State.SUCCEEDED, True, [1, 2]), (State.SUCCEEDED, True, None)]
 
 
-def test_eager_jobs_have_one_attempt_whose_end_is_told() -> None:
+def test_eager_jobs_have_one_attempt_whose_end_is_reported() -> None:
     with Rota(eager=True) as app:
         told: list[object] = []
         app.on_success(lambda job, result: told.append(result))
@@ -65,7 +65,7 @@ def test_hooks_see_the_context_variables_that_their_job_carries(store_url: str) 
     assert told == [(when, "carried") for when in ("around", "on_success", "around", "on_failure")]
 
 
-def test_what_does_not_count_is_told_to_no_hook(clocked: Rota, clock: Clock) -> None:
+def test_an_uncounted_attempt_calls_no_hook(clocked: Rota, clock: Clock) -> None:
     told: list[str] = []
     clocked.on_success(lambda job, result: told.append("success"))
 
@@ -79,7 +79,7 @@ def test_what_does_not_count_is_told_to_no_hook(clocked: Rota, clock: Clock) -> 
     assert told == []
 
 
-def test_each_failed_attempt_is_told_and_the_last_one_is_final(clocked: Rota, clock: Clock) -> None:
+def test_each_failed_attempt_is_reported_and_the_last_one_is_final(clocked: Rota, clock: Clock) -> None:
     told: list[tuple[int, FailedAttempt]] = []
     clocked.on_failure(lambda job, failure: told.append((job.attempt, failure)))
 
@@ -101,7 +101,7 @@ def test_each_failed_attempt_is_told_and_the_last_one_is_final(clocked: Rota, cl
     assert "in t" in last.trace
 
 
-def test_failures_that_no_body_raised_are_told_too(clocked: Rota) -> None:
+def test_failures_that_no_task_function_raised_are_reported_too(clocked: Rota) -> None:
     told: dict[str, FailedAttempt] = {}
 
     def bad_key(number: int) -> str:
@@ -133,7 +133,7 @@ def test_failures_that_no_body_raised_are_told_too(clocked: Rota) -> None:
     assert isinstance(told["slow"].error, TimeoutError)
 
 
-def test_a_lost_attempt_is_told_by_whoever_takes_its_job_back(clocked: Rota, clock: Clock) -> None:
+def test_the_rescuer_of_a_lost_attempt_calls_the_hook(clocked: Rota, clock: Clock) -> None:
     told: list[object] = []
 
     @clocked.on_failure
@@ -150,7 +150,7 @@ def test_a_lost_attempt_is_told_by_whoever_takes_its_job_back(clocked: Rota, clo
     assert told == [(job.id, attempt, 2, {"number": 7}, "k", attempt == 2, True, "WorkerLost") for attempt in (1, 2)]
 
 
-def test_who_hears_of_a_lost_attempt_or_an_unknown_task_sees_what_the_job_carries(store_url: str, clock: Clock) -> None:
+def test_hooks_for_a_lost_attempt_or_an_unknown_task_see_the_jobs_context(store_url: str, clock: Clock) -> None:
     told: list[tuple[str, str]] = []
     with Rota(store_url, clock=clock, context=[said]) as app:
         app.on_failure(lambda job, failure: told.append((failure.type, said.get())))
@@ -167,7 +167,7 @@ def test_who_hears_of_a_lost_attempt_or_an_unknown_task_sees_what_the_job_carrie
     assert told == [("WorkerLost", "carried"), ("UnknownTask", "carried")]
 
 
-def test_a_lost_job_of_which_nothing_is_kept_is_told_with_its_arguments(store_url: str, clock: Clock) -> None:
+def test_a_lost_job_of_which_nothing_is_kept_is_reported_with_its_arguments(store_url: str, clock: Clock) -> None:
     told: list[object] = []
     with Rota(store_url, clock=clock, keep_failed=0) as app:
         app.on_failure(lambda job, failure: told.append((job.arguments, failure.final)))
@@ -179,7 +179,7 @@ def test_a_lost_job_of_which_nothing_is_kept_is_told_with_its_arguments(store_ur
     assert told == [({"number": 7}, True)]
 
 
-def test_a_lost_job_that_is_gone_is_told_all_the_same(clocked: Rota) -> None:
+def test_a_lost_job_that_is_gone_is_reported_all_the_same(clocked: Rota) -> None:
     told: list[object] = []
     clocked.on_failure(lambda job, failure: told.append((job.task, job.attempt, job.max_attempts, job.arguments)))
     with AfterHooks(clocked.hooks) as after:
@@ -187,7 +187,7 @@ def test_a_lost_job_that_is_gone_is_told_all_the_same(clocked: Rota) -> None:
     assert told == [("t", 3, 3, {})]
 
 
-def test_what_is_no_failure_is_told_to_no_hook(clocked: Rota, clock: Clock) -> None:
+def test_only_failures_call_the_failure_hook(clocked: Rota, clock: Clock) -> None:
     told: list[object] = []
     clocked.on_failure(lambda job, failure: told.append(failure))
     clocked.on_success(lambda job, result: told.append(result))

@@ -73,7 +73,7 @@ def test_arguments_make_the_same_way_as_through_a_store(app: Rota) -> None:
     assert got == [["a", {"b": [1]}]]
 
 
-def test_a_body_that_fails_does_not_raise_in_the_caller(app: Rota, caplog: pytest.LogCaptureFixture) -> None:
+def test_a_task_function_that_fails_does_not_raise_in_the_caller(app: Rota, caplog: pytest.LogCaptureFixture) -> None:
     @app.task(name="broken")
     def broken() -> None:
         raise OSError("no paper")
@@ -100,12 +100,12 @@ def test_a_signal_ends_the_job_since_nothing_is_waited_for(app: Rota, signal: Ex
     assert (job.status, job.reason, len(job.attempts())) == (State.FAILED, reason, 1)
 
 
-def test_a_coroutine_function_behind_a_plain_function_fails_and_says_what_to_do(app: Rota) -> None:
+def test_a_coroutine_function_behind_a_plain_function_fails_and_reports_what_to_do(app: Rota) -> None:
     job = app.task(name="t")(lambda *_: nothing()).enqueue()
     assert (job.status, job.reason) == (State.FAILED, NOT_AWAITED.format(task="t"))
 
 
-def test_a_result_is_kept_only_where_the_task_says_so(app: Rota) -> None:
+def test_a_result_is_kept_only_where_the_task_reports_it(app: Rota) -> None:
     with pytest.raises(ResultNotKept):
         app.task(name="t")(lambda: 5).enqueue().result()
 
@@ -135,7 +135,7 @@ def test_many_are_run_by_coroutines_too(app: Rota) -> None:
     assert ran == [1, 2]
 
 
-def test_a_body_may_enqueue_other_jobs(app: Rota) -> None:
+def test_a_task_function_may_enqueue_other_jobs(app: Rota) -> None:
     seen = []
 
     @app.task(name="count")

@@ -123,7 +123,7 @@ def test_drain_under_sync_to_async_serves_the_tasks_own_sync_to_async_calls(memo
 
 
 @pytest.mark.parametrize("own_loop", [False, True])
-def test_an_embedded_worker_uses_the_callers_loop_unless_told_otherwise(memory: Rota, own_loop: bool) -> None:
+def test_an_embedded_worker_uses_the_callers_loop_by_default(memory: Rota, own_loop: bool) -> None:
     record, loops = recording(memory)
 
     async def main() -> None:

@@ -38,7 +38,7 @@ def raising(error: BaseException, after: bool) -> list[Any]:
 
 @pytest.mark.parametrize("error", ERRORS, ids=lambda error: type(error).__name__)
 @pytest.mark.parametrize("after", [False, True], ids=["before", "after"])
-def test_what_an_around_raises_is_told_and_the_body_runs_and_ends_as_it_does(
+def test_what_an_around_raises_is_reported_and_the_task_function_runs_and_ends_as_it_does(
     here: Rota, error: BaseException, after: bool, caplog: pytest.LogCaptureFixture
 ) -> None:
     told: list[str] = []
@@ -53,7 +53,7 @@ def test_what_an_around_raises_is_told_and_the_body_runs_and_ends_as_it_does(
 
 
 @pytest.mark.parametrize("error", ERRORS, ids=lambda error: type(error).__name__)
-def test_what_other_hooks_raise_is_told_and_concerns_no_job(
+def test_what_other_hooks_raise_is_reported_and_concerns_no_job(
     here: Rota, error: BaseException, caplog: pytest.LogCaptureFixture
 ) -> None:
     def wrong(*_: object) -> None:
@@ -127,7 +127,7 @@ def odd_steps() -> dict[str, Sequence[Any]]:
 
 
 @pytest.mark.parametrize(("what", "hooks"), odd_steps().items())
-def test_an_around_that_keeps_to_no_rule_is_told_and_the_bodys_error_counts(
+def test_an_around_that_keeps_to_no_rule_is_reported_and_the_task_functions_error_counts(
     here: Rota, what: str, hooks: Sequence[Any], caplog: pytest.LogCaptureFixture
 ) -> None:
     for each in hooks:
@@ -153,7 +153,7 @@ def test_ctrl_c_in_a_hook_is_meant_for_the_caller(memory: Rota) -> None:
     assert (job.refresh().status, job.attempt) == (State.QUEUED, 0)
 
 
-def test_an_around_that_hangs_takes_the_bodys_time(memory: Rota) -> None:
+def test_an_around_that_hangs_takes_the_task_functions_time(memory: Rota) -> None:
     told: list[str] = []
 
     @memory.around

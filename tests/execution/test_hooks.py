@@ -30,7 +30,7 @@ def test_what_goes_around_nests_in_the_order_in_which_it_was_registered(here: Ro
         assert told == [*inside, f"start of {task.name}", "body", *(each.replace("in", "out") for each in reversed(inside))]
 
 
-def test_a_body_sees_the_context_variables_that_hooks_set_and_the_next_one_does_not(here: Rota) -> None:
+def test_a_task_function_sees_the_context_variables_that_hooks_set_and_the_next_one_does_not(here: Rota) -> None:
     seen: list[str] = []
 
     def body() -> None:
@@ -56,7 +56,7 @@ def test_a_body_sees_the_context_variables_that_hooks_set_and_the_next_one_does_
     assert said.get() == "nothing"
 
 
-def test_a_hook_is_told_of_its_job(app: Rota) -> None:
+def test_a_hook_receives_its_job(app: Rota) -> None:
     told: list[object] = []
 
     @app.on_start
@@ -84,7 +84,7 @@ def test_a_hook_of_a_task_is_not_called_for_others(memory: Rota) -> None:
     assert told == ["start plain", "success plain"]
 
 
-def test_hooks_are_not_called_for_a_body_that_cannot_begin(memory: Rota) -> None:
+def test_hooks_are_not_called_for_a_task_function_that_cannot_begin(memory: Rota) -> None:
     told: list[str] = []
     memory.on_start(lambda job: told.append("start"))
     memory.task(name="t", max_attempts=1)(lambda number: None)
@@ -93,7 +93,7 @@ def test_hooks_are_not_called_for_a_body_that_cannot_begin(memory: Rota) -> None
     assert told == []
 
 
-def test_around_hears_what_the_body_raises(here: Rota) -> None:
+def test_around_sees_the_tasks_exception(here: Rota) -> None:
     heard: list[BaseException] = []
 
     def plain(job: CurrentJob) -> Iterator[None]:
@@ -143,7 +143,7 @@ def test_a_hook_is_no_part_of_a_failures_trace(memory: Rota) -> None:
         assert attempt.failure.trace.endswith("ValueError: bad")
 
 
-def test_around_sees_a_body_fail_that_returns_what_nobody_awaited(here: Rota) -> None:
+def test_around_sees_a_task_function_fail_that_returns_what_nobody_awaited(here: Rota) -> None:
     heard: list[str] = []
 
     @here.around
@@ -163,7 +163,7 @@ def test_around_sees_a_body_fail_that_returns_what_nobody_awaited(here: Rota) ->
     assert len(heard) == 1
 
 
-def test_coroutine_hooks_of_plain_bodies_run_inside_a_running_loop_too(memory: Rota) -> None:
+def test_coroutine_hooks_of_plain_task_functions_run_inside_a_running_loop_too(memory: Rota) -> None:
     told: list[str] = []
     for each in arounds("a", told):
         memory.around(each)
@@ -182,7 +182,7 @@ def test_coroutine_hooks_of_plain_bodies_run_inside_a_running_loop_too(memory: R
     assert told == ["a in", "a in", "nothing a a", "a out", "a out", "success"] * 2
 
 
-def test_an_isolated_body_is_wrapped_in_its_own_process(caplog: pytest.LogCaptureFixture) -> None:
+def test_an_isolated_task_function_is_wrapped_in_its_own_process(caplog: pytest.LogCaptureFixture) -> None:
     with hooked.app as app:
         jobs = [hooked.plain.enqueue(), hooked.coroutine.enqueue()]
         app.drain()
@@ -192,7 +192,7 @@ def test_an_isolated_body_is_wrapped_in_its_own_process(caplog: pytest.LogCaptur
         assert said.count("the on_start hook execution.hooked_around.broken raised an error") == 2
 
 
-def test_a_hook_that_an_isolated_bodys_process_does_not_find_is_told(caplog: pytest.LogCaptureFixture) -> None:
+def test_a_hook_that_an_isolated_task_functions_process_does_not_find_is_reported(caplog: pytest.LogCaptureFixture) -> None:
     def nested(job: CurrentJob) -> None: ...
 
     before = hooked.app.hooks._all.copy()

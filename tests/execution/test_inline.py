@@ -18,7 +18,7 @@ from support.app_helpers import NOT_AWAITED, claimed, nothing
 from support.apps import Clock
 
 
-def test_one_job_is_run_and_told(app: Rota) -> None:
+def test_one_job_is_run_and_reported(app: Rota) -> None:
     @app.task(name="add", keep_result=True)
     def add(a: int, b: int) -> int:
         return a + b
@@ -88,7 +88,7 @@ def test_inside_a_running_loop_too(app: Rota) -> None:
     asyncio.run(main())
 
 
-def test_bodies_that_use_the_app_themselves_do_not_lock_up(app: Rota) -> None:
+def test_task_functions_that_use_the_app_themselves_do_not_lock_up(app: Rota) -> None:
     """More drains at once than the app has threads, each of whose bodies needs one in turn."""
 
     @app.task(name="inner")
@@ -133,7 +133,7 @@ def test_a_drain_takes_all_that_became_due_at_once_in_their_order(clocked: Rota,
     assert ran == [-1, *range(700)]
 
 
-def test_a_job_whose_task_nobody_registers_fails_in_the_guides_words(app: Rota) -> None:
+def test_a_job_of_an_unknown_task_fails_with_the_documented_reason(app: Rota) -> None:
     job = app.send("missing")
     event = app.run_one()
     assert str(event) == "failed missing on attempt 1: no performer is named missing"
@@ -198,7 +198,7 @@ def test_ctrl_c_stops_a_drain_and_costs_the_job_no_attempt(app: Rota, body: str)
     "error", [SystemExit(0), SystemExit("x"), GeneratorExit(), asyncio.CancelledError("stop"), BaseException("odd")]
 )
 @pytest.mark.parametrize("coroutine", [False, True], ids=["plain", "coroutine"])
-def test_whatever_a_body_raises_is_a_failure(app: Rota, error: BaseException, coroutine: bool) -> None:
+def test_whatever_a_task_function_raises_is_a_failure(app: Rota, error: BaseException, coroutine: bool) -> None:
     def plain() -> None:
         raise error
 
@@ -213,7 +213,7 @@ def test_whatever_a_body_raises_is_a_failure(app: Rota, error: BaseException, co
 
 
 @pytest.mark.parametrize("work", [Rota.run_one, Rota.drain])
-def test_a_coroutine_function_behind_a_plain_function_fails_and_says_what_to_do(app: Rota, work: Any) -> None:
+def test_a_coroutine_function_behind_a_plain_function_fails_and_reports_what_to_do(app: Rota, work: Any) -> None:
     app.task(name="t", max_attempts=1)(lambda *_: nothing())
     job = app.send("t")
     work(app)
@@ -259,7 +259,7 @@ def test_a_coroutine_is_ended_at_its_timeout(app: Rota) -> None:
     assert str(app.run_one()) == "failed slow on attempt 1: timed out after 0.05 s"
 
 
-def test_a_body_sees_a_context_of_its_own(app: Rota) -> None:
+def test_a_task_function_sees_a_context_of_its_own(app: Rota) -> None:
     seen: ContextVar[str] = ContextVar("seen", default="nothing")
     heard = []
 

@@ -14,13 +14,13 @@ from support.app_helpers import claimed
 from support.apps import Clock
 
 
-def test_a_chosen_moment_takes_the_place_of_the_clock(app: Rota) -> None:
+def test_now_overrides_the_clock(app: Rota) -> None:
     job = app.named("t").using(delay=3600).enqueue()
     assert app.run_one(now=job.run_at - timedelta(microseconds=1)) is None
     assert app.run_one(now=job.run_at) is not None
 
 
-def test_a_moment_in_the_past_runs_what_was_due_then(clocked: Rota, clock: Clock) -> None:
+def test_a_time_in_the_past_runs_what_was_due_then(clocked: Rota, clock: Clock) -> None:
     old = clocked.named("old").using(run_at=clock.now - timedelta(hours=2)).enqueue()
     new = clocked.named("new").using(priority=9).enqueue()
     then = clock.now - timedelta(hours=1)
@@ -31,7 +31,7 @@ def test_a_moment_in_the_past_runs_what_was_due_then(clocked: Rota, clock: Clock
 
 
 @pytest.mark.parametrize("work", [Rota.run_one, Rota.drain])
-def test_a_later_moment_takes_no_job_from_a_live_worker(app: Rota, work: Any) -> None:
+def test_a_later_time_takes_no_job_from_a_live_worker(app: Rota, work: Any) -> None:
     job = app.named("t").enqueue()
     worker, _ = claimed(app, seconds=60)
     assert not work(app, now=job.run_at + timedelta(days=1))
@@ -40,7 +40,7 @@ def test_a_later_moment_takes_no_job_from_a_live_worker(app: Rota, work: Any) ->
 
 
 @pytest.mark.parametrize("work", [Rota.run_one, Rota.drain])
-def test_the_apps_clock_says_who_is_alive_whatever_the_moment(clocked: Rota, clock: Clock, work: Any) -> None:
+def test_leases_follow_the_apps_clock_whatever_now_is(clocked: Rota, clock: Clock, work: Any) -> None:
     clocked.task(name="t")(lambda: None)
     job = clocked.send("t")
     claimed(clocked, seconds=60)
@@ -80,7 +80,7 @@ def test_a_drain_goes_along_with_a_clock_that_goes_on(store_url: str) -> None:
         assert [str(event) for event in app.drain()] == ["ran count"] * 3
 
 
-def test_a_moment_has_a_zone(app: Rota, clock: Clock) -> None:
+def test_a_time_has_a_zone(app: Rota, clock: Clock) -> None:
     for work in (app.run_one, app.drain):
         with pytest.raises(ConfigError, match=r"^now=.* has no time zone"):
             work(now=clock.now.replace(tzinfo=None))

@@ -44,7 +44,7 @@ def kept() -> Iterator[Kept]:
 
 
 @pytest.mark.parametrize("kind", ["plain", "coroutine"])
-def test_records_of_any_logger_made_in_a_body_have_its_jobs_fields(app: Rota, kept: Kept, kind: str) -> None:
+def test_records_of_any_logger_made_in_a_task_function_have_its_jobs_fields(app: Rota, kept: Kept, kind: str) -> None:
     @app.task(name="plain", queue="mail", retry=0)
     def plain() -> None:
         logging.getLogger("shop.stock").info("packing")
@@ -64,7 +64,7 @@ def test_records_of_any_logger_made_in_a_body_have_its_jobs_fields(app: Rota, ke
     assert kept.fields() == [nothing, *((job.id, kind, "mail", attempt, worker.id) for attempt in (1, 2)), nothing]
 
 
-def test_records_of_an_isolated_body_are_logged_by_its_worker(kept: Kept, capfd: pytest.CaptureFixture[str]) -> None:
+def test_records_of_an_isolated_task_function_are_logged_by_its_worker(kept: Kept, capfd: pytest.CaptureFixture[str]) -> None:
     with isolated.app as app:
         job = isolated.logs.enqueue()
         assert str(app.run_one()) == "ran support.isolated_tasks.logs"
@@ -80,7 +80,7 @@ def test_records_of_an_isolated_body_are_logged_by_its_worker(kept: Kept, capfd:
     assert capfd.readouterr().err == "a fork says so itself\n"
 
 
-def test_what_a_record_says_itself_stays(app: Rota, kept: Kept) -> None:
+def test_what_a_record_reports_itself_stays(app: Rota, kept: Kept) -> None:
     @app.task(name="pack")
     def pack() -> None:
         logging.getLogger("shop").info("packing", extra={"queue": "at the till"})

@@ -29,7 +29,7 @@ def postgres_url(postgres_server: PostgresServer) -> Iterator[str]:
         yield ready(url)
 
 
-def test_drain_tells_of_a_job_that_its_body_finished(app: Rota, store_url: str) -> None:
+def test_drain_reports_a_job_that_its_task_function_finished(app: Rota, store_url: str) -> None:
     @app.task(name="pay", keep_result=True)
     def pay() -> int:
         current_job().progress(1, 3, "paid")
@@ -59,7 +59,7 @@ def test_a_rollback_and_an_error_are_a_failed_attempt(app: Rota, store_url: str)
     assert (job.refresh().status, effects(store_url)) == (State.FAILED, [])
 
 
-def test_an_error_after_the_commit_is_told(app: Rota, store_url: str, caplog: pytest.LogCaptureFixture) -> None:
+def test_an_error_after_the_commit_is_reported(app: Rota, store_url: str, caplog: pytest.LogCaptureFixture) -> None:
     @app.task(name="pay")
     def pay() -> None:
         with transaction(store_url) as own:
@@ -73,7 +73,7 @@ def test_an_error_after_the_commit_is_told(app: Rota, store_url: str, caplog: py
     assert line.startswith(f"pay failed after it had completed job {job.id} in a committed transaction")
 
 
-def test_hooks_hear_of_the_success(app: Rota, store_url: str) -> None:
+def test_hooks_see_the_success(app: Rota, store_url: str) -> None:
     heard: list[object] = []
 
     @app.on_success
@@ -133,7 +133,7 @@ def test_memory_has_no_connection_to_it() -> None:
     assert attempt.failure.type.endswith((NotSupported.__name__, "Elsewhere"))
 
 
-def test_in_eager_mode_the_body_runs_and_nothing_is_recorded(tmp_path: Path) -> None:
+def test_in_eager_mode_the_task_function_runs_and_nothing_is_recorded(tmp_path: Path) -> None:
     url = f"sqlite:///{tmp_path / 'shop.db'}"
     prepare(url)
     with Rota(url, eager=True) as app:

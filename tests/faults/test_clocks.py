@@ -16,9 +16,7 @@ pytestmark = pytest.mark.timeout(300)
 
 
 @pytest.mark.parametrize("shared_url", ["postgres", "redis"], indirect=True)
-def test_a_machine_that_is_ahead_or_behind_starts_nothing_early_and_takes_no_ones_job(
-    app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path
-) -> None:
+def test_a_skewed_clock_starts_nothing_early_and_steals_no_job(app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path) -> None:
     go = tmp_path / "go"
     running = app.named("until").enqueue(str(go))
     fleet.worker(lease=30, concurrency=1)

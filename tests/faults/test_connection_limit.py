@@ -61,7 +61,7 @@ def test_workers_that_start_at_once_on_a_full_server_wait_and_then_share_it(
         assert "Traceback" not in fleet.logs()
 
 
-def test_more_workers_than_the_server_has_room_for_leave_no_one_waiting_for_another(tmp_path: Path, ledger: Path) -> None:
+def test_more_workers_than_the_server_has_connections_do_not_block_each_other(tmp_path: Path, ledger: Path) -> None:
     """Each that works has all it needs, and each that waits has nothing; who goes is followed by one that waited."""
     room, waiting = 2, 6
     server = PostgresServer(max_connections=str(room * EACH + OWN))

@@ -18,7 +18,7 @@ from support.workers import eventually
 pytestmark = pytest.mark.timeout(300)
 
 
-def test_a_web_server_goes_on_answering_while_its_workers_store_is_away(
+def test_a_web_server_keeps_responding_while_the_store_is_unavailable(
     frail: PostgresServer, tmp_path: Path, ledger: Path
 ) -> None:
     with Rota(frail.url()) as app:

@@ -114,7 +114,9 @@ def test_no_job_of_a_living_worker_is_ever_taken_for_lost(app: Rota, fleet: Flee
 
 
 @pytest.mark.timeout(300)
-def test_the_process_of_an_isolated_body_ends_with_its_worker(app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path) -> None:
+def test_the_process_of_an_isolated_task_function_ends_with_its_worker(
+    app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path
+) -> None:
     job = app.named("until_isolated").enqueue(str(tmp_path / "never"))
     worker = fleet.worker()
     eventually(lambda: starts(ledger) == 1)

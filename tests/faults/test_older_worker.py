@@ -36,7 +36,7 @@ def earlier(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return folder
 
 
-def test_it_ends_in_words_where_the_tables_are_changed_beyond_it(fleet: Fleet, url: str, ledger: Path, earlier: Path) -> None:
+def test_it_exits_with_an_error_when_the_schema_becomes_too_new(fleet: Fleet, url: str, ledger: Path, earlier: Path) -> None:
     made = fleet.program("rota", "migrate", "--url", url, packages=[earlier])
     assert made.wait() == 0, made.log
     options = json.dumps({"lease": 3, "poll": 0.5, "concurrency": 4})
@@ -76,7 +76,7 @@ def sent(enqueuer: Program) -> list[str]:
     return ids
 
 
-def test_one_that_starts_on_newer_tables_works_where_they_let_it_and_else_ends_in_words(
+def test_on_a_newer_schema_it_works_if_compatible_and_otherwise_exits_with_an_error(
     app: Rota, fleet: Fleet, url: str, ledger: Path
 ) -> None:
     migrated(url, GO_ON)

@@ -35,7 +35,7 @@ def url(server: Server) -> str:
 
 
 @pytest.mark.smoke
-def test_a_connection_lost_as_a_body_returns_does_not_lose_its_outcome(
+def test_a_connection_lost_as_a_task_function_returns_does_not_lose_its_outcome(
     app: Rota, fleet: Fleet, server: Server, ledger: Path
 ) -> None:
     ids = [job.id for job in app.named("cut").enqueue_many([(server.url(),)] * 10)]

@@ -102,7 +102,7 @@ def test_a_long_job_under_a_limit_of_one_runs_once(app: Rota, fleet: Fleet, ledg
 
 
 @pytest.mark.parametrize("statements", [200])
-def test_a_pooler_that_nobody_told_of_is_found(
+def test_an_unconfigured_pooler_is_detected(
     bouncer: Bouncer, schema: str, fleet: Fleet, postgres_server: PostgresServer
 ) -> None:
     url = bouncer.url(schema=schema)
@@ -122,7 +122,7 @@ def test_a_pooler_that_nobody_told_of_is_found(
             assert other.execute("select name from pg_prepared_statements where name like 'rota%'").fetchall() == []
 
 
-def test_a_pooler_of_sessions_needs_only_be_told_of(postgres_server: PostgresServer, schema: str) -> None:
+def test_a_session_pooler_only_needs_the_option(postgres_server: PostgresServer, schema: str) -> None:
     """A worker is woken through it as on a direct connection."""
     ran = threading.Event()
     with bouncing(postgres_server.directory, pool_mode="session") as bouncer:
@@ -192,7 +192,7 @@ def test_the_commands_go_through(url: str, app: Rota, postgres_server: PostgresS
     assert left_behind(postgres_server) == []
 
 
-def test_who_is_frozen_within_a_claim_keeps_the_others_waiting_for_a_while_only(app: Rota, fleet: Fleet, ledger: Path) -> None:
+def test_a_worker_frozen_in_a_claim_delays_others_only_briefly(app: Rota, fleet: Fleet, ledger: Path) -> None:
     ids = [job.id for job in app.named("pair").enqueue_many([()] * 30)]
     frozen = fleet.program("fault_frozen", LIMITED)
     eventually(lambda: psutil.Process(frozen.pid).status() == psutil.STATUS_STOPPED, within=PATIENCE)
@@ -225,7 +225,7 @@ def test_a_pooler_that_is_restarted_under_load_costs_nothing(app: Rota, fleet: F
     assert "Traceback" not in fleet.logs()
 
 
-def test_a_connection_lost_as_a_body_returns_does_not_lose_its_outcome(
+def test_a_connection_lost_as_a_task_function_returns_does_not_lose_its_outcome(
     app: Rota, fleet: Fleet, postgres_server: PostgresServer, ledger: Path
 ) -> None:
     jobs = app.named("cut").enqueue_many([(postgres_server.url(),)] * 5)

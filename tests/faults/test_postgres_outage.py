@@ -82,7 +82,7 @@ def test_backends_cut_one_after_the_other_under_load_cost_nothing(
     assert (done.states, done.repeated) == ({State.SUCCEEDED: 3_000}, {})
 
 
-def test_a_sleeping_worker_is_rung_again_whichever_of_its_connections_was_cut(
+def test_a_sleeping_worker_is_notified_again_whichever_of_its_connections_was_cut(
     app: Rota, fleet: Fleet, frail: PostgresServer
 ) -> None:
     fleet.worker(poll=600)

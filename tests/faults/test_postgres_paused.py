@@ -21,7 +21,9 @@ ENQUEUES: dict[str, Callable[[Rota], object]] = {
 
 
 @pytest.mark.parametrize("way", ENQUEUES)
-def test_an_enqueue_fails_in_words_and_the_next_works_when_the_server_goes_on(frail: PostgresServer, way: str) -> None:
+def test_an_enqueue_fails_with_a_clear_error_and_the_next_works_when_the_server_goes_on(
+    frail: PostgresServer, way: str
+) -> None:
     with Rota(frail.url(connect_timeout="2"), timeout=4) as app:
 
         @app.task(name="note")

@@ -30,7 +30,7 @@ def test_parent_and_child_both_enqueue_after_a_fork(app: Rota, fleet: Fleet) -> 
 
 
 @pytest.mark.parametrize(("task", "kin"), [("split", "nap"), ("asplit", "anap"), ("split_isolated", "hog_isolated")])
-def test_a_body_that_comes_back_in_its_fork_too_leaves_no_second_worker(
+def test_a_task_function_that_comes_back_in_its_fork_too_leaves_no_second_worker(
     app: Rota, fleet: Fleet, ledger: Path, task: str, kin: str
 ) -> None:
     """It would take jobs out of pipes and off loops that it shares with the worker, and outlive that."""

@@ -28,7 +28,7 @@ DELAYS = [0.5, 1.0, 2.0, 3.0]
 
 
 @pytest.mark.parametrize("shared_url", ["postgres", "redis"], indirect=True)
-def test_workers_an_hour_ahead_and_behind_keep_to_delays_limits_and_leases(app: Rota, fleet: Fleet) -> None:
+def test_workers_with_clocks_an_hour_off_respect_delays_limits_and_leases(app: Rota, fleet: Fleet) -> None:
     """The jobs take several beats altogether."""
     workers = [started(fleet, hours * HOUR) for hours in WRONG]
     eventually(lambda: len(app.workers()) == len(workers), within=PATIENCE)
@@ -66,7 +66,7 @@ def test_workers_an_hour_ahead_and_behind_keep_to_delays_limits_and_leases(app: 
 
 @pytest.mark.parametrize("shared_url", ["postgres", "redis"], indirect=True)
 @pytest.mark.parametrize("wrong", [HOUR, -HOUR])
-def test_a_worker_an_hour_wrong_is_reaped_when_it_is_dead_and_reaps_who_is(app: Rota, fleet: Fleet, wrong: int) -> None:
+def test_a_worker_with_a_skewed_clock_is_rescued_and_rescues_correctly(app: Rota, fleet: Fleet, wrong: int) -> None:
     dying = started(fleet, wrong)
     job = app.named("tenant").using(max_attempts=3).enqueue("a")
     stuck = app.named("pair").using(max_attempts=3).enqueue_many([()] * 500)

@@ -68,7 +68,7 @@ class Slot:
         self.ask(self._node, "ADDSLOTS", self._number)
 
 
-def test_where_another_node_has_the_jobs_all_are_told_which(app: Rota, fleet: Fleet, node: RedisServer, url: str) -> None:
+def test_a_slot_on_another_node_is_reported_with_that_node(app: Rota, fleet: Fleet, node: RedisServer, url: str) -> None:
     running = fleet.worker()
     assert works(app)
     slot = Slot(node)
@@ -80,7 +80,7 @@ def test_where_another_node_has_the_jobs_all_are_told_which(app: Rota, fleet: Fl
         assert_going_on(app, workers, words, lambda: slot.take_from(other))
 
 
-def test_where_no_node_has_the_jobs_all_are_told_so(app: Rota, fleet: Fleet, node: RedisServer, url: str) -> None:
+def test_a_slot_without_a_node_is_reported(app: Rota, fleet: Fleet, node: RedisServer, url: str) -> None:
     running = fleet.worker()
     assert works(app)
     slot = Slot(node)

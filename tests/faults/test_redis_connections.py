@@ -49,7 +49,7 @@ def watched(server: RedisServer) -> Iterator[list[int]]:
         watcher.join()
 
 
-def test_threads_and_coroutines_share_a_few_connections_beside_those_of_workers(frail: RedisServer) -> None:
+def test_threads_and_coroutines_share_a_few_connections_alongside_those_of_workers(frail: RedisServer) -> None:
     assert frail.clients() == {}
     with Rota(frail.url()) as app:
 

@@ -192,7 +192,7 @@ def test_a_server_that_is_emptied_under_workers_that_run_and_sleep_is_worked_on_
     assert "Traceback" not in fleet.logs()
 
 
-def test_looks_and_changes_go_on_and_a_check_says_that_keys_were_deleted(
+def test_looks_and_changes_go_on_and_a_check_reports_that_keys_were_deleted(
     app: Rota, keys: Redis, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     module = ModuleType("shop_of_lost_keys")

@@ -101,7 +101,7 @@ def test_under_load_none_of_it_loses_or_repeats_a_job(
     assert "Traceback" not in fleet.logs()
 
 
-def test_a_sleeping_worker_is_rung_again_after_each_of_it(app: Rota, fleet: Fleet, frail_redis: RedisServer) -> None:
+def test_a_sleeping_worker_is_notified_again_after_each_of_it(app: Rota, fleet: Fleet, frail_redis: RedisServer) -> None:
     worker = fleet.worker(poll=600)
     app.named("quick").enqueue().wait(PATIENCE)
     for harm in HARMS:
@@ -122,7 +122,7 @@ def test_many_restarts_within_seconds_are_each_survived(app: Rota, fleet: Fleet,
 
 
 @pytest.mark.parametrize("fsync", ["always", "everysec"])
-def test_what_was_acknowledged_is_there_after_a_crash_or_came_in_its_last_moments(
+def test_what_was_acknowledged_is_there_after_a_crash_or_came_in_its_last_times(
     app: Rota, fleet: Fleet, frail_redis: RedisServer, ledger: Path, fsync: str
 ) -> None:
     frail_redis.set(appendfsync=fsync)
@@ -237,7 +237,7 @@ def test_a_server_that_stands_still_for_longer_than_a_lease_costs_no_more_than_l
     assert "Traceback" not in fleet.logs()
 
 
-def test_a_turn_that_is_never_answered_is_given_up_like_any_other_call(frail_redis: RedisServer) -> None:
+def test_a_round_trip_without_a_reply_times_out_like_any_other_call(frail_redis: RedisServer) -> None:
     with closing(open_store(frail_redis.url(), timeout=0.5)) as store:
         worker = join(store)
         with closing(store.line()) as line:
@@ -255,7 +255,9 @@ def test_a_turn_that_is_never_answered_is_given_up_like_any_other_call(frail_red
             frail_redis.resume()
 
 
-def test_nothing_piles_up_while_the_server_is_away_and_each_firing_is_one_job(app: Rota, frail_redis: RedisServer) -> None:
+def test_nothing_piles_up_while_the_server_is_unavailable_and_each_scheduled_run_is_one_job(
+    app: Rota, frail_redis: RedisServer
+) -> None:
     def objects_after_failures() -> int:
         for _ in range(500):
             with pytest.raises(StoreUnavailable):

@@ -132,7 +132,9 @@ def test_a_limit_that_is_full_on_one_side_holds_nobody_on_the_other(sides: tuple
     assert ended(workers)
 
 
-def test_a_ring_and_a_lone_job_reach_the_sleepers_of_their_own_side_alone(sides: tuple[Side, Side], client: Redis) -> None:
+def test_a_notification_and_a_lone_job_reach_the_sleepers_of_their_own_side_alone(
+    sides: tuple[Side, Side], client: Redis
+) -> None:
     """Nobody looks by the clock for ten minutes."""
     workers = [side.fleet.worker(lease=30, poll=600) for side in sides]
     eventually(lambda: all(client.exists(f"{side.base}offers") for side in sides), within=PATIENCE)

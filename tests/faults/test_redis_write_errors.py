@@ -141,7 +141,7 @@ def test_a_worker_whose_password_comes_to_be_right_works_from_then_on(fleet: Fle
     assert worker.wait() == 0
 
 
-def test_a_right_that_is_taken_away_for_a_while_costs_no_job(fleet: Fleet, frail: RedisServer, ledger: Path) -> None:
+def test_a_briefly_revoked_privilege_costs_no_job(fleet: Fleet, frail: RedisServer, ledger: Path) -> None:
     url = frail.url(user="worker", password="secret")
     with Rota(url) as app, frail.client() as admin:
         ids = [job.id for job in app.named("nap").enqueue_many([(0.01,)] * 300)]
@@ -157,7 +157,7 @@ def test_a_right_that_is_taken_away_for_a_while_costs_no_job(fleet: Fleet, frail
         assert worker.wait() == 0
 
 
-def test_a_worker_that_may_not_work_says_what_it_needs_and_ends(fleet: Fleet, frail: RedisServer) -> None:
+def test_a_worker_that_may_not_work_reports_what_it_needs_and_ends(fleet: Fleet, frail: RedisServer) -> None:
     with frail.client() as admin:
         admin.execute_command("ACL SETUSER", "worker", "-@scripting")
     worker = fleet.program("fault_worker", "{}", url=frail.url(user="worker", password="secret"))
@@ -185,7 +185,7 @@ def test_a_server_that_is_too_old_is_refused(fleet: Fleet) -> None:
         ({"appendonly": "no", "save": "60 1"}, "a crash of the server loses the jobs since its last snapshot"),
     ],
 )
-def test_a_server_that_may_lose_jobs_is_told_loudly_as_a_worker_starts(
+def test_a_starting_worker_warns_about_a_server_that_may_lose_jobs(
     fleet: Fleet, frail: RedisServer, settings: dict[str, str], told: str
 ) -> None:
     frail.set(**settings)
@@ -194,7 +194,7 @@ def test_a_server_that_may_lose_jobs_is_told_loudly_as_a_worker_starts(
     assert f"WARNING {told}" in worker.log or f"WARNING there is no append-only file: {told}" in worker.log
 
 
-def test_a_server_that_keeps_all_is_told_nothing_of(fleet: Fleet, app: Rota) -> None:
+def test_a_durable_server_causes_no_warning(fleet: Fleet, app: Rota) -> None:
     worker = fleet.worker()
     assert app.named("quick").enqueue().wait(PATIENCE).status is State.SUCCEEDED
     worker.send(signal.SIGTERM)

@@ -65,7 +65,7 @@ def test_ten_processes_may_make_a_new_file_at_once(app: Rota, fleet: Fleet) -> N
 
 
 @pytest.mark.parametrize("lock", ["immediate", "exclusive", "deferred"])
-def test_who_makes_the_tables_beside_anothers_waits_for_what_holds_the_file(folder: Path, url: str, lock: str) -> None:
+def test_creating_the_tables_waits_for_another_programs_lock(folder: Path, url: str, lock: str) -> None:
     """The first connection changes the journal's mode, for which SQLite itself does not wait."""
     with closing(sqlite3.connect(folder / "jobs.db", isolation_level=None, check_same_thread=False)) as other:
         other.execute("create table own (x integer)")
@@ -94,7 +94,7 @@ class TestFullDisk:
         finally:
             subprocess.run(["umount", "--lazy", str(place)], check=True)
 
-    def test_outcomes_wait_for_room_and_few_lines_are_said(
+    def test_outcomes_wait_for_disk_space_and_few_lines_are_logged(
         self, app: Rota, fleet: Fleet, ledger: Path, folder: Path, tmp_path: Path
     ) -> None:
         go = tmp_path / "go"

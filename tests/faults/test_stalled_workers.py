@@ -67,7 +67,7 @@ def test_a_worker_that_wakes_after_its_lease_changes_nothing_and_goes_on(
 
 
 @pytest.mark.timeout(300)
-def test_a_body_of_many_leases_runs_once(app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path) -> None:
+def test_a_task_function_of_many_leases_runs_once(app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path) -> None:
     """In a thread and on an event loop."""
     go = tmp_path / "go"
     jobs = [app.named(task).enqueue(str(go)) for task in ("until", "auntil") * 2]
@@ -83,7 +83,7 @@ def test_a_body_of_many_leases_runs_once(app: Rota, fleet: Fleet, ledger: Path, 
 
 
 @pytest.mark.timeout(300)
-def test_a_body_that_lets_no_other_thread_run_may_lose_its_lease_and_then_does_not_count(
+def test_a_task_function_that_lets_no_other_thread_run_may_lose_its_lease_and_then_does_not_count(
     app: Rota, fleet: Fleet, ledger: Path, fifo: Path
 ) -> None:
     job = app.named("hog").enqueue(str(fifo))
@@ -104,7 +104,7 @@ def test_a_body_that_lets_no_other_thread_run_may_lose_its_lease_and_then_does_n
 
 
 @pytest.mark.timeout(300)
-def test_an_isolated_body_that_lets_no_other_thread_run_keeps_its_lease(
+def test_an_isolated_task_function_that_lets_no_other_thread_run_keeps_its_lease(
     app: Rota, fleet: Fleet, ledger: Path, fifo: Path
 ) -> None:
     job = app.named("hog_isolated_until").enqueue(str(fifo))

@@ -71,7 +71,7 @@ def test_what_ends_in_the_time_given_is_recorded(app: Rota, fleet: Fleet, ledger
 
 
 @pytest.mark.timeout(300)
-def test_a_second_signal_hands_back_at_once(app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path) -> None:
+def test_a_second_signal_releases_at_once(app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path) -> None:
     job = app.named("until").enqueue(str(tmp_path / "never"))
     worker = fleet.worker(shutdown_timeout=10 * PATIENCE)
     eventually(lambda: starts(ledger) == 1)
@@ -84,7 +84,9 @@ def test_a_second_signal_hands_back_at_once(app: Rota, fleet: Fleet, ledger: Pat
 
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize("shared_url", ["sqlite"], indirect=True)  # the store has no part in it
-def test_what_a_body_left_in_a_thread_does_not_keep_the_process(app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path) -> None:
+def test_what_a_task_function_left_in_a_thread_does_not_keep_the_process(
+    app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path
+) -> None:
     job = app.named("until_in_a_thread").enqueue(str(tmp_path / "never"))
     worker = fleet.worker(shutdown_timeout=0.1)
     eventually(lambda: starts(ledger) == 1)
@@ -94,7 +96,7 @@ def test_what_a_body_left_in_a_thread_does_not_keep_the_process(app: Rota, fleet
 
 
 @pytest.mark.timeout(300)
-def test_a_signal_to_the_whole_group_does_not_kill_isolated_bodies(
+def test_a_signal_to_the_whole_group_does_not_kill_isolated_task_functions(
     app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path
 ) -> None:
     """As a service manager sends it: what can end in the time given ends well."""

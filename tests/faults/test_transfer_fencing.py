@@ -30,7 +30,7 @@ def moved(source: str, target: str) -> TransferResult:
 
 
 @pytest.mark.parametrize("tasks", [(), ("until",), ("auntil",), ("quick",) * 500], ids=["idle", "thread", "loop", "outcomes"])
-def test_a_worker_that_wakes_where_its_jobs_were_moved_away_ends_with_one_message(
+def test_a_worker_that_wakes_after_a_move_exits_with_one_message(
     tasks: tuple[str, ...], app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path
 ) -> None:
     go = tmp_path / "go"

@@ -73,7 +73,7 @@ def test_one_command_serves_and_sends(tmp_path: Path, command: str) -> None:
     assert (tmp_path / "guestbook.secret").stat().st_mode & 0o077 == 0
 
 
-def test_a_letter_outlives_a_process_that_is_killed_while_the_mail_server_is_down(tmp_path: Path) -> None:
+def test_a_message_outlives_a_process_that_is_killed_while_the_mail_server_is_down(tmp_path: Path) -> None:
     with odd({"greeting": ["450 not now"] * 2}) as server:
         with serving(tmp_path, "--smtp", server.url) as (process, address):
             assert "Look into your mail" in sign_up(address)
@@ -88,7 +88,7 @@ def test_a_letter_outlives_a_process_that_is_killed_while_the_mail_server_is_dow
             assert letter.recipients == (ADA["email"],)
 
 
-def test_what_cannot_be_served_is_said_in_a_line(tmp_path: Path) -> None:
+def test_what_cannot_be_served_is_reported_in_a_line(tmp_path: Path) -> None:
     for options, said in (
         (["--database", "nonsense"], "guestbook: no store is known for 'nonsense'"),
         (["--host", "192.0.2.1"], "guestbook: nothing can listen on 192.0.2.1 port 0"),

@@ -52,7 +52,7 @@ def without_tokens(told: list[tuple[int, str]]) -> list[tuple[int, str]]:
     return [(code, re.sub(r'value="\d+##\w+"', "", text)) for code, text in told]
 
 
-def test_no_answer_tells_who_has_an_account(site: Site) -> None:
+def test_no_response_reveals_an_account(site: Site) -> None:
     site.ada()
     assert without_tokens(answers(site.visitor(), ADA["email"])) == without_tokens(answers(site.visitor(), "bo@example.org"))
     to = [(letter["To"], letter["Subject"]) for letter in site.letters()[1:]]
@@ -107,7 +107,7 @@ def test_signing_up_again_changes_nothing_of_an_account(site: Site) -> None:
     assert "Your address is confirmed" in shown(ada.send(first, password=ADA["password"]))
 
 
-def test_who_signs_up_with_anothers_address_gains_nothing_when_its_owner_confirms(site: Site) -> None:
+def test_signing_up_with_anothers_address_gains_nothing_when_its_owner_confirms(site: Site) -> None:
     """The owner does not know that password, so the link alone confirms nothing; another password ends the first."""
     stranger, ada = site.visitor(), site.visitor()
     stranger.send("/sign-up", **ADA | {"password": "known to the stranger"})
@@ -173,7 +173,7 @@ WRONG = [
 """Fields of the form to sign up, what is wrong for them, and what is said about it."""
 
 
-def test_what_cannot_be_is_said_beside_its_field(site: Site) -> None:
+def test_invalid_input_is_reported_at_its_field(site: Site) -> None:
     visitor = site.visitor()
     for field, value, said in WRONG:
         answer = visitor.send("/sign-up", **ADA | {field: value})
@@ -230,20 +230,20 @@ def test_a_network_of_ipv6_is_one_visitor(make_site: MakeSite) -> None:
     assert site.visitor("192.0.2.1").send("/sign-in", email="x@example.org", password="x").status_code == 429
 
 
-def test_nobody_can_have_more_than_a_few_letters_sent_to_an_address(site: Site) -> None:
+def test_nobody_can_have_more_than_a_few_messages_sent_to_an_address(site: Site) -> None:
     for email in (ADA["email"], "nobody@example.org"):
         codes = [site.visitor(f"192.0.2.{number}").send("/resets", email=email).status_code for number in range(7)]
         assert codes == 5 * [200] + 2 * [429]
 
 
-def test_nor_by_who_signed_up_with_it(site: Site) -> None:
+def test_nor_by_the_user_who_signed_up_with_it(site: Site) -> None:
     site.visitor().send("/sign-up", **ADA)
     stranger = site.visitor()
     stranger.send("/sign-in", email=ADA["email"], password=ADA["password"])
     assert [stranger.send("/confirm", on="/").status_code for _ in range(6)] == 5 * [200] + [429]
 
 
-def test_a_database_that_is_away_is_said_on_a_page(site: Site) -> None:
+def test_a_database_that_is_unavailable_is_reported_on_a_page(site: Site) -> None:
     ada = site.ada()
     with site.book.database.writing() as session, session.begin():
         session.execute(text("alter table accounts rename to elsewhere"))

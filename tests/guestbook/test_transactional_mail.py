@@ -38,7 +38,7 @@ def test_a_request_that_fails_keeps_nothing_and_sends_nothing(any_site: Site, ti
     assert [letter["Subject"] for letter in any_site.letters()] == ["Confirm your address"], "the account had been kept"
 
 
-def test_a_request_that_cannot_be_committed_says_nothing_of_success(any_site: Site) -> None:
+def test_a_request_that_cannot_be_committed_reports_nothing_of_success(any_site: Site) -> None:
     ada = any_site.ada()
     ada.see("/")
     commits: list[str] = []
@@ -57,7 +57,7 @@ def test_a_request_that_cannot_be_committed_says_nothing_of_success(any_site: Si
     assert ("is in the guestbook" in page, "Lost" in page, "Write in it" in page) == (False, False, True)
 
 
-def test_a_letter_that_cannot_be_sent_is_refused_and_so_is_what_asked_for_it(any_site: Site) -> None:
+def test_a_message_that_cannot_be_sent_is_refused_and_so_is_what_asked_for_it(any_site: Site) -> None:
     """Its address is right for the form, and no header could hold it."""
     visitor = any_site.visitor()
     for path, fields in (("/sign-up", ADA), ("/resets", {})):
@@ -68,7 +68,7 @@ def test_a_letter_that_cannot_be_sent_is_refused_and_so_is_what_asked_for_it(any
         assert session.scalars(select(Account)).all() == []
 
 
-def test_a_letter_is_a_row_of_the_request_and_is_gone_once_it_was_sent(any_site: Site) -> None:
+def test_a_message_is_a_row_of_the_request_and_is_gone_once_it_was_sent(any_site: Site) -> None:
     any_site.visitor().send("/sign-up", **ADA)
     [job] = any_site.book.jobs.jobs()
     assert (job.task, job.queue, job.status) == ("deliver", "mail", State.QUEUED)
@@ -82,7 +82,7 @@ def hanging() -> Iterator[Odd]:
         yield server
 
 
-def test_sign_up_answers_while_the_mail_server_hangs(make_site: MakeSite, hanging: Odd) -> None:
+def test_sign_up_returns_while_the_mail_server_hangs(make_site: MakeSite, hanging: Odd) -> None:
     site = make_site(mail=hanging.url)
     with site.book.jobs.beside(queues=["mail"], concurrency=1, shutdown_timeout=0.1):
         visitor = site.visitor()
@@ -92,7 +92,7 @@ def test_sign_up_answers_while_the_mail_server_hangs(make_site: MakeSite, hangin
         assert (hanging.open, hanging.letters) == (1, []), "the first letter is still on its way"
 
 
-def test_letters_that_no_worker_sent_go_out_when_the_guestbook_is_there_again(
+def test_messages_that_no_worker_sent_go_out_when_the_guestbook_is_there_again(
     make_site: MakeSite, sink: Sink, tmp_path: Path
 ) -> None:
     before = make_site()
@@ -102,7 +102,7 @@ def test_letters_that_no_worker_sent_go_out_when_the_guestbook_is_there_again(
     assert [letter["To"] for letter in make_site().letters()] == [ADA["email"]]
 
 
-def test_letters_arrive_in_the_order_of_their_requests(site: Site, sink: Sink) -> None:
+def test_messages_arrive_in_the_order_of_their_requests(site: Site, sink: Sink) -> None:
     people = [f"person{number}@example.org" for number in range(8)]
     with site.book.jobs.beside(queues=["mail"], concurrency=1):
         for each in people:
@@ -111,7 +111,7 @@ def test_letters_arrive_in_the_order_of_their_requests(site: Site, sink: Sink) -
         assert [letter.rcpt_tos for letter in sink.letters] == [[each] for each in people]
 
 
-def test_of_two_who_sign_up_with_an_address_at_once_one_has_the_account(any_site: Site) -> None:
+def test_of_two_concurrent_sign_ups_with_one_address_one_gets_the_account(any_site: Site) -> None:
     visitors = [any_site.visitor() for _ in range(4)]
     pages = [visitor.send("/sign-in", email="x@example.org", password="x") for visitor in visitors]
     assert {page.status_code for page in pages} == {422}

@@ -34,7 +34,7 @@ def test_a_signed_in_account_writes_nothing_until_it_is_confirmed(site: Site) ->
     assert "in the guestbook" in shown(ada.send("/", text="Now I can"))
 
 
-def test_who_signs_out_is_signed_out(site: Site) -> None:
+def test_signing_out_ends_the_session(site: Site) -> None:
     ada = site.ada()
     assert "You are signed out" in shown(ada.send("/sign-out", on="/"))
     assert "Sign up" in ada.see("/")
@@ -108,7 +108,7 @@ def test_another_password_unlocks_the_account_too(site: Site) -> None:
     assert "Welcome, Ada" in shown(visitor.send("/sign-in", email=ADA["email"], password=NEW))
 
 
-def test_a_link_works_for_as_long_as_its_letter_says(site: Site) -> None:
+def test_a_link_works_for_as_long_as_its_message_reports(site: Site) -> None:
     site.visitor().send("/sign-up", **ADA)
     site.visitor().send("/resets", email=ADA["email"])
     confirm, reset = (path_in(letter) for letter in site.letters())
@@ -135,7 +135,7 @@ def test_entries_have_pages_of_ten(site: Site) -> None:
     assert ada.client.get("/?page=-1").status_code == 200
 
 
-def test_without_a_mail_server_the_outbox_shows_the_letters(make_site: MakeSite, tmp_path: Path, site: Site) -> None:
+def test_without_a_mail_server_the_outbox_shows_the_messages(make_site: MakeSite, tmp_path: Path, site: Site) -> None:
     assert site.visitor().client.get("/outbox").status_code == 404
     with_folder = make_site(mail=f"file:{tmp_path}/outbox", url="http://127.0.0.1:3000")
     visitor = with_folder.visitor()
@@ -151,7 +151,7 @@ def test_without_a_mail_server_the_outbox_shows_the_letters(make_site: MakeSite,
 @pytest.mark.parametrize(
     "url", ["https://guestbook.example", "http://0.0.0.0:3000", "http://127.0.0.1.evil.example", "http://[::]"]
 )
-def test_a_guestbook_that_others_find_shows_no_letters(make_site: MakeSite, tmp_path: Path, url: str) -> None:
+def test_a_guestbook_that_others_find_shows_no_messages(make_site: MakeSite, tmp_path: Path, url: str) -> None:
     visitor = make_site(mail=f"file:{tmp_path}/outbox", url=url).visitor()
     assert visitor.client.get("/outbox").status_code == visitor.client.get("/outbox/0").status_code == 404
     assert "Outbox" not in visitor.client.get("/").text
@@ -163,7 +163,7 @@ def test_one_on_the_own_computer_does(make_site: MakeSite, tmp_path: Path, url: 
     assert "No letter yet" in visitor.see("/outbox")
 
 
-def test_a_letter_reads_well_in_text_and_in_html(site: Site) -> None:
+def test_a_message_reads_well_in_text_and_in_html(site: Site) -> None:
     visitor = site.visitor()
     site.ada()
     visitor.send("/sign-up", **ADA)

@@ -17,7 +17,7 @@ from rota.mail import DeliveryPutOff
 from support.workers import eventually, working
 
 
-def test_one_connection_serves_letter_after_letter(mailer: MakeMailer) -> None:
+def test_one_connection_serves_message_after_message(mailer: MakeMailer) -> None:
     with odd() as server:
         mine = mailer(server.url)
         for _ in range(5):
@@ -47,7 +47,7 @@ def test_an_idle_connection_is_closed(mailer: MakeMailer) -> None:
         eventually(lambda: server.open == 0)
 
 
-def test_no_thread_to_close_idle_connections_fails_no_letter(mailer: MakeMailer, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_no_thread_to_close_idle_connections_fails_no_message(mailer: MakeMailer, monkeypatch: pytest.MonkeyPatch) -> None:
     """As at a limit of processes, or while a program ends: the letter has arrived, and to say it failed would send another."""
 
     def none_left(_timer: threading.Timer) -> None:
@@ -77,7 +77,7 @@ def test_a_connection_that_lay_idle_is_asked_before_it_is_used(mailer: MakeMaile
         assert server.commands.count("NOOP") == 2
 
 
-def test_a_letter_that_was_sent_is_not_sent_again_on_another_connection(mailer: MakeMailer) -> None:
+def test_a_message_that_was_sent_is_not_sent_again_on_another_connection(mailer: MakeMailer) -> None:
     with odd({"content": [None, DROP]}) as server:
         mine = mailer(server.url)
         mine.deliver(letter())
@@ -87,7 +87,7 @@ def test_a_letter_that_was_sent_is_not_sent_again_on_another_connection(mailer: 
         assert server.connections == 1
 
 
-def test_who_finds_no_connection_free_comes_later(mailer: MakeMailer) -> None:
+def test_a_message_without_a_free_connection_is_snoozed(mailer: MakeMailer) -> None:
     with odd(hold=threading.Event()) as server, ThreadPoolExecutor(1) as other:
         mine = mailer(server.url, connections=1)
         first = other.submit(mine.deliver, letter())

@@ -79,7 +79,7 @@ def test_all_that_djangos_messages_have_arrives(server: Odd) -> None:
     assert max(len(line) for line in server.letters[0].content.split(b"\r\n")) <= 998
 
 
-def test_who_gets_it_is_whom_django_says_whatever_headers_show(server: Odd) -> None:
+def test_the_envelope_follows_django_whatever_the_headers_show(server: Odd) -> None:
     mail.EmailMessage(
         "Welcome",
         "Hello",
@@ -110,7 +110,7 @@ def test_a_line_break_in_bcc_is_refused(server: Odd) -> None:
     assert sent(server) == []
 
 
-def test_what_is_refused_is_told_or_passed_over_as_asked(server: Odd) -> None:
+def test_a_refusal_raises_or_is_ignored_as_configured(server: Odd) -> None:
     with pytest.raises(MessageRefused, match="recipients: 'nobody' is not a valid address"):
         mail.send_mail("Welcome", "Hello", None, ["nobody"])
     if not HAS_MAILERS:
@@ -139,7 +139,7 @@ def test_without_a_database_it_is_queued_at_once(server: Odd) -> None:
     assert sent(server) == ["ada@example.org"]
 
 
-def test_settings_that_name_no_mailer_are_told(server: Odd) -> None:
+def test_settings_that_name_no_mailer_are_reported(server: Odd) -> None:
     for path, words in ((None, "name no mailer"), (f"{__name__}.sent", "not Mailer")):
         with settings(path), pytest.raises(ConfigError, match=words):
             mail.send_mail("Welcome", "Hello", None, ["ada@example.org"])

@@ -23,7 +23,7 @@ from rota.mail.transports.url import Server, parse_transport_url
 from support.workers import eventually, working
 
 
-def test_a_letter_goes_out_if_the_transaction_is_committed(tmp_path: Path, mailer: MakeMailer) -> None:
+def test_a_message_goes_out_if_the_transaction_is_committed(tmp_path: Path, mailer: MakeMailer) -> None:
     with Rota(f"sqlite:///{tmp_path / 'shop.db'}") as app, odd() as server:
         mine = mailer(server.url, app=app)
         app.migrate()
@@ -38,7 +38,7 @@ def test_a_letter_goes_out_if_the_transaction_is_committed(tmp_path: Path, maile
         assert [taken.recipients[0] for taken in server.letters] == ["kept@example.org"]
 
 
-def test_a_letter_of_a_coroutine_goes_with_its_transaction(tmp_path: Path, mailer: MakeMailer) -> None:
+def test_a_message_of_a_coroutine_goes_with_its_transaction(tmp_path: Path, mailer: MakeMailer) -> None:
     async def sign_up(shop: Mailer, path: Path) -> None:
         async with aiosqlite.connect(path) as connection:
             await shop.adeliver_later(letter("kept@example.org"), connection=connection)
@@ -54,13 +54,13 @@ def test_a_letter_of_a_coroutine_goes_with_its_transaction(tmp_path: Path, maile
         assert [taken.recipients[0] for taken in server.letters] == ["kept@example.org"]
 
 
-def test_a_worker_beside_a_program_waits_for_a_server_that_is_down(mailer: MakeMailer) -> None:
+def test_an_embedded_worker_waits_for_a_server_that_is_down(mailer: MakeMailer) -> None:
     with Rota("memory://") as app, odd({"greeting": ["421 down"]}) as server, app.beside(queues=["mail"]):
         job = mailer(server.url, app=app).deliver_later(letter()).wait(timeout=30)
         assert (job.status, job.attempt, len(server.letters)) == (State.SUCCEEDED, 1, 1)
 
 
-def test_letters_leave_in_the_order_in_which_they_were_queued(app: Rota, mailer: MakeMailer) -> None:
+def test_messages_leave_in_the_order_in_which_they_were_queued(app: Rota, mailer: MakeMailer) -> None:
     with odd() as server:
         mine = mailer(server.url)
         for number in range(20):
@@ -70,7 +70,7 @@ def test_letters_leave_in_the_order_in_which_they_were_queued(app: Rota, mailer:
         assert [taken.recipients[0] for taken in server.letters] == [f"{number}@example.org" for number in range(20)]
 
 
-def test_a_worker_that_is_killed_in_the_middle_loses_no_letter(tmp_path: Path, mailer: MakeMailer) -> None:
+def test_a_worker_that_is_killed_in_the_middle_loses_no_message(tmp_path: Path, mailer: MakeMailer) -> None:
     """One letter is on its way in, the other has arrived and is not answered: that one may come twice, and be recognised."""
     url = f"sqlite:///{tmp_path / 'jobs.db'}"
     with Rota(url) as app, odd({"DATA": [HANG]}, hold=threading.Event()) as server:
@@ -166,12 +166,12 @@ def test_a_password_shows_nowhere_where_variables_are_shown() -> None:
     assert "sesame" not in f"{place} {place!r} {list(place.__rich_repr__())}"
 
 
-def test_the_environment_says_where_mail_goes(app: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_environment_reports_where_mail_goes(app: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("ROTA_MAIL_URL", "smtp://shop:sesame@smtp.example.com")
     assert repr(Mailer(app)) == "<Mailer deliver to smtp.example.com:587>"
 
 
-def test_a_folder_has_each_letter_as_a_file_in_order(app: Rota, tmp_path: Path, mailer: MakeMailer) -> None:
+def test_a_folder_has_each_message_as_a_file_in_order(app: Rota, tmp_path: Path, mailer: MakeMailer) -> None:
     mine = mailer(f"file://{tmp_path}/out%20box")
     queued = [mine.letter(letter(subject=str(number), bcc="bo@example.org")) for number in range(3)]
     for each in queued:
@@ -191,7 +191,7 @@ def test_a_folder_that_cannot_be_written_to_is_tried_again(app: Rota, tmp_path: 
     assert "cannot be written to" in str(app.run_one())
 
 
-def test_the_console_shows_a_letter_as_people_read_it(capsys: pytest.CaptureFixture[str], mailer: MakeMailer) -> None:
+def test_the_console_shows_a_message_as_people_read_it(capsys: pytest.CaptureFixture[str], mailer: MakeMailer) -> None:
     link = f"https://example.org/confirm?token={'x' * 200}"
     text = f"Grüße!\n{link}\n\x1b[2J"
     mailer("console:").deliver(letter(subject="Grüße", text=text, bcc="bo@example.org", attachments=[("ä.txt", b"x")]))
@@ -203,7 +203,7 @@ def test_the_console_shows_a_letter_as_people_read_it(capsys: pytest.CaptureFixt
     assert "(attached: ä.txt, text/plain)" in said
 
 
-def test_the_console_shows_letters_of_charsets_that_python_has_not(
+def test_the_console_shows_messages_of_charsets_that_python_has_not(
     capsys: pytest.CaptureFixture[str], mailer: MakeMailer
 ) -> None:
     message = letter(text="Good to have you.")
@@ -212,7 +212,7 @@ def test_the_console_shows_letters_of_charsets_that_python_has_not(
     assert "\nGood to have you.\n" in capsys.readouterr().out
 
 
-def test_a_letter_that_is_signed_as_it_will_go_over_the_wire_goes_so(app: Rota, mailer: MakeMailer) -> None:
+def test_a_message_that_is_signed_as_it_will_go_over_the_wire_goes_so(app: Rota, mailer: MakeMailer) -> None:
     with odd() as server:
         mine = mailer(server.url)
         made = mine.letter(letter(subject="Grüße " * 30, text=".\n..\nGrüße"))
@@ -222,7 +222,7 @@ def test_a_letter_that_is_signed_as_it_will_go_over_the_wire_goes_so(app: Rota, 
         assert [taken.content for taken in server.letters] == [signature + made.wire()]
 
 
-def test_a_letter_of_ones_own_making_ends_its_last_line(mailer: MakeMailer) -> None:
+def test_a_message_of_ones_own_making_ends_its_last_line(mailer: MakeMailer) -> None:
     with odd() as server:
         mine = mailer(server.url)
         made = mine.letter(letter())
@@ -240,7 +240,7 @@ def test_what_was_checked_once_is_taken_as_it_is(app: Rota, mailer: MakeMailer) 
         assert [taken.content for taken in server.letters] == [made.wire()] * 2
 
 
-def test_what_is_refused_says_so_from_a_coroutine_too(app: Rota, mailer: MakeMailer) -> None:
+def test_what_is_refused_reports_that_from_a_coroutine_too(app: Rota, mailer: MakeMailer) -> None:
     with pytest.raises(MessageRefused):
         asyncio.run(mailer("console:").adeliver_later(letter("nobody")))
     assert app.jobs() == []

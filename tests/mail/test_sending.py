@@ -71,7 +71,7 @@ def test_all_that_a_message_can_have_arrives(mailer: MakeMailer) -> None:
     assert files == {"Übersicht 2026.pdf": bytes(range(256)) * 40, "notes.txt": b"x" * 3_000}
 
 
-def test_the_queued_letter_arrives_as_it_was_queued_however_often(app: Rota, mailer: MakeMailer) -> None:
+def test_the_queued_message_arrives_as_it_was_queued_however_often(app: Rota, mailer: MakeMailer) -> None:
     with odd({"content": ["451 later", None]}) as server:
         mailer = mailer(server.url)
         job = mailer.deliver_later(letter(subject="Grüße", bcc="bo@example.org"))
@@ -100,7 +100,7 @@ def test_tls_from_the_start(mailer: MakeMailer, tls: ssl.SSLContext, cafile: Pat
 
 
 @pytest.mark.parametrize("host", ["localhost", "127.0.0.1"], ids=["of nobody we trust", "for another name"])
-def test_a_certificate_that_is_not_right_gets_no_letter(
+def test_a_certificate_that_is_not_right_gets_no_message(
     mailer: MakeMailer, tls: ssl.SSLContext, cafile: Path, host: str
 ) -> None:
     options = "?tls=starttls" if host == "localhost" else f"?tls=starttls&cafile={cafile}"
@@ -110,14 +110,14 @@ def test_a_certificate_that_is_not_right_gets_no_letter(
         assert server.letters == []
 
 
-def test_a_server_without_starttls_gets_no_letter(mailer: MakeMailer) -> None:
+def test_a_server_without_starttls_gets_no_message(mailer: MakeMailer) -> None:
     with odd() as server:
         with pytest.raises(DeliveryPutOff, match="does not offer STARTTLS"):
             mailer(f"{server.url}?tls=starttls").deliver(letter())
         assert not any(command.startswith("MAIL") for command in server.commands)
 
 
-def test_words_slipped_in_before_tls_end_the_connection(mailer: MakeMailer) -> None:
+def test_data_injected_before_tls_ends_the_connection(mailer: MakeMailer) -> None:
     odd_one = odd({"STARTTLS": "220 go\r\n250 evil"}, extensions=("STARTTLS",))
     with odd_one as server, pytest.raises(DeliveryPutOff, match="unexpected data before the TLS handshake"):
         mailer(f"{server.url}?tls=starttls").deliver(letter())
@@ -137,7 +137,7 @@ def test_a_server_that_takes_no_password_gets_none(mailer: MakeMailer) -> None:
         assert server.letters == []
 
 
-def test_a_wrong_password_fails_with_the_servers_words_and_is_not_shown(mailer: MakeMailer) -> None:
+def test_a_wrong_password_fails_with_the_servers_reply_and_is_not_shown(mailer: MakeMailer) -> None:
     with sink(**AUTH) as server:
         wrong = mailer(server.url(user="shop:secret@"))
         with pytest.raises(DeliveryFailed, match=r"replied 535 .*\(AUTH\)") as failed:
@@ -147,7 +147,7 @@ def test_a_wrong_password_fails_with_the_servers_words_and_is_not_shown(mailer: 
 
 @pytest.mark.parametrize("code", ["500", "454", "AUTH"])
 @pytest.mark.parametrize("how", ["PLAIN", "LOGIN"])
-def test_a_server_that_repeats_what_it_was_told_shows_no_password(mailer: MakeMailer, how: str, code: str) -> None:
+def test_a_server_that_echoes_commands_reveals_no_password(mailer: MakeMailer, how: str, code: str) -> None:
     whole, alone = b64encode(b"\0shop\0s3cret").decode(), b64encode(b"s3cret").decode()
     said = f"{code} what is {whole.lower()}, {alone} or s3cret?"
     script = {"AUTH": "334 go on" if how == "LOGIN" else said, alone.upper(): said}
@@ -168,7 +168,7 @@ def test_addresses_beyond_ascii_need_smtputf8(mailer: MakeMailer) -> None:
         mailer(other.url, name="other").deliver(message)
 
 
-def test_a_server_that_takes_less_is_told_nothing_of_more(mailer: MakeMailer) -> None:
+def test_a_server_is_sent_no_extension_that_it_lacks(mailer: MakeMailer) -> None:
     with odd(extensions=("SIZE 1000",)) as server:
         with pytest.raises(DeliveryFailed, match="size limit is 1,000 bytes"):
             mailer(server.url).deliver(letter(text="x\n" * 1_000))

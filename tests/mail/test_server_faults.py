@@ -28,7 +28,7 @@ def url_to(port: int, step: str) -> str:
 
 
 @pytest.mark.parametrize("step", STEPS)
-def test_5xx_fails_at_once_with_the_servers_words(app: Rota, mailer: MakeMailer, step: str) -> None:
+def test_5xx_fails_at_once_with_the_servers_reply(app: Rota, mailer: MakeMailer, step: str) -> None:
     with odd({step: "554 5.7.1 not you", "HELO": "554 5.7.1 not you"}, extensions=WITH_TLS + WITH_AUTH) as server:
         job = mailer(url_to(server.port, step)).deliver_later(letter())
         [event] = app.drain()
@@ -100,13 +100,13 @@ def test_a_server_that_reads_no_more_is_left_in_time(mailer: MakeMailer) -> None
             mine.deliver(letter(attachments=[("a.bin", bytes(6_000_000))]))
 
 
-def test_what_a_server_says_before_it_hangs_up_in_the_middle_of_a_letter_is_heard(mailer: MakeMailer) -> None:
+def test_a_reply_before_a_disconnect_during_data_is_read(mailer: MakeMailer) -> None:
     hasty = odd({"DATA": "354 go on\r\n552 too long for me"}, hangs_up_after_data=True)
     with hasty as server, pytest.raises(DeliveryFailed, match="552 too long for me"):
         mailer(server.url).deliver(letter(attachments=[("a.bin", bytes(6_000_000))]))
 
 
-def test_the_answer_to_the_letter_may_take_longer_than_a_step(mailer: MakeMailer) -> None:
+def test_the_reply_to_a_message_may_take_longer_than_a_step(mailer: MakeMailer) -> None:
     """Giving up on it early would send the letter twice."""
     with odd({"content": [DRIP]}) as server:
         begun = monotonic()
@@ -115,9 +115,7 @@ def test_the_answer_to_the_letter_may_take_longer_than_a_step(mailer: MakeMailer
         assert monotonic() - begun > 0.45
 
 
-def test_many_addresses_that_do_not_answer_have_the_time_of_one_step(
-    mailer: MakeMailer, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_many_unresponsive_addresses_share_one_timeout(mailer: MakeMailer, monkeypatch: pytest.MonkeyPatch) -> None:
     """As of a large provider behind a firewall, whose last address is the one that is open."""
     with odd() as server, socket.create_server(("127.0.0.1", 0), backlog=0) as full, ExitStack() as crowd:
         for _ in range(2):  # who wait to be let in, so that nobody else may
@@ -153,7 +151,7 @@ def test_nonsense_is_put_off(mailer: MakeMailer, answer: str) -> None:
 THREE = ["ada@example.org", "bo@example.org", "cy@example.org"]
 
 
-def test_what_became_of_each_recipient_is_told(mailer: MakeMailer) -> None:
+def test_what_became_of_each_recipient_is_reported(mailer: MakeMailer) -> None:
     with odd(recipients={"bo@example.org": "550 5.1.1 no Bo", "cy@example.org": "450 4.2.1 later"}) as server:
         delivery = mailer(server.url).deliver(letter(THREE))
     assert delivery.accepted == ("ada@example.org",)
@@ -164,13 +162,13 @@ def test_what_became_of_each_recipient_is_told(mailer: MakeMailer) -> None:
     )
 
 
-def test_what_is_said_of_many_is_said_once() -> None:
+def test_what_is_reported_many_is_reported_once() -> None:
     put_off = {f"{number}@example.org": "452 too many" for number in range(3)} | {"bo@example.org": "450 later"}
     said = "deferred: 0@example.org, 1@example.org, 2@example.org (452 too many); deferred: bo@example.org (450 later)"
     assert str(Delivery(message_id="<1@example.org>", put_off=put_off)) == said
 
 
-def test_only_those_who_were_put_off_are_tried_again(app: Rota, mailer: MakeMailer) -> None:
+def test_only_deferred_recipients_are_tried_again(app: Rota, mailer: MakeMailer) -> None:
     with odd(recipients={"bo@example.org": "550 5.1.1 no Bo", "cy@example.org": ["450 4.2.1 later"]}) as server:
         job = mailer(server.url).deliver_later(letter(THREE), queue="letters", priority=7, max_attempts=3)
         # The second of them is Bo's own job, which fails and stays to be seen.
@@ -189,7 +187,7 @@ def test_only_those_who_were_put_off_are_tried_again(app: Rota, mailer: MakeMail
     assert failed.reason == "refused: bo@example.org (550 5.1.1 no Bo)"
 
 
-def test_who_is_put_off_gets_each_of_two_letters_that_share_a_message_id(app: Rota, mailer: MakeMailer) -> None:
+def test_a_deferred_recipient_gets_each_of_two_messages_that_share_a_message_id(app: Rota, mailer: MakeMailer) -> None:
     with odd(recipients={"bo@example.org": ["450 later", "450 later"]}) as server:
         mine = mailer(server.url)
         for subject in ("One", "Two"):
@@ -220,7 +218,7 @@ def test_nobody_accepted_and_not_for_one_reason(app: Rota, mailer: MakeMailer) -
 
 
 @pytest.mark.parametrize("data", ["554 no", "451 later"])
-def test_what_is_said_to_data_concerns_those_alone_who_were_accepted_before(mailer: MakeMailer, data: str) -> None:
+def test_the_reply_to_data_concerns_only_accepted_recipients(mailer: MakeMailer, data: str) -> None:
     answers = {"bo@example.org": "550 5.1.1 no Bo", "cy@example.org": "450 4.2.1 later"}
     with odd({"DATA": data}, recipients=answers) as server, pytest.raises(NotDelivered) as failed:
         mailer(server.url).deliver(letter(THREE))
@@ -231,7 +229,7 @@ def test_what_is_said_to_data_concerns_those_alone_who_were_accepted_before(mail
     assert (delivery.refused | delivery.put_off)["ada@example.org"] == data
 
 
-def test_one_odd_letter_keeps_no_other_from_going_out(app: Rota, mailer: MakeMailer) -> None:
+def test_one_odd_message_keeps_no_other_from_going_out(app: Rota, mailer: MakeMailer) -> None:
     """The fifth of ten meets what nobody foresaw."""
     with odd(recipients={"4@example.org": DROP}) as server:
         mine = mailer(server.url, max_attempts=2)

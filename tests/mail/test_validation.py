@@ -52,7 +52,7 @@ def test_compose_refuses_them_too(shop: Mailer) -> None:
                 shop.letter(letter(**field))
 
 
-def test_compose_says_what_to_do_about_a_line_break() -> None:
+def test_compose_reports_what_to_do_about_a_line_break() -> None:
     for unfit in ({"subject": "x\ny"}, {"to": ["ada@example.org\r\nBcc: eve@example.org"], "subject": "x"}):
         with pytest.raises(MessageRefused, match="contains a line break: make it one line"):
             compose(**unfit)
@@ -192,7 +192,7 @@ def test_any_subject_comes_back_as_it_was(shop: Mailer, subject: str) -> None:
     "name",
     ["Ada", "Ada M. Löwe", 'Quote " and \\', "Comma, here", "=?utf-8?q?a?=", "ä" * 20, "eve@example.org", "A <b@c.de>", "(x)"],
 )
-def test_any_name_comes_back_beside_its_address_alone(shop: Mailer, name: str) -> None:
+def test_any_display_name_round_trips_with_its_address(shop: Mailer, name: str) -> None:
     message = letter()
     del message["To"]
     from email.headerregistry import Address
@@ -205,7 +205,7 @@ def test_any_name_comes_back_beside_its_address_alone(shop: Mailer, name: str) -
     assert made.recipients == ("ada@example.org", "bo@example.org")
 
 
-def test_recipients_hear_of_it_once_and_groups_count(shop: Mailer) -> None:
+def test_each_recipient_gets_it_once_and_groups_count(shop: Mailer) -> None:
     made = shop.letter(letter(to="Team: ada@example.org, bo@example.org;", cc="ada@example.org", bcc="bo@example.org"))
     assert made.recipients == ("ada@example.org", "bo@example.org")
     assert kept(made, "To") == "Team: ada@example.org, bo@example.org;"
@@ -301,7 +301,7 @@ def test_compose_refuses_text_that_was_not_decoded() -> None:
             letter(**field)
 
 
-def test_addresses_of_those_who_hear_of_it_stay_addresses(shop: Mailer) -> None:
+def test_recipient_addresses_stay_addresses(shop: Mailer) -> None:
     made = shop.letter(letter(headers={"Errors-To": "x@bücher.example", "Disposition-Notification-To": "Löwe <y@example.org>"}))
     assert kept(made, "Errors-To") == "x@xn--bcher-kva.example"
     assert "\nDisposition-Notification-To: =?utf-8?q?L=C3=B6we?= <y@example.org>\n" in made.content

@@ -43,7 +43,7 @@ def answer(vector: Vector) -> tuple[Admission, dict[Partition, Usage]]:
 
 
 @pytest.mark.parametrize("vector", VECTORS, ids=lambda vector: vector.name)
-def test_the_rule_decides_as_the_table_says(vector: Vector) -> None:
+def test_the_rule_decides_as_the_table_reports(vector: Vector) -> None:
     admission, _ = answer(vector)
     assert admission.admitted == list(vector.admitted)
     assert {held.id: (f"{held.by}", _offset(held.until)) for held in admission.held} == vector.held
@@ -51,7 +51,7 @@ def test_the_rule_decides_as_the_table_says(vector: Vector) -> None:
 
 
 @pytest.mark.parametrize("vector", VECTORS, ids=lambda vector: vector.name)
-def test_the_rule_leaves_the_instances_as_the_table_says(vector: Vector) -> None:
+def test_the_rule_leaves_the_instances_as_the_table_reports(vector: Vector) -> None:
     sizes, (_, after) = vector.sizes, answer(vector)
     running = {
         f"{instance}": used.running
@@ -147,7 +147,7 @@ def test_no_job_overtakes_one_that_needs_the_same_or_less(situation: dict[str, A
 
 
 @given(situations)
-def test_at_the_moment_told_there_is_room_and_not_before(situation: dict[str, Any]) -> None:
+def test_a_permit_is_free_at_the_reported_time_and_not_before(situation: dict[str, Any]) -> None:
     sizes = situation["sizes"]
     admission = admit(**situation)
     after = situation["usage"] | dict(admission.usage)
@@ -165,7 +165,7 @@ def test_at_the_moment_told_there_is_room_and_not_before(situation: dict[str, An
 
 
 @given(situations)
-def test_what_let_a_job_in_says_when_it_has_room_for_the_next(situation: dict[str, Any]) -> None:
+def test_an_admission_reports_when_the_next_job_may_start(situation: dict[str, Any]) -> None:
     admission = admit(**situation)
     for instance in admission.usage:
         size = situation["sizes"][instance.limit]
@@ -320,7 +320,7 @@ def test_a_clock_that_was_set_back_delays_a_start_by_an_interval_and_a_minute_at
     assert opening - NOW <= rate.interval + max(rate.interval, MINUTE)
 
 
-def test_a_rate_drains_at_the_rate_asked_for_where_claims_come_when_told() -> None:
+def test_a_backlog_drains_at_the_rate_if_claims_come_at_the_reported_times() -> None:
     world = Deployment({"r": Rate(10, MINUTE)})
     for _ in range(11):
         world.send((Partition("r"),))

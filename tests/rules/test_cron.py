@@ -31,7 +31,7 @@ CHANGES = {
 
 
 @pytest.mark.parametrize("case", CHANGES)
-def test_firings_go_by_the_calendar_of_their_zone(case: str) -> None:
+def test_scheduled_runs_go_by_the_calendar_of_their_zone(case: str) -> None:
     expression, zone, after, expected = CHANGES[case]
     cron = Cron(expression, zone=zone)
     first, second = cron.upcoming(datetime.fromisoformat(after).replace(tzinfo=UTC), 2)
@@ -58,6 +58,6 @@ def test_firings_go_by_the_calendar_of_their_zone(case: str) -> None:
         ("@daily", {"catch_up": True}, "not a duration"),
     ],
 )
-def test_what_cannot_be_right_is_refused_in_words(expression: Any, options: dict[str, Any], words: str) -> None:
+def test_what_cannot_be_right_is_refused_with_a_clear_error(expression: Any, options: dict[str, Any], words: str) -> None:
     with pytest.raises(ConfigError, match=words):
         Cron(expression, **options)

@@ -35,7 +35,7 @@ HELD = job(State.HELD, held_by=("dock", ""))
 SINCE = "It has been due for 5.0 s, since 2030-03-17 17:46:35+00:00."
 
 
-def test_a_scheduled_job_says_when_it_is_due() -> None:
+def test_a_scheduled_job_reports_when_it_is_due() -> None:
     later = job(State.SCHEDULED, due=NOW + 90 * MINUTE)
     assert str(explain(later, NOW, LIVE)) == "It is due at 2030-03-17 19:16:40+00:00, in 90 min."
     came = job(State.SCHEDULED)
@@ -43,7 +43,7 @@ def test_a_scheduled_job_says_when_it_is_due() -> None:
     assert explain(came, NOW, LIVE).sentences == [said]
 
 
-def test_what_the_last_attempt_came_to_is_told() -> None:
+def test_the_last_attempts_outcome_is_reported() -> None:
     again = job(State.SCHEDULED, due=NOW + SECOND, claim=2, reason="the bank is busy")
     assert explain(again, NOW, LIVE).sentences[1:] == [
         "Its last attempt ended with: the bank is busy (attempts so far: 2 of 5)."
@@ -62,7 +62,7 @@ def test_what_the_last_attempt_came_to_is_told() -> None:
     ],
 )
 @pytest.mark.parametrize("state", [State.SCHEDULED, State.QUEUED, State.HELD])
-def test_that_no_worker_would_take_it_is_told(state: State, workers: list[WorkerRow], said: str) -> None:
+def test_that_no_worker_would_take_it_is_reported(state: State, workers: list[WorkerRow], said: str) -> None:
     assert explain(job(state), NOW, workers).sentences[-1] == said
 
 
@@ -74,7 +74,7 @@ def test_that_no_worker_would_take_it_is_told(state: State, workers: list[Worker
         (None, "It is waiting for a free worker slot, with many other jobs in its queue."),
     ],
 )
-def test_a_queued_job_says_how_many_come_before_it(ahead: int | None, said: str) -> None:
+def test_a_queued_job_reports_how_many_come_before_it(ahead: int | None, said: str) -> None:
     assert explain(job(State.QUEUED), NOW, LIVE, ahead=ahead).sentences == [SINCE, said]
 
 
@@ -106,18 +106,18 @@ def test_a_queued_job_says_how_many_come_before_it(ahead: int | None, said: str)
         (None, [], "A limit holds it."),
     ],
 )
-def test_a_held_job_says_which_limit_is_full_and_who_fills_it(full: LimitStatus | None, holders: list[str], said: str) -> None:
+def test_a_held_job_names_the_full_limit_and_its_running_jobs(full: LimitStatus | None, holders: list[str], said: str) -> None:
     assert explain(HELD, NOW, LIVE, full, holders).sentences == [SINCE, said]
 
 
-def test_a_held_job_says_how_many_wait_with_it_and_names_only_some_of_who_fills_it() -> None:
+def test_a_held_job_reports_how_many_wait_and_names_only_some_running_jobs() -> None:
     found = explain(HELD, NOW, LIVE, room(Concurrency(12), 12, held=7), [f"j{number}" for number in range(12)])
     assert found.sentences[1].endswith("12 of 12 running, j0, j1, j2, j3, j4, j5, j6, j7, j8, j9 and 2 more.")
     assert found.sentences[2] == "It holds 7 jobs."
     assert len(found.holders) == 12
 
 
-def test_a_running_job_says_where_and_whether_its_worker_lives() -> None:
+def test_a_running_job_reports_where_and_whether_its_worker_lives() -> None:
     running = job(State.RUNNING, claim=2, claimed_at=NOW - 3 * SECOND, worker="w1")
     said = "It has been running for 3.0 s on worker host:1 (w1), attempt 2 of 5."
     assert explain(running, NOW, LIVE).sentences == [said]
@@ -138,14 +138,14 @@ def test_a_running_job_says_where_and_whether_its_worker_lives() -> None:
         (State.CANCELLED, {"reason": "cancelled"}, "It was cancelled {}: cancelled."),
     ],
 )
-def test_a_finished_job_says_when_and_how(state: State, facts: dict[str, Any], said: str) -> None:
+def test_a_finished_job_reports_when_and_how(state: State, facts: dict[str, Any], said: str) -> None:
     ended = job(state, finished_at=NOW - 300 * SECOND, **facts)
     told, *then = explain(ended, NOW).sentences
     assert told == said.format("5 min ago, at 2030-03-17 17:41:40+00:00")
     assert then == ([f"Fix the cause, then run it again with rota jobs retry {ended.id}."] if state is State.FAILED else [])
 
 
-def test_a_queued_job_says_that_its_limit_is_full_already() -> None:
+def test_a_queued_job_reports_that_its_limit_is_full_already() -> None:
     found = explain(job(State.QUEUED), NOW, LIVE, room(Concurrency(1), 1), ["a"], ahead=0)
     assert found.sentences[1:3] == ["Limit 'dock' is full: 1 of 1 running, a.", "It holds 1 job."]
     assert explain(job(State.QUEUED), NOW, LIVE, room(Concurrency(2), 1), ahead=0).sentences[1].startswith("It is next")
@@ -164,14 +164,14 @@ def test_a_size_that_was_set_counts_and_one_of_another_kind_does_not() -> None:
     assert (kept.size, kept.set, kept.declared, kept.full) == ("2", "1/m", "2", True)
 
 
-def test_a_room_whose_time_of_closing_is_over_is_open() -> None:
+def test_a_partition_is_open_after_its_cooldown() -> None:
     assert room(Rate(10, MINUTE), closed_until=NOW).closed_until is None
     assert not room(Rate(10, MINUTE), closed_until=NOW).full
     closed = limit_status(LimitRow("dock", "", 0, 0, closed_until=NOW + 1), [], None, None, NOW)
     assert (closed.full, closed.opens_at) == (True, NOW + 1)
 
 
-def test_a_room_that_only_the_end_of_a_job_opens_has_no_moment_for_that() -> None:
+def test_a_partition_that_only_a_completion_opens_has_no_opening_time() -> None:
     assert (room(Concurrency(1), 1).full, room(Concurrency(1), 1).opens_at) == (True, None)
 
 
@@ -194,7 +194,7 @@ REASON = f"{MOVING}; that is why it does not run here, with or without workers."
     ],
 )
 @pytest.mark.parametrize("workers", [[], LIVE, [worker(queues=["mail"])], [worker("pack")]])
-def test_beneath_a_seal_it_is_said_first_that_the_jobs_are_moved_and_nothing_of_workers(
+def test_under_a_transfer_lock_it_is_reported_first_that_the_jobs_are_moved_and_nothing_of_workers(
     waiting: JobRow, then: list[str], workers: list[WorkerRow]
 ) -> None:
     found = explain(waiting, NOW, workers, room(Concurrency(2), 2), ["a", "b"], ahead=3, seal=LEAVING)
@@ -202,14 +202,14 @@ def test_beneath_a_seal_it_is_said_first_that_the_jobs_are_moved_and_nothing_of_
     assert found.seal == LEAVING
 
 
-def test_beneath_a_seal_a_pause_is_told_and_no_way_to_end_it() -> None:
+def test_under_a_transfer_lock_a_pause_is_reported_and_no_way_to_end_it() -> None:
     for until, end in ((None, ""), (NOW + MINUTE, ", until 2030-03-17 17:47:40+00:00, for another 60 s")):
         pause = PauseRow("goods", NOW - 30 * SECOND, until, "Ada")
         said = explain(job(State.QUEUED), NOW, pause=pause, seal=LEAVING).sentences
         assert said == [REASON, SINCE, f"Queue 'goods' has been paused by Ada for 30 s{end}."]
 
 
-def test_beneath_a_seal_a_running_job_is_the_next_stores() -> None:
+def test_under_a_transfer_lock_a_running_job_is_the_next_stores() -> None:
     running = job(State.RUNNING, claim=2, claimed_at=NOW - 3 * SECOND, worker="w1")
     taken = "That worker's lease expired before the transfer: the first worker on the target will rescue the job."
     for workers, name in (([worker(lease=-9 * SECOND)], "host:1 (w1)"), ([], "w1")):
@@ -217,7 +217,7 @@ def test_beneath_a_seal_a_running_job_is_the_next_stores() -> None:
         assert said == [REASON, f"It began 3.0 s ago on worker {name}, attempt 2 of 5. {taken}"]
 
 
-def test_beneath_a_seal_a_finished_job_says_where_the_jobs_are_and_how_it_ended() -> None:
+def test_under_a_transfer_lock_a_finished_job_reports_where_the_jobs_are_and_how_it_ended() -> None:
     """Why it does not run is no question, and to run it again would be refused."""
     ended = job(State.FAILED, claim=5, took=4, reason="no", finished_at=NOW - 300 * SECOND)
     [where, how] = explain(ended, NOW, seal=LEAVING).sentences

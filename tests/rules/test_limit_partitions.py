@@ -145,7 +145,7 @@ def raising(error: Exception) -> Any:
         (str, r"raised TypeError"),
     ],
 )
-def test_a_key_that_raises_or_answers_what_is_no_key_is_an_error_that_names_the_limit(key: Any, words: str) -> None:
+def test_a_key_that_raises_or_returns_what_is_no_key_is_an_error_that_names_the_limit(key: Any, words: str) -> None:
     limits = limits_of("t", Limit(2, key=key, name="x"))
     with pytest.raises(BadKey, match=words) as bad:
         partitions_of(limits, {"tenant_id": 7})

@@ -93,7 +93,7 @@ NO_RATE = [
 
 
 @pytest.mark.parametrize("given", NO_RATE, ids=lambda given: f"{given!r:.20}")
-def test_nonsense_is_no_rate_and_the_words_say_what_is(given: Any) -> None:
+def test_an_invalid_rate_is_refused_with_examples(given: Any) -> None:
     with pytest.raises(
         ConfigError, match=r"is not a valid rate: write starts per period.*'10/m' or '1/30s'; the units are s, m"
     ):

@@ -21,7 +21,7 @@ def raised(error: BaseException, claimed: Claimed, policy: object = None) -> Out
     return decide(Raised(error, NO), claimed, policy or Fixed(5), 0.5)  # type: ignore[arg-type]
 
 
-def test_a_body_that_raised_is_tried_again_while_attempts_remain() -> None:
+def test_a_task_function_that_raised_is_tried_again_while_attempts_remain() -> None:
     assert raised(ValueError(), job(claim=2)) == Again(NO, 5_000_000)
     assert raised(ValueError(), job(claim=3)) == Failed(NO)
 
@@ -55,7 +55,7 @@ LIMITS = limits_of("ship", concurrency=2, rate=["10/m", Limit("1/s", name="partn
         ("concurrency of ship", ("concurrency of ship",)),
     ],
 )
-def test_a_body_may_report_a_limit_of_somebody_else(limit: bool | str, closed: tuple[str, ...]) -> None:
+def test_a_task_function_may_report_a_limit_of_somebody_else(limit: bool | str, closed: tuple[str, ...]) -> None:
     closing = Cooldown(closed, 9_000_000)
     end = Raised(Retry(9, limit=limit), NO)
     assert decide(end, job(), Never(), 0.5, LIMITS) == Again(NO, 9_000_000, closing)
@@ -74,14 +74,14 @@ def test_without_a_rate_all_limits_of_the_task_are_meant() -> None:
         (True, (), "limit=True matches no limit: {}none"),
     ],
 )
-def test_a_limit_that_the_task_does_not_have_is_told(limit: bool | str, limits: tuple[Declared, ...], said: str) -> None:
+def test_a_limit_that_the_task_does_not_have_is_reported(limit: bool | str, limits: tuple[Declared, ...], said: str) -> None:
     for claim, kind in ((1, Again), (3, Failed)):
         outcome = decide(Raised(Retry(9, limit=limit), NO), job(claim), Never(), 0.5, limits)
         assert isinstance(outcome, kind)
         assert (outcome.failure.message, outcome.closing) == (f"no ({said.format('the limits of ship are ')})", None)
 
 
-def test_a_faulty_policy_costs_no_attempt_and_is_told() -> None:
+def test_a_faulty_policy_costs_no_attempt_and_is_reported() -> None:
     outcome = raised(ValueError(), job(), FunctionPolicy(lambda attempt, error: "soon"))  # type: ignore[arg-type, return-value]
     assert isinstance(outcome, Again)
     assert outcome.wait == 3_000_000

@@ -29,11 +29,11 @@ def test_a_worker_of_slow_jobs_claims_no_more_than_it_has_slots() -> None:
     assert [pace.claim_size(in_flight) for in_flight in (0, 5, 8)] == [8, 3, 0]
 
 
-def test_a_worker_of_quick_jobs_claims_ahead_what_it_ends_in_the_window() -> None:
+def test_a_worker_of_quick_jobs_prefetches_what_it_ends_in_the_window() -> None:
     assert settled(8, rate=10_000).target == 8 + 10_000 * PREFETCH_SECONDS
 
 
-def test_no_worker_claims_ahead_without_bound() -> None:
+def test_no_worker_prefetches_without_bound() -> None:
     assert settled(8, rate=10_000_000).target == 8 + MAX_PREFETCH
 
 
@@ -63,16 +63,16 @@ def test_a_worker_with_enough_in_hand_does_not_make_small_claims() -> None:
 
 
 @pytest.mark.parametrize(("waiting", "at"), [(0, 1), (1, 1), (10, 5), (500, 250)])
-def test_the_store_hears_of_outcomes_at_once_when_nothing_waits_for_a_slot(waiting: int, at: int) -> None:
+def test_outcomes_are_written_at_once_when_nothing_waits_for_a_slot(waiting: int, at: int) -> None:
     assert Prefetch(8).notify_after(waiting) == at
 
 
-def test_a_stretch_without_length_teaches_nothing() -> None:
+def test_an_empty_interval_changes_no_estimate() -> None:
     pace = settled(8, rate=100)
     assert pace.after(5, 0.0) == pace
 
 
-def test_a_worker_claims_few_heavy_jobs_ahead() -> None:
+def test_a_worker_prefetches_few_large_jobs() -> None:
     pace = settled(8, rate=50_000).with_payloads(8 * 1_000_000, jobs=8)
     assert pace.claim_size(0) == 5
     assert pace.claim_size(in_flight=8 + MAX_PREFETCH_SIZE // 1_000_000) == 0

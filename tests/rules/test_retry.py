@@ -52,7 +52,7 @@ WAITS: list[tuple[RetryPolicy, list[float | None]]] = [
 
 
 @pytest.mark.parametrize(("policy", "expected"), WAITS, ids=[str(number) for number in range(len(WAITS))])
-def test_a_policy_waits_as_it_says(policy: RetryPolicy, expected: list[float | None]) -> None:
+def test_a_policy_waits_as_it_reports(policy: RetryPolicy, expected: list[float | None]) -> None:
     assert seconds(policy, 4) == pytest.approx(expected)
 
 
@@ -125,7 +125,7 @@ def raising(attempt: int, error: BaseException) -> float:
 
 
 @pytest.mark.parametrize("answer", ["abc", math.nan, -5, -1e18, timedelta(-1), True, False, [1], 1j, object()])
-def test_a_function_that_answers_nonsense_leaves_the_default_wait(answer: Any) -> None:
+def test_a_function_that_returns_nonsense_leaves_the_default_wait(answer: Any) -> None:
     with pytest.raises(BadWait, match="returned no valid delay") as bad:
         FunctionPolicy(lambda attempt, error: answer).wait(2, ERROR, 0.5)
     assert bad.value.fallback == 18 * SECOND

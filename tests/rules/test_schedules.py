@@ -26,15 +26,15 @@ def worked(cron: Cron, row: ScheduleRow, *moments: Micros, alive: tuple[str, ...
     return made, row
 
 
-def test_a_look_just_before_a_firing_changes_nothing() -> None:
+def test_a_look_just_before_a_scheduled_run_changes_nothing() -> None:
     assert worked(THREE, ROW, 3 * HOUR - 15_000, 3 * HOUR - 1) == ([], ROW)
 
 
-def test_looks_around_a_firing_make_it_once() -> None:
+def test_looks_around_a_scheduled_run_make_it_once() -> None:
     assert worked(THREE, ROW, 3 * HOUR, 3 * HOUR - 15_000, 3 * HOUR, 3 * HOUR + 1)[0] == [3 * HOUR]
 
 
-def test_looks_that_are_late_by_seconds_lose_no_firing_and_shift_none() -> None:
+def test_looks_that_are_late_by_seconds_lose_no_scheduled_run_and_shift_none() -> None:
     cron = Cron("*/2 * * * * *")
     made, row = worked(cron, new_schedule("t", cron, "w", 0), *range(0, 10 * MINUTE, 7_300_001), 10 * MINUTE)
     assert (made, row.missed) == (list(range(2 * SECOND, 10 * MINUTE + 1, 2 * SECOND)), 0)
@@ -55,7 +55,7 @@ def test_looks_that_are_late_by_seconds_lose_no_firing_and_shift_none() -> None:
         (Cron("* * * * * *"), 999 * DAY + 1, [999 * DAY], 10_000),
     ],
 )
-def test_after_a_time_without_workers_the_last_firing_is_made_if_it_is_recent(
+def test_after_a_time_without_workers_the_last_scheduled_run_is_made_if_it_is_recent(
     cron: Cron, back: Micros, made: list[Micros], missed: int
 ) -> None:
     firings, row = worked(cron, new_schedule("t", cron, "w", 0), back)
@@ -82,11 +82,11 @@ def test_another_zone_is_a_change() -> None:
     assert worked(Cron("0 3 * * *", zone="Asia/Tokyo"), ROW, 1)[1].next_at == 18 * HOUR
 
 
-def test_a_firing_of_both_expressions_is_made_once_whenever_they_change() -> None:
+def test_a_scheduled_run_of_both_expressions_is_made_once_whenever_they_change() -> None:
     both = Cron("0 3,15 * * *")
     assert worked(both, ROW, 3 * HOUR + SECOND)[0] == [3 * HOUR]
     assert worked(both, worked(THREE, ROW, 3 * HOUR)[1], 3 * HOUR - 1, 3 * HOUR)[0] == []
 
 
-def test_a_clock_that_was_far_ahead_is_not_waited_for() -> None:
+def test_a_clock_that_was_far_in_the_future_is_not_waited_for() -> None:
     assert worked(THREE, ROW, 365 * DAY, HOUR, 3 * HOUR)[0] == [3 * HOUR]

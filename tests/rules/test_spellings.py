@@ -45,7 +45,7 @@ def test_durations(seconds: float, spellings: list[str]) -> None:
         ("PT", "not a duration"),
     ],
 )
-def test_a_doubtful_duration_is_refused_with_the_cause(text: str, cause: str) -> None:
+def test_an_ambiguous_duration_is_refused_with_the_cause(text: str, cause: str) -> None:
     with pytest.raises(ConfigError, match=f"^delay=.*{cause}"):
         to_duration(text, "delay")
 
@@ -103,7 +103,7 @@ def test_cron_dialects(typed: str, standard: str) -> None:
         ("@every 5m", "the aliases are @hourly"),
     ],
 )
-def test_a_doubtful_cron_expression_is_refused_with_the_cause(typed: str, cause: str) -> None:
+def test_an_ambiguous_cron_expression_is_refused_with_the_cause(typed: str, cause: str) -> None:
     with pytest.raises(ConfigError, match=cause):
         Cron(typed)
 
@@ -126,7 +126,7 @@ def test_zones() -> None:
     ("zone", "cause"),
     [("UTC+2", "is an offset"), (timezone(timedelta(hours=2)), "not a named"), ("berlin", "did you mean 'Europe/Berlin'")],
 )
-def test_a_doubtful_zone_is_refused_with_the_cause(zone: Any, cause: str) -> None:
+def test_an_ambiguous_zone_is_refused_with_the_cause(zone: Any, cause: str) -> None:
     with pytest.raises(ConfigError, match=cause):
         Cron("@daily", zone=zone)
 
@@ -163,7 +163,7 @@ def test_times(text: str) -> None:
         ("2030-10-27 02:30 Europe/Berlin", "clocks change"),
     ],
 )
-def test_a_doubtful_time_is_refused_with_the_cause(text: str, cause: str) -> None:
+def test_an_ambiguous_time_is_refused_with_the_cause(text: str, cause: str) -> None:
     with pytest.raises(ConfigError, match=cause):
         parse_time(text, UTC)
 

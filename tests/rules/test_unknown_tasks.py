@@ -9,5 +9,5 @@ def test_the_waits_double_up_to_a_quarter_of_an_hour_and_end() -> None:
     assert waits == [seconds * SECOND for seconds in (1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 900, 900)] + [None]
 
 
-def test_a_job_that_was_handed_back_often_for_other_reasons_is_not_waited_for() -> None:
+def test_a_job_that_was_released_often_for_other_reasons_is_not_waited_for() -> None:
     assert unknown_task_backoff(10**9) is None

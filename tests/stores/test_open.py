@@ -51,7 +51,7 @@ def test_a_relative_url_is_relative_to_the_working_directory(tmp_path: Path, mon
     assert (tmp_path / "my jobs.db").is_file()
 
 
-def test_a_password_is_not_told() -> None:
+def test_a_password_is_not_shown() -> None:
     store = open_store("postgresql://me:secret@db.example/jobs?password=hidden&schema=s")
     assert store.url == "postgresql://me@db.example/jobs?schema=s"
 

@@ -20,14 +20,14 @@ def full(kinds: str = "a", most: int = 1) -> ConnectionPool[str, str]:
     return stock
 
 
-def test_the_one_that_came_back_last_is_lent_first() -> None:
+def test_the_last_returned_connection_is_borrowed_first() -> None:
     stock = full(most=2)
     assert stock.release("one", "a", 0)
     assert stock.release("other", "a", 0)
     assert [stock.acquire("a")[0] for _ in range(2)] == ["other", "one"]
 
 
-def test_whoever_waits_gets_the_one_that_comes_back() -> None:
+def test_a_waiter_gets_the_returned_connection() -> None:
     stock = full()
     with ThreadPoolExecutor(1) as threads:
         waiting = threads.submit(stock.acquire, "a")
@@ -36,7 +36,7 @@ def test_whoever_waits_gets_the_one_that_comes_back() -> None:
         assert waiting.result(10) == ("one", "a", 0)
 
 
-def test_whoever_waits_may_open_one_where_another_was_given_up() -> None:
+def test_a_waiter_may_replace_a_discarded_connection() -> None:
     stock = full()
     with ThreadPoolExecutor(1) as threads:
         waiting = threads.submit(stock.acquire, "a")
@@ -45,26 +45,26 @@ def test_whoever_waits_may_open_one_where_another_was_given_up() -> None:
         assert waiting.result(10) == (None, "a", 0)
 
 
-def test_whoever_waits_for_too_long_is_told_what_to_do(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_waiter_that_times_out_gets_the_remedy(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(stocks, "_ACQUIRE_TIMEOUT", 0.01)
     with pytest.raises(StoreUnavailable, match=r"all 1 connections to the shop have been busy for 0\.01 s: end the calls"):
         full().acquire("a")
 
 
-def test_one_of_another_kind_is_lent_where_there_is_no_room_for_another() -> None:
+def test_a_connection_of_another_kind_is_borrowed_when_the_pool_is_full() -> None:
     stock = full("ab", most=2)
     stock.release("one", "a", 0)
     assert stock.acquire("b") == ("one", "a", 0)
 
 
-def test_one_of_any_kind_is_lent_where_another_could_not_be_opened() -> None:
+def test_any_connection_is_borrowed_when_a_new_one_cannot_be_opened() -> None:
     stock = full("ab", most=2)
     stock.release("one", "a", 0)
     assert stock.fallback() == ("one", "a")
     assert stock.acquire("b") == (None, "b", 0)  # there is room again for the one that was not opened
 
 
-def test_what_was_lent_before_all_were_given_up_does_not_come_back() -> None:
+def test_a_connection_borrowed_before_a_reset_is_not_reused() -> None:
     stock = full(most=2)
     stock.release("idle", "a", 0)
     assert stock.clear() == ["idle"]

@@ -97,7 +97,7 @@ def test_a_url_that_is_not_text_is_refused_without_its_password() -> None:
 
 
 @pytest.mark.parametrize("url", ["jobs.db", "/var/lib/shop/jobs.db", "sqlite://jobs.db"])
-def test_text_without_room_for_a_password_is_quoted(url: str) -> None:
+def test_text_that_cannot_hold_a_password_is_quoted(url: str) -> None:
     with pytest.raises(ConfigError) as refused:
         open_store(url)
     assert repr(url) in str(refused.value)

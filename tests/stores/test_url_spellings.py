@@ -84,7 +84,7 @@ def test_urls_of_other_libraries(typed: str, clean: str) -> None:
         (" ", "empty URL"),
     ],
 )
-def test_a_doubtful_url_is_refused_with_the_cause(url: str, cause: str, tmp_path: Path) -> None:
+def test_an_ambiguous_url_is_refused_with_the_cause(url: str, cause: str, tmp_path: Path) -> None:
     with pytest.raises(ConfigError, match=cause):
         open_store(url)
     assert not list(tmp_path.iterdir())

@@ -129,6 +129,6 @@ def test_a_chromium_of_the_machine_is_taken_first(tmp_path: Path) -> None:
     assert chromium(str(tmp_path)).path == own
 
 
-def test_a_system_that_has_no_chromium_to_get_is_told_what_to_do() -> None:
+def test_a_system_without_chromium_gets_the_remedy() -> None:
     with pytest.raises(RuntimeError, match=r"the tests need Chromium.*put a Chromium on the PATH"):
         debians({"ID": "fedora"})

@@ -30,7 +30,7 @@ def make(work: Path) -> Path:
     return made
 
 
-def test_of_many_who_ask_at_once_one_makes_the_folder(tmp_path: Path) -> None:
+def test_one_of_many_concurrent_callers_makes_the_folder(tmp_path: Path) -> None:
     together, makers = Barrier(8), []
 
     def ask(_: int) -> Path:
@@ -42,7 +42,7 @@ def test_of_many_who_ask_at_once_one_makes_the_folder(tmp_path: Path) -> None:
     assert len(makers) == 1
 
 
-def test_nothing_half_made_stays_of_one_who_was_killed(tmp_path: Path) -> None:
+def test_a_killed_caller_leaves_nothing_half_made(tmp_path: Path) -> None:
     root = tmp_path / "root"
     subprocess.run([sys.executable, "-c", KILLED, str(Path(__file__).parents[1]), str(root)], check=False)
     assert not root.exists()

@@ -112,7 +112,7 @@ def test_a_server_has_the_settings_that_it_was_made_with() -> None:
         assert read(server, "word") is None
 
 
-def test_a_paused_server_answers_once_it_is_resumed(server: RedisServer) -> None:
+def test_a_paused_server_returns_once_it_is_resumed(server: RedisServer) -> None:
     write(server, "word", "before")
     server.pause()
     with server.client(socket_timeout=0.1) as client, pytest.raises(redis.TimeoutError):
@@ -128,7 +128,7 @@ def test_a_paused_server_can_be_stopped() -> None:
         assert not server.running
 
 
-def test_a_server_that_cannot_start_tells_its_log() -> None:
+def test_a_server_that_cannot_start_reports_its_log() -> None:
     with closing(RedisServer(maxmemory_policy="by-chance")) as server, pytest.raises(RuntimeError, match="by-chance"):
         server.start()
 
@@ -177,7 +177,7 @@ def test_a_password_is_asked_for(primary: RedisServer) -> None:
         client.ping()
 
 
-def test_users_may_do_what_their_rules_say() -> None:
+def test_users_may_do_what_their_rules_report() -> None:
     with (
         serving(users={"reader": "on >word ~* +get"}) as server,
         redis.Redis.from_url(server.url(user="reader", password="word"), protocol=2) as client,
@@ -200,7 +200,7 @@ def test_a_server_with_tls_shows_a_certificate(version: str | None) -> None:
             distrustful.ping()
 
 
-def test_a_version_without_tls_says_so() -> None:
+def test_a_version_without_tls_reports_it() -> None:
     with closing(RedisServer("valkey-9.1", listen="tls")) as server, pytest.raises(RuntimeError, match="Failed finding TLS"):
         server.start()
 

@@ -9,7 +9,7 @@ from support.apps import Clock
 MINUTE = 60.0
 
 
-def test_each_key_has_a_room_of_its_own(clocked: Rota) -> None:
+def test_each_key_has_a_partition_of_its_own(clocked: Rota) -> None:
     @clocked.task(name="call", rate=Limit("1/m", key=lambda tenant: tenant))
     def call(tenant: str) -> None: ...
 
@@ -28,7 +28,7 @@ def test_a_job_by_name_alone_is_limited_like_any_other(clocked: Rota) -> None:
     assert states(*jobs) == ["succeeded", "held"]
 
 
-def test_tasks_that_share_a_name_share_a_room(clocked: Rota, clock: Clock) -> None:
+def test_tasks_that_share_a_name_share_a_partition(clocked: Rota, clock: Clock) -> None:
     partner = Limit("1/m", name="partner")
     for name in ("one", "two"):
         clocked.task(name=name, rate=partner)(lambda: None)
@@ -52,7 +52,7 @@ def test_a_job_waits_for_all_of_its_limits(clocked: Rota, clock: Clock) -> None:
     assert states(*jobs) == ["succeeded", "succeeded"]
 
 
-def test_a_job_without_a_usable_key_fails_its_attempt_and_says_why(clocked: Rota) -> None:
+def test_a_job_without_a_usable_key_fails_its_attempt_and_reports_why(clocked: Rota) -> None:
     @clocked.task(name="call", rate=Limit("1/m", key=lambda tenant: {"a": 1}[tenant]), max_attempts=1)
     def call(tenant: str) -> None: ...
 

@@ -55,7 +55,7 @@ def test_abandon_fails_the_job_whatever_attempts_are_left(clocked: Rota) -> None
     assert (job.refresh().status, job.attempt, job.max_attempts) == (State.FAILED, 1, 5)
 
 
-def test_a_signal_is_heeded_out_of_a_group_of_tasks(clocked: Rota) -> None:
+def test_a_signal_is_honoured_out_of_a_group_of_tasks(clocked: Rota) -> None:
     async def part() -> None:
         raise Abandon("order 42 was refunded")
 
@@ -70,7 +70,7 @@ def test_a_signal_is_heeded_out_of_a_group_of_tasks(clocked: Rota) -> None:
     assert job.refresh().status is State.FAILED
 
 
-def test_a_signal_hides_no_error_beside_it(clocked: Rota) -> None:
+def test_a_control_exception_hides_no_error_in_its_group(clocked: Rota) -> None:
     job = raising(clocked, ExceptionGroup("both", [Snooze(60), ValueError("it broke")]))
     clocked.run_one()
     assert (job.refresh().status, job.attempt) == (State.SCHEDULED, 1)
@@ -89,7 +89,7 @@ def test_snooze_uses_no_attempt(clocked: Rota, clock: Clock) -> None:
 
 @pytest.mark.parametrize("store_url", ["memory"], indirect=True)
 @pytest.mark.parametrize("signal", [Retry, Snooze])
-def test_a_signal_with_an_impossible_wait_is_a_failure_that_says_so(clocked: Rota, signal: Any) -> None:
+def test_a_signal_with_an_impossible_wait_is_a_failure_that_reports_it(clocked: Rota, signal: Any) -> None:
     clocked.task(name="t", max_attempts=1)(lambda: signal(-1))
     job = clocked.send("t")
     clocked.run_one()
@@ -97,7 +97,7 @@ def test_a_signal_with_an_impossible_wait_is_a_failure_that_says_so(clocked: Rot
 
 
 @pytest.mark.parametrize("store_url", ["memory"], indirect=True)
-def test_a_limit_that_is_neither_true_nor_a_name_is_a_failure_that_says_so(clocked: Rota) -> None:
+def test_a_limit_that_is_neither_true_nor_a_name_is_a_failure_that_reports_it(clocked: Rota) -> None:
     clocked.task(name="t", max_attempts=1)(lambda: Retry(5, limit=7))  # type: ignore[arg-type]
     job = clocked.send("t")
     clocked.run_one()
@@ -127,7 +127,7 @@ POLICIES: dict[str, tuple[Any, Sequence[BaseException], Sequence[float | None]]]
 
 @pytest.mark.parametrize("store_url", ["memory"], indirect=True)
 @pytest.mark.parametrize("name", POLICIES)
-def test_the_next_attempt_is_due_when_the_policy_says(clocked: Rota, clock: Clock, name: str) -> None:
+def test_the_next_attempt_is_due_when_the_policy_reports(clocked: Rota, clock: Clock, name: str) -> None:
     policy, errors, waits = POLICIES[name]
     job = raising(clocked, *errors, retry=policy)
     for wait in waits:
@@ -143,7 +143,9 @@ def test_the_next_attempt_is_due_when_the_policy_says(clocked: Rota, clock: Cloc
 
 @pytest.mark.parametrize("store_url", ["memory"], indirect=True)
 @pytest.mark.parametrize("answer", ["soon", float("nan"), -5, [], True], ids=repr)
-def test_a_retry_function_that_answers_nonsense_costs_no_attempt_and_is_told(clocked: Rota, clock: Clock, answer: Any) -> None:
+def test_a_retry_function_that_returns_nonsense_costs_no_attempt_and_is_reported(
+    clocked: Rota, clock: Clock, answer: Any
+) -> None:
     job = raising(clocked, VALUE, None, retry=lambda attempt, error: answer)
     clocked.run_one()
     assert job.refresh().run_at == clock.now + timedelta(seconds=3)
@@ -162,7 +164,7 @@ def test_a_retry_function_that_raises_costs_no_attempt(clocked: Rota, clock: Clo
     assert str(clocked.run_one()) == "ran t"
 
 
-def test_the_attempts_end_where_they_were_said_to(clocked: Rota) -> None:
+def test_the_attempts_end_where_they_were_reported_to(clocked: Rota) -> None:
     job = raising(clocked, VALUE, VALUE, VALUE, retry=0, max_attempts=3)
     kinds = [event.kind for event in clocked.drain()]
     assert (kinds, job.refresh().attempt) == ([EventKind.AGAIN, EventKind.AGAIN, EventKind.FAILED], 3)

@@ -12,7 +12,7 @@ from rota import CurrentJob, Rota, current_job
 NOTES = ("\0", "\ud800", "x" * 10_000, "\x1b[31m", "'\" 🎉")
 
 
-def test_a_body_knows_its_job(app: Rota) -> None:
+def test_a_task_function_knows_its_job(app: Rota) -> None:
     seen: list[CurrentJob] = []
 
     @app.task(name="look", queue="q", max_attempts=3, retry=0)
@@ -44,7 +44,7 @@ def test_what_a_coroutine_starts_sees_its_job(app: Rota) -> None:
     assert seen == [job.id] * 2
 
 
-def test_outside_of_a_body_there_is_no_job() -> None:
+def test_outside_of_a_task_function_there_is_no_job() -> None:
     with pytest.raises(LookupError, match=r"^no job is running here: call current_job\(\) from inside a task$"):
         current_job()
 

@@ -110,7 +110,7 @@ def test_a_generator_function_is_no_task(app: Rota) -> None:
     assert app.tasks == {}
 
 
-def test_a_name_in_the_place_of_the_function_is_pointed_out(app: Rota) -> None:
+def test_a_name_passed_instead_of_the_function_is_pointed_out(app: Rota) -> None:
     with pytest.raises(ConfigError, match=r"'mail' is not a function: .* set a name with @app.task\(name=…\)"):
         app.task("mail")  # type: ignore[call-overload]
 
@@ -163,7 +163,7 @@ def test_unusual_names_are_names(app: Rota, name: str) -> None:
         ([1, 2], Waits((1, 2))),
     ],
 )
-def test_a_retry_may_be_said_briefly(app: Rota, retry: Any, meant: object) -> None:
+def test_a_retry_may_be_reported_briefly(app: Rota, retry: Any, meant: object) -> None:
     @app.task(retry=retry)
     def anything() -> None: ...
 
@@ -195,7 +195,7 @@ def test_eager_is_a_switch() -> None:
 
 
 @pytest.mark.parametrize("lease", [0, 0.4, timedelta(milliseconds=499)])
-def test_a_lease_too_short_for_its_beats_is_refused(app: Rota, lease: Any) -> None:
+def test_a_lease_too_short_for_its_heartbeats_is_refused(app: Rota, lease: Any) -> None:
     with pytest.raises(ConfigError, match=r"^lease=.* is too short: a worker sends three heartbeats per lease"):
         Worker(app, lease=lease)
 

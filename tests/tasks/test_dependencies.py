@@ -68,7 +68,7 @@ def test_a_fan_in_gets_results_in_the_order_given(either):
     assert (job.result(), job.waiting) == ([1, 4, 9], Waiting(3, 3, 0, 0))
 
 
-def test_outputs_keep_their_places_among_variable_arguments(either):
+def test_outputs_keep_their_positions_among_variable_arguments(either):
     square = declare_square(either)
 
     @either.task(name="show", keep_result=True)

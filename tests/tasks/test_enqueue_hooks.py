@@ -118,7 +118,7 @@ def test_a_duplicate_is_reported_as_existing(memory):
     ]
 
 
-def test_metadata_travels_beside_context_variables():
+def test_metadata_travels_alongside_context_variables():
     tenant = ContextVar("tenant")
     with closing(Rota("memory://", context=[tenant])) as app:
         work, _, seen = instrumented(app)

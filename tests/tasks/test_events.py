@@ -37,12 +37,12 @@ def test_each_outcome_has_its_line_and_level(
 @pytest.mark.parametrize(
     ("state", "then"), [(State.QUEUED, "queued again"), (State.FAILED, "now failed"), (State.CANCELLED, "now cancelled")]
 )
-def test_a_lost_job_says_where_it_went(state: State, then: str) -> None:
+def test_a_lost_job_reports_where_it_went(state: State, then: str) -> None:
     event = lost(Lost("id", "ship", "goods", 2, "w1", state))
     assert str(event) == f"lost ship on attempt 2: worker w1 was lost; {then}"
 
 
-def test_a_lost_worker_is_told_by_its_name() -> None:
+def test_a_lost_worker_is_reported_by_name() -> None:
     event = lost(Lost("id", "ship", "goods", 2, "w1", State.QUEUED, "front-1"))
     assert str(event) == "lost ship on attempt 2: worker front-1 (w1) was lost; queued again"
 

@@ -132,7 +132,7 @@ def test_a_size_that_was_set_outweighs_the_declared_one(here: Rota) -> None:
     assert limit_registry(here).sizes({name: Rate(1, MINUTE)})[name] == Concurrency(2)
 
 
-def test_a_job_is_in_the_room_of_its_key_however_its_arguments_were_given(here: Rota) -> None:
+def test_a_job_is_in_the_partition_of_its_key_however_its_arguments_were_given(here: Rota) -> None:
     declared(here, concurrency=[Limit(2, key=lambda tenant, report: (tenant, report)), 20])
     room = Partition("concurrency of build by tenant, report", '["acme",1]')
     for args in ('{"tenant":"acme"}', '{"*":["acme"]}', '{"*":["acme",1]}', '{"report":1,"tenant":"acme"}'):
@@ -140,19 +140,19 @@ def test_a_job_is_in_the_room_of_its_key_however_its_arguments_were_given(here: 
 
 
 @pytest.mark.parametrize("args", ["{}", '{"shop":1}', '{"tenant":7}', "[]", "no json", ""])
-def test_a_job_whose_arguments_do_not_fit_is_in_no_room(here: Rota, args: str) -> None:
+def test_a_job_whose_arguments_do_not_fit_is_in_no_partition(here: Rota, args: str) -> None:
     declared(here, concurrency=Limit(2, key=lambda tenant: tenant))
     assert limit_registry(here).instances("id", "build", args) == ()
     assert limit_registry(here).key_errors == {}
 
 
-def test_a_task_that_is_unknown_or_has_no_limits_is_in_no_room(here: Rota) -> None:
+def test_a_task_that_is_unknown_or_has_no_limits_is_in_no_partition(here: Rota) -> None:
     declared(here, concurrency=2)
     here.task(name="free")(lambda: None)
     assert limit_registry(here).instances("id", "free", "{}") == limit_registry(here).instances("id", "elsewhere", "{}") == ()
 
 
-def test_a_job_without_a_usable_key_is_remembered_for_whoever_claims_it(here: Rota) -> None:
+def test_a_job_without_a_usable_key_is_remembered_for_its_claim(here: Rota) -> None:
     declared(here, concurrency=Limit(2, key=lambda tenant: {"a": 1}[tenant]))
     assert limit_registry(here).instances("id", "build", '{"tenant":"b"}') == ()
     assert "the key of limit 'concurrency of build by tenant' raised KeyError" in str(limit_registry(here).key_errors.pop("id"))

@@ -40,7 +40,7 @@ def test_ten_a_minute_drain_in_a_minute_however_often_one_looks(clocked: Rota, c
     assert starts == list(range(0, 60, 6))
 
 
-def test_a_chosen_moment_counts_for_a_rate(clocked: Rota, clock: Clock) -> None:
+def test_a_chosen_time_counts_for_a_rate(clocked: Rota, clock: Clock) -> None:
     @clocked.task(name="call", rate="1/m")
     def call() -> None: ...
 
@@ -88,7 +88,7 @@ def test_a_drain_runs_all_jobs_of_a_limit_one_after_the_other(clocked: Rota) -> 
     assert [(room.running, room.held) for room in clocked.limits()] == [(0, 0)]
 
 
-def test_a_job_is_held_while_others_fill_the_room_and_starts_when_one_ends(clocked: Rota) -> None:
+def test_a_job_is_held_while_others_fill_the_partition_and_starts_when_one_ends(clocked: Rota) -> None:
     @clocked.task(name="build", concurrency=2)
     def build() -> None: ...
 
@@ -103,7 +103,7 @@ def test_a_job_is_held_while_others_fill_the_room_and_starts_when_one_ends(clock
     assert states(held) == ["succeeded"]
 
 
-def test_a_place_of_a_lost_worker_is_free_when_its_lease_ran_out(clocked: Rota, clock: Clock) -> None:
+def test_a_permit_of_a_lost_worker_is_free_when_its_lease_ran_out(clocked: Rota, clock: Clock) -> None:
     @clocked.task(name="build", concurrency=1)
     def build() -> None: ...
 
@@ -127,7 +127,7 @@ def test_a_nested_drain_counts_the_job_that_runs_it(clocked: Rota) -> None:
     assert inner == [0, 0]
 
 
-def test_the_next_place_goes_by_priority_and_then_by_age_over_held_and_queued_jobs(clocked: Rota, clock: Clock) -> None:
+def test_the_next_permit_goes_by_priority_and_then_by_age_over_held_and_queued_jobs(clocked: Rota, clock: Clock) -> None:
     @clocked.task(name="call", rate="1/m")
     def call() -> None: ...
 

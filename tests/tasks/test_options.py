@@ -43,7 +43,7 @@ def test_a_delay_that_is_no_span_is_refused(task: Any, delay: Any) -> None:
     assert refused(task, delay=delay).startswith(f"delay={delay!r} is ")
 
 
-def test_a_moment_without_a_zone_is_refused(task: Any) -> None:
+def test_a_time_without_a_zone_is_refused(task: Any) -> None:
     said = refused(task, run_at=datetime(2030, 1, 1))  # noqa: DTZ001
     assert said.startswith("run_at=")
     assert "has no time zone" in said
@@ -51,15 +51,15 @@ def test_a_moment_without_a_zone_is_refused(task: Any) -> None:
 
 
 @pytest.mark.parametrize("moment", ["tomorrow", 1_900_000_000, NOON.date()])
-def test_what_is_no_moment_is_refused(task: Any, moment: Any) -> None:
+def test_what_is_no_time_is_refused(task: Any, moment: Any) -> None:
     assert refused(task, run_at=moment).startswith(f"run_at={moment!r} is not a datetime: pass an aware datetime")
 
 
-def test_a_moment_beyond_the_calendar_is_refused(task: Any) -> None:
+def test_a_time_beyond_the_calendar_is_refused(task: Any) -> None:
     assert "is outside the years 1 to 9999" in refused(task, run_at=datetime.max.replace(tzinfo=timezone(timedelta(hours=-5))))
 
 
-def test_a_delay_and_a_moment_together_are_refused(task: Any) -> None:
+def test_a_delay_and_a_time_together_are_refused(task: Any) -> None:
     assert refused(task, delay=1, run_at=NOON) == "delay and run_at are both given: pass one of them"
 
 
@@ -141,14 +141,14 @@ def test_a_delay_counts_from_the_clock(clocked: Rota, clock: Clock) -> None:
     assert (job.status, job.run_at, job.created_at) == (State.SCHEDULED, clock.now + timedelta(minutes=1), clock.now)
 
 
-def test_a_moment_in_the_past_makes_a_job_due_at_once_and_ahead_of_others(clocked: Rota, clock: Clock) -> None:
+def test_a_time_in_the_past_makes_a_job_due_at_once_and_before_others(clocked: Rota, clock: Clock) -> None:
     clocked.send("second")
     first = clocked.named("first").using(run_at=clock.now - timedelta(days=1)).enqueue()
     assert (first.status, first.run_at) == (State.QUEUED, clock.now - timedelta(days=1))
     assert str(clocked.run_one()).startswith("failed first")
 
 
-def test_a_moment_of_another_zone_is_the_same_moment(app: Rota) -> None:
+def test_a_time_of_another_zone_is_the_same_time(app: Rota) -> None:
     there = NOON.astimezone(timezone(timedelta(hours=9)))
     assert app.named("later").using(run_at=there).enqueue().run_at == NOON
 
@@ -161,7 +161,7 @@ def test_a_delay_of_a_thousand_years_is_cut_to_a_century(clocked: Rota, clock: C
 @pytest.mark.parametrize(
     "moment", [datetime.min.replace(tzinfo=UTC), datetime.max.replace(tzinfo=UTC), datetime(1969, 7, 20, tzinfo=UTC)]
 )
-def test_every_moment_of_the_calendar_can_be_stored(app: Rota, moment: datetime) -> None:
+def test_every_time_of_the_calendar_can_be_stored(app: Rota, moment: datetime) -> None:
     there = moment.replace(tzinfo=UTC)
     assert app.named("later").using(run_at=there).enqueue().run_at == there
 

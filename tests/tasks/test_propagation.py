@@ -66,7 +66,7 @@ def seen_by(app: Rota) -> list[Any]:
 
 
 @pytest.mark.parametrize("task", ["plain", "coroutine"])
-def test_a_body_sees_what_was_set_at_its_enqueue(app: Rota, task: str) -> None:
+def test_a_task_function_sees_what_was_set_at_its_enqueue(app: Rota, task: str) -> None:
     seen = seen_by(app)
     with setting(tenant="acme", request={"id": 7, "tags": ["a", None, 1.5]}):
         app.tasks[task].enqueue()
@@ -78,7 +78,7 @@ def test_a_body_sees_what_was_set_at_its_enqueue(app: Rota, task: str) -> None:
 
 
 @pytest.mark.parametrize("task", ["plain", "coroutine"])
-def test_a_body_in_a_worker_sees_it_and_leaves_nothing_to_the_next(app: Rota, task: str) -> None:
+def test_a_task_function_in_a_worker_sees_it_and_leaves_nothing_to_the_next(app: Rota, task: str) -> None:
     seen = seen_by(app)
     with working(app, concurrency=1):
         for name in ("acme", None, "globex", None):
@@ -122,7 +122,7 @@ def test_every_attempt_sees_it_also_after_a_retry_by_hand(app: Rota) -> None:
     assert seen == [("acme", "none")] * 4
 
 
-def test_hooks_around_a_body_see_it(app: Rota) -> None:
+def test_hooks_around_a_task_function_see_it(app: Rota) -> None:
     seen_by(app)
     told: list[Any] = []
 
@@ -142,7 +142,7 @@ def test_hooks_around_a_body_see_it(app: Rota) -> None:
     assert told == ["acme"] * 4
 
 
-def test_a_job_that_is_enqueued_by_a_body_carries_it_on(app: Rota) -> None:
+def test_a_job_that_is_enqueued_by_a_task_function_carries_it_on(app: Rota) -> None:
     seen = seen_by(app)
 
     @app.task
@@ -155,7 +155,7 @@ def test_a_job_that_is_enqueued_by_a_body_carries_it_on(app: Rota) -> None:
     assert seen == [("acme", "none")]
 
 
-def test_a_body_in_a_process_of_its_own_sees_it(tmp_path: Path) -> None:
+def test_a_task_function_in_a_process_of_its_own_sees_it(tmp_path: Path) -> None:
     propagation_tasks.app.url = f"sqlite:///{tmp_path / 'jobs.db'}"
 
     def enqueue() -> str:
@@ -190,7 +190,7 @@ def test_it_goes_along_within_a_transaction_of_the_callers_own(tmp_path: Path) -
     assert seen == [("acme", "none")]
 
 
-def test_what_is_not_declared_where_the_body_runs_is_passed_over(store_url: str) -> None:
+def test_what_is_not_declared_where_the_task_function_runs_is_passed_over(store_url: str) -> None:
     with Rota(store_url, context=[tenant, request]) as app, setting(tenant="acme", request="r"):
         app.named("plain").enqueue()
         app.named("plain").enqueue()

@@ -87,7 +87,7 @@ def test_a_result_is_plain_data_where_the_tasks_code_is_not(app: Rota) -> None:
     assert job.result() == {"number": 7, "at": "2030-01-01T00:00:00Z", "lines": [["tea", "1.10"]]}
 
 
-def test_a_result_that_no_longer_fits_its_annotation_is_told(app: Rota) -> None:
+def test_a_result_that_no_longer_fits_its_annotation_is_reported(app: Rota) -> None:
     job = returning(app, "seven", str)
     app.tasks.clear()
 
@@ -227,13 +227,13 @@ def test_the_timeout_of_wait_is_a_span(app: Rota) -> None:
             job.wait(timeout)
 
 
-def test_waiting_for_a_finished_job_answers_at_once(app: Rota) -> None:
+def test_waiting_for_a_finished_job_returns_at_once(app: Rota) -> None:
     job = app.send("t")
     job.cancel()
     assert job.wait(timeout=0).status == "cancelled"
 
 
-def test_waiting_for_a_job_that_goes_is_told(app: Rota) -> None:
+def test_waiting_for_a_job_that_goes_is_reported(app: Rota) -> None:
     job = app.send("t")
     app.delete(job.id)
     with pytest.raises(JobNotFound):

@@ -43,7 +43,7 @@ def times(app: Rota) -> list[str]:
     return sorted(f"{to_datetime(job.row.due):%H:%M}" for job in app.jobs())
 
 
-def test_each_firing_of_each_schedule_runs_at_its_moment(clocked: Rota, clock: Clock) -> None:
+def test_each_scheduled_run_of_each_schedule_runs_at_its_time(clocked: Rota, clock: Clock) -> None:
     ran = []
     task = clocked.task(name="report")(lambda region: ran.append(f"{clock.now:%d %H:%M} {region}"))
     task.schedule("0 3 * * *", "world")
@@ -52,7 +52,7 @@ def test_each_firing_of_each_schedule_runs_at_its_moment(clocked: Rota, clock: C
     assert ran == ["01 03:00 world", "02 03:00 world", "02 03:15 Nepal", "03 03:00 world"]
 
 
-def test_the_job_of_a_firing_is_what_an_enqueue_makes(clocked: Rota, clock: Clock) -> None:
+def test_the_job_of_a_scheduled_run_is_what_an_enqueue_makes(clocked: Rota, clock: Clock) -> None:
     bound = clocked.task(priority=7)(report).using(queue="slow", max_attempts=2, key="k", key_until="started")
     bound.schedule("@hourly", "north" * 500)
     drain_through(clocked, hours=1, queues=["other"])
@@ -83,7 +83,7 @@ def test_mistakes_are_refused_at_the_declaration_without_the_store() -> None:
         task.schedule("@hourly")
 
 
-def test_missed_firings_are_counted_and_told(clock: Clock, caplog: pytest.LogCaptureFixture) -> None:
+def test_missed_scheduled_runs_are_counted_and_reported(clock: Clock, caplog: pytest.LogCaptureFixture) -> None:
     with scheduled("memory://", clock, "0 3 * * *") as app:
         app.drain()
         clock.move(days=3)
@@ -92,14 +92,14 @@ def test_missed_firings_are_counted_and_told(clock: Clock, caplog: pytest.LogCap
     assert "schedule default of report missed 3 of its runs since 2030-01-01 03:00:00+00:00" in caplog.messages
 
 
-def test_a_moment_that_someone_chose_uses_up_no_firing(clock: Clock) -> None:
+def test_a_time_that_someone_chose_uses_up_no_scheduled_run(clock: Clock) -> None:
     with scheduled("memory://", clock, "@hourly") as app:
         app.drain()
         assert app.drain(now=START + timedelta(hours=1)) == []
         assert len(drain_through(app, hours=1)) == 1
 
 
-def test_a_firing_whose_job_cannot_be_added_is_still_owed(url: str, clock: Clock) -> None:
+def test_a_scheduled_run_whose_job_cannot_be_added_is_still_owed(url: str, clock: Clock) -> None:
     with scheduled(url, clock, "@hourly") as app, closing(sqlite3.connect(url.removeprefix("sqlite:///"))) as file:
         app.drain()
         file.execute("create trigger broken before insert on rota_jobs begin select raise(abort, 'no'); end")
@@ -183,7 +183,7 @@ def test_a_schedule_that_may_have_been_removed_is_a_problem_only_without_workers
         assert [problem.trouble for problem in old.check()] == ["schedule"]
 
 
-def test_an_expression_in_force_that_cannot_be_read_here_keeps_no_other_from_firing(url: str, clock: Clock) -> None:
+def test_an_expression_in_force_that_cannot_be_read_here_keeps_no_other_from_scheduled_run(url: str, clock: Clock) -> None:
     with scheduled(url, clock, "@hourly") as app:
         app.task(name="tidy")(report).schedule("@hourly")
         app.drain()

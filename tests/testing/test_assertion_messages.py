@@ -92,7 +92,7 @@ def test_a_failure_shows_what_was_not_to_be(shop: Shop) -> None:
     assert (lines[0], len(lines), lines[-1]) == ("expected no jobs, found 12 jobs:", 12, "  … and 2 more")
 
 
-def test_one_job_that_was_not_to_be_is_told_of_as_one(shop: Shop) -> None:
+def test_one_job_that_was_not_to_be_is_reported_as_one(shop: Shop) -> None:
     shop.send_receipt.enqueue(1)
     with pytest.raises(AssertionError) as error:
         assert_nothing_enqueued(shop.app)

@@ -76,7 +76,7 @@ def test_a_store_in_memory_goes_with_a_test_case_that_has_its_database_locked(sh
                     assert_nothing_enqueued(shop.app)
             assert enqueued(shop.app) == []
 
-        def test_what_waits_for_a_commit_is_told_of_where_nobody_looks_at_the_connection(self) -> None:
+        def test_what_waits_for_a_commit_is_reported_where_nobody_looks_at_the_connection(self) -> None:
             task.enqueue(42)
             assert_not_enqueued(shop.send_receipt, 43)
             for check in (

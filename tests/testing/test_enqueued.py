@@ -58,7 +58,7 @@ def test_options_count_where_they_are_given(shop: Shop) -> None:
     assert_not_enqueued(shop.send_receipt.using(priority=0), 1)
 
 
-def test_of_a_delay_and_a_moment_the_later_one_counts(shop: Shop) -> None:
+def test_of_a_delay_and_a_time_the_later_one_counts(shop: Shop) -> None:
     moment = datetime(2040, 1, 1, tzinfo=UTC)
     named = shop.app.named("shop.send_receipt")
     job = shop.send_receipt.using(delay=60).using(run_at=moment).enqueue(1)
@@ -96,7 +96,7 @@ def in_doubt(task: Target, option: str) -> None:
             check(task)
 
 
-def test_what_ran_once_still_tells_when_it_was_to_be_due(shop_anywhere: Shop, clock: Clock) -> None:
+def test_what_ran_once_still_reports_when_it_was_to_be_due(shop_anywhere: Shop, clock: Clock) -> None:
     task = shop_anywhere.send_receipt
     task.using(delay=60).enqueue(1)
     clock.move(minutes=2)
@@ -106,7 +106,7 @@ def test_what_ran_once_still_tells_when_it_was_to_be_due(shop_anywhere: Shop, cl
 
 
 @pytest.mark.parametrize("since", ["waits", "cancelled", "failed", "retried"])
-def test_what_was_put_back_does_not_tell_any_more_when_it_was_to_be_due(shop_anywhere: Shop, clock: Clock, since: str) -> None:
+def test_a_requeued_job_no_longer_shows_its_original_due_time(shop_anywhere: Shop, clock: Clock, since: str) -> None:
     app = shop_anywhere.app
 
     @app.task(name="flaky", max_attempts=1 if since == "retried" else 2)
@@ -213,7 +213,7 @@ def test_arguments_whose_classes_know_no_equality_are_compared_by_what_is_stored
     assert_not_enqueued(pack, [Item("a")], Item("bag"))
 
 
-def test_a_task_whose_code_is_elsewhere_is_told_by_position(shop: Shop) -> None:
+def test_a_task_without_its_code_is_matched_by_position(shop: Shop) -> None:
     job = shop.app.send("elsewhere.count", 1, 2, by="day")
     assert assert_enqueued(shop.app.named("elsewhere.count"), 1, 2, by="day") == job
     with pytest.raises(AssertionError) as error:
@@ -228,7 +228,7 @@ def test_what_no_job_could_be_is_refused(shop: Shop) -> None:
         assert_enqueued(print)  # type: ignore[arg-type]
 
 
-def test_an_eager_app_says_that_it_keeps_no_jobs() -> None:
+def test_an_eager_app_reports_that_it_keeps_no_jobs() -> None:
     app = Rota(eager=True)
     with pytest.raises(NotSupported, match=r"eager mode has no store.*fresh_store\(app\)"):
         assert_nothing_enqueued(app)

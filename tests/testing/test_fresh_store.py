@@ -105,7 +105,7 @@ def test_a_store_with_jobs_is_refused(shop: Shop, tmp_path: Path) -> None:
         (lambda shop: fresh_store(shop.app, clock=START), r"clock=datetime.*: pass a rota\.testing\.Clock"),
     ],
 )
-def test_what_is_no_app_no_url_and_no_clock_is_refused_in_words(shop: Shop, given: Any, said: str) -> None:
+def test_what_is_no_app_no_url_and_no_clock_is_refused_with_a_clear_error(shop: Shop, given: Any, said: str) -> None:
     with pytest.raises(ConfigError, match=said), given(shop):
         pass
 
@@ -199,7 +199,7 @@ def test_a_clock_moves_by_whatever_a_span_is_given_in() -> None:
     assert abs(Clock().now - datetime.now(UTC)) < timedelta(minutes=1)
 
 
-def test_a_stretch_of_time_is_worked_through_each_job_at_its_moment(shop: Shop) -> None:
+def test_a_period_is_worked_through_each_job_at_its_time(shop: Shop) -> None:
     clock, moments = Clock(START), []
 
     @shop.app.task(name="flaky", max_attempts=3)
@@ -215,7 +215,7 @@ def test_a_stretch_of_time_is_worked_through_each_job_at_its_moment(shop: Shop) 
         assert [str(event) for event in drain_through(shop.app, timedelta(days=1))] == ["ran shop.send_receipt"]
 
 
-def test_a_stretch_of_time_stops_where_limits_have_room_and_pauses_end(shop_anywhere: Shop) -> None:
+def test_running_a_period_stops_where_limits_and_pauses_end(shop_anywhere: Shop) -> None:
     clock, app, moments = Clock(START), shop_anywhere.app, []
 
     def note(what: str) -> None:
@@ -254,7 +254,7 @@ def test_a_stretch_of_time_stops_where_limits_have_room_and_pauses_end(shop_anyw
     assert [job.task for job in app.jobs(status=["scheduled", "queued", "held"])] == ["shop.send_receipt"]
 
 
-def test_a_stretch_of_time_stops_where_the_lease_of_a_lost_worker_runs_out(shop: Shop) -> None:
+def test_a_period_stops_where_the_lease_of_a_lost_worker_runs_out(shop: Shop) -> None:
     clock = Clock(START)
     with fresh_store(shop.app, clock=clock) as app:
         shop.send_receipt.enqueue(1)
@@ -265,7 +265,7 @@ def test_a_stretch_of_time_stops_where_the_lease_of_a_lost_worker_runs_out(shop:
         assert (event.attempt, job.finished_at) == (2, START + timedelta(seconds=60))
 
 
-def test_a_stretch_of_time_ends_when_jobs_of_other_queues_wait(shop: Shop) -> None:
+def test_a_period_ends_when_jobs_of_other_queues_wait(shop: Shop) -> None:
     @shop.app.task(name="spaced", rate="1/m")
     def spaced() -> None: ...
 
@@ -276,7 +276,7 @@ def test_a_stretch_of_time_ends_when_jobs_of_other_queues_wait(shop: Shop) -> No
         assert len(drain_through(app, hours=1)) == 4
 
 
-def test_coroutines_work_through_a_stretch_of_time_beside_their_loop(shop: Shop) -> None:
+def test_coroutines_run_a_period_without_blocking_their_loop(shop: Shop) -> None:
     @shop.app.task(name="nap")
     async def nap() -> None:
         await asyncio.sleep(0)
@@ -309,7 +309,7 @@ def test_only_a_clock_that_can_be_moved_is(shop: Shop) -> None:
         (timedelta(days=3_000_000), {}, "from 2030-01-01T00:00:00.00:00 is outside the years 1 to 9999"),
     ],
 )
-def test_a_span_that_is_none_is_refused_in_words(shop: Shop, span: Any, units: dict[str, float], said: str) -> None:
+def test_a_span_that_is_none_is_refused_with_a_clear_error(shop: Shop, span: Any, units: dict[str, float], said: str) -> None:
     shop.app.clock = clock = Clock(START)
     with pytest.raises(ConfigError, match=said):
         clock.move(span, **units)

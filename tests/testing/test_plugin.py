@@ -78,7 +78,7 @@ def test_receipt(rota_app):
     result.stdout.no_fnmatch_line("*assertions/api.py*")
 
 
-def test_a_store_in_memory_says_what_a_test_with_a_connection_of_its_own_needs(project: pytest.Pytester) -> None:
+def test_a_store_in_memory_reports_what_a_test_with_a_connection_of_its_own_needs(project: pytest.Pytester) -> None:
     code = """
 import sqlite3
 from tasks import send_receipt
@@ -164,7 +164,7 @@ def test_receipt(rota_app, tmp_path):
     run(pytester, code).assert_outcomes(passed=1)
 
 
-def test_without_a_setting_it_is_said_how_to_name_the_app(pytester: pytest.Pytester) -> None:
+def test_without_a_setting_it_is_reported_how_to_name_the_app(pytester: pytest.Pytester) -> None:
     # An app of its own would have the test's jobs go to the store that the app under test was declared on.
     pytester.makepyfile(tasks=TASKS)
     result = run(pytester, "import tasks\ndef test_it(rota_app): tasks.send_receipt.enqueue(42)")
@@ -185,7 +185,7 @@ def test_without_a_setting_it_is_said_how_to_name_the_app(pytester: pytest.Pytes
         ("os:path", "'path' is not a Rota app (its type is module); os has no top-level Rota app"),
     ],
 )
-def test_a_setting_that_leads_nowhere_says_so(pytester: pytest.Pytester, named: str, said: str) -> None:
+def test_a_setting_that_leads_nowhere_reports_it(pytester: pytest.Pytester, named: str, said: str) -> None:
     pytester.makepyfile(tasks=f"{TASKS}\ndef make(): ...")
     pytester.makeini(f"[pytest]\nrota_app = {named}\npythonpath = .")
     result = run(pytester, "def test_it(rota_app): ...")
@@ -193,7 +193,7 @@ def test_a_setting_that_leads_nowhere_says_so(pytester: pytest.Pytester, named: 
     result.assert_outcomes(errors=1)
 
 
-def test_who_does_not_use_it_pays_nothing_but_its_import(pytester: pytest.Pytester) -> None:
+def test_a_project_that_does_not_use_it_pays_only_for_its_import(pytester: pytest.Pytester) -> None:
     code = """
 import sys
 
@@ -205,7 +205,7 @@ def test_nothing_is_loaded():
     result.assert_outcomes(passed=1)
 
 
-def test_pytest_is_told_that_rota_may_have_been_imported_before_it() -> None:
+def test_pytest_is_reported_that_rota_may_have_been_imported_before_it() -> None:
     # It would warn of that for each package that comes along with a plugin, once that is installed from a wheel.
     assert "PYTEST_DONT_REWRITE" in (rota.__doc__ or "")
 

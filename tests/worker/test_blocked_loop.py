@@ -37,7 +37,7 @@ def test_coroutines_that_have_not_begun_do_so_elsewhere(app: Rota, gate: Gate, h
         assert blocked.wait(PATIENCE).status is State.SUCCEEDED
 
 
-def test_jobs_get_the_slots_of_bodies_that_wait_for_the_blocked_loop(app: Rota, gate: Gate) -> None:
+def test_jobs_get_the_slots_of_task_functions_that_wait_for_the_blocked_loop(app: Rota, gate: Gate) -> None:
     @app.task
     async def waits() -> None:
         await asyncio.to_thread(gate.open.wait, PATIENCE)
@@ -66,7 +66,7 @@ def test_jobs_get_the_slots_of_bodies_that_wait_for_the_blocked_loop(app: Rota, 
         eventually(lambda: worker._slots.free == 4)
 
 
-def test_a_body_that_blocks_keeps_its_own_slot_as_a_plain_one_does(
+def test_a_task_function_that_blocks_keeps_its_own_slot_as_a_plain_one_does(
     app: Rota, gate: Gate, caplog: pytest.LogCaptureFixture
 ) -> None:
     @app.task
@@ -86,7 +86,7 @@ def test_a_body_that_blocks_keeps_its_own_slot_as_a_plain_one_does(
         assert quick.enqueue().wait(PATIENCE).status is State.SUCCEEDED
 
 
-def test_no_more_run_than_there_are_slots_once_the_loop_answers_again(app: Rota, gate: Gate) -> None:
+def test_no_more_run_than_there_are_slots_once_the_loop_returns_again(app: Rota, gate: Gate) -> None:
     waiters, plains = threading.Event(), threading.Event()
 
     @app.task
@@ -122,7 +122,7 @@ def test_no_more_run_than_there_are_slots_once_the_loop_answers_again(app: Rota,
         eventually(lambda: slots.free == 3)
 
 
-def test_a_body_that_blocks_past_its_time_out_fails_and_its_slot_goes_on(app: Rota, gate: Gate) -> None:
+def test_a_task_function_that_blocks_past_its_time_out_fails_and_its_slot_goes_on(app: Rota, gate: Gate) -> None:
     @app.task(timeout=0.2, max_attempts=1)
     async def blocks() -> None:
         gate.block()
@@ -142,7 +142,7 @@ def test_a_body_that_blocks_past_its_time_out_fails_and_its_slot_goes_on(app: Ro
     assert blocked.refresh().status is State.FAILED
 
 
-def test_a_body_that_waits_for_the_blocked_loop_past_its_time_out_fails(app: Rota, gate: Gate) -> None:
+def test_a_task_function_that_waits_for_the_blocked_loop_past_its_time_out_fails(app: Rota, gate: Gate) -> None:
     @app.task(timeout=2, max_attempts=1)
     async def waits() -> None:
         await asyncio.sleep(PATIENCE)
@@ -196,7 +196,7 @@ def test_work_comes_back_to_the_first_loop(app: Rota, gate: Gate) -> None:
         assert where.enqueue().wait(PATIENCE).result() == "rota-loop"
 
 
-def test_bodies_on_another_loop_share_no_context(app: Rota, gate: Gate) -> None:
+def test_task_functions_on_another_loop_share_no_context(app: Rota, gate: Gate) -> None:
     @app.task
     async def blocks() -> None:
         gate.block()
@@ -216,9 +216,7 @@ def test_bodies_on_another_loop_share_no_context(app: Rota, gate: Gate) -> None:
 
 
 @pytest.mark.parametrize("how", ["itself", "in a task of its own", "in a callback"])
-def test_the_log_names_the_job_that_blocks_and_the_place(
-    app: Rota, gate: Gate, caplog: pytest.LogCaptureFixture, how: str
-) -> None:
+def test_the_log_names_the_blocking_job_and_line(app: Rota, gate: Gate, caplog: pytest.LogCaptureFixture, how: str) -> None:
     async def inner() -> None:
         gate.block()
 
@@ -250,7 +248,7 @@ def test_the_log_names_the_job_that_blocks_and_the_place(
     assert "run_forever" not in error.getMessage()
 
 
-def test_what_an_ended_body_left_on_the_loop_blocks_nothing_either(app: Rota, gate: Gate) -> None:
+def test_what_an_ended_task_function_left_on_the_loop_blocks_nothing_either(app: Rota, gate: Gate) -> None:
     @app.task
     async def leaves() -> None:
         asyncio.get_running_loop().call_later(0.01, gate.block)

@@ -15,7 +15,7 @@ from worker.blocked_loop import PATIENCE, Gate, gate, loops_blocked, sooner, sto
 __all__ = ["gate", "sooner", "store_url"]  # fixtures
 
 
-def test_a_job_is_handed_back_when_too_many_loops_are_blocked(app: Rota, gate: Gate) -> None:
+def test_a_job_is_released_when_too_many_loops_are_blocked(app: Rota, gate: Gate) -> None:
     @app.task
     async def leaves() -> None:
         asyncio.get_running_loop().call_later(0.01, gate.block)
@@ -38,7 +38,7 @@ def test_a_job_is_handed_back_when_too_many_loops_are_blocked(app: Rota, gate: G
         eventually(lambda: worker._slots.free == 1)
 
 
-def test_a_stop_hands_back_what_has_not_begun_although_the_loop_is_blocked(app: Rota, gate: Gate) -> None:
+def test_a_stop_releases_what_has_not_begun_although_the_loop_is_blocked(app: Rota, gate: Gate) -> None:
     @app.task
     async def blocks() -> None:
         gate.block()
@@ -74,7 +74,7 @@ def test_a_stop_ends_soon_although_every_loop_is_blocked(app: Rota, gate: Gate) 
         assert (job.refresh().status, job.row.attempt, job.row.excused) == (State.QUEUED, 0, 1)
 
 
-def test_what_was_handed_back_does_not_go_on_when_the_loop_is_free(app: Rota, gate: Gate) -> None:
+def test_what_was_released_does_not_go_on_when_the_loop_is_free(app: Rota, gate: Gate) -> None:
     went_on = threading.Event()
 
     @app.task

@@ -81,7 +81,7 @@ def test_jobs_on_a_queue_that_the_caller_never_named_are_cancelled(store_url: st
                 assert job.wait(PATIENCE).status is State.CANCELLED
 
 
-def test_a_running_isolated_body_is_killed(isolated: Rota, ledger: Path) -> None:
+def test_a_running_isolated_task_function_is_killed(isolated: Rota, ledger: Path) -> None:
     with working(isolated):
         job = isolated_tasks.endless.enqueue(str(ledger))
         eventually(lambda: starts(ledger) == 1)
@@ -89,7 +89,7 @@ def test_a_running_isolated_body_is_killed(isolated: Rota, ledger: Path) -> None
         assert job.wait(PATIENCE).status is State.CANCELLED
 
 
-def test_a_plain_body_may_look_and_end(app: Rota) -> None:
+def test_a_plain_task_function_may_look_and_end(app: Rota) -> None:
     begun = threading.Event()
 
     @app.task
@@ -105,7 +105,7 @@ def test_a_plain_body_may_look_and_end(app: Rota) -> None:
         assert job.wait(PATIENCE).status is State.CANCELLED
 
 
-def test_a_body_that_finishes_in_spite_of_the_cancel_has_succeeded(app: Rota) -> None:
+def test_a_task_function_that_finishes_in_spite_of_the_cancel_has_succeeded(app: Rota) -> None:
     @app.task(keep_result=True)
     def slow() -> str:
         eventually(lambda: current_job().should_stop)
@@ -175,7 +175,7 @@ def test_a_cancel_is_either_in_time_or_too_late(app: Rota, ledger: Path) -> None
     assert begun + len(in_time) <= 1_000
 
 
-def test_a_cancel_of_a_gone_job_says_so(app: Rota) -> None:
+def test_a_cancel_of_a_gone_job_reports_it(app: Rota) -> None:
     @app.task
     def quick() -> None: ...
 

@@ -24,7 +24,7 @@ from support.workers import eventually, working
 
 
 @pytest.mark.parametrize("first", [0, 1])
-def test_of_two_attempts_of_a_job_that_end_at_once_each_is_told_for_itself(
+def test_of_two_attempts_of_a_job_that_end_at_once_each_is_reported_for_itself(
     app: Rota, first: int, caplog: pytest.LogCaptureFixture
 ) -> None:
     """It was retried by hand while a body that had finished it went on."""
@@ -43,7 +43,7 @@ def test_of_two_attempts_of_a_job_that_end_at_once_each_is_told_for_itself(
     assert [record.getMessage() for record in caplog.records].count("ran pay") == 2
 
 
-def test_a_retry_by_hand_leaves_a_body_alone_that_had_finished_its_job(
+def test_a_retry_by_hand_leaves_a_task_function_alone_that_had_finished_its_job(
     shared_url: str, caplog: pytest.LogCaptureFixture
 ) -> None:
     committed, go = threading.Event(), threading.Event()
@@ -79,7 +79,7 @@ def test_a_retry_by_hand_leaves_a_body_alone_that_had_finished_its_job(
     assert [record.getMessage() for record in caplog.records if record.levelno >= logging.WARNING] == []
 
 
-def test_a_success_that_is_not_kept_is_told_by_one_attempt_alone(shared_url: str) -> None:
+def test_a_success_that_is_not_kept_is_reported_by_one_attempt_alone(shared_url: str) -> None:
     """Of two that began, the first rolled its own back and had lost its lease by then."""
     begun, lost, over = threading.Event(), threading.Event(), threading.Event()
     told: list[int] = []
@@ -149,7 +149,7 @@ def test_a_success_that_is_not_kept_stays_until_its_worker_has_seen_it(
 
 @pytest.mark.parametrize("outcome", OUTCOMES)
 @pytest.mark.parametrize("became", ["written", "lost", "written and retried"])
-def test_an_outcome_whose_answer_was_lost_is_told_where_it_was_written(
+def test_an_outcome_whose_reply_was_lost_is_reported_if_it_was_written(
     app: Rota, outcome: str, became: str, caplog: pytest.LogCaptureFixture
 ) -> None:
     task = app.task(lambda: None, name="pay")

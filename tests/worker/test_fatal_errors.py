@@ -19,7 +19,7 @@ from support.workers import eventually, working
 
 
 @pytest.mark.parametrize("store_url", ["sqlite", "postgres"], indirect=True)
-def test_a_worker_that_can_never_claim_ends_and_says_so(
+def test_a_worker_that_can_never_claim_ends_and_reports_it(
     app: Rota, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     """The store answers, but refuses each claim. One that is away would be waited for."""
@@ -37,7 +37,7 @@ def test_a_worker_that_can_never_claim_ends_and_says_so(
 
 
 @pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
-def test_a_worker_that_can_never_beat_ends_and_hands_its_jobs_back(
+def test_a_worker_that_can_never_heartbeat_ends_and_hands_its_jobs_back(
     app: Rota, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     monkeypatch.setattr("rota.worker.heartbeat.FATAL_TRIES", 2)
@@ -85,7 +85,7 @@ def test_a_worker_that_can_never_queue_what_is_due_ends_although_it_claims(
 
 
 @pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
-def test_a_worker_whose_pulse_stops_ends(store_url: str, caplog: pytest.LogCaptureFixture) -> None:
+def test_a_worker_whose_heartbeat_stops_ends(store_url: str, caplog: pytest.LogCaptureFixture) -> None:
     """Whatever stopped it, a clock that exits for example: else its jobs would be another's while it runs them."""
 
     def clock() -> datetime:
@@ -105,7 +105,7 @@ class Wordless(BaseException):
 
 
 @pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
-def test_a_worker_whose_pulse_stops_for_what_has_no_words_ends(store_url: str, caplog: pytest.LogCaptureFixture) -> None:
+def test_a_worker_exits_if_its_heartbeat_dies_of_an_unprintable_error(store_url: str, caplog: pytest.LogCaptureFixture) -> None:
     def clock() -> datetime:
         if threading.current_thread().name == "rota-heartbeat":
             raise Wordless
@@ -121,7 +121,7 @@ def test_a_worker_whose_pulse_stops_for_what_has_no_words_ends(store_url: str, c
 
 
 @pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
-def test_a_worker_says_why_it_ends_where_that_has_no_words(store_url: str, caplog: pytest.LogCaptureFixture) -> None:
+def test_a_worker_logs_why_it_exits_for_an_unprintable_error(store_url: str, caplog: pytest.LogCaptureFixture) -> None:
     """And leaves the store, although there is no clock to tell it the time."""
     ends = threading.Event()
 
@@ -150,7 +150,7 @@ class Full(logging.Handler):
 
 
 @pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
-def test_a_worker_whose_pulse_cannot_even_log_ends(store_url: str) -> None:
+def test_a_worker_whose_heartbeat_cannot_even_log_ends(store_url: str) -> None:
     def clock() -> datetime:
         if threading.current_thread().name == "rota-heartbeat":
             raise ValueError("the clock stands still")
@@ -167,7 +167,7 @@ def test_a_worker_whose_pulse_cannot_even_log_ends(store_url: str) -> None:
 
 
 @pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
-def test_a_worker_whose_slots_are_all_kept_by_bodies_without_end_ends(
+def test_a_worker_whose_slots_are_all_kept_by_task_functions_without_end_ends(
     app: Rota, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     """It would claim for ever what it can never begin; whoever started it starts another."""
@@ -192,7 +192,7 @@ def test_a_worker_whose_slots_are_all_kept_by_bodies_without_end_ends(
 
 
 @pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
-def test_a_worker_that_cannot_say_what_is_odd_about_its_store_works(app: Rota) -> None:
+def test_a_worker_that_cannot_report_what_is_odd_about_its_store_works(app: Rota) -> None:
     """Here a table is not what its name says. Whether the worker can do its work, its work tells."""
 
     @app.task

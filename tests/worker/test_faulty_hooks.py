@@ -39,7 +39,7 @@ def test_what_hooks_raise_stops_neither_the_worker_nor_other_hooks(app: Rota, ca
 
 
 @pytest.mark.parametrize("why", ["its time is up", "it is cancelled", "the worker shuts down"])
-def test_a_body_does_not_begin_once_its_attempt_is_over(app: Rota, go: threading.Event, why: str) -> None:
+def test_a_task_function_does_not_begin_once_its_attempt_is_over(app: Rota, go: threading.Event, why: str) -> None:
     """A hook before it took that long."""
     begun, passed = threading.Event(), threading.Event()
     bodies: list[str] = []
@@ -105,7 +105,7 @@ def test_a_hook_that_hangs_keeps_neither_jobs_nor_the_lease_nor_the_end_from_com
     assert len(threads) == 1
 
 
-def test_while_a_hook_hangs_what_is_too_much_is_left_out_and_that_is_told(
+def test_while_a_hook_hangs_what_is_too_much_is_left_out_and_that_is_reported(
     app: Rota, go: threading.Event, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     monkeypatch.setattr("rota.worker.hooks.MAX_BACKLOG", 5)
@@ -151,7 +151,7 @@ def test_a_worker_claims_no_faster_than_its_hooks_keep_up(
     assert told == Counter({job.id: 1 for job in jobs})
 
 
-def test_what_waits_for_hooks_is_told_before_the_worker_ends(app: Rota, go: threading.Event) -> None:
+def test_pending_hooks_run_before_the_worker_exits(app: Rota, go: threading.Event) -> None:
     told: list[str] = []
 
     @app.on_success

@@ -59,7 +59,7 @@ def test_a_worker_that_returns_after_its_lease_keeps_its_job(
 
 
 @RESCUERS
-def test_a_dead_workers_job_is_rescued_by_whoever_starts_later(app: Rota, rescue: Callable[[Rota], object]) -> None:
+def test_a_dead_workers_job_is_rescued_by_a_worker_that_starts_later(app: Rota, rescue: Callable[[Rota], object]) -> None:
     app.task(name="export")(lambda: None)
     job = app.send("export")
     claimed(app, seconds=0.5)

@@ -30,7 +30,7 @@ def take(app: Rota, seconds: float, task: str) -> None:
     assert app.store.claim(ClaimRequest(row.id, ("default",), 100), None)
 
 
-def test_bodies_see_what_hooks_set_and_no_other_body_does(app: Rota) -> None:
+def test_task_functions_see_what_hooks_set_and_no_other_task_function_does(app: Rota) -> None:
     @app.around
     def outer(job: CurrentJob) -> Iterator[None]:
         token = said.set(job.id)
@@ -62,7 +62,7 @@ def test_bodies_see_what_hooks_set_and_no_other_body_does(app: Rota) -> None:
         assert [job.wait(PATIENCE).result() for job in jobs] == [f"{job.id} in" for job in jobs]
 
 
-def test_hooks_run_where_the_body_does(app: Rota) -> None:
+def test_hooks_run_where_the_task_function_does(app: Rota) -> None:
     places: dict[str, set[int]] = {"plain": set(), "coroutine": set()}
 
     @app.on_start
@@ -84,7 +84,7 @@ def test_hooks_run_where_the_body_does(app: Rota) -> None:
     assert places["plain"] != places["coroutine"]
 
 
-def test_ends_are_told_once_they_are_recorded(app: Rota) -> None:
+def test_ends_are_reported_once_they_are_recorded(app: Rota) -> None:
     told: dict[str, object] = {}
 
     @app.on_success
@@ -121,7 +121,7 @@ def test_ends_are_told_once_they_are_recorded(app: Rota) -> None:
 
 @pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
 @pytest.mark.parametrize("fails", [False, True])
-def test_a_job_that_its_body_finished_in_its_own_transaction_is_told_as_a_success(app: Rota, fails: bool) -> None:
+def test_a_job_that_its_task_function_finished_in_its_own_transaction_is_reported_as_a_success(app: Rota, fails: bool) -> None:
     told: list[object] = []
     app.on_success(lambda job, result: told.append(result))
     app.on_failure(lambda job, failure: told.append(failure))
@@ -143,7 +143,7 @@ def test_a_job_that_its_body_finished_in_its_own_transaction_is_told_as_a_succes
     assert told == ["within"]
 
 
-def test_a_body_that_runs_on_after_its_time_out_is_told_once(app: Rota, go: threading.Event) -> None:
+def test_a_task_function_that_runs_on_after_its_time_out_is_reported_once(app: Rota, go: threading.Event) -> None:
     told: list[FailedAttempt] = []
     app.on_failure(lambda job, failure: told.append(failure))
 
@@ -161,7 +161,7 @@ def test_a_body_that_runs_on_after_its_time_out_is_told_once(app: Rota, go: thre
     assert isinstance(failure.error, TimeoutError)
 
 
-def test_a_job_that_was_cancelled_or_handed_back_is_told_to_no_hook(app: Rota) -> None:
+def test_a_cancelled_or_released_job_calls_no_hook(app: Rota) -> None:
     told: list[object] = []
     begun = threading.Event()
     app.on_failure(lambda job, failure: told.append(failure))
@@ -185,7 +185,7 @@ def test_a_job_that_was_cancelled_or_handed_back_is_told_to_no_hook(app: Rota) -
 
 
 @pytest.mark.parametrize("max_attempts", [1, 2])
-def test_the_worker_that_takes_a_lost_job_back_tells_of_it(store_url: str, max_attempts: int) -> None:
+def test_the_worker_that_takes_a_lost_job_back_reports_it(store_url: str, max_attempts: int) -> None:
     told: list[tuple[object, ...]] = []
     tenant: ContextVar[str] = ContextVar("tenant")
     with Rota(store_url, context=[tenant]) as app:
@@ -209,7 +209,7 @@ def test_the_worker_that_takes_a_lost_job_back_tells_of_it(store_url: str, max_a
 
 
 @pytest.mark.parametrize("store_url", ["sqlite", "postgres"], indirect=True)
-def test_an_end_that_does_not_count_is_told_to_no_hook(store_url: str, ledger: Path, go: threading.Event) -> None:
+def test_an_uncounted_attempt_calls_no_hook(store_url: str, ledger: Path, go: threading.Event) -> None:
     """The lease of the first worker is taken while the body runs; what its body then comes to is another's to say."""
     told: list[str] = []
     with Rota(store_url) as first, Rota(store_url) as other:

@@ -89,7 +89,7 @@ def test_what_a_limit_holds_goes_on_when_no_claim_has_met_it_full_for_a_while(ap
         eventually(lambda: app.stats().states[State.SUCCEEDED] == 400, within=60.0)
 
 
-def test_a_freed_place_goes_to_the_larger_priority_and_then_to_the_older(app: Rota) -> None:
+def test_a_freed_permit_goes_to_the_larger_priority_and_then_to_the_older(app: Rota) -> None:
     order: list[str] = []
     go = threading.Event()
     begun = threading.Event()
@@ -147,7 +147,7 @@ def test_starts_of_a_rate_are_an_interval_apart_and_go_on_without_a_poll(app: Ro
     assert min(later - earlier for earlier, later in pairwise(moments)) >= SECOND // 20
 
 
-def test_each_key_has_a_room_of_its_own_beside_one_for_all(app: Rota) -> None:
+def test_each_key_has_its_own_partition_under_an_overall_limit(app: Rota) -> None:
     crowds = {tenant: Crowd() for tenant in "abcd"}
     everyone = Crowd()
 
@@ -164,7 +164,7 @@ def test_each_key_has_a_room_of_its_own_beside_one_for_all(app: Rota) -> None:
     assert everyone.most == 3
 
 
-def test_a_key_that_cannot_be_told_fails_the_job_in_words(app: Rota) -> None:
+def test_a_key_that_cannot_be_computed_fails_the_job_with_a_clear_error(app: Rota) -> None:
     @app.task(concurrency=Limit(1, key=lambda number: 1 / number), max_attempts=1)
     def build(number: int) -> None: ...
 
@@ -208,7 +208,7 @@ def test_a_key_that_writes_to_the_store_hangs_nobody(app: Rota) -> None:
 
 
 @pytest.mark.parametrize("outcome", ["fails", "times out", "is released", "is cancelled"])
-def test_however_a_job_ends_its_place_is_given_back(app: Rota, outcome: str) -> None:
+def test_however_a_job_ends_its_permit_is_given_back(app: Rota, outcome: str) -> None:
     begun = threading.Event()
 
     @app.task(concurrency=1, max_attempts=1, timeout=0.3 if outcome == "times out" else None)
@@ -236,7 +236,7 @@ def test_however_a_job_ends_its_place_is_given_back(app: Rota, outcome: str) -> 
         assert second.wait(PATIENCE).status is State.SUCCEEDED
 
 
-def test_a_partners_own_limit_closes_the_room_for_every_job(app: Rota) -> None:
+def test_a_partners_own_limit_starts_a_cooldown_for_every_job(app: Rota) -> None:
     told = threading.Event()
 
     @app.task(rate="2/s", retry=0)
@@ -301,7 +301,7 @@ def test_a_faster_rate_counts_at_once_for_what_a_slow_one_held(app: Rota) -> Non
             assert job.wait(PATIENCE).status is State.SUCCEEDED
 
 
-def test_a_job_of_a_worker_that_died_gives_its_place_back_with_its_lease(app: Rota) -> None:
+def test_a_job_of_a_worker_that_died_gives_its_permit_back_with_its_lease(app: Rota) -> None:
     begun = threading.Event()
 
     @app.task(concurrency=1)
@@ -354,7 +354,7 @@ def test_a_fast_rate_makes_an_idle_worker_look_no_more_often_than_its_poll_minim
     assert looks[11] - looks[8] >= 0.6
 
 
-def test_quick_jobs_that_are_claimed_ahead_and_slow_ones_together_keep_to_a_wide_limit(app: Rota) -> None:
+def test_quick_jobs_that_are_prefetched_and_slow_ones_together_keep_to_a_wide_limit(app: Rota) -> None:
     crowd = Crowd()
 
     @app.task(concurrency=40)

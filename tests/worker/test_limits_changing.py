@@ -57,7 +57,7 @@ def count(app: Rota, state: State) -> int:
     return app.stats().states.get(state, 0)
 
 
-def test_nothing_that_was_claimed_ahead_begins_after_a_job_has_closed_its_room(app: Rota, partner: Partner) -> None:
+def test_no_prefetched_job_starts_after_a_cooldown_began(app: Rota, partner: Partner) -> None:
     partner.call.enqueue_many([(number,) for number in range(10)])
     with working(app, concurrency=1):
         eventually(lambda: count(app, State.RUNNING) == 10)
@@ -66,7 +66,7 @@ def test_nothing_that_was_claimed_ahead_begins_after_a_job_has_closed_its_room(a
     assert partner.called == [0]
 
 
-def test_what_was_claimed_ahead_goes_back_when_another_worker_closes_its_room(app: Rota, partner: Partner) -> None:
+def test_prefetched_jobs_are_released_when_another_worker_starts_a_cooldown(app: Rota, partner: Partner) -> None:
     partner.call.enqueue_many([(number,) for number in range(1, 11)])
     with working(app, concurrency=1, queues=["default"]), Rota(app.url) as other:
         eventually(lambda: count(app, State.RUNNING) == 10)
@@ -80,7 +80,7 @@ def test_what_was_claimed_ahead_goes_back_when_another_worker_closes_its_room(ap
     assert partner.called == [1]
 
 
-def test_what_was_claimed_ahead_goes_back_unspent_when_its_limit_is_set_smaller(app: Rota, partner: Partner) -> None:
+def test_prefetched_jobs_are_released_when_their_limit_is_lowered(app: Rota, partner: Partner) -> None:
     jobs = partner.call.enqueue_many([(number,) for number in range(1, 11)])
     with working(app, concurrency=2):
         eventually(lambda: count(app, State.RUNNING) == 10)
@@ -112,14 +112,14 @@ def test_jobs_of_a_task_that_has_left_a_shared_limit_are_let_out_and_the_others_
         eventually(lambda: (count(app, State.SUCCEEDED), count(app, State.HELD)) == (211, 210))
 
 
-def test_jobs_whose_limit_has_got_a_key_do_not_wait_in_the_room_of_all(app: Rota) -> None:
+def test_jobs_whose_limit_gained_a_key_leave_the_shared_partition(app: Rota) -> None:
     ids = held_by_old_code(app.url, 3)
     app.task(name="send", rate=Limit("1/h", name="partner", key=lambda tenant: tenant))(nothing)
     with working(app):
         assert {app.get(id).wait(PATIENCE).status for id in ids} == {State.SUCCEEDED}
 
 
-def test_what_old_code_holds_beside_new_code_is_let_out_when_the_old_has_gone(app: Rota) -> None:
+def test_jobs_that_old_code_holds_are_released_when_it_has_gone(app: Rota) -> None:
     app.task(name="send")(nothing)
     app.task(name="ask", rate=HOURLY)(nothing)
     with Rota(app.url) as old, working(old, queues=["none"]) as last_of_old:
@@ -175,7 +175,7 @@ def test_a_new_limit_counts_what_old_workers_still_run(app: Rota, old: Rota, for
             assert same.wait(PATIENCE / 2).status is State.SUCCEEDED  # after a minute any room is looked at
 
 
-def test_what_an_old_worker_begins_beside_new_ones_takes_one_place_of_each_limit(app: Rota, old: Rota) -> None:
+def test_a_job_of_an_old_worker_takes_one_permit_of_each_new_limit(app: Rota, old: Rota) -> None:
     kept = Limit(1_000, name="kept")
     build = app.task(name="build", concurrency=[kept, Limit(1, name="added")])(nothing)
     with building(old, concurrency=kept) as done, working(app, queues=["default"]), working(app, queues=["default"]):
@@ -195,7 +195,7 @@ def test_a_drain_counts_what_old_workers_still_run(app: Rota, old: Rota) -> None
         assert app.drain() == []
 
 
-def test_a_place_is_free_at_the_end_of_its_job_although_who_adopted_it_has_gone(app: Rota, old: Rota) -> None:
+def test_a_permit_is_freed_with_its_job_although_its_adopter_has_gone(app: Rota, old: Rota) -> None:
     shared = Limit(1, name="shared")
     build = app.task(name="build", queue="old", concurrency=shared)(nothing)
     other = old.task(name="other", queue="old", concurrency=shared)(nothing)

@@ -64,7 +64,7 @@ def test_the_slow_end_of_a_timed_out_attempt_leaves_the_one_that_took_over_alone
 
 
 @pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
-def test_a_worker_that_stood_still_right_after_a_beat_does_not_take_itself_for_lost(
+def test_a_worker_that_stood_still_right_after_a_heartbeat_does_not_take_itself_for_lost(
     app: Rota, ledger: Path, go: threading.Event, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """It is to look for lost workers next, and its own lease has run out meanwhile."""

@@ -22,7 +22,7 @@ def postgres_url(postgres_server: PostgresServer) -> Iterator[str]:
 
 
 @pytest.mark.parametrize("end", ["commit", "rollback"])
-def test_the_worker_waits_for_no_transaction_that_a_body_left_open(postgres_url: str, end: str) -> None:
+def test_the_worker_waits_for_no_transaction_that_a_task_function_left_open(postgres_url: str, end: str) -> None:
     kept = {}
     with Rota(postgres_url) as app:
 
@@ -53,7 +53,7 @@ def test_the_worker_waits_for_no_transaction_that_a_body_left_open(postgres_url:
     assert sorted(effects(postgres_url)) == (sorted(job.id for job in jobs) if end == "commit" else [])
 
 
-def test_a_worker_ends_although_bodies_left_their_transactions_open(
+def test_a_worker_ends_although_task_functions_left_their_transactions_open(
     postgres_url: str, caplog: pytest.LogCaptureFixture
 ) -> None:
     kept: dict[str, Connection] = {}
@@ -105,7 +105,7 @@ def test_a_connection_that_breaks_around_the_commit_leaves_it_to_the_store_what_
     assert effects(postgres_url) == [job.id]
 
 
-def test_nobody_who_reaps_waits_for_an_open_transaction(postgres_url: str) -> None:
+def test_a_rescue_does_not_wait_for_an_open_transaction(postgres_url: str) -> None:
     with Rota(postgres_url) as app:
         kept = []
 

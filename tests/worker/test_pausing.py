@@ -31,7 +31,7 @@ def heard(worker: Worker, *queues: str) -> None:
 
 
 @pytest.mark.parametrize("queues", [None, ["mail", "other"]], ids=["all queues", "named queues"])
-def test_a_sleeping_worker_hears_of_a_pause_at_once_and_wakes_when_it_ends(app: Rota, queues: list[str] | None) -> None:
+def test_a_sleeping_worker_notices_a_pause_at_once_and_wakes_when_it_ends(app: Rota, queues: list[str] | None) -> None:
     @app.task(queue="mail")
     def quick() -> None: ...
 
@@ -48,7 +48,7 @@ def test_a_sleeping_worker_hears_of_a_pause_at_once_and_wakes_when_it_ends(app: 
             assert job.wait(PATIENCE).status is State.SUCCEEDED
 
 
-def test_a_pause_until_a_moment_ends_by_itself(app: Rota) -> None:
+def test_a_pause_until_a_time_ends_by_itself(app: Rota) -> None:
     @app.task(queue="mail")
     def quick() -> None: ...
 
@@ -86,7 +86,7 @@ def test_a_pause_that_ends_while_a_claim_is_pending_is_followed_by_another_claim
         assert job.wait(PATIENCE).status is State.SUCCEEDED
 
 
-def test_a_pause_that_was_there_before_the_worker_is_heeded(app: Rota) -> None:
+def test_a_pause_that_was_there_before_the_worker_is_honoured(app: Rota) -> None:
     @app.task
     def quick() -> None: ...
 
@@ -102,7 +102,7 @@ def test_a_pause_that_was_there_before_the_worker_is_heeded(app: Rota) -> None:
         assert job.wait(PATIENCE).status is State.SUCCEEDED
 
 
-def test_a_busy_worker_finishes_what_runs_and_hands_back_what_has_not_begun(app: Rota) -> None:
+def test_a_busy_worker_finishes_what_runs_and_releases_what_has_not_begun(app: Rota) -> None:
     go, begun = threading.Event(), threading.Semaphore(0)
 
     @app.task(queue="mail")
@@ -178,7 +178,7 @@ def test_an_idle_worker_of_paused_queues_alone_rests(app: Rota) -> None:
         assert job.refresh().status is State.QUEUED
 
 
-def test_under_limits_a_paused_queue_takes_no_room_from_another(app: Rota) -> None:
+def test_under_limits_a_paused_queue_takes_no_permit_from_another(app: Rota) -> None:
     one = Limit(1, name="one at a time")
 
     @app.task(queue="mail", concurrency=one)

@@ -40,7 +40,7 @@ def test_an_import_without_end_fails_at_the_limit_and_its_slot_goes_on(
     )
 
 
-def test_a_system_without_room_for_a_process_gets_the_job_back(isolated: Rota) -> None:
+def test_a_job_is_released_if_no_process_can_be_started(isolated: Rota) -> None:
     with working(isolated, concurrency=1):
         former = isolated_tasks.end_by.enqueue("leave").wait(PATIENCE)  # so what it takes is loaded
         with room_for_files(0):
@@ -51,7 +51,7 @@ def test_a_system_without_room_for_a_process_gets_the_job_back(isolated: Rota) -
     assert former.status is State.FAILED
 
 
-def test_the_imports_are_not_the_bodys_time(store_url: str) -> None:
+def test_the_imports_are_not_the_task_functions_time(store_url: str) -> None:
     slowly_imported.app.url = store_url
     with slowly_imported.app as app, working(app):
         assert slowly_imported.quick.enqueue().wait(PATIENCE).status is State.SUCCEEDED

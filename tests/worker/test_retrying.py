@@ -14,7 +14,7 @@ from support.workers import eventually, working
 PATIENCE = 30.0
 
 
-def test_the_policy_says_how_long_the_next_attempt_waits(app: Rota) -> None:
+def test_the_policy_reports_how_long_the_next_attempt_waits(app: Rota) -> None:
     @app.task(retry=[100, 200])
     def bad() -> None:
         raise ValueError("no")
@@ -38,7 +38,7 @@ def test_a_job_that_is_out_of_attempts_stays_failed_with_each_attempt_remembered
     assert [(attempt.outcome, attempt.attempt) for attempt in job.attempts()] == [("again", 1), ("again", 2), ("failed", 3)]
 
 
-def test_a_body_may_ask_for_its_own_wait(app: Rota) -> None:
+def test_a_task_function_may_ask_for_its_own_wait(app: Rota) -> None:
     @app.task(retry=None)
     def bad() -> None:
         raise Retry(after=100, reason="the partner is busy")
@@ -49,7 +49,7 @@ def test_a_body_may_ask_for_its_own_wait(app: Rota) -> None:
     assert (job.attempt, job.reason) == (1, "the partner is busy")
 
 
-def test_a_body_may_give_up(app: Rota) -> None:
+def test_a_task_function_may_give_up(app: Rota) -> None:
     @app.task
     def bad() -> None:
         raise Abandon("order 42 was refunded")
@@ -134,7 +134,7 @@ def test_a_job_due_later_starts_when_it_is_due(app: Rota) -> None:
     assert began[0] >= job.run_at
 
 
-def test_what_a_stranger_enqueued_is_looked_at_again_with_growing_waits_and_fails_in_words(store_url: str) -> None:
+def test_a_job_of_an_unknown_task_is_released_with_backoff_and_then_fails(store_url: str) -> None:
     at = [datetime.now(UTC)]
     ticking = threading.Lock()
 

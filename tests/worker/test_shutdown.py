@@ -83,7 +83,7 @@ def test_every_outcome_is_written_before_the_stop_ends(app: Rota) -> None:
         assert states[State.SUCCEEDED] == len(done) == len(set(done))
 
 
-def test_what_runs_on_after_the_time_is_handed_back_without_an_attempt(app: Rota) -> None:
+def test_what_runs_on_after_the_time_is_released_without_an_attempt(app: Rota) -> None:
     go = threading.Event()
 
     @app.task
@@ -103,7 +103,7 @@ def test_what_runs_on_after_the_time_is_handed_back_without_an_attempt(app: Rota
     go.set()
 
 
-def test_an_isolated_body_is_killed_and_handed_back(isolated: Rota, ledger: Path) -> None:
+def test_an_isolated_task_function_is_killed_and_released(isolated: Rota, ledger: Path) -> None:
     with working(isolated, shutdown_timeout=0.2):
         job = isolated_tasks.endless.enqueue(str(ledger))
         eventually(lambda: starts(ledger) == 1)
@@ -126,7 +126,7 @@ def test_an_isolated_task_that_crashes_after_new_steps_keeps_its_attempts(isolat
         assert isolated_tasks.in_steps.enqueue(str(ledger), 3).wait(100).status is State.SUCCEEDED
 
 
-def test_a_body_that_looks_may_end_early_and_is_handed_back(app: Rota) -> None:
+def test_a_task_function_that_looks_may_end_early_and_is_released(app: Rota) -> None:
     begun = threading.Event()
 
     @app.task
@@ -162,7 +162,7 @@ def test_a_failure_of_its_own_during_a_stop_counts(app: Rota) -> None:
 
 
 @pytest.mark.parametrize(("word", "state"), [(Abandon("enough"), State.FAILED), (Snooze(3600), State.SCHEDULED)])
-def test_what_a_body_says_at_a_stop_is_done(app: Rota, word: Exception, state: State) -> None:
+def test_what_a_task_function_reports_at_a_stop_is_done(app: Rota, word: Exception, state: State) -> None:
     begun = threading.Event()
 
     @app.task
@@ -220,7 +220,7 @@ def test_a_stop_before_the_store_is_there_ends_soon(tmp_path: Path, caplog: pyte
     app.close()
 
 
-def test_a_body_may_stop_its_own_worker(app: Rota) -> None:
+def test_a_task_function_may_stop_its_own_worker(app: Rota) -> None:
     worker = Worker(app, shutdown_timeout=5)
 
     @app.task

@@ -14,7 +14,7 @@ from worker import isolated_tasks
 PATIENCE = 30.0
 
 
-def test_plain_bodies_fill_every_slot_and_no_more(app: Rota, ledger: Path, tmp_path: Path) -> None:
+def test_plain_task_functions_fill_every_slot_and_no_more(app: Rota, ledger: Path, tmp_path: Path) -> None:
     gate = threading.Barrier(8)  # passes only when eight are there at once
 
     @app.task
@@ -62,7 +62,7 @@ def test_only_the_named_queues_are_served(app: Rota) -> None:
     assert other.refresh().status is State.QUEUED
 
 
-def test_jobs_claimed_ahead_of_a_slow_one_go_back_for_others(app: Rota) -> None:
+def test_jobs_prefetched_behind_a_slow_one_are_released(app: Rota) -> None:
     go = threading.Event()
 
     @app.task

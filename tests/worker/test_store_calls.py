@@ -183,7 +183,7 @@ class Away(Faulty):
 
 
 @pytest.mark.parametrize("comes_back", [True, False])
-def test_a_stop_while_the_store_is_away_waits_for_it_as_long_as_for_a_body(
+def test_a_stop_while_the_store_is_unavailable_waits_for_it_as_long_as_for_a_task_function(
     app: Rota, comes_back: bool, caplog: pytest.LogCaptureFixture
 ) -> None:
     gone, begun, go = threading.Event(), threading.Event(), threading.Event()

@@ -71,7 +71,7 @@ def test_a_plain_function_runs_in_a_thread_of_the_worker(app: Rota) -> None:
     assert total == 3
 
 
-def test_coroutines_run_on_one_loop_beside_the_worker(app: Rota) -> None:
+def test_coroutines_run_on_one_loop_of_the_worker(app: Rota) -> None:
     @app.task(keep_result=True)
     async def where() -> tuple[str, int]:
         await asyncio.sleep(0)
@@ -83,25 +83,25 @@ def test_coroutines_run_on_one_loop_beside_the_worker(app: Rota) -> None:
     assert places.pop()[0] == "rota-loop"
 
 
-def test_an_isolated_body_runs_in_a_process_of_its_own(isolated: Rota) -> None:
+def test_an_isolated_task_function_runs_in_a_process_of_its_own(isolated: Rota) -> None:
     with working(isolated):
         jobs = [isolated_tasks.process_id.enqueue(), isolated_tasks.process_id_async.enqueue()]
         assert all(job.wait(PATIENCE).result() != os.getpid() for job in jobs)
 
 
-def test_an_isolated_body_gets_its_arguments_and_keeps_its_result(isolated: Rota) -> None:
+def test_an_isolated_task_function_gets_its_arguments_and_keeps_its_result(isolated: Rota) -> None:
     with working(isolated):
         assert isolated_tasks.parents_arguments.enqueue("ab\x00", times=2).wait(PATIENCE).result() == "ab\x00ab\x00"
 
 
-def test_a_process_serves_one_body_after_another(isolated: Rota) -> None:
+def test_a_process_serves_one_task_function_after_another(isolated: Rota) -> None:
     with working(isolated, concurrency=1):
         jobs = isolated_tasks.process_id.enqueue_many([()] * 3)
         assert len({job.wait(PATIENCE).result() for job in jobs}) == 1
 
 
 @pytest.mark.skipif(not Path("/proc/self/fd").exists(), reason="the system does not tell what a process has open")
-def test_an_isolated_bodys_process_inherits_no_connection(isolated: Rota) -> None:
+def test_an_isolated_task_functions_process_inherits_no_connection(isolated: Rota) -> None:
     with working(isolated):
         theirs = set(isolated_tasks.open_files.enqueue().wait(PATIENCE).result())
         ours = set(isolated_tasks.files())
@@ -110,7 +110,7 @@ def test_an_isolated_bodys_process_inherits_no_connection(isolated: Rota) -> Non
 
 
 @pytest.mark.parametrize("end", ENDS)
-def test_whatever_a_plain_body_raises_is_a_failure_and_the_worker_lives(app: Rota, end: Callable[[], None]) -> None:
+def test_whatever_a_plain_task_function_raises_is_a_failure_and_the_worker_lives(app: Rota, end: Callable[[], None]) -> None:
     bad = app.task(name="bad", max_attempts=1)(end)
 
     @app.task
@@ -163,7 +163,7 @@ def test_what_a_coroutines_own_task_raises_does_not_end_the_loop(app: Rota, end:
 
 @pytest.mark.parametrize("store_url", ["memory"], indirect=True)  # the store has no part in how a process ends
 @pytest.mark.parametrize("how", ["exit 0", "exit x", "interrupt", "generator", "odd", "leave", "kill"])
-def test_whatever_an_isolated_body_does_is_a_failure_and_the_worker_lives(isolated: Rota, how: str) -> None:
+def test_whatever_an_isolated_task_function_does_is_a_failure_and_the_worker_lives(isolated: Rota, how: str) -> None:
     with working(isolated, concurrency=1):
         failed, done = isolated_tasks.end_by.enqueue(how).wait(PATIENCE), isolated_tasks.process_id.enqueue().wait(PATIENCE)
     assert (failed.status, failed.attempt) == (State.FAILED, 1)
@@ -172,7 +172,7 @@ def test_whatever_an_isolated_body_does_is_a_failure_and_the_worker_lives(isolat
     assert done.status is State.SUCCEEDED
 
 
-def test_a_context_variable_set_in_a_body_is_gone_in_the_next(app: Rota) -> None:
+def test_a_context_variable_set_in_a_task_function_is_gone_in_the_next(app: Rota) -> None:
     @app.task(keep_result=True)
     def plain() -> str:
         before = seen.get()
@@ -195,7 +195,7 @@ def test_a_context_variable_set_in_a_body_is_gone_in_the_next(app: Rota) -> None
 @pytest.mark.parametrize(
     "finish", [lambda function: asyncio.run(function()), lambda function: async_to_sync(function)()], ids=["run", "to_sync"]
 )
-def test_a_plain_body_may_run_a_loop_and_enqueue_by_both_ways(
+def test_a_plain_task_function_may_run_a_loop_and_enqueue_by_both_ways(
     app: Rota, concurrency: int, finish: Callable[[Callable[[], Coroutine[Any, Any, None]]], None]
 ) -> None:
     @app.task
@@ -215,7 +215,7 @@ def test_a_plain_body_may_run_a_loop_and_enqueue_by_both_ways(
         eventually(lambda: app.stats().states[State.SUCCEEDED] == 120)
 
 
-def test_a_body_knows_its_own_job(app: Rota) -> None:
+def test_a_task_function_knows_its_own_job(app: Rota) -> None:
     @app.task(keep_result=True, queue="notes")
     async def me() -> tuple[str, str, int]:
         return current_job().id, current_job().queue, current_job().attempt
@@ -227,7 +227,7 @@ def test_a_body_knows_its_own_job(app: Rota) -> None:
         current_job()
 
 
-def test_progress_arrives_while_the_body_runs(app: Rota) -> None:
+def test_progress_arrives_while_the_task_function_runs(app: Rota) -> None:
     go = threading.Event()
 
     @app.task
@@ -242,7 +242,7 @@ def test_progress_arrives_while_the_body_runs(app: Rota) -> None:
         assert job.wait(PATIENCE).status is State.SUCCEEDED
 
 
-def test_progress_of_an_isolated_body_arrives_while_it_runs(isolated: Rota, ledger: object) -> None:
+def test_progress_of_an_isolated_task_function_arrives_while_it_runs(isolated: Rota, ledger: object) -> None:
     with working(isolated, shutdown_timeout=0):
         job = isolated_tasks.endless.enqueue(str(ledger))
         eventually(lambda: "on its way" in (job.refresh().row.progress or ""))
@@ -250,7 +250,7 @@ def test_progress_of_an_isolated_body_arrives_while_it_runs(isolated: Rota, ledg
         assert job.wait(PATIENCE).status is State.CANCELLED
 
 
-def test_what_a_body_took_does_not_include_the_wait_for_a_slot(app: Rota) -> None:
+def test_what_a_task_function_took_does_not_include_the_wait_for_a_slot(app: Rota) -> None:
     begun, go = threading.Event(), threading.Event()
 
     @app.task

@@ -30,9 +30,7 @@ def hasty(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("rota.worker.dispatch.timeouts._POLICY_TIMEOUT", 0.3)
 
 
-def test_the_ledger_does_not_wait_for_the_retry_function(
-    app: Rota, go: threading.Event, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_the_log_does_not_wait_for_the_retry_function(app: Rota, go: threading.Event, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("rota.worker.dispatch.timeouts._POLICY_TIMEOUT", 3 * PATIENCE)
     asked, answer = threading.Event(), threading.Event()
     threads = []
@@ -92,7 +90,7 @@ def test_where_the_retry_function_blocks_the_job_waits_as_by_default_and_its_slo
 
 
 @pytest.mark.usefixtures("hasty")
-def test_a_retry_function_that_does_not_answer_is_not_asked_again_until_it_does(
+def test_a_hung_retry_function_is_not_called_again_until_it_returns(
     app: Rota, go: threading.Event, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     asked, end = list[int](), threading.Event()

@@ -60,7 +60,7 @@ def test_what_a_timed_out_thread_returns_later_changes_nothing(app: Rota) -> Non
     assert job.refresh().status is State.FAILED
 
 
-def test_stuck_bodies_beyond_the_slots_keep_theirs(app: Rota) -> None:
+def test_stuck_task_functions_beyond_the_slots_keep_theirs(app: Rota) -> None:
     go = threading.Event()
 
     @app.task(timeout=0.1, max_attempts=1)
@@ -79,7 +79,7 @@ def test_stuck_bodies_beyond_the_slots_keep_theirs(app: Rota) -> None:
         assert quick.enqueue().wait(PATIENCE).status is State.SUCCEEDED
 
 
-def test_hundreds_of_bodies_that_end_at_their_limit_cost_no_thread(app: Rota) -> None:
+def test_hundreds_of_task_functions_that_end_at_their_limit_cost_no_thread(app: Rota) -> None:
     pause = threading.Event()
 
     @app.task(timeout=0.02, max_attempts=1)
@@ -145,7 +145,7 @@ def test_a_coroutine_that_swallows_its_cancellation_is_recorded_all_the_same(
         go.set()
 
 
-def test_an_isolated_body_is_killed_at_its_limit_and_tried_again(isolated: Rota, ledger: Path) -> None:
+def test_an_isolated_task_function_is_killed_at_its_limit_and_tried_again(isolated: Rota, ledger: Path) -> None:
     with working(isolated):
         job = isolated_tasks.overrun.enqueue(str(ledger)).wait(PATIENCE)
     assert (job.status, job.attempt, job.reason) == (State.FAILED, 2, "timed out after 1 s")
@@ -164,7 +164,7 @@ def test_a_timed_out_attempt_counts(app: Rota) -> None:
     assert [attempt.outcome for attempt in job.attempts()] == ["again", "failed"]
 
 
-def test_the_wait_for_a_slot_is_not_the_bodys_time(app: Rota) -> None:
+def test_the_wait_for_a_slot_is_not_the_task_functions_time(app: Rota) -> None:
     go = threading.Event()
 
     @app.task

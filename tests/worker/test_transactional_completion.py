@@ -48,7 +48,7 @@ def test_effects_and_the_success_come_together(app: Rota, store_url: str, caplog
     assert (job.attempt, job.attempts(), warnings_in(caplog)) == (1, [], [])
 
 
-def test_who_waits_sees_the_success_at_the_commit_and_not_before(app: Rota, store_url: str) -> None:
+def test_a_waiter_sees_the_success_at_the_commit_and_not_before(app: Rota, store_url: str) -> None:
     committed, go = threading.Event(), threading.Event()
     seen = []
 
@@ -84,7 +84,7 @@ def test_a_rollback_leaves_the_job_to_its_retries(app: Rota, store_url: str) -> 
     assert [attempt.outcome for attempt in job.attempts()] == ["again"]
 
 
-def test_a_body_that_rolls_back_and_returns_has_succeeded_as_any_other(app: Rota, store_url: str) -> None:
+def test_a_task_function_that_rolls_back_and_returns_has_succeeded_as_any_other(app: Rota, store_url: str) -> None:
     @app.task(keep_result=True)
     def pay() -> str:
         own = connect(store_url)
@@ -97,7 +97,7 @@ def test_a_body_that_rolls_back_and_returns_has_succeeded_as_any_other(app: Rota
         assert pay.enqueue().wait(10).result() == "nothing to pay"
 
 
-def test_a_body_may_try_again_itself_after_a_rollback(app: Rota, store_url: str) -> None:
+def test_a_task_function_may_try_again_itself_after_a_rollback(app: Rota, store_url: str) -> None:
     @app.task
     def pay() -> None:
         for attempt in (1, 2):
@@ -125,7 +125,7 @@ def test_a_body_may_try_again_itself_after_a_rollback(app: Rota, store_url: str)
     ],
     ids=["error", "retry", "snooze"],
 )
-def test_what_a_body_raises_after_the_commit_is_told_and_changes_nothing(
+def test_what_a_task_function_raises_after_the_commit_is_reported_and_changes_nothing(
     app: Rota, store_url: str, caplog: pytest.LogCaptureFixture, error: Exception, told: str
 ) -> None:
     @app.task(name="pay", retry=0)
@@ -187,7 +187,7 @@ def test_two_finishes_in_one_transaction_are_refused(store_url: str, kept: int |
         assert (job.status, effects(store_url)) == (State.FAILED, [])
 
 
-def test_a_body_whose_lease_was_lost_cannot_finish_its_job(app: Rota, store_url: str) -> None:
+def test_a_task_function_whose_lease_was_lost_cannot_finish_its_job(app: Rota, store_url: str) -> None:
     begun, lost = threading.Event(), threading.Event()
     raised: list[BaseException] = []
 
@@ -216,7 +216,7 @@ def test_a_body_whose_lease_was_lost_cannot_finish_its_job(app: Rota, store_url:
     assert "lost its lease" in str(raised[0])
 
 
-def test_a_cancel_after_the_commit_comes_too_late_and_the_body_goes_on(
+def test_a_cancel_after_the_commit_comes_too_late_and_the_task_function_goes_on(
     app: Rota, store_url: str, caplog: pytest.LogCaptureFixture
 ) -> None:
     committed, go = threading.Event(), threading.Event()
@@ -243,7 +243,7 @@ def test_a_cancel_after_the_commit_comes_too_late_and_the_body_goes_on(
     assert (beats, job.refresh().status, warnings_in(caplog)) == ([False], State.SUCCEEDED, [])
 
 
-def test_places_of_limits_and_keys_are_given_back(app: Rota, store_url: str) -> None:
+def test_permits_of_limits_and_keys_are_given_back(app: Rota, store_url: str) -> None:
     @app.task(concurrency=1)
     def pay() -> None:
         with transaction(store_url) as own:
@@ -277,7 +277,7 @@ def test_a_success_that_is_not_kept_goes_with_the_next_purge(store_url: str, cap
     assert (effects(store_url), warnings_in(caplog)) == ([job.id], [])
 
 
-def test_a_plain_body_whose_time_is_up_after_the_commit_has_succeeded(
+def test_a_plain_task_function_whose_time_is_up_after_the_commit_has_succeeded(
     app: Rota, store_url: str, caplog: pytest.LogCaptureFixture
 ) -> None:
     go = threading.Event()
@@ -296,7 +296,7 @@ def test_a_plain_body_whose_time_is_up_after_the_commit_has_succeeded(
     assert (job.refresh().status, effects(store_url)) == (State.SUCCEEDED, [job.id])
 
 
-def test_a_body_that_was_given_up_cannot_finish_its_job(app: Rota, store_url: str) -> None:
+def test_a_task_function_that_was_given_up_cannot_finish_its_job(app: Rota, store_url: str) -> None:
     over = threading.Event()
     raised: list[BaseException] = []
 
@@ -347,7 +347,7 @@ def test_a_result_that_the_task_does_not_keep_is_refused(app: Rota, store_url: s
 
 
 @pytest.mark.parametrize("task", ["pay", "pay_and_fail", "pay_and_leave", "pay_and_hang"])
-def test_a_body_in_a_process_of_its_own_finishes_its_job(store_url: str, task: str) -> None:
+def test_a_task_function_in_a_process_of_its_own_finishes_its_job(store_url: str, task: str) -> None:
     completion_tasks.app.url = store_url
     with completion_tasks.app as app, working(app):
         job: Job[int] = app.named(task).enqueue(store_url)

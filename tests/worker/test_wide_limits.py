@@ -101,7 +101,7 @@ def test_a_smaller_size_that_is_set_holds_at_once_for_workers_that_prefetch(app:
         assert {job.wait(PATIENCE).status for job in jobs} == {State.SUCCEEDED}
 
 
-def test_a_job_that_reports_somebody_elses_limit_closes_the_room_for_workers_that_prefetch(app: Rota) -> None:
+def test_a_cooldown_also_stops_workers_that_prefetch(app: Rota) -> None:
     told = threading.Event()
 
     @app.task(concurrency=400, retry=0)
@@ -123,7 +123,7 @@ def test_a_job_that_reports_somebody_elses_limit_closes_the_room_for_workers_tha
 
 
 @pytest.mark.parametrize("committed", [True, False])
-def test_a_job_that_is_finished_within_its_bodys_transaction_gives_its_place_back(app: Rota, committed: bool) -> None:
+def test_a_job_that_is_finished_within_its_task_functions_transaction_gives_its_permit_back(app: Rota, committed: bool) -> None:
     @app.task(concurrency=400)
     def wide() -> None: ...
 

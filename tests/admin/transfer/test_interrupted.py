@@ -42,7 +42,7 @@ def test_what_is_there_is_not_written_again(urls: tuple[str, str], small_pages: 
 
 @pytest.mark.slow
 @pytest.mark.timeout(300)
-def test_a_move_that_is_killed_at_any_moment_ends_with_the_same(urls: tuple[str, str]) -> None:
+def test_a_move_that_is_killed_at_any_time_ends_with_the_same(urls: tuple[str, str]) -> None:
     source, target = urls
     fill(source, 5)
     some(source, 6_000)
@@ -78,7 +78,7 @@ def test_a_move_that_was_killed_before_it_opened_the_target_opens_it(urls: tuple
         assert store.sealed() is None
 
 
-def test_a_move_that_was_killed_before_it_sealed_the_target_goes_on(urls: tuple[str, str]) -> None:
+def test_a_move_that_was_killed_before_it_locked_the_target_goes_on(urls: tuple[str, str]) -> None:
     source, target = urls
     some(source)
     with opened(source) as store:

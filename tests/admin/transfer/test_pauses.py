@@ -16,7 +16,7 @@ from support.transfers import opened, some
 moving = import_module("rota.admin.transfer.transfer")
 
 
-def test_what_another_run_of_the_move_paused_is_not_resumed_for_a_moment(
+def test_what_another_run_of_the_move_paused_is_not_resumed_for_a_time(
     urls: tuple[str, str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The target may be sealed in that moment, and have no pause then."""

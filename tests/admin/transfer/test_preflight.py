@@ -109,7 +109,7 @@ def test_a_source_that_is_not_there_is_not_made(files: tuple[str, str], tmp_path
     assert list(tmp_path.iterdir()) == []
 
 
-def test_memory_is_no_place_to_move_from_or_to(files: tuple[str, str]) -> None:
+def test_memory_is_refused_as_source_and_target(files: tuple[str, str]) -> None:
     source, _ = files
     some(source)
     refused(source, "memory://", "is an in-memory store")
@@ -140,7 +140,7 @@ def test_a_store_that_is_part_of_another_move_is_refused(files: tuple[str, str],
 
 
 @pytest.mark.parametrize("leaving", [True, False])
-def test_a_role_that_does_not_own_the_tables_may_not_seal_them(
+def test_a_role_that_does_not_own_the_tables_may_not_lock_them(
     leaving: bool, files: tuple[str, str], request: pytest.FixtureRequest, tmp_path: Path
 ) -> None:
     with fresh_database("postgres", request, tmp_path) as url, psycopg.connect(url, autocommit=True) as owner:
@@ -165,7 +165,7 @@ def test_a_role_that_does_not_own_the_tables_may_not_seal_them(
             owner.execute("drop role mover")
 
 
-def test_damaged_text_is_told_with_its_job_and_what_to_do(files: tuple[str, str]) -> None:
+def test_damaged_text_is_reported_with_its_job_and_what_to_do(files: tuple[str, str]) -> None:
     source, target = files
     jobs = some(source)
     with closing(sqlite3.connect(source.removeprefix("sqlite:///"))) as there, there:

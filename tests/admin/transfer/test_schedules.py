@@ -10,7 +10,7 @@ from rota.admin.transfer import move
 from rota.testing import Clock, drain_through
 
 
-def test_a_move_neither_doubles_a_firing_nor_loses_one(urls: tuple[str, str]) -> None:
+def test_a_move_neither_doubles_a_scheduled_run_nor_loses_one(urls: tuple[str, str]) -> None:
     clock = Clock(datetime(2030, 1, 1, tzinfo=UTC))
     with Rota(urls[0], clock=clock) as old, Rota(urls[1], clock=clock) as new:
         for app in (old, new):

@@ -35,7 +35,7 @@ def last_checked(stage: Stage) -> bool:
 
 
 @pytest.mark.parametrize("at", [lambda stage: stage.jobs == 2 * FEW, last_checked], ids=["on the way", "all compared"])
-def test_a_store_that_was_opened_again_is_not_sealed_once_more(
+def test_a_store_that_was_opened_again_is_not_locked_once_more(
     at: Callable[[Stage], bool], urls: tuple[str, str], small_pages: None
 ) -> None:
     source, target = urls
@@ -48,7 +48,7 @@ def test_a_store_that_was_opened_again_is_not_sealed_once_more(
         assert store.sealed() is not None
 
 
-def test_a_store_that_is_opened_again_at_the_last_moment_is_not_sealed(
+def test_a_store_that_is_opened_again_at_the_last_time_is_not_locked(
     urls: tuple[str, str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     source, target = urls
@@ -69,7 +69,7 @@ def test_a_store_that_is_opened_again_at_the_last_moment_is_not_sealed(
         assert store.sealed() is not None
 
 
-def test_a_target_whose_jobs_may_run_is_not_sealed_once_more(urls: tuple[str, str], monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_target_whose_jobs_may_run_is_not_locked_once_more(urls: tuple[str, str], monkeypatch: pytest.MonkeyPatch) -> None:
     source, target = urls
     jobs = some(source)
     prepare = moving._prepare
@@ -150,7 +150,7 @@ def test_a_move_that_ended_since_it_was_looked_at_is_not_given_up(urls: tuple[st
     assert reopen(source, left(source)).done
 
 
-def test_a_target_in_use_that_a_late_run_sealed_is_opened_again(urls: tuple[str, str]) -> None:
+def test_a_target_in_use_that_a_late_run_locked_is_opened_again(urls: tuple[str, str]) -> None:
     """It was killed before it could see that the move had ended."""
     source, target = urls
     jobs = some(source)

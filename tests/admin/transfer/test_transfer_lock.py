@@ -25,7 +25,7 @@ from support.transfers import fill, ids, opened, shop, some
 from support.workers import eventually, working
 
 
-def test_whoever_enqueues_to_the_old_store_is_told_where_the_jobs_went(urls: tuple[str, str]) -> None:
+def test_an_enqueue_to_the_old_store_reports_where_the_jobs_went(urls: tuple[str, str]) -> None:
     source, target = urls
     [id, *_] = some(source)
     with Rota(source) as app:
@@ -54,7 +54,7 @@ async def _aenqueue(url: str) -> None:
         await app.asend("shop.some", 1)
 
 
-def test_coroutines_are_told_too(files: tuple[str, str]) -> None:
+def test_an_async_enqueue_reports_it_too(files: tuple[str, str]) -> None:
     source, target = files
     some(source)
     move(source, target)
@@ -63,7 +63,7 @@ def test_coroutines_are_told_too(files: tuple[str, str]) -> None:
 
 
 @pytest.mark.parametrize("kind", ["sqlite", "postgres"])
-def test_a_transaction_of_ones_own_is_told_too(kind: str, request: pytest.FixtureRequest, tmp_path: Path) -> None:
+def test_a_transactional_enqueue_reports_it_too(kind: str, request: pytest.FixtureRequest, tmp_path: Path) -> None:
     with fresh_database(kind, request, tmp_path) as source:
         some(source)
         move(source, f"sqlite:///{tmp_path / 'new.db'}")
@@ -74,7 +74,7 @@ def test_a_transaction_of_ones_own_is_told_too(kind: str, request: pytest.Fixtur
             connection.rollback()
 
 
-def test_a_worker_that_starts_on_the_old_store_ends_and_says_why(urls: tuple[str, str]) -> None:
+def test_a_worker_that_starts_on_the_old_store_ends_and_reports_why(urls: tuple[str, str]) -> None:
     source, target = urls
     some(source)
     moved = move(source, target)
@@ -126,7 +126,9 @@ def test_neither_store_takes_jobs_while_they_are_on_their_way(urls: tuple[str, s
     assert len(ids(target)) == 40
 
 
-def test_what_is_said_to_be_wrong_with_either_store_is_that_jobs_are_moved(urls: tuple[str, str], small_pages: None) -> None:
+def test_what_is_reported_to_be_wrong_with_either_store_is_that_jobs_are_moved(
+    urls: tuple[str, str], small_pages: None
+) -> None:
     source, target = urls
     some(source)
     told: list[dict[str, list[Problem]]] = []

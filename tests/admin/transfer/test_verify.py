@@ -26,7 +26,7 @@ def test_a_digest_is_the_same_there_and_back(request: pytest.FixtureRequest, tmp
     assert contents(source) == contents(last)
 
 
-def test_a_digest_tells_any_change(files: tuple[str, str]) -> None:
+def test_a_digest_reports_any_change(files: tuple[str, str]) -> None:
     source, _ = files
     some(source, 3)
     told = {digest(source)}
@@ -86,7 +86,7 @@ values ('ffffffff-0000-7000-8000-000000000000', 't', 'q', '{}', 0, 0, 'queued', 
         ("delete from rota_tasks", "the target lacks the task shop.call"),
     ],
 )
-def test_a_difference_is_told_and_both_stay_sealed(statement: str, words: str, files: tuple[str, str]) -> None:
+def test_a_difference_is_reported_and_both_stay_locked(statement: str, words: str, files: tuple[str, str]) -> None:
     source, target = files
     some(source)
     with shop(source) as app:

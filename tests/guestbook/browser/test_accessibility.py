@@ -68,7 +68,7 @@ def test_the_pages_that_anybody_reaches(page: Page, url: str) -> None:
         usable(page, heading)
 
 
-def test_a_form_that_says_what_is_wrong(page: Page, url: str) -> None:
+def test_a_form_that_reports_what_is_wrong(page: Page, url: str) -> None:
     page.goto(f"{url}/sign-up")
     page.get_by_label("Mail address").fill("nobody")
     page.get_by_role("button", name="Sign up").click()
@@ -94,7 +94,7 @@ def test_the_pages_of_a_member(page: Page, url: str, served: tuple[Guestbook, Le
     expect(page.get_by_role("article")).to_have_count(10)
 
 
-def test_the_pages_that_letters_lead_to(page: Page, url: str, letters: Letters) -> None:
+def test_the_pages_that_messages_lead_to(page: Page, url: str, letters: Letters) -> None:
     address = newcomer()
     sign_up(page, url, address)
     ask_for_reset(page, url, address)
@@ -109,7 +109,7 @@ def test_the_pages_that_letters_lead_to(page: Page, url: str, letters: Letters) 
     usable(page, "Choose another password")
 
 
-def test_the_letters_themselves(visits: Visits, url: str, letters: Letters) -> None:
+def test_the_messages_themselves(visits: Visits, url: str, letters: Letters) -> None:
     address, page, mail_program = newcomer(), visits.page(), visits.page(viewport=NARROW)
     sign_up(page, url, address)
     ask_for_reset(page, url, address)
@@ -137,7 +137,7 @@ def test_somebody_without_a_mouse_signs_in(page: Page, url: str) -> None:
     expect(page.get_by_role("status")).to_have_text("Welcome, Ada.")
 
 
-def test_the_outbox_that_shows_letters_where_there_is_no_mail_server(page: Page, tmp_path: Path) -> None:
+def test_the_outbox_that_shows_messages_where_there_is_no_mail_server(page: Page, tmp_path: Path) -> None:
     address = newcomer()
     with serving(f"sqlite:///{tmp_path / 'guestbook.db'}", f"file:{tmp_path / 'outbox'}", tmp_path) as guestbook:
         sign_up(page, guestbook.url, address)

@@ -60,7 +60,7 @@ def a_member(page: Page, url: str, letters: Letters, name: str = "Ada") -> str:
     return address
 
 
-def test_who_signs_up_and_confirms_writes_and_everybody_reads(visits: Visits, url: str, letters: Letters) -> None:
+def test_a_confirmed_user_writes_and_everybody_reads(visits: Visits, url: str, letters: Letters) -> None:
     page, other = visits.page(), visits.page()
     address = newcomer()
     sign_up(page, url, address, name="Ada & Co")
@@ -82,7 +82,7 @@ def test_who_signs_up_and_confirms_writes_and_everybody_reads(visits: Visits, ur
     assert letters.subjects(address) == [CONFIRM, CONFIRM]
 
 
-def test_who_signs_out_is_a_stranger_until_they_sign_in(page: Page, url: str, letters: Letters) -> None:
+def test_a_signed_out_user_is_anonymous_until_they_sign_in(page: Page, url: str, letters: Letters) -> None:
     address = a_member(page, url, letters)
     sign_out(page)
     page.go_back()

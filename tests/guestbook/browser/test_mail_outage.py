@@ -37,7 +37,7 @@ def serve(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Serve]:
         yield start
 
 
-def test_who_signs_up_is_answered_while_the_mail_server_hangs(serve: Serve, page: Page) -> None:
+def test_sign_up_responds_while_the_mail_server_hangs(serve: Serve, page: Page) -> None:
     first, second = newcomer(), newcomer()
     going_on = threading.Event()
     with odd(hold=going_on) as server:
@@ -53,7 +53,7 @@ def test_who_signs_up_is_answered_while_the_mail_server_hangs(serve: Serve, page
         guestbook.close()
 
 
-def test_letters_queued_while_the_mail_server_is_down_go_out_when_it_is_back(serve: Serve, page: Page) -> None:
+def test_messages_queued_while_the_mail_server_is_down_go_out_when_it_is_back(serve: Serve, page: Page) -> None:
     address, port = newcomer(), free_port()
     guestbook = serve(f"smtp://127.0.0.1:{port}")
     sign_up(page, guestbook.url, address)
@@ -64,7 +64,7 @@ def test_letters_queued_while_the_mail_server_is_down_go_out_when_it_is_back(ser
         guestbook.close()
 
 
-def test_a_guestbook_that_is_killed_loses_no_letter(serve: Serve, page: Page) -> None:
+def test_a_guestbook_that_is_killed_loses_no_message(serve: Serve, page: Page) -> None:
     sent, queued = newcomer(), newcomer()
     with odd({"greeting": HANG}) as silent:
         guestbook = serve(silent.url)

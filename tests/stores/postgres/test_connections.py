@@ -94,7 +94,7 @@ def test_a_forked_child_connects_anew(store_url: str) -> None:
     assert done.stdout.strip() == "[4]", done.stderr
 
 
-def test_who_is_frozen_within_a_claim_keeps_the_others_waiting_for_a_while_only(
+def test_a_worker_frozen_in_a_claim_delays_others_only_briefly(
     store_url: str, store: Store, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """A process that is stopped, or whose machine is gone, says nothing more while it holds a room's lock."""
@@ -127,7 +127,7 @@ def test_who_is_frozen_within_a_claim_keeps_the_others_waiting_for_a_while_only(
     assert len(answers) == 2  # and it is told, as when the server goes away
 
 
-def test_a_line_that_lost_its_connection_says_so(store: Store, postgres_server: PostgresServer) -> None:
+def test_a_line_that_lost_its_connection_reports_it(store: Store, postgres_server: PostgresServer) -> None:
     line = store.line()
     postgres_server.terminate_backends()
     with pytest.raises(StoreUnavailable):  # the server's last words may come first, and its silence with the next wait
@@ -141,7 +141,7 @@ def test_a_line_that_lost_its_connection_says_so(store: Store, postgres_server: 
     again.close()
 
 
-def test_a_silent_network_is_noticed_unless_the_url_says_otherwise() -> None:
+def test_a_silent_network_is_noticed_unless_the_url_reports_otherwise() -> None:
     usual = database_of(open_store("postgresql://somewhere/db"))._pool._settings
     assert usual["tcp_user_timeout"] == 30_000
     assert "tcp_user_timeout" not in database_of(open_store("postgresql://somewhere/db?tcp_user_timeout=5000"))._pool._settings

@@ -67,7 +67,7 @@ def users(postgres_server: PostgresServer) -> Iterator[None]:
         ("?host=", "?gssencmode=require&host=", "cannot establish a secure connection .*check sslmode"),
     ],
 )
-def test_what_keeps_a_connection_from_being_made_is_told_apart(url: str, old: str, new: str, told: str) -> None:
+def test_what_keeps_a_connection_from_being_made_is_distinguished(url: str, old: str, new: str, told: str) -> None:
     with pytest.raises(StoreError, match=told), closing(open_store(url.replace(old, new))) as store:
         store.open()
 
@@ -93,7 +93,7 @@ def test_what_keeps_a_connection_from_being_made_is_told_apart(url: str, old: st
         ("connection timeout expired", "check the host and port, any firewall"),
     ],
 )
-def test_what_takes_a_network_or_certificates_to_happen_is_told_apart(said: str, told: str) -> None:
+def test_what_takes_a_network_or_certificates_to_happen_is_distinguished(said: str, told: str) -> None:
     """The words are libpq's, Postgres's and PgBouncer's; the server of the tests has neither certificates nor a network."""
     assert told in str(translate(psycopg.OperationalError(f"connection failed: {said}"), "db/shop"))
 
@@ -122,13 +122,13 @@ def test_a_query_that_is_ended_is_named_with_what_may_have_ended_it(postgres_ser
     assert "raise this user's statement_timeout if that was the cause" in str(error)
 
 
-def test_that_a_user_may_only_read_is_told_apart_from_a_standby(url: str) -> None:
+def test_that_a_user_may_only_read_is_distinguished_from_a_standby(url: str) -> None:
     told = pytest.raises(StoreUnavailable, match=r"is read-only .*if it is the primary, turn off default_transaction_read_only")
     with closing(slow(url, "default_transaction_read_only=on")) as store, told:
         store.rest("nobody", asleep=True)
 
 
-def test_a_user_who_may_only_read_is_told_that_the_tables_need_a_migration(postgres_server: PostgresServer) -> None:
+def test_a_user_who_may_only_read_is_reported_that_the_tables_need_a_migration(postgres_server: PostgresServer) -> None:
     with postgres_server.database() as url:
         with psycopg.connect(url, autocommit=True) as admin:
             admin.execute(f'alter database "{admin.info.dbname}" set default_transaction_read_only = on')
@@ -136,7 +136,7 @@ def test_a_user_who_may_only_read_is_told_that_the_tables_need_a_migration(postg
             store.open()
 
 
-def test_a_server_that_takes_no_writes_is_told_by_a_check(postgres_server: PostgresServer) -> None:
+def test_a_server_that_takes_no_writes_is_reported_by_a_check(postgres_server: PostgresServer) -> None:
     with postgres_server.database() as url:
         with Rota(url) as app:
             app.migrate()
@@ -148,7 +148,7 @@ def test_a_server_that_takes_no_writes_is_told_by_a_check(postgres_server: Postg
             assert "default_transaction_read_only is on" in problem.text
 
 
-def test_a_worker_whose_connection_may_not_rest_is_told_why(url: str) -> None:
+def test_a_worker_whose_connection_may_not_idle_reports_why(url: str) -> None:
     """The server says it before it goes away, while the worker sleeps."""
     told = pytest.raises(StoreUnavailable, match=r"closed an idle connection .*set idle_session_timeout to 0")
     with closing(slow(url, "idle_session_timeout=200")) as store, told, closing(store.line()) as line:
@@ -188,7 +188,7 @@ def test_a_pooler_of_statements_is_named_with_what_to_set(postgres_server: Postg
 
 
 @pytest.mark.slow
-def test_a_pooler_without_a_connection_left_says_so(postgres_server: PostgresServer, url: str) -> None:
+def test_a_pooler_without_a_connection_left_reports_it(postgres_server: PostgresServer, url: str) -> None:
     settings: dict[str, str | int] = {"pool_mode": "session", "default_pool_size": 1, "query_wait_timeout": 1}
     with bouncing(postgres_server.directory, **settings) as bouncer:
         schema = url.partition("&schema=")[2]
@@ -199,7 +199,7 @@ def test_a_pooler_without_a_connection_left_says_so(postgres_server: PostgresSer
 
 
 @pytest.mark.slow
-def test_who_goes_away_in_the_midst_of_a_query_and_says_nothing_is_away(postgres_server: PostgresServer, url: str) -> None:
+def test_a_silent_disconnect_during_a_query_is_an_outage(postgres_server: PostgresServer, url: str) -> None:
     waiting = "select 1 from pg_locks where not granted"
     with (
         bouncing(postgres_server.directory) as bouncer,

@@ -37,7 +37,7 @@ def held(connection: psycopg.Connection[tuple[object, ...]], url: str) -> int:
     return connection.info.backend_pid
 
 
-def test_who_migrates_already_is_named_while_it_is_waited_for(
+def test_a_running_migration_is_named_while_it_is_waited_for(
     url: str, postgres_server: PostgresServer, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     monkeypatch.setattr(migrate, "_WAITS", (0.05, 20.0))
@@ -58,7 +58,7 @@ def test_who_migrates_already_is_named_while_it_is_waited_for(
     assert ran == [[name for _, name, _ in queries.migrations("postgres")]]
 
 
-def test_the_wait_for_who_migrates_already_has_an_end(
+def test_the_wait_for_a_running_migration_times_out(
     url: str, postgres_server: PostgresServer, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(migrate, "_WAITS", (0.05, 0.05))
@@ -73,7 +73,7 @@ def test_the_wait_for_who_migrates_already_has_an_end(
         app.send("x")
 
 
-def test_who_migrates_another_schema_is_not_waited_for(
+def test_a_migration_of_another_schema_is_not_waited_for(
     url: str, postgres_server: PostgresServer, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(migrate, "_WAITS", (0.05, 0.05))
@@ -82,7 +82,7 @@ def test_who_migrates_another_schema_is_not_waited_for(
         app.send("x")
 
 
-def test_a_migration_waits_no_longer_for_a_table_than_others_can_bear_and_says_who_has_it(
+def test_a_migration_limits_its_wait_for_a_table_and_names_the_blocker(
     url: str, postgres_server: PostgresServer, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(migrate, "_LOCK_TIMEOUT", 0.2)
@@ -116,7 +116,7 @@ def test_a_prepared_transaction_that_holds_a_table_is_named(
             other.execute("rollback prepared 'forgotten'")
 
 
-def test_a_user_who_may_make_no_tables_is_told_who_may(postgres_server: PostgresServer) -> None:
+def test_a_user_without_the_create_privilege_is_told_which_role_has_it(postgres_server: PostgresServer) -> None:
     with postgres_server.database() as url:
         with psycopg.connect(url, autocommit=True) as admin:
             admin.execute("drop role if exists maker")

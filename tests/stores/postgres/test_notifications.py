@@ -49,7 +49,7 @@ def heard(ear: psycopg.Connection[tuple[object, ...]]) -> int:
 
 
 @pytest.mark.parametrize("batch", [1, 20, 300])
-def test_jobs_of_any_size_ring(store: Store, ear: psycopg.Connection[tuple[object, ...]], batch: int) -> None:
+def test_jobs_of_any_size_notify(store: Store, ear: psycopg.Connection[tuple[object, ...]], batch: int) -> None:
     """A notification holds fewer than 8,000 bytes."""
     for size in (7_900, 7_999, 8_000, 8_100, 100_000):
         args = '["' + "x" * (size - 4) + '"]'
@@ -58,7 +58,7 @@ def test_jobs_of_any_size_ring(store: Store, ear: psycopg.Connection[tuple[objec
     assert [count.jobs for count in store.counts()] == [5 * batch]
 
 
-def test_a_large_batch_rings_a_few_times_at_most(store: Store, ear: psycopg.Connection[tuple[object, ...]]) -> None:
+def test_a_large_batch_notifies_a_few_times_at_most(store: Store, ear: psycopg.Connection[tuple[object, ...]]) -> None:
     """Each notification wakes every worker, and takes a lock that all commits of the server share."""
     store.insert(NewJob(new_id(), "t", "q", "[]") for _ in range(MANY))
     assert 1 <= heard(ear) <= 5

@@ -95,7 +95,7 @@ def test_it_is_cut_off_where_its_user_takes_on_another_role(url: str) -> None:
         assert [job.id for job in eventually(lambda: store.lost(10).lost)] == [frozen.running]
 
 
-def test_who_reaps_does_not_wait_for_a_room_and_comes_back(store: Store, url: str) -> None:
+def test_a_rescue_does_not_wait_for_a_partition_and_tries_again(store: Store, url: str) -> None:
     dead, job = worker(store), new_id()
     store.insert([NewJob(job, "t", "q", "[[],{}]")])
     store.admit(ClaimRequest(dead, ("q",), 1, 1), DeclaredLimits({"t": {"concurrency": 1}}))
@@ -108,7 +108,7 @@ def test_who_reaps_does_not_wait_for_a_room_and_comes_back(store: Store, url: st
 
 @pytest.mark.parametrize("query", ["lock_partitions", "recheck_partitions"])
 @pytest.mark.parametrize(("own", "in_force"), [("0", "20s"), ("3s", "3s")])
-def test_a_wait_for_a_room_has_an_end_unless_another_is_set(store: Store, query: str, own: str, in_force: str) -> None:
+def test_a_wait_for_a_partition_has_a_default_timeout(store: Store, query: str, own: str, in_force: str) -> None:
     database = database_of(store)
     database.open()
     with database._pool.session(database._queries) as session, session.transaction():
@@ -146,7 +146,7 @@ def test_a_transaction_of_somebody_elses_is_not_cut_off(store: Store, url: str, 
         assert other.execute("select 1").fetchall() == [(1,)]
 
 
-def test_a_user_who_may_end_no_connection_reaps_all_the_same(store: Store, url: str) -> None:
+def test_a_user_who_may_not_terminate_connections_still_rescues(store: Store, url: str) -> None:
     store.expire(worker(store))
     with psycopg.connect(url, autocommit=True) as admin:
         admin.execute("revoke execute on function pg_terminate_backend from public")

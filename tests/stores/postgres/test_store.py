@@ -99,7 +99,7 @@ def test_no_one_is_notified_while_no_one_sleeps(store: Store) -> None:
     line.close()
 
 
-def test_a_commit_that_the_server_refuses_is_told_as_such(store: Store) -> None:
+def test_a_commit_that_the_server_refuses_is_reported_as_such(store: Store) -> None:
     """All statements were answered by then."""
     queries = database_of(store)._queries
     with connection_of(store).cursor() as cursor:
@@ -204,7 +204,7 @@ def test_a_deadlock_is_run_again(store: Store) -> None:
     assert {row.state for row in store.get(ids)} == {State.CANCELLED}
 
 
-def test_the_vitals_tell_where_and_how_big(store: Store, store_url: str) -> None:
+def test_the_health_facts_have_location_and_size(store: Store, store_url: str) -> None:
     vitals = store.vitals()
     assert vitals.facts["store"] == "postgres"
     assert vitals.facts["schema"] == database_of(store)._queries.schema

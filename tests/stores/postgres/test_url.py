@@ -72,7 +72,7 @@ def test_what_people_write_unescaped_in_options_is_taken() -> None:
         f"postgresql:me:{SECRET}@db/shop",
     ],
 )
-def test_a_url_that_cannot_be_right_is_refused_and_its_password_is_not_told(url: str) -> None:
+def test_a_url_that_cannot_be_right_is_refused_and_its_password_is_not_reported(url: str) -> None:
     with pytest.raises(ConfigError) as refused:
         open_store(url)
     told = [str(refused.value), str(refused.value.__cause__ or "")]
@@ -83,7 +83,7 @@ def test_a_url_that_cannot_be_right_is_refused_and_its_password_is_not_told(url:
 @pytest.mark.parametrize(
     "url", ["sqlite://[/jobs.db", "sqlite://[x]y/jobs.db", "sqlite:jobs.db", "sqlite:/jobs.db", "sqlite://jobs.db"]
 )
-def test_a_url_of_sqlite_that_cannot_be_right_is_refused_in_words(url: str) -> None:
+def test_a_url_of_sqlite_that_cannot_be_right_is_refused_with_a_clear_error(url: str) -> None:
     with pytest.raises(ConfigError, match=r"names no file: write sqlite:///relative\.db"):
         open_store(url)
 
@@ -132,7 +132,7 @@ def test_so_is_one_of_sqlite(option: str, value: object) -> None:
         ("postgresql://[::1]:5433/shop", "[::1]:5433/shop"),
     ],
 )
-def test_messages_name_the_place(url: str, place: str) -> None:
+def test_messages_name_the_location(url: str, place: str) -> None:
     assert read_url(url).location == place
 
 
@@ -164,7 +164,7 @@ def test_a_password_of_odd_characters_is_that_password(postgres_server: Postgres
             app.send("x")
 
 
-def test_a_service_file_counts_and_what_it_says_is_not_overruled(
+def test_a_service_file_counts_and_what_it_reports_is_not_overruled(
     postgres_server: PostgresServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     (tmp_path / "services").write_text(
@@ -184,7 +184,7 @@ def test_a_service_file_counts_and_what_it_says_is_not_overruled(
     assert read_url("postgresql://").hosts == ["/nowhere", str(postgres_server.directory)]
 
 
-def test_the_environment_counts_where_the_url_says_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_environment_counts_where_the_url_reports_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PGHOST", "db1,db2")
     monkeypatch.setenv("PGDATABASE", "shop")
     assert read_url("postgresql://").location == "db1,db2/shop"

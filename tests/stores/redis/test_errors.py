@@ -50,7 +50,7 @@ def refused(url: str, kind: type[StoreError], told: str, **options: object) -> N
         ("elsewhere", "secret", "lacks permissions .*: let it run all commands of"),
     ],
 )
-def test_who_may_not_work_is_told_what_to_look_at(server: RedisServer, user: str, password: str, told: str) -> None:
+def test_a_user_without_permissions_gets_the_remedy(server: RedisServer, user: str, password: str, told: str) -> None:
     refused(server.url(user=user, password=password), StoreError, told)
 
 
@@ -58,26 +58,26 @@ def test_without_a_password_where_one_is_needed_the_user_is_refused(server: Redi
     refused(f"redis://127.0.0.1:{server.port}", StoreUnavailable, "rejected the credentials")
 
 
-def test_a_server_whose_commands_were_renamed_is_told_without_what_it_was_sent() -> None:
+def test_a_server_whose_commands_were_renamed_is_reported_without_what_it_was_sent() -> None:
     with serving(rename_command='EVALSHA ""') as server:
         refused(server.url(), StoreError, r"has no such command \(unknown command 'EVALSHA'\): .*renamed or disabled")
 
 
-def test_a_database_that_is_not_there_is_told(server: RedisServer) -> None:
+def test_a_database_that_is_not_there_is_reported(server: RedisServer) -> None:
     refused(server.url(database=99), StoreError, "has no such database .*: correct its number in the URL")
 
 
-def test_where_nobody_listens_the_store_is_away() -> None:
+def test_a_closed_port_is_an_outage() -> None:
     refused(f"redis://127.0.0.1:{free_port()}", StoreUnavailable, "cannot be reached .*check that it is running")
     refused("unix:///nowhere/redis.sock", StoreUnavailable, "cannot be reached .*check that it is running")
 
 
-def test_a_host_that_is_not_known_is_told() -> None:
+def test_a_host_that_is_not_known_is_reported() -> None:
     refused("redis://no-such-host.invalid", StoreUnavailable, "cannot be resolved .*: correct it in the URL")
 
 
 @pytest.mark.parametrize("answer", [b"HTTP/1.1 400 Bad Request\r\n\r\n", b"\x15\x03\x01\x00\x02\x02\x50"])
-def test_what_is_no_redis_is_told(answer: bytes) -> None:
+def test_what_is_no_redis_is_reported(answer: bytes) -> None:
     with socket.create_server(("127.0.0.1", 0)) as listener:
 
         def speak() -> None:
@@ -92,13 +92,13 @@ def test_what_is_no_redis_is_told(answer: bytes) -> None:
             spoken.result(30)
 
 
-def test_what_speaks_no_tls_is_told_to_those_who_want_it(server: RedisServer) -> None:
+def test_a_server_without_tls_is_reported_to_a_tls_client(server: RedisServer) -> None:
     url = server.url().replace("redis://", "rediss://")
     refused(url, StoreUnavailable, "that it uses TLS if the URL does", connect_timeout=0.5)
 
 
 @pytest.mark.slow
-def test_a_certificate_of_a_stranger_is_refused() -> None:
+def test_an_untrusted_certificate_is_refused() -> None:
     with serving(listen="tls") as server:
         refused(f"rediss://127.0.0.1:{server.port}", StoreUnavailable, "TLS connection .* failed .*ssl_ca_certs")
         with closing(open_store(server.url())) as store:
@@ -110,7 +110,7 @@ def test_a_certificate_of_a_stranger_is_refused() -> None:
         refused(server.url(), StoreError, "TLS connection .* failed .*ssl_ca_certs")
 
 
-def test_a_server_that_stands_still_is_away() -> None:
+def test_a_hung_server_is_an_outage() -> None:
     with serving() as server, closing(open_store(server.url(), timeout=0.2)) as store:
         store.open()
         server.pause()
@@ -173,7 +173,7 @@ def test_a_replica_takes_no_writes(server: RedisServer) -> None:
             assert any("is a read-only replica" in warning for warning in other.vitals().warnings)
 
 
-def test_sentinels_that_do_not_know_the_service_are_told_apart_from_a_server_that_is_away() -> None:
+def test_sentinels_that_do_not_know_the_service_are_distinguished_from_a_server_that_is_unavailable() -> None:
     with serving(listen="tcp") as server:
         sentinel = Sentinel(server)
         try:
@@ -188,7 +188,7 @@ def test_sentinels_that_do_not_know_the_service_are_told_apart_from_a_server_tha
     refused(f"redis+sentinel://{host}:{port}/rota", StoreUnavailable, "none of the Sentinels at")
 
 
-def test_what_a_sentinel_refuses_is_told_without_the_drivers_settings(server: RedisServer) -> None:
+def test_what_a_sentinel_refuses_is_reported_without_the_drivers_settings(server: RedisServer) -> None:
     told = rf"\(No master found for 'shop' : 127\.0\.0\.1:{server.port} - [^<]*\): .*sentinel_password in the URL"
     refused(f"redis+sentinel://127.0.0.1:{server.port}/shop", StoreUnavailable, told)
 
@@ -222,7 +222,7 @@ def test_what_a_sentinel_refuses_is_told_without_the_drivers_settings(server: Re
     ],
     ids=lambda each: type(each).__name__ if isinstance(each, Exception) else None,
 )
-def test_an_error_is_told_by_what_the_server_says(error: Exception, kind: type[StoreError], told: str) -> None:
+def test_an_error_has_the_servers_message(error: Exception, kind: type[StoreError], told: str) -> None:
     found = translate(error, "here")
     assert type(found) is kind
     assert told in str(found)

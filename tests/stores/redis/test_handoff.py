@@ -51,7 +51,7 @@ def queued_now(store: Store) -> str:
     return job.id
 
 
-def test_a_job_is_claimed_as_it_comes_and_sent_along_with_the_ring(store: Store) -> None:
+def test_a_job_is_claimed_as_it_comes_and_sent_along_with_the_notification(store: Store) -> None:
     worker = sleeper(store)
     with open_channel(store) as line:
         assert not offer(line, worker)
@@ -113,7 +113,7 @@ def test_jobs_that_come_together_are_claimed_by_turns(store: Store) -> None:
         assert {claimed.id for claimed in next_result(line).claimed} == set(jobs)
 
 
-def test_who_is_dead_is_handed_nothing(store: Store) -> None:
+def test_a_dead_worker_is_handed_nothing(store: Store) -> None:
     worker = sleeper(store)
     with open_channel(store) as line:
         assert not offer(line, worker)
@@ -129,7 +129,7 @@ def test_whose_lease_is_over_is_handed_nothing(store: Store) -> None:
         assert state(store, job) is State.QUEUED
 
 
-def test_who_has_not_renewed_an_offer_is_handed_nothing(store: Store, redis_server: RedisServer) -> None:
+def test_a_worker_with_a_stale_offer_is_handed_nothing(store: Store, redis_server: RedisServer) -> None:
     worker = sleeper(store)
     store.expire(worker)
     store.beat(worker, [])
@@ -151,7 +151,7 @@ def test_who_has_not_renewed_an_offer_is_handed_nothing(store: Store, redis_serv
             assert state(store, queued_now(store)) is State.RUNNING
 
 
-def test_who_left_is_handed_nothing(store: Store) -> None:
+def test_a_worker_that_left_is_handed_nothing(store: Store) -> None:
     worker = sleeper(store)
     with open_channel(store) as line:
         assert not offer(line, worker)
@@ -176,7 +176,7 @@ def test_a_pause_takes_all_offers_back(store: Store) -> None:
         assert state(store, queued(store)) is State.QUEUED
 
 
-def test_who_claims_nothing_any_more_takes_the_offer_back(store: Store) -> None:
+def test_a_worker_that_stops_claiming_withdraws_its_offer(store: Store) -> None:
     """As a worker does that was stopped, while its bodies end."""
     worker = sleeper(store)
     with open_channel(store) as line:
@@ -185,7 +185,7 @@ def test_who_claims_nothing_any_more_takes_the_offer_back(store: Store) -> None:
         assert state(store, queued(store)) is State.QUEUED
 
 
-def test_what_was_handed_over_to_who_claims_nothing_any_more_goes_back(store: Store) -> None:
+def test_a_job_handed_to_a_worker_that_stopped_claiming_is_released(store: Store) -> None:
     worker = sleeper(store)
     with open_channel(store) as line:
         assert not offer(line, worker)

@@ -40,7 +40,7 @@ def test_a_server_that_keeps_jobs_is_not_warned_of(store: Store) -> None:
         ({"maxmemory": "1mb"}, {"maxmemory": "0"}, "90% of the server's memory limit of 1048576 bytes"),
     ],
 )
-def test_settings_that_lose_or_refuse_jobs_are_told(
+def test_settings_that_lose_or_refuse_jobs_are_reported(
     server: RedisServer, store: Store, wrong: dict[str, str], right: dict[str, str], told: str
 ) -> None:
     server.set(**wrong)
@@ -77,7 +77,7 @@ def test_a_server_that_keeps_its_settings_to_itself_is_not_suspected(server: Red
     assert "last snapshot" in warning
 
 
-def test_facts_tell_which_server_it_is_and_how_full(store: Store) -> None:
+def test_facts_have_the_server_version_and_memory_use(store: Store) -> None:
     facts = store.vitals().facts
     assert str(facts["server"]).startswith("Valkey 9")
     assert (facts["store"], facts["prefix"], facts["jobs"]) == ("redis", "rota", 0)

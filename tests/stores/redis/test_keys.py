@@ -228,7 +228,7 @@ def documented() -> dict[str, tuple[int, int]]:
 @pytest.mark.parametrize(
     ("name", "argument"), [("a job of one small argument", 123_456), ("a job of one text of 1,000 characters", "x" * 1_000)]
 )
-def test_a_job_weighs_what_the_guide_says(store: Store, keys: Redis, name: str, argument: object) -> None:
+def test_a_job_weighs_what_the_guide_reports(store: Store, keys: Redis, name: str, argument: object) -> None:
     """To a tenth: how much room the server keeps for more keys goes by how many there are."""
 
     def weight() -> int:

@@ -107,7 +107,7 @@ def test_what_a_claim_does_is_no_more_where_much_is_held(store: Store, keys: Red
     assert cost(1, MANY) <= cost(2, 50)
 
 
-def test_a_room_frees_as_many_as_it_has_places_for_however_many_it_holds(store: Store, keys: Redis) -> None:
+def test_a_partition_frees_as_many_as_it_has_permits_for_however_many_it_holds(store: Store, keys: Redis) -> None:
     worker = join_worker(store)
     put(store, *(job() for _ in range(MANY)))
     claims = admit_all(store, worker, mail(concurrency=3))
@@ -118,7 +118,7 @@ def test_a_room_frees_as_many_as_it_has_places_for_however_many_it_holds(store: 
     assert running_and_held(store, MAIL) == (3, MANY - 5)
 
 
-def test_a_held_job_whose_key_somebody_deleted_keeps_no_other_from_its_place(store: Store, keys: Redis) -> None:
+def test_a_held_job_whose_key_was_deleted_blocks_no_other(store: Store, keys: Redis) -> None:
     worker = join_worker(store)
     jobs = [job() for _ in range(4)]
     put(store, *jobs)
@@ -130,7 +130,7 @@ def test_a_held_job_whose_key_somebody_deleted_keeps_no_other_from_its_place(sto
     assert running_and_held(store, MAIL) == (1, 1)
 
 
-def test_more_rooms_than_one_step_reads_are_told_and_pruned(store: Store) -> None:
+def test_more_partitions_than_one_step_reads_are_reported_and_pruned(store: Store) -> None:
     worker = join_worker(store, lease=10_000 * MINUTE)
     limits = mail(rate=Limit("60/m", key=lambda tenant: tenant, name="pace"))
     put(store, *(job(arguments={"tenant": number}) for number in range(1_200)))
@@ -143,7 +143,7 @@ def test_more_rooms_than_one_step_reads_are_told_and_pruned(store: Store) -> Non
     assert store.rooms() == []
 
 
-def test_a_room_that_still_holds_jobs_is_not_pruned_and_goes_later(store: Store) -> None:
+def test_a_partition_that_still_holds_jobs_is_not_pruned_and_goes_later(store: Store) -> None:
     worker = join_worker(store, lease=10_000 * MINUTE)
     jobs = [job(), job()]
     put(store, *jobs)

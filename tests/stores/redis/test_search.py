@@ -84,7 +84,7 @@ def test_pages_through_a_state_that_is_far_from_the_newest_join(store: Store) ->
     assert {each.state for each in store.get(told)} == {State.FAILED}
 
 
-def test_very_long_jobs_come_in_several_answers_and_are_one_page(store: Store) -> None:
+def test_very_long_jobs_come_in_several_returns_and_are_one_page(store: Store) -> None:
     jobs = [new(args=json.dumps([["x" * 1_000_000], {}])) for _ in range(12)]
     for job in jobs:
         put(store, job)
@@ -134,7 +134,7 @@ def test_the_jobs_of_a_worker_that_is_not_known_are_found_and_counted(store: Sto
     assert left(keys) == {"{rota}:version"}
 
 
-def test_counts_and_the_oldest_of_each_kind_are_as_every_job_says(store: Store) -> None:
+def test_counts_and_the_oldest_of_each_kind_are_as_every_job_reports(store: Store) -> None:
     rows = crowded(store).values()
     expected = Counter((each.queue, each.task, each.state) for each in rows)
     told = store.counts()
@@ -275,7 +275,7 @@ def watched(server: RedisServer) -> Iterator[list[Script]]:
                     scripts[-1].members += told.count(" ")
 
 
-def test_of_hundreds_of_changes_each_is_told_in_its_place(store: Store) -> None:
+def test_hundreds_of_changes_are_each_reported_in_order(store: Store) -> None:
     jobs = [new(delay=number % 2) for number in range(600)]
     put(store, *jobs)
     asked = [job.id for job in jobs[::-1]] + [jobs[0].id]

@@ -97,7 +97,7 @@ def test_keys_of_another_prefix_are_left_alone(server: RedisServer, store: Store
     assert {key.partition(":")[0] for key in left(keys)} == {"{rota}", "{other}"}
 
 
-def test_a_server_that_forgot_the_scripts_is_told_them_again(store: Store, keys: Redis) -> None:
+def test_scripts_are_loaded_again_after_the_server_forgot_them(store: Store, keys: Redis) -> None:
     worker = join(store)
     first = queued(store)
     keys.script_flush()
@@ -106,7 +106,7 @@ def test_a_server_that_forgot_the_scripts_is_told_them_again(store: Store, keys:
     assert len(put(store, *(new() for _ in range(3_000)))) == 3_000
 
 
-def test_a_line_whose_script_was_forgotten_gets_its_answers_in_order(store: Store, keys: Redis) -> None:
+def test_a_line_whose_script_was_forgotten_gets_its_replies_in_order(store: Store, keys: Redis) -> None:
     worker = join(store)
     jobs = [queued(store) for _ in range(4)]
     with open_channel(store) as line:
@@ -119,7 +119,7 @@ def test_a_line_whose_script_was_forgotten_gets_its_answers_in_order(store: Stor
         assert next_result(line).counted == set(ids(claimed))
 
 
-def test_answers_that_came_together_are_heard_one_after_the_other(store: Store) -> None:
+def test_replies_that_arrive_together_are_read_in_order(store: Store) -> None:
     worker = join(store)
     jobs = [queued(store) for _ in range(2)]
     with open_channel(store) as line:
@@ -221,7 +221,7 @@ def test_long_texts_come_back_whatever_becomes_of_their_job(store: Store) -> Non
     assert row(store, other.id).result == long["result"]
 
 
-def test_a_moment_at_the_end_of_the_calendar_is_kept_to_the_microsecond(store: Store) -> None:
+def test_a_time_at_the_end_of_the_calendar_is_kept_to_the_microsecond(store: Store) -> None:
     last = 253_402_300_799_999_999
     near, far = queued(store, run_at=last - 1), queued(store)
     [changed] = store.edit(Edit(run_at=last), [far], now=NOW)
@@ -270,7 +270,7 @@ def test_a_store_that_is_closed_leaves_no_connection(server: RedisServer, keys: 
     eventually(lambda: server.clients().keys() <= before.keys())
 
 
-def test_a_ring_on_a_channel_of_another_prefix_wakes_nobody(server: RedisServer, store: Store) -> None:
+def test_a_notification_on_a_channel_of_another_prefix_wakes_nobody(server: RedisServer, store: Store) -> None:
     with closing(open_store(server.url(prefix="other"))) as other:
         other.rest(join(other), True)
         store.rest(join(store), True)

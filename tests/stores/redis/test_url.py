@@ -82,7 +82,7 @@ def address(**fields: object) -> Address:
         ),
     ],
 )
-def test_a_url_means_what_it_says(url: str, meant: Address) -> None:
+def test_a_url_means_what_it_reports(url: str, meant: Address) -> None:
     assert read_url(url) == meant
     assert SECRET not in read_url(url).shown
 

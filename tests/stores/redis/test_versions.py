@@ -85,7 +85,7 @@ def test_every_way_to_a_server_leads_to_all_of_it(way: Way) -> None:
 
 
 @pytest.mark.parametrize("listen", ["tcp", pytest.param("tls", marks=pytest.mark.slow)])
-def test_a_url_that_says_valkey_leads_to_the_same_store(listen: Listen) -> None:
+def test_a_url_that_reports_valkey_leads_to_the_same_store(listen: Listen) -> None:
     with serving(listen=listen) as server:
         with Rota(server.url()) as app:
             job = app.send("count", 1)

@@ -42,16 +42,14 @@ def test_an_older_process_works_on_tables_that_let_it(url: str) -> None:
     app.close()
 
 
-def test_a_process_that_is_too_old_for_the_tables_says_so_when_it_opens_them(url: str) -> None:
+def test_a_process_that_is_too_old_for_the_tables_reports_that_when_it_opens_them(url: str) -> None:
     migrated(url, END)
     for use in (Rota.stats, Rota.migrate, Rota.pending):
         with Rota(url) as app, pytest.raises(SchemaMismatch, match=r"require schema version 999.*install a newer Rota"):
             use(app)
 
 
-def test_a_worker_under_which_the_tables_are_changed_beyond_it_ends_in_words(
-    url: str, caplog: pytest.LogCaptureFixture
-) -> None:
+def test_a_worker_exits_with_an_error_when_the_schema_becomes_too_new(url: str, caplog: pytest.LogCaptureFixture) -> None:
     app = Rota(url)
     go = threading.Event()
     app.task(lambda: go.wait(20), name="long")
@@ -83,7 +81,7 @@ def test_a_worker_whose_queries_fail_on_changed_tables_ends_too(url: str, caplog
     app.close()
 
 
-def test_a_process_that_must_not_migrate_says_what_to_do(url: str) -> None:
+def test_a_process_that_must_not_migrate_reports_what_to_do(url: str) -> None:
     with Rota(url, migrate=False) as app:
         with pytest.raises(SchemaMismatch, match=r"tables do not exist: run `rota migrate`"):
             app.send("x")
@@ -118,7 +116,7 @@ def test_old_tables_are_not_changed_by_a_process_that_must_not(url: str) -> None
         app.send("x")
 
 
-def test_a_plan_tells_what_others_are_kept_from(postgres_server: PostgresServer) -> None:
+def test_a_plan_reports_what_others_are_kept_from(postgres_server: PostgresServer) -> None:
     text = """-- Older processes end: they know no colours.
 
         create table rota_colours (name text);
@@ -151,7 +149,7 @@ def test_a_plan_tells_what_others_are_kept_from(postgres_server: PostgresServer)
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_each_migration_says_whether_older_processes_may_go_on(kind: str) -> None:
+def test_each_migration_reports_whether_older_processes_may_go_on(kind: str) -> None:
     steps = queries.migrations(kind)
     assert len({migrate.compatibility(name, text) for _, name, text in steps}) > 1
     assert migrate.required_version(kind) == {"sqlite": 7, "postgres": 8}[kind]

@@ -49,7 +49,7 @@ def test_notes_do_not_grow_with_the_jobs_that_ran(store: Store, shared_url: str,
     assert most <= enough
 
 
-def test_notes_go_with_their_rooms(store: Store, shared_url: str) -> None:
+def test_notes_go_with_their_partitions(store: Store, shared_url: str) -> None:
     worker = join_worker(store)
     put(store, job(), job())
     [claimed] = admit(store, worker, ONE).claimed
@@ -86,7 +86,7 @@ def test_a_smaller_size_that_was_set_counts_what_runs_and_not_what_ran(store: St
     assert len(admit_all(store, worker, limits)) == 1
 
 
-def test_places_of_jobs_that_ended_elsewhere_are_not_counted_near_the_limit(store: Store) -> None:
+def test_permits_of_jobs_that_ended_elsewhere_are_not_counted_near_the_limit(store: Store) -> None:
     """A lost worker gives nothing back itself."""
     limits, worker, other = mail(concurrency=20), join_worker(store), join_worker(store)
     put(store, *(job() for _ in range(40)))

@@ -137,7 +137,7 @@ def test_a_job_that_someone_asked_to_cancel_is_finished_all_the_same(store: Stor
     assert state(store, job.id) is State.SUCCEEDED
 
 
-def test_a_second_finish_is_told_from_a_lost_lease(store: Store, own: Connection) -> None:
+def test_a_second_finish_differs_from_a_lost_lease(store: Store, own: Connection) -> None:
     worker = join(store)
     job = running(store, worker)
     finish_on(own, store, worker, job.id)
@@ -204,7 +204,7 @@ def waiting_for_a_lock(own: Connection) -> bool:
 
 
 @pytest.mark.parametrize("winner", ["the reaper", "the body"])
-def test_of_a_body_and_a_reaper_one_gets_the_job(store: Store, own: Connection, winner: str) -> None:
+def test_of_a_task_function_and_a_rescuer_one_gets_the_job(store: Store, own: Connection, winner: str) -> None:
     """Whoever comes first keeps the other from it."""
     worker = join(store)
     job = running(store, worker)

@@ -98,6 +98,6 @@ print(line.wait(3_600, bell))
 """
 
 
-def test_a_sleeper_is_told_of_writes_to_the_log_that_a_fork_made_anew(tmp_path: Path) -> None:
+def test_an_idle_worker_notices_writes_to_a_log_that_a_fork_recreated(tmp_path: Path) -> None:
     command = [sys.executable, "-c", WATCHING, f"sqlite:///{tmp_path / 'jobs.db'}"]
     assert subprocess.run(command, capture_output=True, text=True, check=True, timeout=60).stdout == "True\n"

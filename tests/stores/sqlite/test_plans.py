@@ -48,7 +48,7 @@ def test_a_claim_takes_each_queue_in_the_order_of_its_index(database: sqlite3.Co
         assert "TEMP B-TREE" not in steps[at - 1]
 
 
-def test_the_silent_insert_is_the_other_without_its_answer() -> None:
+def test_the_insert_without_returning_is_otherwise_the_same() -> None:
     assert [f"{statement}\nreturning 1" for statement in query_statements()["insert_one_no_returning"]] == query_statements()[
         "insert_one"
     ]

@@ -213,7 +213,7 @@ def test_the_log_shrinks_again_after_a_reader_that_held_it(path: Path, store: St
     assert log.stat().st_size <= 64 << 20
 
 
-def test_heavy_jobs_are_claimed_beside_light_ones(store: Store) -> None:
+def test_heavy_jobs_are_claimed_alongside_light_ones(store: Store) -> None:
     me = worker(store)
     sizes = [10, 70_000, 65_530, 2_000_000, 5]
     store.insert([NewJob(new_id(), "t", "q", '"' + "é" * size + '"') for size in sizes])
@@ -259,7 +259,7 @@ def test_the_printed_schema_makes_tables_that_need_nothing_more(path: Path) -> N
     store.close()
 
 
-def test_a_migration_tells_what_it_ran_also_where_opening_ran_it(path: Path) -> None:
+def test_a_migration_reports_what_it_ran_also_where_opening_ran_it(path: Path) -> None:
     store = open_store(f"sqlite:///{path}")
     assert store.migrate() == [name for _, name, _ in queries.migrations("sqlite")]
     assert store.migrate() == []
@@ -275,7 +275,7 @@ def test_asking_whether_the_file_is_there_makes_none(path: Path) -> None:
     store.close()
 
 
-def test_a_seal_that_goes_while_it_is_looked_at_is_seen_or_not(
+def test_a_transfer_lock_that_goes_while_it_is_looked_at_is_seen_or_not(
     path: Path, url: str, store: Store, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """It is taken off just when the look knows that it is there, and has not read it."""

@@ -142,7 +142,7 @@ def test_a_worker_that_has_nothing_to_do_lets_the_log_be_emptied(path: Path) -> 
                 eventually(lambda: other.execute("pragma wal_checkpoint(truncate)").fetchone() == (0, 0, 0))
 
 
-def test_the_size_of_the_log_is_told_and_warned_of_while_someone_pins_it(path: Path, store: Store) -> None:
+def test_the_size_of_the_log_is_reported_and_warned_of_while_someone_pins_it(path: Path, store: Store) -> None:
     log = Path(f"{path}-wal")
     with closing(sqlite3.connect(path, isolation_level=None)) as reader:
         reader.execute("begin")

@@ -19,9 +19,7 @@ from support.workers import eventually
 
 
 @pytest.mark.parametrize("driver", ["psycopg", "asyncpg"])
-def test_a_cancelled_coroutine_hears_of_that_alone_where_its_engine_commits_each_statement(
-    postgres_shop: Shop, driver: str
-) -> None:
+def test_a_cancelled_coroutine_sees_only_the_cancellation_in_autocommit_mode(postgres_shop: Shop, driver: str) -> None:
     async def main() -> None:
         with psycopg.connect(postgres_shop.url) as holder, psycopg.connect(postgres_shop.url, autocommit=True) as admin:
             postgres_shop.send_receipt.using(connection=holder, key="k").enqueue(1)

@@ -64,7 +64,7 @@ def test_a_savepoint_that_is_rolled_back_takes_the_finish_along(shop: Shop, on: 
     assert shop.found()[0] == [1]
 
 
-def test_who_lost_the_job_is_refused(shop: Shop, on: On) -> None:
+def test_an_attempt_that_lost_its_job_is_refused(shop: Shop, on: On) -> None:
     @shop.app.task(name="pay", max_attempts=2)
     def pay(order_id: int) -> None:
         async def use(own: Own) -> None:
@@ -98,7 +98,7 @@ def test_another_database_is_refused(shop: Shop, on: On) -> None:
     assert job.refresh().status is State.SUCCEEDED
 
 
-def test_a_finish_takes_its_turn_with_what_is_enqueued_beside_it(postgres_shop: Shop) -> None:
+def test_a_finish_and_concurrent_enqueues_take_turns(postgres_shop: Shop) -> None:
     @postgres_shop.app.task(name="pay")
     async def pay(order_id: int) -> None:
         connection = await asyncpg.connect(**asyncpg_place(postgres_shop.url))

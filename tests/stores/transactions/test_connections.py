@@ -154,7 +154,7 @@ def test_an_encoding_of_the_callers(postgres_shop: Shop) -> None:
     assert postgres_shop.found() == ([], [1])
 
 
-def test_what_went_wrong_before_in_a_pipeline_of_the_callers_is_told_as_it_is(postgres_shop: Shop) -> None:
+def test_an_earlier_error_in_the_callers_pipeline_is_raised_unchanged(postgres_shop: Shop) -> None:
     with psycopg.connect(postgres_shop.url) as connection:
         with pytest.raises(psycopg.errors.UndefinedColumn), connection.pipeline():
             connection.execute("select nowhere")
@@ -270,7 +270,7 @@ def test_an_asyncpg_connection_outside_of_a_transaction_commits_the_job(postgres
 
 if sys.version_info >= (3, 12):  # sqlite3 has no autocommit before
 
-    def test_connections_that_were_told_to_autocommit_commit_the_job(sqlite_shop: Shop) -> None:
+    def test_autocommit_connections_commit_the_job(sqlite_shop: Shop) -> None:
         path = path_of(sqlite_shop.url)
         with closing(sqlite3.connect(path, autocommit=True)) as connection:  # type: ignore[call-arg]
             use(sqlite_shop, connection)

@@ -60,7 +60,7 @@ def test_outside_of_atomic_the_job_is_committed(sqlite_shop: Shop) -> None:
         assert sqlite_shop.found() == ([], [1])
 
 
-def test_a_block_that_failed_before_says_so_in_djangos_words(sqlite_shop: Shop) -> None:
+def test_a_failed_atomic_block_raises_djangos_error(sqlite_shop: Shop) -> None:
     with django_alias(sqlite_shop.url) as connection, transaction.atomic("shop"):
         transaction.set_rollback(True, using="shop")
         with pytest.raises(TransactionManagementError, match="You can't execute queries until the end"):

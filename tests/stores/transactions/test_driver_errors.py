@@ -129,7 +129,7 @@ def test_a_transaction_that_is_in_conflict_with_another(postgres_shop: Shop) -> 
 
 
 @pytest.mark.parametrize("name", POSTGRES)
-def test_every_driver_tells_of_a_transaction_that_failed_before(name: str, postgres_shop: Shop) -> None:
+def test_every_driver_reports_a_transaction_that_failed_before(name: str, postgres_shop: Shop) -> None:
     opener, blocking = POSTGRES[name]
 
     async def main() -> None:
@@ -171,7 +171,7 @@ def test_a_connection_that_is_closed(postgres_shop: Shop) -> None:
         postgres_shop.send_receipt.using(connection=connection).enqueue(1)
 
 
-def test_a_role_with_rights_to_the_tables_enqueues_and_one_without_is_told(
+def test_a_role_with_privileges_enqueues_and_one_without_gets_an_error(
     postgres_shop: Shop, postgres_server: PostgresServer
 ) -> None:
     """Neither has a right to the schema public, and nothing is looked for there."""
@@ -210,7 +210,7 @@ class Adapted(Exception):
         ("<class 'SEALED FOR GOOD'>: SEALED FOR GOOD: cans", False),
     ],
 )
-def test_a_seal_is_known_behind_the_class_of_a_drivers_error(words: str, sealed: bool) -> None:
+def test_a_transfer_lock_is_known_behind_the_class_of_a_drivers_error(words: str, sealed: bool) -> None:
     first = asyncpg.exceptions.RaiseError(words)
     adapted = Adapted(f"{type(first)}: {first}")
     adapted.__cause__ = first

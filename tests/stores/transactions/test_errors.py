@@ -74,7 +74,7 @@ def test_a_file_is_the_same_by_whatever_name(sqlite_shop: Shop, tmp_path: Path) 
     assert sqlite_shop.found() == ([], [1])
 
 
-def test_a_session_that_has_a_database_for_each_class_is_told_what_to_pass(sqlite_shop: Shop) -> None:
+def test_a_session_with_a_bind_for_each_class_gets_the_remedy(sqlite_shop: Shop) -> None:
     base: Any = declarative_base()
     with an_engine(sqlite_shop.url) as engine, Session(binds={base: engine}) as session:
         with pytest.raises(ConfigError, match=r"pass the connection to the store's database, session\.connection\("):
@@ -85,7 +85,7 @@ def test_a_session_that_has_a_database_for_each_class_is_told_what_to_pass(sqlit
     assert sqlite_shop.found() == ([], [1])
 
 
-def test_a_store_that_was_made_before_stores_had_dialects_says_so(sqlite_shop: Shop) -> None:
+def test_a_store_that_was_made_before_stores_had_dialects_reports_it(sqlite_shop: Shop) -> None:
     class Older:
         """Another's store: all it has but that."""
 
@@ -100,7 +100,7 @@ def test_a_store_that_was_made_before_stores_had_dialects_says_so(sqlite_shop: S
         run_steps(older, sync_adapter(connection, "enqueue"), insert_steps([NewJob("1", "t", "q", "[]")], None))
 
 
-def test_in_eager_mode_the_connection_is_looked_at_and_the_body_runs_at_once() -> None:
+def test_in_eager_mode_the_connection_is_looked_at_and_the_task_function_runs_at_once() -> None:
     ran = []
     app = Rota(eager=True)
 

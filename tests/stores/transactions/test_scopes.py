@@ -234,7 +234,7 @@ def test_sending_by_name_is_in_the_block_too(postgres_shop: Shop) -> None:
     assert postgres_shop.found() == ([], [])
 
 
-def test_an_eager_body_is_in_no_block() -> None:
+def test_an_eager_task_function_is_in_no_block() -> None:
     app = Rota(eager=True)
     seen = []
 
@@ -267,7 +267,7 @@ def test_a_worker_that_falls_asleep_between_the_enqueue_and_the_commit_finds_the
 
 
 @pytest.mark.parametrize("kind", ["sqlite", "postgres"])
-def test_bodies_that_are_drained_inside_of_a_block_are_not_in_it(kind: str, request: pytest.FixtureRequest) -> None:
+def test_task_functions_that_are_drained_inside_of_a_block_are_not_in_it(kind: str, request: pytest.FixtureRequest) -> None:
     shop: Shop = request.getfixturevalue(f"{kind}_shop")
 
     @shop.app.task(name="order")

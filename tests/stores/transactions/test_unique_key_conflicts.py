@@ -14,7 +14,7 @@ from stores.transactions.drivers import path_of
 from support.workers import eventually
 
 
-def test_who_wants_a_key_that_an_open_transaction_took_waits_for_its_end(postgres_shop: Shop) -> None:
+def test_an_enqueue_waits_for_the_open_transaction_that_took_its_key(postgres_shop: Shop) -> None:
     answers = []
 
     def other() -> None:

@@ -73,7 +73,7 @@ def test_without_a_worker_the_store_is_opened_and_closed(app: Rota) -> None:
     assert not app.lazy_store.is_open
 
 
-def test_a_store_that_is_away_keeps_no_server_from_starting(caplog: pytest.LogCaptureFixture) -> None:
+def test_a_store_that_is_unavailable_keeps_no_server_from_starting(caplog: pytest.LogCaptureFixture) -> None:
     away = Rota("postgresql://nobody@/none?host=/nowhere")
 
     async def live(worker: bool) -> None:
@@ -160,7 +160,7 @@ def test_a_plain_application_keeps_its_own_life(app: Rota) -> None:
         (("complete", "failed"), ["lifespan.startup.complete", "lifespan.shutdown.failed: RuntimeError: no room"]),
     ],
 )
-def test_a_plain_application_that_fails_is_heard(app: Rota, answers: tuple[str, str], said: list[str]) -> None:
+def test_a_failure_of_a_plain_application_is_reported(app: Rota, answers: tuple[str, str], said: list[str]) -> None:
     application, _ = with_life(*answers)
     server = Server(app.lifespan(worker=True).asgi(application))
     with pytest.raises(RuntimeError, match="no room"):

@@ -60,7 +60,7 @@ def test_of_several_the_first_that_is_left_writes() -> None:
         assert (log.level, log.filters) == (logging.NOTSET, [])
 
 
-def test_a_program_that_sets_up_logging_later_hears_of_it_by_its_own_level() -> None:
+def test_logging_that_is_configured_later_uses_its_own_level() -> None:
     with program() as stream:
         reporter = ConsoleReporter()
         reporter.install()

@@ -84,7 +84,7 @@ def test_what_cannot_be_right_is_refused_as_it_begins(app: Rota) -> None:
     eventually(lambda: threads() == set())
 
 
-def test_a_body_that_takes_longer_than_the_grace_is_handed_back_without_an_attempt(app: Rota) -> None:
+def test_a_task_function_that_takes_longer_than_the_grace_is_released_without_an_attempt(app: Rota) -> None:
     go = threading.Event()
 
     @app.task
@@ -126,7 +126,7 @@ def test_an_eager_app_needs_no_worker() -> None:
         assert not worker.alive
 
 
-def test_a_process_of_multiprocessing_is_not_told_that_it_has_no_worker(app: Rota, caplog: pytest.LogCaptureFixture) -> None:
+def test_a_multiprocessing_child_is_not_warned_that_it_has_no_worker(app: Rota, caplog: pytest.LogCaptureFixture) -> None:
     with app.beside():
         fork = multiprocessing.get_context("fork")
         heard, said = fork.Pipe(duplex=False)
@@ -165,7 +165,7 @@ def test_the_loop_goes_on_while_it_ends(app: Rota) -> None:
     assert asyncio.run(serve()).refresh().status is State.SUCCEEDED
 
 
-def test_whoever_cancels_its_end_has_the_jobs_handed_back_at_once(app: Rota) -> None:
+def test_cancelling_its_shutdown_releases_the_jobs_at_once(app: Rota) -> None:
     go = threading.Event()
 
     @app.task
@@ -214,7 +214,7 @@ def full(monkeypatch: pytest.MonkeyPatch) -> Iterator[Full]:
     log.removeHandler(handler)
 
 
-def test_one_that_falls_is_started_again_and_check_tells_of_it(app: Rota, full: Full, caplog: pytest.LogCaptureFixture) -> None:
+def test_one_that_falls_is_started_again_and_check_reports_it(app: Rota, full: Full, caplog: pytest.LogCaptureFixture) -> None:
     @app.task
     def quick() -> None: ...
 

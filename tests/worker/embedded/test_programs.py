@@ -42,7 +42,7 @@ on_sqlite = pytest.mark.parametrize("programs", ["sqlite"], indirect=True)
         (("warnings",), [], ["logged: failed deliver on attempt 1: nobody lives there"]),
     ],
 )
-def test_outcomes_are_told_once(programs: Programs, words: tuple[str, ...], by_rota: list[str], logged: list[str]) -> None:
+def test_outcomes_are_reported_once(programs: Programs, words: tuple[str, ...], by_rota: list[str], logged: list[str]) -> None:
     with Rota(programs.url) as app:
         app.named("deliver").using(queue="mail").enqueue("Ada")
         app.named("deliver").using(queue="mail").enqueue("nobody")
@@ -58,7 +58,7 @@ def test_outcomes_are_told_once(programs: Programs, words: tuple[str, ...], by_r
 @on_sqlite
 @pytest.mark.parametrize("word", ["stay", "async"])
 @pytest.mark.parametrize(("number", "status"), [(signal.SIGTERM, 143), (signal.SIGINT, -signal.SIGINT)])
-def test_a_script_that_is_told_to_end_hands_back_what_runs(
+def test_a_terminated_script_releases_its_running_jobs(
     programs: Programs, word: str, number: signal.Signals, status: int
 ) -> None:
     with Rota(programs.url) as app:
@@ -73,7 +73,7 @@ def test_a_script_that_is_told_to_end_hands_back_what_runs(
 
 @on_sqlite
 @pytest.mark.parametrize(("number", "status"), [(signal.SIGTERM, 143), (signal.SIGINT, -signal.SIGINT)])
-def test_a_second_signal_hands_back_at_once(programs: Programs, number: signal.Signals, status: int) -> None:
+def test_a_second_signal_releases_at_once(programs: Programs, number: signal.Signals, status: int) -> None:
     with Rota(programs.url) as app:
         id = app.named("linger").using(queue="mail").enqueue(600).id
         program = programs.script("embedded_script.py", "patient")
@@ -86,7 +86,7 @@ def test_a_second_signal_hands_back_at_once(programs: Programs, number: signal.S
         assert handed_back(app, id)
 
 
-def test_a_fork_has_no_worker_and_says_how_to_get_one(programs: Programs) -> None:
+def test_a_fork_has_no_worker_and_reports_how_to_get_one(programs: Programs) -> None:
     program = programs.script("embedded_fork.py", "start")
     assert program.ended() == 0
     assert "in the child: False" in program.said

@@ -52,7 +52,7 @@ def test_so_do_those_of_the_only_process(yard: Yard, app: Rota) -> None:
     assert parent.stopped() == 0
 
 
-def test_so_do_those_of_one_that_a_body_ended_with_status_zero(yard: Yard, app: Rota) -> None:
+def test_so_do_those_of_one_that_a_task_function_ended_with_status_zero(yard: Yard, app: Rota) -> None:
     job = app.named("leave").using(max_attempts=1).enqueue()
     parent = yard.start("--processes", "1", "--lease", "10m")
     assert job.wait(PATIENCE).status is State.FAILED
@@ -170,7 +170,7 @@ def hog() -> None:
 
 
 @pytest.mark.slow
-def test_a_body_that_holds_pythons_lock_for_longer_than_the_lease_is_no_reason_to_kill(yard: Yard, app: Rota) -> None:
+def test_a_task_function_that_holds_pythons_lock_for_longer_than_the_lease_is_no_reason_to_kill(yard: Yard, app: Rota) -> None:
     (yard.folder / "hogs.py").write_text(HOG)
     job = app.named("hog").using(max_attempts=1).enqueue()
     parent = yard.start("--processes", "1", "--lease", "1s", "--wedged-after", "60s", app="hogs:app")
@@ -216,7 +216,7 @@ def frail(tmp_path: Path) -> Iterator[tuple[PostgresServer, Yard]]:
 
 
 @pytest.mark.slow
-def test_a_database_that_is_away_or_stands_still_ends_nobody(frail: tuple[PostgresServer, Yard]) -> None:
+def test_an_unavailable_or_hung_database_ends_no_worker(frail: tuple[PostgresServer, Yard]) -> None:
     """Although nobody gets on with it for longer than a process may be silent."""
     server, yard = frail
     parent = yard.start("--processes", "2", "--lease", "1s", "--wedged-after", "4s")

@@ -42,7 +42,7 @@ def first_process(started: Supervised) -> psutil.Process:
 
 
 @root
-def test_as_process_one_it_heeds_signals_and_leaves_no_zombies(yard: Yard, app: Rota) -> None:
+def test_as_process_one_it_honours_signals_and_leaves_no_zombies(yard: Yard, app: Rota) -> None:
     (yard.folder / "orphans.py").write_text(ORPHANS)
     outer = yard.start("--processes", "2", app="orphans:app", before=NAMESPACE)
     eventually(lambda: len(app.workers()) == 2, within=PATIENCE)

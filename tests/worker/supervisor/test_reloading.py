@@ -62,7 +62,7 @@ def test_only_a_real_change_of_code_is_one(parent: Supervised, yard: Yard, packa
     assert len(yard.loaded()) == 2
 
 
-def test_a_running_job_is_handed_back_and_begins_anew(parent: Supervised, yard: Yard, package: Path, app: Rota) -> None:
+def test_a_running_job_is_released_and_begins_anew(parent: Supervised, yard: Yard, package: Path, app: Rota) -> None:
     job = app.named("until").using(max_attempts=1).enqueue(str(yard.folder / "go"))
     eventually(lambda: starts(yard.ledger) == 1)
     (package / "new.py").write_text("NEW = True\n")

@@ -131,7 +131,7 @@ def test_four_deploys_during_one_job_use_up_no_attempt(yard: Yard, app: Rota) ->
 
 
 @pytest.mark.slow
-def test_a_limit_has_room_again_for_what_a_restart_handed_back(yard: Yard, app: Rota) -> None:
+def test_a_restart_frees_the_permits_of_released_jobs(yard: Yard, app: Rota) -> None:
     jobs = app.named("single").enqueue_many([(str(yard.folder / "go"),)] * 2)
     parent = yard.start("--processes", "2", "--shutdown-timeout", "0.1s")
     eventually(lambda: starts(yard.ledger) == 1)

@@ -40,7 +40,9 @@ def test_an_app_that_is_not_there_is_wrong_usage(yard: Yard, named: str) -> None
         (("--processes", "2", "--queues", ","), 1, "queues=[]"),
     ],
 )
-def test_a_setting_that_cannot_be_right_is_told_in_a_line(yard: Yard, options: tuple[str, ...], status: int, said: str) -> None:
+def test_a_setting_that_cannot_be_right_is_reported_in_a_line(
+    yard: Yard, options: tuple[str, ...], status: int, said: str
+) -> None:
     parent = yard.start(*options)
     assert parent.wait() == status
     assert parent.log.count(said) == 1
@@ -77,7 +79,7 @@ def test_processes_that_start_on_a_full_server_wait_for_it(tmp_path: Path) -> No
         server.close()
 
 
-def test_children_find_the_app_where_their_supervisor_was_told_to_look(yard: Yard, app: Rota, tmp_path: Path) -> None:
+def test_children_use_the_supervisors_app_directory(yard: Yard, app: Rota, tmp_path: Path) -> None:
     package = tmp_path / "src" / "stall"
     package.mkdir(parents=True)
     (package / "__init__.py").touch()

@@ -69,7 +69,7 @@ def test_its_lines_are_objects_where_the_workers_are(yard: Yard) -> None:
     assert told[-1]["message"] == "all workers have exited"
 
 
-def test_each_line_says_which_process_wrote_it(yard: Yard, app: Rota) -> None:
+def test_each_line_reports_which_process_wrote_it(yard: Yard, app: Rota) -> None:
     parent = yard.start("--processes", "2", "--name", "front")
     yard.working(2)
     called = {"front-1", "front-2"}
@@ -118,7 +118,7 @@ def test_a_job_due_in_an_hour_keeps_nobody(yard: Yard, app: Rota) -> None:
     assert job.refresh().status is State.SCHEDULED
 
 
-def test_a_second_signal_hands_back_at_once(yard: Yard, app: Rota) -> None:
+def test_a_second_signal_releases_at_once(yard: Yard, app: Rota) -> None:
     jobs = app.named("until").enqueue_many([(str(yard.folder / "never"),)] * 2)
     parent = yard.start("--processes", "2", "--concurrency", "1", "--shutdown-timeout", "10m")
     eventually(lambda: starts(yard.ledger) == 2)

@@ -50,7 +50,7 @@ def manager(request: pytest.FixtureRequest) -> Iterator[Manager]:
         manager.close()
 
 
-def test_a_supervisor_tells_that_it_is_ready_well_restarting_and_stopping(yard: Yard, app: Rota, manager: Manager) -> None:
+def test_a_supervisor_reports_that_it_is_ready_well_restarting_and_stopping(yard: Yard, app: Rota, manager: Manager) -> None:
     parent = yard.start("--processes", "2", NOTIFY_SOCKET=manager.address, WATCHDOG_USEC="2000000")
     manager.hears("READY=1\nSTATUS=2 workers")
     assert len(parent.processes()) == 2
@@ -75,7 +75,7 @@ def test_it_is_not_ready_while_a_process_cannot_load_the_app(yard: Yard, manager
     assert not any(message.startswith("READY") for message in manager.heard)
 
 
-def test_a_worker_without_a_supervisor_tells_the_same(yard: Yard, app: Rota, manager: Manager) -> None:
+def test_a_worker_without_a_supervisor_reports_the_same(yard: Yard, app: Rota, manager: Manager) -> None:
     worker = yard.start(NOTIFY_SOCKET=manager.address, WATCHDOG_USEC="1000000")
     manager.hears("READY=1")
     manager.hears("STATUS=working")

@@ -73,7 +73,7 @@ def test_a_key_that_a_deleted_job_held_is_free(store: Store, keys: Redis) -> Non
     assert (again.id, again.existed) == (other.id, True)
 
 
-def test_a_running_job_whose_key_was_deleted_is_gone_at_its_workers_next_beat(store: Store, keys: Redis) -> None:
+def test_a_running_job_whose_key_was_deleted_is_gone_at_its_workers_next_heartbeat(store: Store, keys: Redis) -> None:
     worker = join(store)
     gone = running(store, worker, key="k", args=LONG)
     keys.delete(job_key(gone.id))
@@ -86,7 +86,7 @@ def test_a_running_job_whose_key_was_deleted_is_gone_at_its_workers_next_beat(st
     assert told(store) == []
 
 
-def test_a_running_job_whose_key_was_deleted_gives_its_places_back(store: Store, keys: Redis) -> None:
+def test_a_running_job_whose_key_was_deleted_gives_its_permits_back(store: Store, keys: Redis) -> None:
     worker = join_worker(store)
     put(store, *(job() for _ in range(4)))
     [first, second] = admit_all(store, worker, mail(concurrency=2))

@@ -102,7 +102,7 @@ def test_jobs_whose_keys_were_deleted_are_counted_no_more_and_nothing_of_them_is
     assert {key for key in keys.scan_iter() if not key.endswith((":version", ":damage"))} == set()
 
 
-def test_a_room_that_was_deleted_lets_no_more_in_than_it_has_places_once_it_is_put_right(store: Store, keys: Redis) -> None:
+def test_a_deleted_partition_keeps_its_limit_after_the_repair(store: Store, keys: Redis) -> None:
     worker = join_worker(store)
     put(store, *(job() for _ in range(9)))
     claims = admit_all(store, worker, mail(concurrency=2))
@@ -127,7 +127,7 @@ def test_more_than_one_step_goes_through_is_put_right(store: Store, keys: Redis)
     assert len(claim(store, worker, MANY, queues=("q0", "q1", "q2"))) == MANY - 200
 
 
-def test_two_who_would_put_it_right_do_not_both(server: RedisServer, store: Store, keys: Redis) -> None:
+def test_only_one_of_two_concurrent_repairs_runs(server: RedisServer, store: Store, keys: Redis) -> None:
     put(store, *(new() for _ in range(10)))
     keys.delete("{rota}:counts")
     keys.hset("{rota}:damage", mapping={"since": NOW, "mender": "another", "seen": NOW})

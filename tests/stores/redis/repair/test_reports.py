@@ -17,7 +17,7 @@ from stores.redis.repair.damage import DAY, all_of_it, job_key, mend, mixed, num
 from support.redis_servers import RedisServer
 
 
-def test_what_was_put_right_is_told_for_a_day(store: Store, keys: Redis) -> None:
+def test_a_repair_is_reported_for_a_day(store: Store, keys: Redis) -> None:
     now = store.vitals().now
     jobs = [queued(store, now=now) for _ in range(3)]
     keys.delete(job_key(jobs[0]))
@@ -30,7 +30,7 @@ def test_what_was_put_right_is_told_for_a_day(store: Store, keys: Redis) -> None
     assert not keys.exists("{rota}:damage")
 
 
-def test_each_step_tells_how_far_it_is(store: Store, keys: Redis, small_steps: None) -> None:
+def test_each_step_reports_how_far_it_is(store: Store, keys: Redis, small_steps: None) -> None:
     mixed(store)
     keys.delete("{rota}:counts")
     told_of = all_of_it(store)
@@ -44,7 +44,7 @@ def test_each_step_tells_how_far_it_is(store: Store, keys: Redis, small_steps: N
     assert [step.done for step in told_of] == [False] * (len(told_of) - 1) + [True]
 
 
-def test_who_finds_another_one_at_it_says_so(server: RedisServer, store: Store, keys: Redis, small_steps: None) -> None:
+def test_a_second_repair_reports_the_running_one(server: RedisServer, store: Store, keys: Redis, small_steps: None) -> None:
     put(store, *(new() for _ in range(60)))
     keys.delete("{rota}:counts")
     assert isinstance(store, Repairable)
@@ -59,7 +59,7 @@ def test_who_finds_another_one_at_it_says_so(server: RedisServer, store: Store, 
     assert sum(numbers(store).values()) == 60
 
 
-def test_who_stood_still_leaves_it_to_the_one_that_took_over(
+def test_a_stalled_repair_yields_to_the_one_that_took_over(
     store: Store, keys: Redis, small_steps: None, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(repair, "_STEPS_PER_CALL", 2)
