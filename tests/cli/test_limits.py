@@ -118,7 +118,7 @@ def test_a_held_job_shows_its_limit(limited: list[Job[Any]], coded: list[str], c
     assert call.json("jobs", "explain", held.id, *coded)["limit"]["size"] == "1/h"
 
 
-def test_without_the_app_it_is_reported_where_more_is_known(
+def test_without_the_app_the_output_points_to_the_app_option(
     limited: list[Job[Any]], coded: list[str], folder: Path, url: str, call: Call, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.delitem(sys.modules, "shop", raising=False)  # as above

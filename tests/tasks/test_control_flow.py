@@ -164,7 +164,7 @@ def test_a_retry_function_that_raises_costs_no_attempt(clocked: Rota, clock: Clo
     assert str(clocked.run_one()) == "ran t"
 
 
-def test_the_attempts_end_where_they_were_reported_to(clocked: Rota) -> None:
+def test_the_attempts_end_at_max_attempts(clocked: Rota) -> None:
     job = raising(clocked, VALUE, VALUE, VALUE, retry=0, max_attempts=3)
     kinds = [event.kind for event in clocked.drain()]
     assert (kinds, job.refresh().attempt) == ([EventKind.AGAIN, EventKind.AGAIN, EventKind.FAILED], 3)

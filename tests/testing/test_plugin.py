@@ -164,7 +164,7 @@ def test_receipt(rota_app, tmp_path):
     run(pytester, code).assert_outcomes(passed=1)
 
 
-def test_without_a_setting_it_is_reported_how_to_name_the_app(pytester: pytest.Pytester) -> None:
+def test_a_missing_setting_shows_how_to_name_the_app(pytester: pytest.Pytester) -> None:
     # An app of its own would have the test's jobs go to the store that the app under test was declared on.
     pytester.makepyfile(tasks=TASKS)
     result = run(pytester, "import tasks\ndef test_it(rota_app): tasks.send_receipt.enqueue(42)")
@@ -205,7 +205,7 @@ def test_nothing_is_loaded():
     result.assert_outcomes(passed=1)
 
 
-def test_pytest_is_reported_that_rota_may_have_been_imported_before_it() -> None:
+def test_rota_may_be_imported_before_pytest() -> None:
     # It would warn of that for each package that comes along with a plugin, once that is installed from a wheel.
     assert "PYTEST_DONT_REWRITE" in (rota.__doc__ or "")
 

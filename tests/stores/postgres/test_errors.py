@@ -128,7 +128,7 @@ def test_that_a_user_may_only_read_is_distinguished_from_a_standby(url: str) -> 
         store.rest("nobody", asleep=True)
 
 
-def test_a_user_who_may_only_read_is_reported_that_the_tables_need_a_migration(postgres_server: PostgresServer) -> None:
+def test_a_read_only_user_learns_that_the_tables_need_a_migration(postgres_server: PostgresServer) -> None:
     with postgres_server.database() as url:
         with psycopg.connect(url, autocommit=True) as admin:
             admin.execute(f'alter database "{admin.info.dbname}" set default_transaction_read_only = on')
