@@ -32,6 +32,8 @@ ONLY_SQLITE = {
 ONLY_POSTGRES = {
     "candidates_skipping",
     "claim_skipping",
+    "little_memory",
+    "spill",
     "lock_wait_limit",
     "locked_jobs",
     "may",
