@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from rota.stores import redis as package
-from rota.stores.redis.script_loader import script
+from rota.stores.redis.script_loader import _guards, script
 from support.redis_servers import RedisServer, serving
 
 FOLDER = Path(package.__file__).parent / "scripts"
@@ -53,6 +53,18 @@ def test_every_key_begins_with_the_base(name: str) -> None:
     assert "KEYS[2]" not in text
     assert not re.search(r"call\('[A-Z]+', '", _code(text, keeps_texts=True))
     assert not [command for command in NEWER if re.search(f"'{command}'", text)]
+
+
+@pytest.mark.parametrize("line", ["-- Read-only.", "-- flags: ", "-- flags: readonly", "-- flags: read-only, fast", ""])
+def test_a_script_without_known_flags_in_its_first_line_is_refused(line: str) -> None:
+    with pytest.raises(ValueError, match=r"get\.lua must start with '-- flags: '"):
+        _guards("get", f"{line}\n-- flags: none\nreturn 1")
+
+
+def test_only_flags_remove_the_guards_of_a_script() -> None:
+    assert _guards("get", "-- flags: none\n-- Read-only. Allocates memory.") == {"lock_error", "oom_bypass"}
+    assert _guards("get", "-- flags: allocates-memory\n") == {"lock_error"}
+    assert _guards("get", "-- flags: allocates-memory, skips-transfer-lock\n") == set()
 
 
 def unmade(text: str) -> list[str]:

@@ -26,11 +26,10 @@ _NUMBERS = re.compile(r"^local ([A-Z_]+(?:, [A-Z_]+)*) = (\d+(?:, \d+)*)(?: --.*
 """Matches a definition of integer constants."""
 _CONSTANT = re.compile(r"--.*|'(?:\\.|[^'\\])*'|\b[A-Z_]+\b")
 """Matches the name of a constant. It also matches comments and strings, so that names in those are passed over."""
-_IMPLICIT = {
-    "lock_error": ("Read-only.", "Runs under a transfer lock.", "Checks the transfer lock itself."),
-    "oom_bypass": ("Read-only.", "Allocates memory."),
-}
-"""Prelude names that every script gets, unless its comments contain one of these markers."""
+_GUARDS = frozenset({"lock_error", "oom_bypass"})
+"""The prelude names that every script gets, unless one of its flags leaves them out."""
+_FLAGS = {"none": (), "read-only": _GUARDS, "skips-transfer-lock": ("lock_error",), "allocates-memory": ("oom_bypass",)}
+"""The flags that a script may declare in its first line, each with the guards that it leaves out."""
 
 
 class Script(Struct, frozen=True):
@@ -46,8 +45,17 @@ class Script(Struct, frozen=True):
 def script(name: str) -> Script:
     """Assemble the script in the file of this name."""
     own = (_FOLDER / f"{name}.lua").read_text("utf-8")
-    text = _inline_numbers(f"{_prelude_for(own)}\n\n{own}").encode()
+    text = _inline_numbers(f"{_prelude_for(own, _guards(name, own))}\n\n{own}").encode()
     return Script(name, text, sha1(text, usedforsecurity=False).hexdigest().encode())
+
+
+def _guards(name: str, text: str) -> frozenset[str]:
+    """Return the guards that a script's flags leave in."""
+    before, _, declared = text.partition("\n")[0].partition("-- flags: ")
+    flags = declared.split(", ")
+    if before or not _FLAGS.keys() >= set(flags):
+        raise ValueError(f"{name}.lua must start with '-- flags: ' and a comma-separated list of: {', '.join(_FLAGS)}")
+    return _GUARDS.difference(*(_FLAGS[flag] for flag in flags))
 
 
 def _inline_numbers(text: str) -> str:
@@ -58,20 +66,18 @@ def _inline_numbers(text: str) -> str:
     return _CONSTANT.sub(lambda found: values.get(found[0], found[0]), _NUMBERS.sub("", text))
 
 
-def _prelude_for(text: str) -> str:
+def _prelude_for(text: str, guards: frozenset[str]) -> str:
     """Return the prelude blocks that a script uses, directly or through other blocks.
 
     The server evaluates the prelude on every call. All of it would take a quarter of the time of a single insert.
     """
     head, first, *blocks = _blocks()
     words = set(re.findall(r"\w+", _COMMENT.sub("", text)))
-    flattened = " ".join(text.replace("\n--", "\n").split())  # a marker may span lines
-    implicit = {name for name, unless in _IMPLICIT.items() if not any(marker in flattened for marker in unless)}
     needed = []
     for block in reversed(blocks):
         code = _COMMENT.sub("", block)
         defined = {name for names in _DEFINITION.findall(code) for name in re.findall(r"\w+", names)}
-        if defined & (words | implicit):
+        if defined & (words | guards):
             needed.append(block)
             words.update(re.findall(r"\w+", code))
     return "\n\n".join([head, first, *reversed(needed)])

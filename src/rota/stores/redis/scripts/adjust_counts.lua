@@ -1,3 +1,4 @@
+-- flags: none
 -- Add to the job counters of a state: [now, state, groups], where a group is [queue, task, delta].
 
 local state = input[2]

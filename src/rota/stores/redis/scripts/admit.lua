@@ -1,3 +1,4 @@
+-- flags: none
 -- Claim the candidates that may start, and hold those that meet a full partition: [now, worker, ids, kinds, needs, sizes,
 -- overrides, names, slots, immediate, limit, starts].
 --

@@ -1,3 +1,4 @@
+-- flags: none
 -- Give running jobs the permits that their claims did not acquire: [now, jobs], each [id, claim, permits]. A job releases all
 -- its permits when its attempt ends.
 

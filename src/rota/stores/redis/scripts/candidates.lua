@@ -1,3 +1,4 @@
+-- flags: none
 -- Requeue held jobs that may be able to start, and return the first queued jobs: [now, worker, queues, limit, names, sizes,
 -- overrides, max_passes, slots, boosts, starts, max_bytes, skip_paused, skip_tasks].
 --

@@ -1,3 +1,4 @@
+-- flags: none
 -- Cancel, retry or delete jobs: [now, transition, ids, only, fresh, last], where `only` lists the eligible states or is nil.
 -- The `last` call of a change also settles the links that have ended. Returns each job's state before and after, nil if it does
 -- not exist.

@@ -1,6 +1,7 @@
+-- flags: read-only
 -- Count the jobs enqueued within the last `duration`, by queue: [now, duration, after, scan_count]. Examines `scan_count` ids
 -- after `after`. If that is empty, starts five seconds before the window to allow for clock skew: an id begins with its
--- creation time in milliseconds. Returns the id to continue after (nil at the end) and the counts. Read-only.
+-- creation time in milliseconds. Returns the id to continue after (nil at the end) and the counts.
 
 local duration, after, scan_count = unpack(input, 2, 4)
 if after == '' then

@@ -1,5 +1,6 @@
+-- flags: read-only
 -- Count one page of the scheduled jobs that are due: [now, offset, scan_count]. Returns how many are due in all, and rows of
--- [queue, task, jobs]. Read-only.
+-- [queue, task, jobs].
 
 local offset, scan_count = input[2], input[3]
 local total = call('ZCOUNT', SCHEDULED, '-inf', now)

@@ -1,5 +1,6 @@
+-- flags: read-only
 -- Read one page of the work that `promote` has on jobs that are not due: [now, offset, limit]. Returns whether there is more, and
--- rows of [id, queue, task, since, links]. A job moves on once it has as many rows as their least `links`. Read-only.
+-- rows of [id, queue, task, since, links]. A job moves on once it has as many rows as their least `links`.
 
 local offset, limit = input[2], input[3]
 local reply = {}

@@ -1,4 +1,5 @@
--- Return when each of these jobs was created, or 0 if it does not exist: [now, ids]. Read-only.
+-- flags: read-only
+-- Return when each of these jobs was created, or 0 if it does not exist: [now, ids].
 
 local reply = {}
 fetch(input[2])

@@ -1,5 +1,6 @@
+-- flags: read-only
 -- Return the declared defaults of one task or, without a name, of all: [now, name]. Each is [name, [queue, priority, max
--- attempts], expires]. Read-only.
+-- attempts], expires].
 
 local key, reply = tasks_key(), {}
 for _, name in ipairs(input[2] and {input[2]} or call('HKEYS', key)) do

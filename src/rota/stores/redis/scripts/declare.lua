@@ -1,3 +1,4 @@
+-- flags: none
 -- Store the declared defaults of tasks: [now, tasks], each [name, queue, priority, max attempts, expires].
 
 local key = tasks_key()

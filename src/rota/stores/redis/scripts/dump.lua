@@ -1,5 +1,6 @@
+-- flags: read-only
 -- Export jobs in id order: [now, after, limit, max_bytes]. Stops at `max_bytes`, but returns at least one job. Returns the id
--- to continue after if no id in the page had a job (else nil), and the jobs with their attempts. Read-only.
+-- to continue after if no id in the page had a job (else nil), and the jobs with their attempts.
 
 local after, limit, max_bytes = input[2], input[3], input[4]
 local reply, bytes = {}, 0

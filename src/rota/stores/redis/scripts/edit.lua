@@ -1,3 +1,4 @@
+-- flags: none
 -- Edit waiting jobs: [now, ids, only, priority, queue, run_at, delay, exact], where `only` lists the eligible states or is nil.
 -- Other nil values leave their field unchanged. Returns each job's state before and after, nil if it does not exist.
 

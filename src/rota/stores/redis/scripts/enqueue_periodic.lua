@@ -1,5 +1,6 @@
+-- flags: allocates-memory
 -- Advance a schedule if it is unchanged since it was read, and insert its job: [now, before, after, job]. Returns whether it
--- advanced, and the holder of the job's unique key. Allocates memory.
+-- advanced, and the holder of the job's unique key.
 
 local new = input[4]
 if collides(new[1], new[2], new[4], new[9], new[11]) then

@@ -1,4 +1,5 @@
--- Return [id, exception type] for each of these jobs whose last recorded attempt has one: [now, ids]. Read-only.
+-- flags: read-only
+-- Return [id, exception type] for each of these jobs whose last recorded attempt has one: [now, ids].
 
 local reply = {}
 for _, id in ipairs(input[2]) do

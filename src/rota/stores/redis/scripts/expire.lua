@@ -1,3 +1,4 @@
+-- flags: none
 -- Expire a registered worker's lease: [now, worker].
 
 call('ZADD', LEASES, 'XX', 'LT', now, input[2])

@@ -1,5 +1,6 @@
+-- flags: read-only
 -- Return one page of the most recently failed jobs: [now, offset, scan_count, max_bytes]. Returns the number of ids examined and
--- rows of [id, task, queue, finish time, exception type, first `max_bytes` of the reason]. Read-only.
+-- rows of [id, task, queue, finish time, exception type, first `max_bytes` of the reason].
 
 local offset, scan_count, max_bytes = unpack(input, 2, 4)
 local ids = call('ZREVRANGE', finished_key('failed'), offset, offset + scan_count - 1)

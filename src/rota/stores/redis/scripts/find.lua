@@ -1,7 +1,7 @@
+-- flags: read-only
 -- Scan jobs, newest first, for those that match a filter: [now, filter, before, scan_count, limit, max_bytes]. Examines up to
 -- `scan_count` ids that sort before `before` (if not nil), and stops early at `limit` matches or `max_bytes`. A filter with a
 -- unique key scans only the key index. Returns the number examined, the id to continue before (nil at the end) and the jobs.
--- Read-only.
 
 local filter, before, scan_count, limit, max_bytes = unpack(input, 2, 6)
 local key = filter[4]

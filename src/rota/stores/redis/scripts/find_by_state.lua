@@ -1,9 +1,10 @@
+-- flags: read-only
 -- Find the newest jobs that match a filter through the state indexes: [now, filter, before, limit, max_ids, groups, max_bytes].
 --
 -- The counters, which are read if there are at most `groups`, show which states have matching jobs. All those indexes are read
 -- in one step, so a job cannot be missed by changing state. Returns the jobs (nil if the indexes hold more than `max_ids`);
 -- whether `max_bytes` truncated them; how many jobs may match, ignoring the filter's key and worker; and the number of ids in
--- the indexes. Read-only.
+-- the indexes.
 
 local filter, before, limit, max_ids, groups, max_bytes = unpack(input, 2, 7)
 local states, queue, task, _, worker = unpack(filter, 1, 5)

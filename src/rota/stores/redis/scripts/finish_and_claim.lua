@@ -1,3 +1,4 @@
+-- flags: none
 -- Record the outcomes of attempts and claim jobs: [now, worker, succeeded, ends, queues, limit, cooldowns, max_bytes,
 -- skip_paused, handover, skip_tasks].
 --

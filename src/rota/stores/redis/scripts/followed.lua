@@ -1,4 +1,5 @@
--- Return those of these jobs that have followers: [now, ids]. Read-only.
+-- flags: read-only
+-- Return those of these jobs that have followers: [now, ids].
 
 local reply = {}
 for _, id in ipairs(input[2]) do

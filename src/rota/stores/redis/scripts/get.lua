@@ -1,4 +1,5 @@
--- Return the jobs with these ids: [now, ids]. Read-only.
+-- flags: read-only
+-- Return the jobs with these ids: [now, ids].
 
 local reply = {}
 fetch(input[2])

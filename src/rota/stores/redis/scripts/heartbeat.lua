@@ -1,3 +1,4 @@
+-- flags: none
 -- Renew a worker's lease, store progress and check the jobs that it reports: [now, worker, reports, supports], where a report
 -- is [id, claim, progress]. Returns whether the worker is registered, the ids of its lost jobs, the ids of its cancelled jobs,
 -- and the layout version that a process must support.

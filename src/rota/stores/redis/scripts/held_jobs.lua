@@ -1,4 +1,5 @@
--- Return the ids of the first jobs that a partition holds, in claim order: [now, name, key, limit]. Read-only.
+-- flags: read-only
+-- Return the ids of the first jobs that a partition holds, in claim order: [now, name, key, limit].
 
 local partition, limit = partition_name({input[2], input[3]}), input[4]
 local jobs, ids = {}, {}

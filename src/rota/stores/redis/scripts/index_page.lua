@@ -1,6 +1,7 @@
+-- flags: read-only
 -- Read the ids in one page of a sorted index: [now, key, score, id, count]. The page starts after the entry with this id and
 -- score (nil to start). If that entry has moved, entries with the same score are read again, so none is missed. Returns the ids
--- and the score of the last. Read-only.
+-- and the score of the last.
 
 local key, score, id, count = base .. ':' .. input[2], input[3], input[4], input[5]
 local from = 0

@@ -1,5 +1,6 @@
+-- flags: read-only
 -- Count the indexed jobs in a state: [now, state, names]. Counts only the waitlists with these names, or everything if `names`
--- is nil. Read-only.
+-- is nil.
 
 local state, names, total = input[2], input[3], 0
 if not names then return done(pack(count_in_state(state))) end

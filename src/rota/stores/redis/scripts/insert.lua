@@ -1,3 +1,4 @@
+-- flags: allocates-memory
 -- Insert jobs: [now, jobs, batches, dry_run, parents_checked]. A job that is already stored is left unchanged, and one whose unique key is held
 -- is not added. If an id belongs to a different job, nothing is added and the result is that id. A dry run only checks for
 -- that.
@@ -5,7 +6,7 @@
 -- Each of `jobs` is from `records.encode_job`. `batches` has plain jobs grouped by their common fields, as [task,
 -- queue, priority, run_at, delay, ids, lengths], with no repeated id. ARGV[2] is the concatenation of their headers (the packed
 -- fields before CREATED), which have the given lengths. Returns a flat list of indexes into `jobs` and the ids that hold those
--- jobs' keys; or, if a parent is unknown, -1 and the indexes of the job and the parent. Allocates memory.
+-- jobs' keys; or, if a parent is unknown, -1 and the indexes of the job and the parent.
 
 local jobs, batches, dry_run, parents_checked = unpack(input, 2, 5)
 

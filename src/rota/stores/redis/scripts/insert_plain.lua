@@ -1,8 +1,9 @@
+-- flags: allocates-memory, skips-transfer-lock
 -- Insert one plain job: [now, id, task, queue, priority, run_at, delay]. ARGV[2] is its header, the packed fields before
 -- CREATED. If its id is taken, nothing changes and the result is false.
 --
 -- For a single job, the batching in `insert` costs more than the writes, so this script writes directly and builds keys inline.
--- Allocates memory. Checks the transfer lock itself.
+-- It checks the transfer lock itself.
 --
 -- If the queue is empty and an idle worker has offered to run the job, it is claimed for that worker and delivered to it.
 

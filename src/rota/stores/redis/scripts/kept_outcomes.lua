@@ -1,4 +1,5 @@
--- Return the kept outcomes of these jobs, each as [id, outcome]: [now, ids]. Read-only.
+-- flags: read-only
+-- Return the kept outcomes of these jobs, each as [id, outcome]: [now, ids].
 
 local reply = {}
 for _, id in ipairs(input[2]) do

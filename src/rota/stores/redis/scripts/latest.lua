@@ -1,5 +1,6 @@
+-- flags: read-only
 -- Return the jobs that most recently reached a final state: [now, state, offset, scan_count]. Returns the number of ids
--- examined and the jobs. Read-only.
+-- examined and the jobs.
 
 local state, offset, scan_count = unpack(input, 2, 4)
 local ids = call('ZREVRANGE', finished_key(state), offset, offset + scan_count - 1)

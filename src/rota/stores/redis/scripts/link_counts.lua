@@ -1,4 +1,5 @@
--- Return the counters of each job's links, as a flat list of fields and values: [now, ids]. Read-only.
+-- flags: read-only
+-- Return the counters of each job's links, as a flat list of fields and values: [now, ids].
 
 local reply = {}
 for number, id in ipairs(input[2]) do reply[number] = pack(call('HGETALL', link_counts_key(id))) end

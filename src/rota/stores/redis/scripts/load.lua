@@ -1,7 +1,8 @@
+-- flags: allocates-memory, skips-transfer-lock
 -- Import jobs from another store, all or none: [now, lock_id, jobs], where a job is [id, fields, attempts, links, ticket, kept].
 -- Existing ids are left unchanged.
 -- Returns the number of new jobs; or the id of an unfinished job that holds a needed unique key; or nil if the
--- store does not have this lock. Runs under a transfer lock. Allocates memory.
+-- store does not have this lock.
 
 local lock_id, jobs = input[2], input[3]
 if call('HGET', TRANSFER_LOCK, 'id') ~= lock_id then return done(pack(nil)) end

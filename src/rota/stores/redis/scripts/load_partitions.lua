@@ -1,5 +1,6 @@
+-- flags: skips-transfer-lock
 -- Import partition state from another store, keeping the later of two timestamps: [now, lock_id, partitions], each [name, key,
--- started, keep, closed]. Returns how many changed, or nil if the store does not have this lock. Runs under a transfer lock.
+-- started, keep, closed]. Returns how many changed, or nil if the store does not have this lock.
 
 local lock_id, partitions = input[2], input[3]
 if call('HGET', TRANSFER_LOCK, 'id') ~= lock_id then return done(pack(nil)) end

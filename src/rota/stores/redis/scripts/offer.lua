@@ -1,3 +1,4 @@
+-- flags: none
 -- Offer to run the next job inserted into one of these queues: [now, worker, queues, skip_paused]. The offer lasts until a
 -- job is delivered, the worker finishes or claims, or a queue is paused, and for a few seconds at most.
 

@@ -1,6 +1,7 @@
+-- flags: read-only
 -- Scan indexes that are sorted by due time: [now, scans], where a scan is [key, id, due, count] and examines `count` jobs after
 -- the one with that id and due time (nil to start). For each scan, returns the id and due time of the last job examined (nil at
--- the end), and the earliest due time seen for each queue and task as [queue, task, due]. Read-only.
+-- the end), and the earliest due time seen for each queue and task as [queue, task, due].
 
 local scans = input[2]
 

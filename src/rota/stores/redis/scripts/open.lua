@@ -1,5 +1,6 @@
+-- flags: allocates-memory, skips-transfer-lock
 -- Record the layout version if none is recorded: [now, version, needs, make]. Returns the version found (nil if none) and the
--- version that a process must support. Runs under a transfer lock. Allocates memory.
+-- version that a process must support.
 
 local version, needs, make = input[2], input[3], input[4]
 

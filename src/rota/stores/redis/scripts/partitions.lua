@@ -1,5 +1,6 @@
+-- flags: read-only
 -- List the partitions after `after`, ordered by name and key: [now, after, limit]. Returns each as [partition, running, held,
--- started, keep, closed], where a partition is its limit's name, NUL and its key. Read-only.
+-- started, keep, closed], where a partition is its limit's name, NUL and its key.
 
 local after, limit = input[2], input[3]
 local reply = {}

@@ -1,3 +1,4 @@
+-- flags: none
 -- Pause a queue: [now, queue, until, duration, by]. A queue that is already paused keeps its original start time.
 
 local queue, ends_at, duration, by = input[2], input[3], input[4], input[5]

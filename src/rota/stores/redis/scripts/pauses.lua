@@ -1,4 +1,5 @@
--- Return the current time and every pause that was not resumed by hand: [now]. Read-only.
+-- flags: read-only
+-- Return the current time and every pause that was not resumed by hand: [now].
 
 local reply = {}
 local pauses = call('HGETALL', PAUSES)

@@ -1,4 +1,5 @@
--- Return the ids of a worker's running jobs that hold a permit of a partition: [now, worker, name, key]. Read-only.
+-- flags: read-only
+-- Return the ids of a worker's running jobs that hold a permit of a partition: [now, worker, name, key].
 
 local worker, name, key = unpack(input, 2, 4)
 local ids, found = call('HKEYS', running_key(worker)), {}

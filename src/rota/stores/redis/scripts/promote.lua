@@ -1,3 +1,4 @@
+-- flags: none
 -- Cancel up to `limit` expired jobs, settle as many links, and queue as many scheduled jobs that are due, earliest first: [now,
 -- limit]. Returns the fields of `Promoted`.
 

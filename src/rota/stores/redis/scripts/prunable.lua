@@ -1,4 +1,5 @@
--- Count the jobs in final states that are older than an age: [now, ages], each [state, age]. Read-only.
+-- flags: read-only
+-- Count the jobs in final states that are older than an age: [now, ages], each [state, age].
 
 local counts = {}
 for number, each in ipairs(input[2]) do

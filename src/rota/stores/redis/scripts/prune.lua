@@ -1,3 +1,4 @@
+-- flags: none
 -- Delete up to `limit` jobs that reached a final state more than `age` ago: [now, state, age, limit]. Returns how many were
 -- deleted, and whether there may be more.
 

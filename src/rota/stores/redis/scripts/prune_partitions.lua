@@ -1,3 +1,4 @@
+-- flags: none
 -- Delete up to `limit` expired, unused partitions: [now, limit]. Returns how many were examined. A recheck time later than any
 -- claim would set means that the clock was set back, so it is reset to now. Also prunes schedules, which saves a call.
 

@@ -1,3 +1,4 @@
+-- flags: none
 -- Update the schedules that are unchanged since they were read: [now, changes], each [before, after]. Returns whether each was.
 
 local reply = {}

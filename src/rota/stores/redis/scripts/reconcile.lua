@@ -1,3 +1,4 @@
+-- flags: none
 -- Release a worker's claimed jobs that it does not have in flight: [now, worker, in_flight]. Returns how many.
 
 local worker, in_flight = input[2], {}

@@ -1,3 +1,4 @@
+-- flags: none
 -- Record the starts of running jobs: [now, worker, starts], where a start is [id, claim, at_most_once]. Returns the value of a
 -- `StartResult` for each.
 

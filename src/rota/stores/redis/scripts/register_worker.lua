@@ -1,3 +1,4 @@
+-- flags: none
 -- Register a worker: [now, worker, lease, row, limits, supports, records_starts], where the row is [name, host, pid, queues,
 -- tasks, concurrency, lease, version, started, trouble]. Returns whether its id was new, or the required layout version if it
 -- does not support it.

@@ -1,3 +1,4 @@
+-- flags: none
 -- Begin or end a repair: [now, ended]. A repair that begins soon after an interrupted one resumes at its position, unless there
 -- is newer damage. Returns the id to continue after (nil to start over), and the numbers of intact, missing and reindexed jobs
 -- so far. Ending stores the result for health reports; damage that occurred during the repair stays marked.

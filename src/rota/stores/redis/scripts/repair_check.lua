@@ -1,3 +1,4 @@
+-- flags: none
 -- Run a quick check for missing keys, and choose the process that repairs them: [now, repairer]. Returns true if this process
 -- should repair, false if there is no damage, and nil if another process that was seen recently is repairing.
 

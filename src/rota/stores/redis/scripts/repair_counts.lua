@@ -1,3 +1,4 @@
+-- flags: none
 -- Set a state's counters to the recounted numbers: [now, state, groups], where a group is [queue, task, before, counted] and
 -- `before` is the counter's value when the recount began. Writes nothing unless the result is more accurate, since jobs that
 -- changed during the recount may be counted twice or missed. Returns the difference between the counters' sum and the index

@@ -1,3 +1,4 @@
+-- flags: none
 -- Scan one page of an index and remove stale entries: [now, kind, name, cursor, scan_count]. `kind` is "HSCAN" for a hash, else
 -- "ZSCAN". A job that is missing from the set of all jobs is added to it. Returns the next cursor, "0" at the end.
 

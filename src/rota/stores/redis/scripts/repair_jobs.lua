@@ -1,3 +1,4 @@
+-- flags: none
 -- Examine jobs in id order and add each to the indexes that lack it: [now, after, scan_count], starting after `after` if it is
 -- not nil. Ids without a job are removed. The position is stored so that another process can resume. Returns the id to continue
 -- after, nil at the end.

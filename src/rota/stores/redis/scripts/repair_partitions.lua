@@ -1,3 +1,4 @@
+-- flags: none
 -- Recompute the held counts of partitions: [now, partitions], each [partition, names] with the names of the waitlists that may
 -- contain its jobs. Partitions that hold jobs are scheduled for a recheck.
 

@@ -1,3 +1,4 @@
+-- flags: none
 -- Recompute the running counts of all partitions: [now].
 
 local taken = permits_in_use()

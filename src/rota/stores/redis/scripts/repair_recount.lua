@@ -1,5 +1,6 @@
+-- flags: read-only
 -- Scan one page of a state index and count its jobs: [now, kind, name, cursor, scan_count, latest]. Skips jobs known to have
--- entered it after `latest`. Returns the next cursor ("0" at the end) and the counts as [queue, task, jobs]. Read-only.
+-- entered it after `latest`. Returns the next cursor ("0" at the end) and the counts as [queue, task, jobs].
 
 local kind, name, cursor, scan_count, latest = unpack(input, 2, 6)
 local scanned = call(kind, base .. ':' .. name, cursor, 'COUNT', scan_count)

@@ -1,3 +1,4 @@
+-- flags: none
 -- Give up an unfinished repair, so that another process can resume it immediately: [now, repairer].
 
 local repairer = input[2]

@@ -1,3 +1,4 @@
+-- flags: none
 -- Unregister the empty waitlists with these names: [now, kind, names].
 
 local kind, names = input[2], input[3]

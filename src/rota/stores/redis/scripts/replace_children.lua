@@ -1,5 +1,6 @@
+-- flags: allocates-memory
 -- Insert jobs in place of the missing children of a running job's step: [now, worker, id, claim, name, children], where a child
--- is [number, job]. Returns whether the worker holds the claim. Allocates memory.
+-- is [number, job]. Returns whether the worker holds the claim.
 
 local worker, id, claim, name, children = unpack(input, 2, 6)
 

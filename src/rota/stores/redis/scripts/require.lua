@@ -1,3 +1,4 @@
+-- flags: none
 -- Raise the layout version that processes must support: [now, version].
 
 require_version(input[2])

@@ -1,3 +1,4 @@
+-- flags: none
 -- Rescue up to `limit` jobs of workers whose lease has expired, and delete such workers once they have none: [now, limit].
 -- Returns the jobs with the fields of `Lost`, and the time until the next lease expires.
 

@@ -1,3 +1,4 @@
+-- flags: none
 -- Reserve new start times for claimed jobs that missed theirs: [now, needs, sizes, overrides, horizon].
 --
 -- `needs` lists each job's rate partitions as [name, key]. `sizes` and `overrides` are as in `candidates`. Returns the current

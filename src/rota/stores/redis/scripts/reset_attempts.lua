@@ -1,3 +1,4 @@
+-- flags: none
 -- Count a job's running attempt as its first, if the worker holds the claim: [now, worker, id, claim].
 
 local worker, id, claim = unpack(input, 2, 4)

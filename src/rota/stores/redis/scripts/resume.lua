@@ -1,3 +1,4 @@
+-- flags: none
 -- Resume a queue: [now, queue]. Returns whether it was still paused.
 
 local queue = input[2]

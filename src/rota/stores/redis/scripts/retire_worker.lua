@@ -1,3 +1,4 @@
+-- flags: none
 -- Record that a worker serves no queue any more: [now, worker].
 
 local QUEUES = 4

@@ -1,6 +1,7 @@
+-- flags: allocates-memory
 -- Save a step of a running job and insert its children: [now, worker, id, claim, name, result, children, offset, first_child].
 -- Many children take several calls in one transaction, each with the number of children before its own and the id of the very
--- first. Returns whether the worker holds the claim. Allocates memory.
+-- first. Returns whether the worker holds the claim.
 
 local worker, id, claim, name, result, children, offset, first_child = unpack(input, 2, 9)
 

@@ -1,6 +1,7 @@
+-- flags: read-only
 -- Scan one page of state indexes, in no particular order: [now, filter, kind, keys, at, cursor, before, floor]. `kind` is
 -- "HSCAN" for hashes, else "ZSCAN". The scan continues in key number `at` from `cursor`. Returns the next key number (nil at
--- the end), the next cursor, and the matching ids between `floor` and `before`, either of which may be nil. Read-only.
+-- the end), the next cursor, and the matching ids between `floor` and `before`, either of which may be nil.
 
 local filter, kind, keys, at, cursor, before, floor = unpack(input, 2, 8)
 local scanned_count, ids = 0, {}

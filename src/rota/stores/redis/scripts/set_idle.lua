@@ -1,3 +1,4 @@
+-- flags: none
 -- Mark a worker as idle or busy: [now, worker, idle]. An unregistered worker is never idle.
 
 local worker, idle = input[2], input[3]

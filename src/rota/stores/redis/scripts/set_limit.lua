@@ -1,3 +1,4 @@
+-- flags: none
 -- Override a limit's size, or restore the declared size with nil: [now, name, size]. Its held jobs are rechecked.
 
 local name, size = input[2], input[3]

@@ -1,5 +1,6 @@
+-- flags: allocates-memory
 -- Delete ranges and write rows, if the stored version of the first row has the expected data: [now, expected, ranges, rows].
--- Returns whether it had. Allocates memory.
+-- Returns whether it had.
 
 local expected, version = input[2], input[4][1]
 local found = call('ZRANGEBYSCORE', history_key(version[1]), version[2], version[2])[1]

@@ -1,6 +1,6 @@
+-- flags: skips-transfer-lock
 -- Lock the store against writes: [now, id, run, refusal, text, done, takes_over]. Returns the text of the previous lock. The
--- rule for replacing it is that of `check_acquirable` in `shared/transfer_lock.py`; if that fails, nothing changes. Runs under
--- a transfer lock.
+-- rule for replacing it is that of `check_acquirable` in `shared/transfer_lock.py`; if that fails, nothing changes.
 
 local id, run, refusal, text, is_done, takes_over = input[2], input[3], input[4], input[5], input[6], input[7]
 local present = call('HMGET', TRANSFER_LOCK, 'id', 'text', 'run', 'done')

@@ -1,3 +1,4 @@
+-- flags: none
 -- Release a worker's jobs and delete the worker: [now, worker].
 
 local worker = input[2]

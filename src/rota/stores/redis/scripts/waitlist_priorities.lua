@@ -1,4 +1,5 @@
--- Return the priorities in use in each named waitlist: [now, kind, names]. Read-only.
+-- flags: read-only
+-- Return the priorities in use in each named waitlist: [now, kind, names].
 
 local kind, names = input[2], input[3]
 local priorities = {}

@@ -1,5 +1,5 @@
+-- flags: read-only
 -- Return every registered worker's id, row, lease expiry, idle status, limits and whether it records starts: [now].
--- Read-only.
 
 local reply = {}
 local rows = call('HGETALL', WORKERS)

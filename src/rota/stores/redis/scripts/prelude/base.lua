@@ -1,6 +1,6 @@
 -- The prelude holds the code that scripts share; this file has their input, the job format and the key names. The loader splits
 -- the prelude into blocks at empty lines and prepends to a script the blocks whose names it uses. A block may use only names
--- defined before it.
+-- defined before it. A script's first line declares its flags, such as `-- flags: read-only` or `-- flags: none`.
 --
 -- KEYS[1] is the base of every key, including the hash tag. ARGV[1] is a MessagePack array: the time (nil for the server's
 -- clock), then the script's own arguments. ARGV[2] is data that is already packed. A script ends with `return done(…)`, which
@@ -20,13 +20,13 @@ end
 
 local TRANSFER_LOCK = base .. ':seal'
 
--- A transfer lock rejects the script, unless its header has a marker that exempts it (see `script_loader.py`).
+-- A transfer lock rejects the script, unless it has the flag `read-only` or `skips-transfer-lock`.
 local lock_error = call('HGET', TRANSFER_LOCK, 'words')
 if lock_error then return redis.error_reply(lock_error) end
 
 -- At its memory limit, the server rejects writes that use memory unless the script has already written something. This empty
--- write comes first, so workers can still renew leases and finish jobs, and jobs can be deleted. Scripts that are marked as
--- allocating memory skip it and are rejected.
+-- write comes first, so workers can still renew leases and finish jobs, and jobs can be deleted. A script with the flag
+-- `allocates-memory` skips it and is rejected.
 local oom_bypass = call('DEL', base .. ':nothing')
 
 -- A job is a MessagePack array stored under its id, ending at the last field that is set. `true` in a text field means that the
