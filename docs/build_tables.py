@@ -70,9 +70,9 @@ def _cell(after: frozenset[State] | None) -> str:
 
 
 def waits() -> str:
-    """Return a row for each policy with its delays after the first failed attempts."""
+    """Return a table with each policy's delays after the first failed attempts."""
     attempts = (1, 2, 3, 4, 5, 6, 10)
-    rows = []
+    rows = ["| Policy | " + " | ".join(map(str, attempts)) + " |", "|---" * (len(attempts) + 1) + "|"]
     for text in POLICIES:
         policy = eval(text, vars(retries))  # noqa: S307  # constants from POLICIES
         found = [policy.wait(attempt, ValueError(), 0.5) / SECOND for attempt in attempts]

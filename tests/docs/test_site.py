@@ -18,6 +18,8 @@ from rota.worker import Worker
 pytestmark = pytest.mark.slow
 
 ROOT = Path(__file__).parents[2]
+INTERNAL = {"expire_worker", "report_crash", "crash_row", "bury", "after_fall", "fallen"}
+"""The methods of `Worker` that only the supervisor and the embedded worker call."""
 
 
 @pytest.mark.parametrize(
@@ -25,9 +27,14 @@ ROOT = Path(__file__).parents[2]
 )
 def test_every_method_is_on_its_api_page(site: Path, page: str, module: str, cls: type) -> None:
     html = (site / "reference" / "api" / page / "index.html").read_text("utf-8")
-    methods = [name for name, _ in inspect.getmembers(cls, callable) if not name.startswith("_")]
+    methods = [name for name, _ in inspect.getmembers(cls, callable) if not name.startswith("_") and name not in INTERNAL]
     assert methods
     assert [name for name in methods if f'id="{module}.{cls.__name__}.{name}"' not in html] == []
+
+
+def test_no_table_is_shown_as_text(site: Path) -> None:
+    texts = {page: re.sub(r"(?s)<pre.*?</pre>", "", page.read_text("utf-8")) for page in site.rglob("*.html")}
+    assert [page for page, text in texts.items() if re.search(r"(?m)^(<p>)?\|", text)] == []
 
 
 def test_no_page_loads_assets_from_another_host(site: Path) -> None:
