@@ -10,13 +10,15 @@ from collections.abc import Sequence
 from functools import partial
 from importlib import import_module
 from importlib.machinery import ModuleSpec
-from types import ModuleType
-from typing import TYPE_CHECKING, cast
+from operator import methodcaller
+from types import ModuleType, new_class
+from typing import TYPE_CHECKING, Protocol, cast
 
 from rota._utils.wakeup import Wakeup
 from rota.app import Rota
 from rota.app.client import Client
 from rota.model import WorkerRow
+from rota.stores.base import ExtendedStore, Feature
 from rota.tasks.enqueuer import Enqueuer
 from rota.tasks.task import Task
 
@@ -50,6 +52,10 @@ MOVED_MODULES: dict[str, tuple[str, ...]] = {
     "rota.rules.sizes": ("rota.rules.limit_sizes",),
     "rota.schedules": ("rota.admin.schedules",),
     "rota.signals": ("rota.model.control",),
+    **{
+        f"rota.stores.base.{name}": ("rota.stores.base.extended",)
+        for name in ("contention", "history", "options", "queries", "workflows")
+    },
     "rota.stores.database": ("rota.stores.base.dialect", "rota.stores.sql.database"),
     "rota.stores.foreign": ("rota.stores.base.dialect",),
     "rota.task": ("rota.tasks.task", "rota.tasks.named_task"),
@@ -141,6 +147,21 @@ Old names that a package lists in `__all__` (`rota.Move`, `rota.Kind`, `rota.mai
 in that package, so that type checkers see them.
 """
 
+ROLES: dict[str, dict[str, tuple[str, ...]]] = {
+    "rota.stores.base.contention": {"ContendedStore": ("try_insert", "locked_jobs")},
+    "rota.stores.base.gates": {"GatedStore": Feature.GATES.value},
+    "rota.stores.base.limits": {"ReservationStore": Feature.RESERVED_STARTS.value},
+    "rota.stores.base.options": {"ExpiringStore": Feature.EXPIRY.value, "DebouncingStore": Feature.DEBOUNCE.value},
+    "rota.stores.base.queries": {
+        "JobCounter": Feature.FAST_COUNTS.value,
+        "JobScanner": Feature.SCAN.value,
+        "LimitInspector": Feature.LIMIT_JOBS.value,
+    },
+    "rota.stores.base.workers": {"RollingDeployStore": Feature.ROLLING_DEPLOYS.value},
+}
+"""The protocols that `ExtendedStore` replaced, with their methods. They are not aliases: a store that inherits from one would
+seem to have every feature."""
+
 _ENQUEUER_METHODS = {
     "atake": "aenqueue",
     "atake_many": "aenqueue_many",
@@ -164,9 +185,9 @@ needed, keeps its own."""
 def install() -> None:
     """Make the old paths importable, and add the old names to the modules and classes that stayed."""
     sys.meta_path.append(_Finder())
-    for path in RENAMED.keys() - MOVED_MODULES.keys():
+    for path in (RENAMED.keys() | ROLES.keys()) - MOVED_MODULES.keys():
         _add_old_names(import_module(path))
-    for package in ("rota", "rota.codec", "rota.rules", "rota.stores"):
+    for package in ("rota", "rota.codec", "rota.rules", "rota.stores", "rota.stores.base"):
         vars(import_module(package))["__getattr__"] = partial(_moved_module, package)
     for cls, members in RENAMED_MEMBERS.items():
         for old, new in members.items():
@@ -213,3 +234,6 @@ def _add_old_names(module: ModuleType) -> None:
         setattr(module, old, getattr(module, new))
         if hasattr(module, "__all__"):
             module.__all__.append(old)
+    for role, methods in ROLES.get(module.__name__, {}).items():
+        members = {"__module__": module.__name__, **{name: getattr(ExtendedStore, name) for name in methods}}
+        setattr(module, role, new_class(role, (Protocol,), exec_body=methodcaller("update", members)))

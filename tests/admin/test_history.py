@@ -156,6 +156,7 @@ def test_history_can_be_switched_off() -> None:
 
 
 def test_a_store_without_the_role_runs_jobs_and_refuses_only_history(memory: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delattr(type(memory.store), "built_in")
     monkeypatch.setattr(memory.store, "read_history", None)
     memory.pause("default")
     assert memory.resume("default")

@@ -5,6 +5,8 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Collection, Iterator
 from contextlib import ExitStack, closing
+from importlib import import_module
+from inspect import signature
 from pathlib import Path
 from typing import Any, cast
 
@@ -15,7 +17,8 @@ from rota import Rota, current_job
 from rota.admin import Search, count_jobs, failure_groups, limit_jobs, search_jobs
 from rota.errors import NotSupported
 from rota.stores import Store, open_store
-from rota.stores.base import Feature, supports
+from rota.stores.base import ExtendedStore, Feature, supports
+from rota.stores.fallback import extended
 from rota.stores.lazy import LazyStore
 from support.workers import eventually, working
 
@@ -145,3 +148,17 @@ def test_a_method_with_the_name_of_one_part_of_a_role_is_not_called(make_app: Ma
 def test_a_built_in_store_supports_every_feature(store_url: str) -> None:
     with closing(open_store(store_url)) as store:
         assert [feature for feature in Feature if not supports(store, feature)] == []
+
+
+def test_a_built_in_store_has_the_whole_extension_and_is_not_wrapped(store_url: str) -> None:
+    with closing(open_store(store_url)) as store:
+        assert extended(store) is store
+        for name in set(dir(ExtendedStore)) - set(dir(Store)):
+            if hasattr(store, name) or name not in ("try_insert", "prepare_steps"):
+                declared = signature(getattr(ExtendedStore, name))
+                assert signature(getattr(type(store), name)).parameters == declared.parameters, name
+
+
+def test_a_store_that_inherits_a_released_role_gains_only_that_feature() -> None:
+    store = type("Custom", (import_module("rota.stores.base.queries").JobCounter,), {})()
+    assert [feature for feature in Feature if supports(store, feature)] == [Feature.FAST_COUNTS]

@@ -6,7 +6,6 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 
 from rota._utils.clock import Micros
-from rota.admin.health import transfer_lock_of
 from rota.admin.limits import list_limits
 from rota.admin.queues import active_pauses
 from rota.admin.stalls import stalled_workers
@@ -17,7 +16,7 @@ from rota.rules.explain import Explanation, explain
 from rota.rules.limit_status import LimitStatus
 from rota.rules.stalls import Stall
 from rota.stores.base import Store
-from rota.stores.base.contention import contended
+from rota.stores.fallback import extended
 from rota.tasks.limits import LimitRegistry
 
 _MAX_SCANNED = 1_000
@@ -27,7 +26,7 @@ _MAX_SCANNED = 1_000
 def explanation(store: Store, registry: LimitRegistry | None, job: JobRow, now: Micros | None) -> Explanation:
     """Explain the job's state, using a few reads."""
     current = store.vitals().now if now is None else now
-    lock = transfer_lock_of(store)
+    lock = extended(store).sealed()
     if job.state.final:
         return explain(job, current, seal=lock)
     partition = _blocking_partition(store, registry, job, now) if job.state in (State.HELD, State.QUEUED) else None
@@ -35,8 +34,7 @@ def explanation(store: Store, registry: LimitRegistry | None, job: JobRow, now: 
     ahead = _position(store, job) if job.state is State.QUEUED else None
     pauses = [] if job.state is State.RUNNING else active_pauses(store.pauses(), current)
     pause = next((pause for pause in pauses if pause.queue == job.queue), None)
-    locking = contended(store) if job.key is not None and job.state is not State.RUNNING else None
-    locked = locking is not None and bool(locking.locked_jobs(job.id))
+    locked = job.key is not None and job.state is not State.RUNNING and bool(extended(store).locked_jobs(job.id))
     workers = store.workers()
     stalls = [] if lock is not None or locked or job.blocked else _stalls(store, job, workers, current)
     return explain(job, current, workers, partition, holders, ahead, pause, lock, locked, wait_of(store, job, current), stalls)

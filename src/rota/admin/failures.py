@@ -3,16 +3,15 @@
 from __future__ import annotations
 
 from collections import Counter
-from typing import cast
 
 from msgspec import Struct
 
 from rota._utils.clock import Micros
-from rota.admin.search import Search, error_types
+from rota.admin.search import Search
 from rota.model import State
-from rota.model.queries import MAX_ERROR_LENGTH, FailedJob
+from rota.model.queries import FailedJob
 from rota.stores.base import Feature, Store, supports
-from rota.stores.base.queries import JobScanner
+from rota.stores.fallback import extended
 
 MAX_FAILURES = 10_000
 """The most failed jobs that are read."""
@@ -56,7 +55,7 @@ def failure_groups(store: Store, *, queue: str | None = None, task: str | None =
     """
     Search(queue=queue, task=task, since=since)  # validates them
     limit = MAX_FAILURES if supports(store, Feature.SCAN) else _MAX_FAILURES_WITHOUT_SCAN
-    read = _latest_failures(store, limit + 1)
+    read = extended(store).failures(limit + 1)
     recent = [job for job in read if since is None or job.failed_at >= since]
     sizes: Counter[tuple[str, str]] = Counter()
     samples: dict[tuple[str, str], FailedJob] = {}
@@ -71,16 +70,3 @@ def failure_groups(store: Store, *, queue: str | None = None, task: str | None =
 def _group(sample: FailedJob, jobs: int, queue: str | None) -> FailureGroup:
     search = Search((State.FAILED,), queue, sample.task, error_type=sample.error_type)
     return FailureGroup(sample.task, sample.error_type, jobs, sample.failed_at, sample.id, sample.error, search)
-
-
-def _latest_failures(store: Store, limit: int) -> list[FailedJob]:
-    if supports(store, Feature.SCAN):
-        return cast("JobScanner", store).failures(limit)
-    rows = store.latest(State.FAILED, limit)
-    types = error_types(store, [row.id for row in rows])
-    return [
-        FailedJob(
-            row.id, row.task, row.queue, row.finished_at or 0, types.get(row.id, ""), (row.reason or "")[:MAX_ERROR_LENGTH]
-        )
-        for row in rows
-    ]

@@ -11,11 +11,10 @@ from msgspec import Struct
 from rota._utils.clock import Micros
 from rota._utils.ids import is_id
 from rota.admin.jobs import BATCH_SIZE, change
-from rota.admin.waits import workflows_of
 from rota.model import FINAL, UNFINISHED, Changed, JobRow, State, Transition
 from rota.rules.dependencies import cancelled_by
-from rota.stores.base import Store, WorkflowStore
-from rota.stores.base.outcomes import outcome_store, restarting_store
+from rota.stores.base import Feature, Store, WorkflowStore, supports
+from rota.stores.fallback import extended
 
 log = logging.getLogger("rota")
 
@@ -63,7 +62,7 @@ def retry_with_followers(
     left unchanged, and so are their followers. `fresh` drops the steps of `ids`, not those of the followers.
     """
     if fresh:
-        restarting_store(store)
+        extended(store, needs="retry_fresh")
     _settle(store, now)
     edges, causes = cancelled_followers(store, ids)
     results = {id: Changed(id, None, None) for id in ids}
@@ -99,14 +98,12 @@ def cancelled_followers(store: Store, ids: Sequence[str]) -> tuple[dict[str, lis
     """
     edges: dict[str, list[str]] = {id: [] for id in ids}
     causes: dict[str, str] = {}
-    if (flows := workflows_of(store)) is None:
-        return edges, causes
     blamed: dict[str, str | None] = {}
     level = [id for id in edges if is_id(id)]
     while level:
-        parents, level = _followed(store, level), []
+        parents, level = [id for batch in _batches(level) for id in extended(store).followed(batch)], []
         for parent in parents:
-            for page in _follower_pages(flows, parent):
+            for page in _follower_pages(extended(store), parent):
                 if unread := [id for id in page if id not in blamed]:
                     blamed |= dict.fromkeys(unread) | {row.id: cancelled_by(row) for row in store.get(unread)}
                 edges[parent] += [id for id in page if blamed[id] is not None or id in edges]
@@ -136,8 +133,7 @@ def find_stranded(store: Store, rows: Iterable[JobRow]) -> list[str]:
     """Return the ids of those of these jobs that were cancelled because of a parent which has been retried since."""
     causes = {row.id: parent for row in rows if (parent := cancelled_by(row))}
     states = {row.id: row.state for row in _rows(store, set(causes.values()))}
-    if (outcomes := outcome_store(store)) is not None:
-        states |= {id: kept.state for id in {*causes.values()} - states.keys() if (kept := outcomes.kept_outcome(id))}
+    states |= {id: kept.state for id in {*causes.values()} - states.keys() if (kept := extended(store).kept_outcome(id))}
     return [id for id, parent in causes.items() if states.get(parent) not in _DEAD]
 
 
@@ -149,15 +145,10 @@ def _rows(store: Store, ids: Iterable[str]) -> Iterator[JobRow]:
     return (row for batch in _batches([id for id in ids if is_id(id)]) for row in store.get(batch))
 
 
-def _followed(store: Store, ids: list[str]) -> list[str]:
-    outcomes = outcome_store(store)
-    return ids if outcomes is None else [id for batch in _batches(ids) for id in outcomes.followed(batch)]
-
-
 def _settle(store: Store, now: Micros | None) -> None:
     """Finish the cancellations that no worker has passed on yet. They would otherwise arrive after the retry."""
     deadline = monotonic() + _SETTLE_SECONDS
-    while workflows_of(store) is not None and monotonic() < deadline:
+    while supports(store, Feature.WORKFLOWS) and monotonic() < deadline:
         promoted = store.promote(BATCH_SIZE, now)
         if not promoted.settled or promoted.next_in != 0:
             return

@@ -7,10 +7,10 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from itertools import chain, zip_longest
 
-from rota.admin.waits import workflows_of
 from rota.model import JobRow, State, Waiting
 from rota.rules.waits import levels
 from rota.stores.base import Store
+from rota.stores.fallback import extended
 
 DEPTH = 3
 """How many links away from the job the graph reaches, in each direction."""
@@ -71,8 +71,7 @@ _Neighbours = Callable[[str], tuple[dict[str, State | None], bool]]
 
 def graph_of(store: Store, job: JobRow) -> Graph | None:
     """Return the job's nearest ancestors and descendants, or `None` if it has none."""
-    if (flows := workflows_of(store)) is None:
-        return None
+    flows = extended(store)
 
     def parents(id: str) -> tuple[dict[str, State | None], bool]:
         links = flows.links(id, SAMPLE + 1)

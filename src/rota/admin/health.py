@@ -10,11 +10,10 @@ from msgspec.structs import replace
 from rota._utils.clock import Micros
 from rota.admin.counts import all_counts, unfinished_counts
 from rota.admin.stalls import stalled_workers
-from rota.model import Count, Filter, State, StoreWarning, TransferLock, WorkerRow
+from rota.model import Count, Filter, State, StoreWarning, WorkerRow
 from rota.rules.health import Problem, ProblemKind, due_counts, expired_workers, problems, since_resume
-from rota.stores.base import Feature, Store, supports
-from rota.stores.base.contention import contended
-from rota.stores.base.lifecycle import probe_disk
+from rota.stores.base import Store
+from rota.stores.fallback import extended
 from rota.stores.shared.resumes import resume_times
 
 _MAX_COUNTED = 500
@@ -63,7 +62,7 @@ def check(
     Reads no finished job. Pass the result of `unfinished_counts` as `counts` to avoid reading it again.
     """
     health = store.vitals()
-    if StoreWarning.DISK_FULL not in ignore and (full := probe_disk(store)):
+    if StoreWarning.DISK_FULL not in ignore and (full := extended(store).full_disk()):
         health = replace(health, warnings=[full, *health.warnings], names={**health.names, full: StoreWarning.DISK_FULL})
     current = health.now if now is None else now
     workers = store.workers()
@@ -72,14 +71,14 @@ def check(
         for worker in expired_workers(workers, current)
     }
     counts = unfinished_counts(store, current) if counts is None else counts
-    pauses, lock = store.pauses(), transfer_lock_of(store)
+    pauses, lock = store.pauses(), extended(store).sealed()
     if max_wait is not None:
         counts = since_resume(counts, resume_times(store, pauses, current))
     _, schedules = store.schedules(now)
     locked: dict[tuple[str, str], list[Micros]] = {}
     late = max_wait is not None and any(current - count.oldest > max_wait for count in due_counts(counts, current))
-    if late and (locking := contended(store)) is not None:
-        for job in locking.locked_jobs():
+    if late:
+        for job in extended(store).locked_jobs():
             locked.setdefault((job.queue, job.task), []).append(job.due)
     found = problems(
         counts,
@@ -98,8 +97,3 @@ def check(
         stalls=[] if lock is not None or ProblemKind.STALLED in ignore else stalled_workers(store, counts, workers, current),
     )
     return [problem for problem in found if problem.name not in ignore]
-
-
-def transfer_lock_of(store: Store) -> TransferLock | None:
-    """Return the store's transfer lock, or `None` if it has none or does not support transfers."""
-    return store.sealed() if supports(store, Feature.TRANSFER_LOCK) else None

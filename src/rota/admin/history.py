@@ -10,12 +10,13 @@ from msgspec import Struct
 
 from rota._utils.clock import SECOND, Micros, to_duration
 from rota.codec.values import brief
-from rota.errors import ConfigError, NotSupported
+from rota.errors import ConfigError
 from rota.model import Activity, Depth, HistoryRange
 from rota.rules.history import HOUR, INDEX, MINUTE, PENDING, RETENTION, Cell, Scope, floor, roll_up, series_name
 from rota.rules.options import check_name
 from rota.stores.base import HistoryStore, Store
-from rota.stores.shared.history import batches_in, cells_in, history_of, index_in
+from rota.stores.fallback import extended
+from rota.stores.shared.history import batches_in, cells_in, index_in
 
 Step = Literal["minute", "hour"]
 GroupBy = Literal["task", "queue"]
@@ -87,7 +88,7 @@ def series(
     def wanted(scope: Scope) -> bool:
         return scope in ((), own) if task is None else _is_pair(scope, queue, task)
 
-    times, found = _read(_history(store), span, length, wanted, now)
+    times, found = _read(extended(store), span, length, wanted, now)
     points = []
     if task is None:
         cells, overall = found.get(own, {}), found.get((), {})
@@ -112,7 +113,7 @@ def summaries(
     def wanted(scope: Scope) -> bool:
         return len(scope) == 1 and queue in (None, *scope) if by == "queue" and task is None else _is_pair(scope, queue, task)
 
-    times, found = _read(_history(store), span, step, wanted, now)
+    times, found = _read(extended(store), span, step, wanted, now)
     width = -(-len(times) // _SPARKLINE) * step
     groups: dict[str, list[tuple[Micros, Cell]]] = {}
     for scope, cells in found.items():
@@ -132,7 +133,7 @@ def summaries(
 
 def totals(store: Store) -> list[Total]:
     """Return the totals, ordered by queue and task. See `Rota.history_totals`."""
-    _, rows = _history(store).read_history([HistoryRange(INDEX), HistoryRange(PENDING)])
+    _, rows = extended(store).read_history([HistoryRange(INDEX), HistoryRange(PENDING)])
     index, _ = roll_up(index_in(rows), batches_in(rows))
     return sorted((Total(*pair[1:]) for pair in index.pairs), key=lambda total: (total.queue, total.task))
 
@@ -156,13 +157,6 @@ def _read(
             cells = found.setdefault(scope, {})
             cells[at] = Cell.merge([cells[at], gain]) if at in cells else gain
     return times, found
-
-
-def _history(store: Store) -> HistoryStore:
-    history = history_of(store)
-    if history is None:
-        raise NotSupported(f"{store.url} keeps no history: use a store that implements rota.stores.base.HistoryStore")
-    return history
 
 
 def _period(since: float | timedelta | str, step: Step | None) -> tuple[Micros, Micros]:

@@ -13,14 +13,13 @@ from msgspec.structs import replace
 from rota._utils.clock import Micros
 from rota._utils.ids import is_id
 from rota.admin.counts import all_counts
-from rota.admin.waits import workflows_of
 from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import AFTER, TRANSITIONS, Changed, Edit, Filter, JobRow, RepairProgress, State, Transition
 from rota.rules.options import MAX_INT32, check_name
 from rota.stores.base import Store
 from rota.stores.base.admin import Repairable
-from rota.stores.base.outcomes import outcome_store, restarting_store
+from rota.stores.fallback import extended, implements
 
 BATCH_SIZE = 500
 """The number of jobs that a bulk change handles in one transaction."""
@@ -99,7 +98,7 @@ def change(
     transition, ids = _check_transition(transition), _check_ids(ids)
     valid = [id for id in ids if is_id(id)]
     if fresh and transition is Transition.RETRY:
-        results = iter(restarting_store(store).retry_fresh(valid, now, only))
+        results = iter(extended(store).retry_fresh(valid, now, only))
     else:
         results = iter(store.change(transition, valid, now, only))
     changed = [next(results) if is_id(id) else Changed(id, None, None) for id in ids]
@@ -169,13 +168,14 @@ def order_matters(store: Store, transition: Transition, rows: Sequence[JobRow]) 
     A job is retried after its parents and the earlier jobs of its sequence. It is removed after the job that gathers it, which
     would otherwise go on without it.
     """
-    if not rows or (flows := workflows_of(store)) is None:
+    if not rows:
         return False
+    flows = extended(store)
     if transition is Transition.RETRY:
         return any(row.sequence is not None for row in rows) or bool(flows.waiting([row.id for row in rows], AFTER))
-    if transition is Transition.EDIT or (outcomes := outcome_store(store)) is None:
+    if transition is Transition.EDIT or not implements(store, "followed"):
         return False
-    followed = outcomes.followed([row.id for row in rows if not row.state.final])
+    followed = flows.followed([row.id for row in rows if not row.state.final])
     return any(follower < id for id in followed for follower in flows.followers(id, 1))
 
 

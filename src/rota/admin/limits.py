@@ -3,19 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import cast
 
 from rota._utils.clock import Micros
 from rota.codec.values import brief
-from rota.errors import ConfigError, NotSupported
+from rota.errors import ConfigError
 from rota.model import LimitRow, State
 from rota.model.queries import LimitJobs
 from rota.rules.limit_sizes import Rate, Size, read_concurrency, read_size
 from rota.rules.limit_status import LimitStatus, limit_status
 from rota.rules.limits import Declared
 from rota.rules.options import check_name
-from rota.stores.base import Feature, Store, supports
-from rota.stores.base.queries import LimitInspector
+from rota.stores.base import Store
+from rota.stores.fallback import extended
 from rota.tasks.limits import LimitRegistry
 
 _MAX_JOBS = 1_000
@@ -55,10 +54,7 @@ def limit_jobs(store: Store, name: str, key: str = "", limit: int = 20) -> Limit
         raise ConfigError(f"key={brief(key)}: pass the key of a partition, as `rota limits` lists it")
     if isinstance(limit, bool) or not isinstance(limit, int) or not 1 <= limit <= _MAX_JOBS:
         raise ConfigError(f"limit={brief(limit)}: pass a whole number from 1 to {_MAX_JOBS}")
-    if not supports(store, Feature.LIMIT_JOBS):
-        raise NotSupported(f"{store.url} cannot list the jobs of a limit: its store lacks permit_holders() and held_jobs()")
-    inspector = cast("LimitInspector", store)
-    running, held = inspector.permit_holders(name, key, limit), inspector.held_jobs(name, key, limit)
+    running, held = extended(store).permit_holders(name, key, limit), extended(store).held_jobs(name, key, limit)
     rows = {row.id: row for row in store.get([*running, *held])}
     return LimitJobs(
         [rows[id] for id in running if id in rows and rows[id].state is State.RUNNING],

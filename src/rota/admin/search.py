@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from itertools import islice
-from typing import cast
 
 import msgspec
 from msgspec import Struct
@@ -18,7 +17,7 @@ from rota.errors import ConfigError
 from rota.model import FINAL, Count, Filter, JobRow, State
 from rota.rules.options import check_name
 from rota.stores.base import Feature, Store, supports
-from rota.stores.base.queries import JobScanner
+from rota.stores.fallback import extended
 
 MAX_SCANNED = 20_000
 """The most jobs that one call examines by state, queue and task."""
@@ -183,13 +182,6 @@ def count_jobs(
     return MatchCount(jobs, scan.scanned, scan.before, began)
 
 
-def error_types(store: Store, ids: Sequence[str]) -> dict[str, str]:
-    """Return the exception type of each job's last unsuccessful attempt, by id."""
-    if supports(store, Feature.SCAN):
-        return cast("JobScanner", store).error_types(ids)
-    return {id: last.failure.type for id in ids for last in store.attempts(id)[-1:] if last.failure is not None}
-
-
 def _filter_of(search: Search) -> Filter:
     if not hasattr(search, "filter"):
         raise ConfigError(f"search={brief(search)}: pass a Search, for example Search(text='Ada')")
@@ -258,7 +250,7 @@ class _Scan:
 
     def _examine(self, before: str | None) -> Iterator[tuple[str, bool]]:
         if self._filter.key is None and supports(self._store, Feature.SCAN):  # `find` has an index for unique keys
-            yield from cast("JobScanner", self._store).scan(self._filter, before)
+            yield from extended(self._store).scan(self._filter, before)
             return
         while rows := self._store.find(self._filter, _BATCH, before):
             self._loaded.update((row.id, row) for row in rows)
@@ -285,7 +277,7 @@ class _Scan:
         ]
         if search.error or search.error_type is not None:
             rows = [row for row in rows if row.reason is not None]
-            types = error_types(self._store, [row.id for row in rows]) if rows else {}
+            types = extended(self._store).error_types([row.id for row in rows]) if rows else {}
             error = (search.error or "").casefold()
             rows = [
                 row

@@ -12,7 +12,7 @@ from rota.model import Count, Filter, State, WorkerRow
 from rota.rules.health import since_resume
 from rota.rules.stalls import STALLED_AFTER, Stall, overdue_counts, suspects
 from rota.stores.base import Store
-from rota.stores.base.contention import contended
+from rota.stores.fallback import extended
 from rota.stores.shared.resumes import resume_times
 
 _CONFIRM_AFTER = 0.5
@@ -52,7 +52,7 @@ def _claimable(store: Store, overdue: Sequence[Count], now: Micros) -> list[Coun
     """Leave out jobs of queues that are paused or were just resumed, and jobs that an open transaction has locked."""
     paused = store.paused(now).queues
     counts = overdue_counts(since_resume(overdue, resume_times(store, store.pauses(), now)), now)
-    locked = [] if (locking := contended(store)) is None else locking.locked_jobs()
+    locked = extended(store).locked_jobs()
     return [
         count
         for count in counts

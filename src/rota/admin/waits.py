@@ -11,8 +11,8 @@ from rota.codec.step_errors import decode_error
 from rota.model import AFTER, JobRow, Link, State, Waiting
 from rota.rules.steps import ERROR, split_name
 from rota.rules.waits import Wait, gathered, wake_time
-from rota.stores.base import Feature, Store, WorkflowStore, supports
-from rota.stores.base.options import workflow_store
+from rota.stores.base import Store, WorkflowStore
+from rota.stores.fallback import extended
 
 MAX_STEPS = 100
 """The most steps of a job that are described."""
@@ -35,22 +35,18 @@ class SavedStep(Struct, frozen=True):
     """The class and message of an `error`, which the step raised and the task caught."""
 
 
-def workflows_of(store: Store) -> WorkflowStore | None:
-    return workflow_store(store) if supports(store, Feature.WORKFLOWS) else None
-
-
 def steps_of(store: Store, job: JobRow) -> tuple[list[SavedStep], int]:
     """Return the job's last steps in the order in which they were saved, and the number of earlier ones."""
-    if not job.claim or (flows := workflows_of(store)) is None:
+    if not job.claim:
         return [], 0
+    flows = extended(store)
     saved = flows.steps(job.id)
     return [_described(flows, step) for step in saved[-MAX_STEPS:]], max(0, len(saved) - MAX_STEPS)
 
 
 def parents_of(store: Store, job: JobRow) -> tuple[Waiting | None, list[Link], Link | None]:
     """Return the counts of the job's parents, its first links to them, and its link to its predecessor in its sequence."""
-    if (flows := workflows_of(store)) is None:
-        return None, [], None
+    flows = extended(store)
     links = flows.links(job.id, _MAX_LINKS, AFTER)
     predecessor = links.pop(0) if links and links[0].n == 0 else None
     counts = flows.waiting([job.id], AFTER).get(job.id) if links else None
@@ -63,7 +59,7 @@ def parents_of(store: Store, job: JobRow) -> tuple[Waiting | None, list[Link], L
 
 def wait_of(store: Store, job: JobRow, now: Micros) -> Wait | None:
     """Return the jobs that a job waits for, or the step in which it sleeps."""
-    if job.state is not State.SCHEDULED or (flows := workflows_of(store)) is None:
+    if job.state is not State.SCHEDULED:
         return None
     if not job.blocked:
         asleep = [step for step in steps_of(store, job)[0] if step.until is not None and step.until > now]
@@ -74,7 +70,7 @@ def wait_of(store: Store, job: JobRow, now: Micros) -> Wait | None:
     if counts is None or not counts.open:
         for step in steps_of(store, job)[0]:
             if step.jobs is not None and step.jobs.open:
-                name, counts, links = step.name, step.jobs, flows.links(job.id, _MAX_LINKS, step.name)
+                name, counts, links = step.name, step.jobs, extended(store).links(job.id, _MAX_LINKS, step.name)
                 break
     unfinished = list(dict.fromkeys(link.parent for link in links if link.parent and link.outcome is None))
     ahead = None if predecessor is None or predecessor.outcome is not None else predecessor.parent

@@ -8,7 +8,7 @@ from collections.abc import Callable, Sequence
 from typing import Generic, TypeVar
 
 from rota.model import NewJob
-from rota.stores.base.contention import Locked, retry_delay
+from rota.stores.base.extended import Locked, retry_delay
 
 W = TypeVar("W")
 

@@ -25,10 +25,8 @@ from rota.model import AttemptRow, Changed, Completion, Edit, Inserted, JobRow, 
 from rota.rules.cron import Cron
 from rota.rules.explain import Explanation
 from rota.rules.options import Options
-from rota.stores.base import Feature, Store, WorkflowStore, supports
-from rota.stores.base.contention import contended
-from rota.stores.base.options import check_options, checked_jobs, workflow_store
-from rota.stores.base.outcomes import outcome_store
+from rota.stores.base import Store, WorkflowStore
+from rota.stores.fallback import check_options, checked_jobs, extended, implements
 from rota.stores.shared.batches import has_options
 from rota.stores.sql.transactional import finish_steps
 from rota.stores.transactions import arun_steps, async_adapter, run_steps, sync_adapter
@@ -227,12 +225,12 @@ class Client:
 
     def workflow_store(self) -> WorkflowStore:
         """Return where links and steps are kept. Raises `NotSupported` if the store lacks them."""
-        return self.eager_workflows if self.app.eager else workflow_store(self.app.store)
+        return self.eager_workflows if self.app.eager else extended(self.app.store, needs="save_step")
 
     def waiting(self, id: str) -> Waiting | None:
-        if not is_id(id) or not supports(self.app.store, Feature.WORKFLOWS):
+        if not is_id(id):
             return None
-        return self.workflow_store().waiting([id]).get(id)
+        return (self.eager_workflows if self.app.eager else extended(self.app.store)).waiting([id]).get(id)
 
     def parent(self, link: Link) -> Parent:
         return Parent(link, self._parent_result)
@@ -243,8 +241,7 @@ class Client:
         rows = self.eager_workflows.rows(id) if self.app.eager else self.rows([id])
         kept = None
         if not (self.app.eager or (rows and rows[0].state is State.SUCCEEDED)):
-            store = outcome_store(self.app.store)
-            kept = None if store is None else store.kept_outcome(id)
+            kept = extended(self.app.store).kept_outcome(id)
         if link.result is not None:
             return self.read_result(rows[0].task if rows else kept.task if kept else "", link.result)
         if kept is not None and kept.state is State.SUCCEEDED and link.outcome is State.SUCCEEDED:
@@ -274,8 +271,8 @@ class Client:
         store = self.app.store
         for job in filter(has_options, jobs):
             check_options(store, job)
-        if any(job.key is not None for job in jobs) and (locking := contended(store)) is not None:
-            return locking.try_insert(jobs, self.app.now(), again=again)
+        if any(job.key is not None for job in jobs) and implements(store, "try_insert"):
+            return extended(store).try_insert(jobs, self.app.now(), again=again)
         return store.insert(jobs, self.app.now())
 
     async def _aenqueue_on_connection(self, jobs: Iterable[NewJob], connection: object) -> list[Job[Any]]:

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext, suppress
-from typing import Any, cast
+from typing import Any
 
 from rota._utils.threads import in_new_thread
 from rota.app.together import Together
 from rota.errors import ConfigError, NotSupported
 from rota.model.workflows import Joined
-from rota.stores.base import Store
+from rota.stores.base import ExtendedStore
 from rota.stores.base.dialect import Steps, WrongDatabase
-from rota.stores.sql.store import SqlStore
+from rota.stores.fallback import extended
 from rota.stores.sql.workflows import has_written_steps, join_steps
 from rota.stores.transactions import (
     ConnectionAdapter,
@@ -137,7 +137,7 @@ class StepScope:
                 return True
         return False
 
-    def _prepared(self, store: SqlStore, step: NewStep) -> Steps[Joined]:
+    def _prepared(self, store: ExtendedStore, step: NewStep) -> Steps[Joined]:
         """Return the queries for the caller's transaction. On Postgres, those that would keep locks run beforehand."""
         prepared = store.dialect().system != "sqlite"
         if prepared:
@@ -150,11 +150,8 @@ class StepScope:
     def _shares_file(self) -> bool:
         return self._adapter is not None and self._adapter.system == "sqlite" and self._app.store.url.startswith("sqlite")
 
-    def _store(self) -> SqlStore:
-        store: Store = self._app.store
-        if not hasattr(store, "prepare_steps"):
-            raise NotSupported(f"the store {store.url} cannot save a step in your transaction: use step instead")
-        return cast(SqlStore, store)
+    def _store(self) -> ExtendedStore:
+        return extended(self._app.store, needs="prepare_steps")
 
 
 class DeferredStep:

@@ -1,7 +1,7 @@
 """Passes lost attempts from the worker that rescued them to one that has their task's failure hooks.
 
 Any worker rescues any job, whatever code it runs. It calls the hooks that it has, and leaves a notice that names them. A worker
-that knows the task and has other hooks takes the notice and calls those. Notices are rows of the `HistoryStore` role, which
+that knows the task and has other hooks takes the notice and calls those. Notices are rows of a `HistoryStore`, which
 every built-in store has whether or not history is recorded.
 """
 

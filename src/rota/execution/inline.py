@@ -8,7 +8,7 @@ import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
-from typing import Any, cast
+from typing import Any
 
 from msgspec.structs import replace
 
@@ -42,8 +42,8 @@ from rota.model import (
 from rota.rules.leases import INLINE_NAME
 from rota.rules.outcomes import Raised, decide, is_retained, unknown_task_reason
 from rota.rules.retry import Polynomial
-from rota.stores.base import Feature, StartStore, Store, supports
-from rota.stores.shared.completion import record_completions
+from rota.stores.base import Store
+from rota.stores.fallback import extended, implements
 from rota.stores.transactions.scope import ConnectionScope
 from rota.tasks.events import Event, ended, log_event, log_ignored_outcome, lost
 from rota.tasks.hooks import Hooks
@@ -207,7 +207,7 @@ def _reconcile_completion(config: InlineConfig, worker: str, attempt: Attempt, e
     """
     until = time.monotonic() + _COMMIT_WAIT
     while True:
-        settled = record_completions(config.store, worker, [end], config.clocks.due())
+        settled = extended(config.store).finish_after(worker, [end], config.clocks.due())
         if end.id not in settled.open or time.monotonic() > until:
             break
         time.sleep(0.01)
@@ -228,8 +228,8 @@ def _run_job(config: InlineConfig, worker: str, job: Claimed) -> tuple[Attempt, 
     key_error = None if config.limits is None else config.limits.key_errors.pop(job.id, None)
     if key_error is not None:
         return attempt, fail_before_start(attempt, key_error)
-    if starts.needs_record(attempt) and supports(config.store, Feature.STARTS):
-        [result] = cast(StartStore, config.store).record_starts(worker, [starts.start_of(attempt)])
+    if starts.needs_record(attempt) and implements(config.store, "record_starts"):
+        [result] = extended(config.store).record_starts(worker, [starts.start_of(attempt)])
         if (refusal := starts.accept(attempt, result)) is not None:
             return attempt, refusal
     if not task.isolated:  # an isolated task is timed from when its process starts it
@@ -358,5 +358,5 @@ def _worker_row(config: InlineConfig) -> WorkerRow:
         lease=LEASE,
         version=__version__,
         limits=[] if config.limits is None else config.limits.concurrency_limits,
-        records_starts=supports(config.store, Feature.STARTS),
+        records_starts=implements(config.store, "record_starts"),
     )

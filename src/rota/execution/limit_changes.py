@@ -16,7 +16,8 @@ from collections.abc import Callable, Container, Iterable, Iterator
 from rota._utils.clock import Micros
 from rota.model import Adopted, ClaimRequest, Edit, Filter, JobRow, State, WorkerRow
 from rota.rules.limit_partitions import BadKey
-from rota.stores.base import Feature, Store, supports
+from rota.stores.base import Store
+from rota.stores.fallback import extended
 from rota.tasks.limits import LimitRegistry
 
 _PAGE = 1_000
@@ -158,7 +159,7 @@ def requeue_held(store: Store, worker: str, now: Micros | None) -> None:
 
     Affects only tasks that the worker knows. If no jobs are held, this costs one read and loads no jobs.
     """
-    if not supports(store, Feature.LIMIT_STATUS) or not any(row.held for row in store.rooms()):
+    if not any(row.held for row in extended(store).rooms()):
         return
     rounds = 0
     while store.admit(ClaimRequest(worker, (), 0), LimitRegistry(), now).more and rounds < _MAX_ROUNDS:

@@ -11,16 +11,17 @@ from rota.errors import NotSupported
 from rota.execution.attempt import LOST, Attempt
 from rota.model import Failed, Failure, Outcome, Released, Start, StartResult
 from rota.model.starts import INTERRUPTED_PREFIX
-from rota.stores.base import Feature, Store, supports
+from rota.stores.base import Store
+from rota.stores.fallback import implements
 from rota.tasks.task import Task
 
 
 def check_store(store: Store, tasks: Iterable[Task[..., Any, Any]]) -> None:
     """Raise `NotSupported` if a task runs at most once and the store cannot record its starts."""
-    if not supports(store, Feature.STARTS) and (name := next((task.name for task in tasks if task.at_most_once), None)):
+    if not implements(store, "record_starts") and (name := next((task.name for task in tasks if task.at_most_once), None)):
         raise NotSupported(
             f"task {name} has at_most_once=True, but the store {type(store).__name__} cannot record starts: "
-            "use a built-in store, or implement `rota.stores.base.StartStore`"
+            "use a built-in store, or implement `record_starts` of `rota.stores.base.ExtendedStore`"
         )
 
 

@@ -33,9 +33,7 @@ from rota.model.workflows import Joined
 from rota.rules.dependencies import MISSING
 from rota.rules.options import check_name
 from rota.rules.steps import ERROR, Match, call_keys, match_calls, split_name, stored_name
-from rota.stores.base import Feature, supports
-from rota.stores.base.outcomes import outcome_store
-from rota.stores.base.workflows import AttemptResetStore
+from rota.stores.fallback import extended, implements
 from rota.tasks.children import Children, children_of
 from rota.tasks.parents import Parent
 from rota.tasks.task import Task
@@ -250,12 +248,12 @@ class Steps:
     def _replace_missing(self, name: str, children: Children, calls: list[tuple[Link, Sequence[Any]]]) -> None:
         """Enqueue the calls again whose jobs a manual retry found pruned or deleted, and wait for them."""
         missing = {link.n: call for link, call in calls if link.reason == MISSING}
-        if not missing or (store := outcome_store(self._client.workflow_store())) is None:
+        if not missing or not implements(self._client.workflow_store(), "replace_children"):
             return
         self._check_not_stopped()
         with children.created(list(missing.values())) as (jobs, _):
             new = dict(zip(missing, jobs, strict=True))
-            if not store.replace_children(
+            if not extended(self._client.app.lazy_store.open()).replace_children(
                 self._attempt.worker, self._job.id, self._job.claim, name, new, self._client.app.now()
             ):
                 self._lose()
@@ -529,10 +527,10 @@ class Steps:
             job.attempt > 1
             and self._unreached is None
             and not self._attempt.interrupted
-            and supports(store, Feature.ATTEMPT_RESET)
+            and implements(store, "reset_attempts")
         ):
             with suppress(StoreError):
-                cast(AttemptResetStore, store).reset_attempts(self._attempt.worker, job.id, job.claim)
+                extended(self._client.app.lazy_store.open()).reset_attempts(self._attempt.worker, job.id, job.claim)
                 self._attempt.count_as_first()
 
     def _result_codec(self, name: str, function: Callable[..., Any]) -> Signature:

@@ -78,7 +78,7 @@ class Released(Struct, frozen=True):
     keeps_position: bool = False
     """Whether it keeps its due time, and so its position in the queue. `wait` must then be 0. A store may ignore this."""
     withdraws_start: bool = False
-    """Whether the task function was never called, although its start may have been recorded. See `StartStore`."""
+    """Whether the task function was never called, although its start may have been recorded. See `ExtendedStore`."""
 
 
 class Cancelled(Struct, frozen=True):

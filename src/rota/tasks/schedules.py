@@ -16,8 +16,8 @@ from rota.rules.cron_syntax import oversized_step
 from rota.rules.schedules import Advance, advance, differs
 from rota.rules.settings import MAX_PAYLOAD
 from rota.stores.base import Store
-from rota.stores.base.contention import Locked
-from rota.stores.base.options import check_options
+from rota.stores.base.extended import Locked
+from rota.stores.fallback import check_options
 from rota.tasks.enqueue_hooks import HookedEnqueue
 from rota.tasks.hooks import Hooks
 

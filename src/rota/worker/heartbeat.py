@@ -11,7 +11,6 @@ import threading
 import time
 from collections import deque
 from collections.abc import Callable, Sequence
-from typing import cast
 
 from rota._utils.clock import SECOND
 from rota.codec import kind_and_message, message_of
@@ -24,8 +23,8 @@ from rota.execution.limit_changes import PermitBackfill, StaleHolds
 from rota.execution.rescuer import Rescuer
 from rota.model import HeartbeatResult, Report
 from rota.rules.leases import retry_interval
-from rota.stores.base import Feature, Store, supports
-from rota.stores.base.workers import RollingDeployStore
+from rota.stores.base import Store
+from rota.stores.fallback import extended
 from rota.tasks import events
 from rota.tasks.app_protocol import App
 from rota.tasks.task import declarations
@@ -166,8 +165,8 @@ class Heartbeat:
     def _retire(self) -> None:
         """Withdraw from all queues, so that neither other workers nor health checks expect this one to claim."""
         worker = self._registration.id
-        if worker != self._retired_as and supports(self._store, Feature.ROLLING_DEPLOYS):
-            cast(RollingDeployStore, self._store).retire(worker)
+        if worker != self._retired_as:
+            extended(self._store).retire(worker)
             self._retired_as = worker
 
     def _send_heartbeat(self) -> None:

@@ -6,7 +6,6 @@ import logging
 import threading
 from concurrent.futures import Future
 from contextlib import suppress
-from typing import cast
 
 from rota._utils.clock import SECOND
 from rota.codec import message_of
@@ -14,7 +13,8 @@ from rota.errors import StoreUnavailable
 from rota.execution.attempt import Attempt
 from rota.execution.starts import accept, needs_record, start_of
 from rota.model import Outcome, Released
-from rota.stores.base import Feature, StartStore, Store, supports
+from rota.stores.base import ExtendedStore, Store
+from rota.stores.fallback import extended, implements
 
 log = logging.getLogger("rota")
 
@@ -31,7 +31,7 @@ class StartRecorder:
     """Records the starts that a rescue must know. Any thread may call `submit`. The thread starts with the first call."""
 
     def __init__(self) -> None:
-        self._store: StartStore | None = None
+        self._store: ExtendedStore | None = None
         self._changed = threading.Condition()
         self._pending: dict[Attempt, Pending] = {}
         self._thread: threading.Thread | None = None
@@ -39,7 +39,7 @@ class StartRecorder:
 
     def open(self, store: Store) -> None:
         """Use this store, if it can record starts. Call it before the first claim."""
-        self._store = cast(StartStore, store) if supports(store, Feature.STARTS) else None
+        self._store = extended(store) if implements(store, "record_starts") else None
 
     def submit(self, attempt: Attempt) -> Pending | None:
         """Begin to record the attempt's start, or return `None` if it needs no record. An unavailable store is retried."""
@@ -63,7 +63,7 @@ class StartRecorder:
         if self._thread is not None:
             self._thread.join(_CLOSE_TIMEOUT)
 
-    def _ensure_thread(self, store: StartStore) -> bool:
+    def _ensure_thread(self, store: ExtendedStore) -> bool:
         if self._thread is None:
             thread = threading.Thread(target=self._serve, args=(store,), name="rota-starts", daemon=True)
             try:
@@ -74,7 +74,7 @@ class StartRecorder:
             self._thread = thread
         return True
 
-    def _serve(self, store: StartStore) -> None:
+    def _serve(self, store: ExtendedStore) -> None:
         delay = _MIN_DELAY
         while batch := self._next_batch():
             try:

@@ -6,7 +6,7 @@ import logging
 import os
 import threading
 from collections.abc import Callable, Sequence
-from typing import NamedTuple, cast
+from typing import NamedTuple
 
 from msgspec.structs import replace
 
@@ -14,8 +14,9 @@ from rota.codec import message_of
 from rota.errors import StoreSealed, StoreUnavailable
 from rota.execution.limit_changes import PermitBackfill, StaleHolds
 from rota.model import UNFINISHED, Filter, WorkerRow
-from rota.stores.base import Feature, Store, WorkerChannel, supports
-from rota.stores.base.gates import AT_MOST_ONCE, GatedStore
+from rota.stores.base import Store, WorkerChannel
+from rota.stores.base.gates import AT_MOST_ONCE
+from rota.stores.fallback import extended, implements
 from rota.tasks.app_protocol import App
 from rota.tasks.task import declarations
 from rota.worker.backoff import Backoff
@@ -106,9 +107,9 @@ def log_startup(app: App, store: Store, row: WorkerRow) -> None:
 
 def _begin_starts(app: App, store: Store, registration: Registration) -> None:
     """Announce that this worker records starts, and shut out older workers, which would repeat jobs that run at most once."""
-    registration.activate(replace(registration.row, records_starts=supports(store, Feature.STARTS)))
-    if supports(store, Feature.GATES) and any(task.at_most_once for task in app.tasks.values()):
-        cast(GatedStore, store).require(AT_MOST_ONCE)
+    registration.activate(replace(registration.row, records_starts=implements(store, "record_starts")))
+    if any(task.at_most_once for task in app.tasks.values()):
+        extended(store).require(AT_MOST_ONCE)
 
 
 def _begin_limit_changes(app: App, store: Store) -> Sequence[PermitBackfill | StaleHolds]:

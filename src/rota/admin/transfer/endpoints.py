@@ -7,10 +7,11 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from rota._utils.clock import SECOND
-from rota.errors import ConfigError, NotSupported, StoreError
+from rota.errors import ConfigError, StoreError
 from rota.model import ExportedJob, LimitState, State
 from rota.stores import as_it_is, open_store
-from rota.stores.base import Feature, Store, supports
+from rota.stores.base import Store
+from rota.stores.fallback import extended
 
 PAGE_SIZE = 1_000
 """The most jobs that are read or written in one batch."""
@@ -71,7 +72,7 @@ def open_endpoints(source: str, target: str) -> Iterator[tuple[Endpoint, Endpoin
         origin = Endpoint(store)
         other = open_store(target, **as_it_is(target))
         try:
-            _check_supported(other)
+            extended(other, needs="dump")
             other.open()
             yield origin, Endpoint(other)
         finally:
@@ -83,7 +84,7 @@ def open_existing(url: str) -> Iterator[Store]:
     """Open a store that must already exist."""
     store = open_store(url, **as_it_is(url))
     try:
-        _check_supported(store)
+        extended(store, needs="dump")
         if not store.there():
             raise StoreError(f"there is no Rota store at {store.url}{_not_found_hint(store.url)}")
         store.open()
@@ -97,8 +98,3 @@ def _not_found_hint(url: str) -> str:
     if url.startswith("sqlite:"):
         return f", seen from {Path.cwd()}: no job was enqueued there yet"
     return ": no job was enqueued there yet, or the jobs are under a different schema or prefix from the one in the URL"
-
-
-def _check_supported(store: Store) -> None:
-    if not supports(store, Feature.TRANSFER):
-        raise NotSupported(f"jobs cannot be moved from or to {store.url}: this store does not support transfers")

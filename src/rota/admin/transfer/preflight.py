@@ -7,18 +7,19 @@ from collections.abc import Callable
 from rota.admin.transfer.endpoints import Endpoint
 from rota.errors import ConfigError, NotSupported, StoreError
 from rota.model import ExportedJob, Filter, TransferLock
-from rota.stores.base import Feature, Store, supports
+from rota.stores.base import Store
+from rota.stores.fallback import implements
 from rota.stores.shared.transfer_lock import abandoned_error, check_acquirable
 
 _SAMPLE_SIZE = 100
 _LOCATIONS = "file, schema or prefix"
-_FEATURES: dict[Feature, tuple[str, Callable[[ExportedJob], object]]] = {
-    Feature.WORKFLOWS: ("dependencies, steps or sequences", lambda each: each.links or each.job.sequence),
-    Feature.EXPIRY: ("expiry", lambda each: each.job.expires_at),
-    Feature.DEBOUNCE: ("debounce", lambda each: each.job.replaced is not None),
-    Feature.STARTS: ("at_most_once", lambda each: each.start and each.start.at_most_once),
+_FEATURES: dict[str, tuple[str, Callable[[ExportedJob], object]]] = {
+    "save_step": ("dependencies, steps or sequences", lambda each: each.links or each.job.sequence),
+    "cancel_expired": ("expiry", lambda each: each.job.expires_at),
+    "debounce": ("debounce", lambda each: each.job.replaced is not None),
+    "record_starts": ("at_most_once", lambda each: each.start and each.start.at_most_once),
 }
-"""The features that a target may lack, each with its name and a test of whether a job uses it."""
+"""The methods that a target may lack, each with its feature's name and a test of whether a job uses it."""
 
 
 def check(source: Endpoint, target: Endpoint) -> TransferLock | None:
@@ -105,7 +106,7 @@ def _locked_target_reason(lock: TransferLock) -> str:
 
 def _check_features(source: Endpoint, target: Endpoint) -> None:
     """Raise if a job uses a feature that the target would drop. Reads the jobs only if the target lacks one."""
-    lacking = [each for feature, each in _FEATURES.items() if not supports(target.store, feature)]
+    lacking = [each for method, each in _FEATURES.items() if not implements(target.store, method)]
     for page in source.pages() if lacking else ():
         for name, uses in lacking:
             if (found := next(filter(uses, page), None)) is not None:

@@ -156,7 +156,7 @@ def _encoded(exported: ExportedJob) -> bytes:
         exported = replace(exported, job=replace(exported.job, waits=None))
     if exported.kept:  # a custom store need not have them
         exported = replace(exported, kept=())
-    if exported.start is not None and not exported.start.at_most_once:  # a store without `Feature.STARTS` may drop it
+    if exported.start is not None and not exported.start.at_most_once:  # a store without `record_starts` may drop it
         exported = replace(exported, start=None)
     try:
         return _encode(exported)

@@ -2,7 +2,7 @@
 
 Terms:
 
-- role: a protocol for one part of a store. `Store` combines the main roles, and `supports` detects the optional ones.
+- role: a protocol for one part of a store. `Store` combines the roles, and `ExtendedStore` adds all newer operations.
 - partition: the share of a limit that belongs to one key. A running job holds a permit in each of its partitions.
 - link: a record that ties a job to a parent that it waits for, or that saves one of its steps.
 - follower: a job that has a link to a given parent.
@@ -17,19 +17,18 @@ Some released names differ from the terms in the docs:
 
 from rota.stores.base.admin import JobAdmin
 from rota.stores.base.channel import WorkerChannel
+from rota.stores.base.extended import ExtendedStore, HistoryStore, WorkflowStore
 from rota.stores.base.features import Feature, supports
-from rota.stores.base.history import HistoryStore
 from rota.stores.base.jobs import JobQueue
 from rota.stores.base.lifecycle import Lifecycle
 from rota.stores.base.limits import Limits, LimitStore
 from rota.stores.base.schedules import ScheduleStore
-from rota.stores.base.starts import StartStore
 from rota.stores.base.store import Store
 from rota.stores.base.transfer import TransferStore
 from rota.stores.base.workers import WorkerRegistry
-from rota.stores.base.workflows import WorkflowStore
 
 __all__ = [
+    "ExtendedStore",
     "Feature",
     "HistoryStore",
     "JobAdmin",
@@ -38,7 +37,6 @@ __all__ = [
     "LimitStore",
     "Limits",
     "ScheduleStore",
-    "StartStore",
     "Store",
     "TransferStore",
     "WorkerChannel",

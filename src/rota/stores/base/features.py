@@ -7,7 +7,10 @@ from enum import Enum, unique
 
 @unique
 class Feature(Enum):
-    """An optional feature of a store. The value names the methods by which `supports` recognises it."""
+    """An optional feature of a store. The value names the methods by which `supports` recognises it.
+
+    The list is closed: a newer method of `ExtendedStore` needs no entry.
+    """
 
     LIMITS = ("admit", "adopt")
     """Enforcing concurrency and rate limits."""
@@ -41,14 +44,6 @@ class Feature(Enum):
     """Honouring `ClaimRequest.skip_tasks`, and recording that a worker has stopped claiming."""
     WORKFLOWS = ("links", "steps", "followers", "waiting", "save_step")
     """Dependencies between jobs, steps and sequences."""
-    CURRENT_OUTCOMES = ("kept_outcome", "replace_children", "followed", "unsettled_counts")
-    """Keeping links true when a parent is retried or pruned, and counting the waiting jobs that need only a worker."""
-    FRESH_RETRY = ("retry_fresh",)
-    """Retrying a job without its steps."""
-    ATTEMPT_RESET = ("reset_attempts",)
-    """Counting a job's attempts from its last new step."""
-    STARTS = ("record_starts",)
-    """Recording starts, for tasks that run at most once and to tell them from prefetched jobs after a crash."""
 
 
 def supports(store: object, feature: Feature) -> bool:

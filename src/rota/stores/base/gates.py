@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Protocol
-
 from msgspec import Struct
 
 
@@ -19,15 +17,3 @@ class Gate(Struct, frozen=True):
 EXPIRY = Gate(schema=14, layout=2)
 WORKFLOWS = Gate(schema=16, layout=3)
 AT_MOST_ONCE = Gate(schema=17, layout=4)
-
-
-class GatedStore(Protocol):
-    """A store that records the version its processes must support. Optional: `Feature.GATES`."""
-
-    def require(self, gate: Gate) -> None:
-        """Raise the required version to the gate's, unless it is already as high. It is never lowered.
-
-        From then on an older worker can neither claim nor register. It can still finish or release the jobs that it has, and
-        its heartbeats renew its lease but raise `SchemaMismatch`. If it dies, its jobs are rescued when its lease expires.
-        """
-        ...

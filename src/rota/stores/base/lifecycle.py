@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Protocol, Self, cast
+from typing import Protocol, Self
 
 from rota.model import Migration
 
@@ -46,16 +46,3 @@ class Lifecycle(Protocol):
     def schema(self) -> list[tuple[str, str]]:
         """Return the name and text of each migration that builds the schema from scratch, in order. Does no I/O."""
         ...
-
-
-class DiskProbe(Protocol):
-    """The optional role of a store that must write to learn that its disk is full."""
-
-    def full_disk(self) -> str | None:
-        """Return a warning if the disk is full. Only health checks call this, because it costs more than `vitals`."""
-        ...
-
-
-def probe_disk(store: object) -> str | None:
-    """Return the store's warning that its disk is full, or `None` if it is not or the store lacks the role."""
-    return cast("DiskProbe", store).full_disk() if callable(getattr(store, "full_disk", None)) else None

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Protocol
 
 from rota._utils.clock import Micros
-from rota.model import AdmissionResult, Adopted, ClaimRequest, LimitRow, Reserved
+from rota.model import AdmissionResult, Adopted, ClaimRequest, LimitRow
 from rota.rules.limit_partitions import Partition
 from rota.rules.limit_sizes import Size
 
@@ -47,17 +47,6 @@ class LimitStore(Protocol):
 
     def rooms(self) -> list[LimitRow]:
         """Return each limit partition that has a running job, a held job or a recent start, ordered by name and key."""
-        ...
-
-
-class ReservationStore(Protocol):
-    """The optional role of a store whose `admit` honours `ClaimRequest.starts`."""
-
-    def reserve_starts(self, jobs: Mapping[str, Sequence[Partition]], limits: Limits, now: Micros | None = None) -> Reserved:
-        """Reserve new start times, in order, for claimed jobs that missed theirs. `jobs` has each one's rate partitions.
-
-        A job gets none if it could not start within `rota.rules.admission.RETRY_HORIZON`.
-        """
         ...
 
 

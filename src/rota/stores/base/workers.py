@@ -58,7 +58,7 @@ class WorkerRegistry(Protocol):
         A lease expires at `lease_until`, not after it. The attempt counts. A job with attempts left is requeued immediately;
         any other fails, with the attempt outcome `lost` and the reason "worker lost: …". A job whose cancellation was requested
         is cancelled. A worker that comes back is fenced: it is no longer registered. `next_in` is zero while more jobs remain.
-        `StartStore` has the rules for recorded starts.
+        `ExtendedStore` has the rules for recorded starts.
         """
         ...
 
@@ -68,12 +68,4 @@ class WorkerRegistry(Protocol):
         A worker calls this after a connection broke during a claim, which may have claimed jobs that the worker never received.
         A job whose cancellation was requested is cancelled instead, and is included in the count.
         """
-        ...
-
-
-class RollingDeployStore(Protocol):
-    """The optional role behind `Feature.ROLLING_DEPLOYS`. Such a store also honours `ClaimRequest.skip_tasks`."""
-
-    def retire(self, worker: str) -> None:
-        """Record that a worker only finishes its jobs: its row lists no queues from now on. An unknown worker is ignored."""
         ...

@@ -13,7 +13,7 @@ import psycopg
 from rota._utils.clock import Micros
 from rota.errors import StoreUnavailable
 from rota.model import Changed, Edit, Inserted, NewJob, ScheduleRow, State, Transition
-from rota.stores.base.contention import Locked, LockedJob, retry_delay
+from rota.stores.base.extended import Locked, LockedJob, retry_delay
 from rota.stores.shared.batches import Peekable
 from rota.stores.sql.store import SqlStore
 
@@ -30,7 +30,7 @@ _MAX_BUFFERED = 1_000
 
 
 class PostgresStore(SqlStore):
-    """A `SqlStore` with the roles `ContendedStore` and `DiskProbe`.
+    """A `SqlStore` in which a caller's open transaction can lock single jobs and keys.
 
     One blocked call at a time waits in the server, if that leaves a connection for other calls. The others poll.
     """

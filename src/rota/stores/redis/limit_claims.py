@@ -109,7 +109,7 @@ class Admitter:
         return claims.result()
 
     def reserve_starts(self, jobs: Mapping[str, Sequence[Partition]], limits: Limits, now: Micros | None) -> Reserved:
-        """`ReservationStore.reserve_starts`."""
+        """`ExtendedStore.reserve_starts`."""
         needs = [[(partition.limit, partition.key) for partition in needed] for needed in jobs.values()]
         while True:
             snapshot = self._snapshot(limits)

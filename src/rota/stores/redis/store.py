@@ -54,6 +54,7 @@ from rota.rules.limit_partitions import Partition
 from rota.rules.limit_sizes import Size
 from rota.stores.base import Limits
 from rota.stores.base.dialect import Dialect
+from rota.stores.base.extended import LockedJob
 from rota.stores.base.gates import Gate
 from rota.stores.redis import acl, health, limit_state, records, search, stats, transfer, transitions
 from rota.stores.redis import migrate as redis_migrate
@@ -110,7 +111,9 @@ def open_redis(
 
 
 class RedisStore(RedisReads, RedisHistory, RedisWorkflows, RedisOutcomes):
-    """A `Store` that keeps jobs in Redis. `rota.stores.base` documents each operation's guarantees."""
+    """An `ExtendedStore` that keeps jobs in Redis. `rota.stores.base` documents each operation."""
+
+    built_in = True
 
     def __init__(self, url: str, client: Client, migrates: bool) -> None:
         self.url = url
@@ -158,7 +161,7 @@ class RedisStore(RedisReads, RedisHistory, RedisWorkflows, RedisOutcomes):
         return self.insert([replace(job, replace=True, key_waiting=True)], now)[0]
 
     def cancel_expired(self, limit: int, now: Micros | None = None) -> int:
-        return msgpack.decode(self._ready().run("cancel_expired", min(limit, MAX_PER_SCRIPT), now=now), type=int)
+        return self.promote(limit, now).expired
 
     def declare(self, tasks: Sequence[TaskRow]) -> None:
         if tasks:
@@ -358,6 +361,12 @@ class RedisStore(RedisReads, RedisHistory, RedisWorkflows, RedisOutcomes):
 
     def vitals(self) -> StoreHealth:
         return health.report(self._ready())
+
+    def locked_jobs(self, id: str | None = None) -> list[LockedJob]:
+        return []
+
+    def full_disk(self) -> str | None:
+        return None
 
     def seal(self, seal: TransferLock) -> None:
         transfer.lock(self._ready(), seal)

@@ -2,11 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-
-from rota._utils.clock import Micros
-from rota.model import Completion, JobRow, Settled, State
-from rota.stores.base import Feature, Store, supports
+from rota.model import JobRow, State
+from rota.stores.base import Store
 
 
 def has_succeeded(store: Store, worker: str, id: str, claim: int) -> bool:
@@ -26,10 +23,3 @@ def visible_state(worker: str, claim: int, row: JobRow | None) -> State | None:
 def was_requeued(claim: int, row: JobRow | None) -> bool:
     """Return whether the job was requeued after this attempt, so that only the attempt history has the outcome."""
     return row is not None and (row.claim > claim or (row.claim == claim and row.worker is None))
-
-
-def record_completions(store: Store, worker: str, completions: Sequence[Completion], now: Micros | None) -> Settled:
-    """Call `finish_after`, or `finish` on a third-party store without it, which cannot have joined a transaction."""
-    if not supports(store, Feature.TRANSACTIONAL_COMPLETION):
-        return Settled(frozenset(), store.finish(worker, completions, None, now).counted, frozenset())
-    return store.finish_after(worker, completions, now)

@@ -1,10 +1,10 @@
-"""Reads and rolls up the history of any store that has the `HistoryStore` role."""
+"""Reads and rolls up the history of any store that keeps one."""
 
 from __future__ import annotations
 
 import logging
 from collections.abc import Iterable, Iterator, Mapping
-from typing import TypeVar, cast
+from typing import TypeVar
 
 from msgspec import DecodeError, json
 
@@ -26,16 +26,17 @@ from rota.rules.history import (
     roll_up,
     series_name,
 )
-from rota.stores.base import Feature, HistoryStore, supports
+from rota.stores.base import Feature, HistoryStore, Store, supports
+from rota.stores.fallback import extended
 
 log = logging.getLogger("rota")
 
 T = TypeVar("T")
 
 
-def history_of(store: object) -> HistoryStore | None:
-    """Return the store in its history role, or `None` if it lacks the role."""
-    return cast("HistoryStore", store) if supports(store, Feature.HISTORY) else None
+def history_of(store: Store) -> HistoryStore | None:
+    """Return the store if it keeps a history, or else `None`."""
+    return extended(store) if supports(store, Feature.HISTORY) else None
 
 
 def decoded(rows: Iterable[HistoryRow], series: str, kind: type[T]) -> Iterator[tuple[int, T]]:

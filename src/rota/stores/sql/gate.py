@@ -9,7 +9,7 @@ _TROUBLE = "it is too old for a feature that the store now uses: install a newer
 
 
 def require_steps(gate: Gate) -> Steps[None]:
-    """Yield the queries of `GatedStore.require`. After the first use of a feature they are a single read."""
+    """Yield the queries of `ExtendedStore.require`. After the first use of a feature they are a single read."""
     [[needs]] = yield "needs", {}
     if needs >= gate.schema:
         return

@@ -51,6 +51,7 @@ from rota.rules.limit_partitions import Partition
 from rota.rules.limit_sizes import Size, read_size
 from rota.stores.base import Limits
 from rota.stores.base.dialect import Call, Dialect
+from rota.stores.base.extended import LockedJob
 from rota.stores.base.gates import Gate
 from rota.stores.sql import migrate, rows, transfer, transitions
 from rota.stores.sql import schedules as sql_schedules
@@ -73,7 +74,9 @@ _MAX_PRUNE_BATCHES = 50
 
 
 class SqlStore(SqlReads, SqlHistory, SqlStarts, SqlWorkflows, SqlOutcomes):
-    """A `Store` that keeps its jobs in a SQL database. `rota.stores.base` documents each operation."""
+    """An `ExtendedStore` that keeps its jobs in a SQL database. `rota.stores.base` documents each operation."""
+
+    built_in = True
 
     def __init__(self, database: Database) -> None:
         self._database = database
@@ -356,6 +359,12 @@ class SqlStore(SqlReads, SqlHistory, SqlStarts, SqlWorkflows, SqlOutcomes):
     def vitals(self) -> StoreHealth:
         health, lock = self._database.check_health(), self._database.current_transfer_lock()
         return health if lock is None else replace(health, warnings=[lock.words, *health.warnings])
+
+    def locked_jobs(self, id: str | None = None) -> list[LockedJob]:
+        return []
+
+    def full_disk(self) -> str | None:
+        return None
 
     def seal(self, seal: TransferLock) -> None:
         self._database.acquire_transfer_lock(seal)

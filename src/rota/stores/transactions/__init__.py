@@ -11,9 +11,10 @@ from importlib import import_module
 from typing import TypeVar
 
 from rota.codec.values import brief
-from rota.errors import ConfigError, NotSupported
-from rota.stores.base import Feature, Store, supports
+from rota.errors import ConfigError
+from rota.stores.base import Store
 from rota.stores.base.dialect import Dialect, Steps, Unverified, WrongDatabase
+from rota.stores.fallback import extended
 from rota.stores.transactions.adapter import AsyncConnectionAdapter, ConnectionAdapter
 
 __all__ = [
@@ -107,9 +108,7 @@ def _wrapped(steps: Steps[T], dialect: Dialect) -> Steps[T]:
 
 
 def _dialect(store: Store, adapter: ConnectionAdapter | AsyncConnectionAdapter) -> Dialect:
-    if not supports(store, Feature.TRANSACTIONAL_ENQUEUE):
-        raise NotSupported(f"the store {store.url} cannot join your transaction: enqueue without a connection")
-    dialect = store.dialect()
+    dialect = extended(store).dialect()
     if dialect.system != adapter.system:
         raise WrongDatabase(
             f"{adapter.name} is connected to {_system_name(adapter.system)}, but the store is in "

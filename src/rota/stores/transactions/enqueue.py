@@ -7,7 +7,7 @@ import threading
 from collections.abc import Awaitable, Callable, Iterable
 from contextlib import suppress
 from functools import partial
-from typing import Any, cast
+from typing import Any
 
 from rota._utils.clock import Micros
 from rota.codec.failures import kind_and_message
@@ -15,8 +15,8 @@ from rota.errors import NotSupported, StoreError
 from rota.model import Inserted, NewJob, TaskRow
 from rota.stores.base import Store
 from rota.stores.base.dialect import Steps
-from rota.stores.base.gates import EXPIRY, WORKFLOWS, Gate, GatedStore
-from rota.stores.base.options import check_options
+from rota.stores.base.gates import EXPIRY, WORKFLOWS, Gate
+from rota.stores.fallback import check_options, extended
 from rota.stores.shared.batches import is_linked, peek
 from rota.stores.sql.insert import insert_steps
 from rota.stores.transactions import ConnectionAdapter, WrongDatabase, arun_steps, async_adapter, run_steps, sync_adapter
@@ -149,7 +149,7 @@ def _raise_gate(store: Store, gate: Gate, optional: bool) -> bool:
 
     If that is `optional`, return false when no connection is to be had at once: the caller may hold a pooler's last one.
     """
-    require = partial(cast(GatedStore, store).require, gate)
+    require = partial(extended(store).require, gate)
     if not optional:
         require()
         return True

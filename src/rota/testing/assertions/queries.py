@@ -6,13 +6,13 @@ import sys
 from collections.abc import Callable, Iterable
 
 from rota._utils.clock import Micros
-from rota.admin.waits import workflows_of
 from rota.app import Rota
 from rota.codec.values import brief
 from rota.errors import ConfigError, NotSupported
 from rota.execution.inputs import each_link
 from rota.model import AFTER, FINAL, Filter, JobRow, Link, NewJob, State
 from rota.stores.base.dialect import Steps
+from rota.stores.fallback import extended
 from rota.stores.sql import rows
 from rota.stores.sql.workflows import link
 from rota.stores.transactions import WrongDatabase, arun_steps, async_adapter, run_steps, sync_adapter
@@ -129,8 +129,8 @@ def _stored_jobs(app: Rota, task: str | None, states: tuple[State, ...], parents
     while page:
         found += page
         page = app.store.find(Filter(states, task=task), _PAGE, page[-1].id) if len(page) == _PAGE else []
-    if parents and (flows := workflows_of(app.store)) is not None:
-        found = [linked(row, each_link(flows, row.id, AFTER)) for row in found]
+    if parents:
+        found = [linked(row, each_link(extended(app.store), row.id, AFTER)) for row in found]
     return found[::-1]
 
 

@@ -2,15 +2,12 @@
 
 from __future__ import annotations
 
-from typing import Protocol, cast
-
 import pytest
 
 from rota._utils.clock import SECOND
 from rota.model import Claimed, Count, Failed, KeptOutcome, Outcome, State, Succeeded, Transition
 from rota.rules.dependencies import CAUGHT, MISSING, RESTARTED
-from rota.stores.base import Feature, Store, supports
-from rota.stores.base.outcomes import OutcomeStore, RestartingStore
+from rota.stores.base import ExtendedStore, Store
 from rota.testing.contract.helpers import (
     BROKEN,
     MINUTE,
@@ -18,6 +15,7 @@ from rota.testing.contract.helpers import (
     change,
     claim,
     finish,
+    having,
     ids,
     job_in,
     join,
@@ -28,20 +26,10 @@ from rota.testing.contract.helpers import (
     running,
     state,
 )
-from rota.testing.contract.workflow_helpers import PARKED, FlowStore, after, is_waiting, parked, run_all, settle, with_workflows
+from rota.testing.contract.workflow_helpers import PARKED, after, is_waiting, parked, run_all, settle
 from rota.testing.contract.workflow_transfer import reload
 
 _DROPPED = Succeeded(reason="the result was dropped: too large")
-
-
-class _Store(FlowStore, OutcomeStore, RestartingStore, Protocol):
-    pass
-
-
-def _with(store: Store, feature: Feature = Feature.CURRENT_OUTCOMES) -> _Store:
-    if not supports(store, feature):
-        pytest.skip(f"the store does not support {feature.name}")
-    return cast(_Store, with_workflows(store))
 
 
 def _next(store: Store, worker: str, id: str) -> Claimed:
@@ -52,7 +40,7 @@ def _next(store: Store, worker: str, id: str) -> Claimed:
     return job
 
 
-def _outcomes(store: FlowStore, id: str) -> list[tuple[State | None, str | None]]:
+def _outcomes(store: ExtendedStore, id: str) -> list[tuple[State | None, str | None]]:
     return [(link.outcome, link.result) for link in store.links(id, 100) if link.n]
 
 
@@ -63,7 +51,7 @@ def _prune(store: Store, *states: State) -> None:
 class CurrentOutcomes:
     @pytest.mark.parametrize("how", ["not kept", "pruned", "deleted", "retried"])
     def test_outcome_is_kept_until_the_last_follower_is_gone(self, store: Store, how: str) -> None:
-        store = _with(store)
+        store = having(store, "save_step", "kept_outcome")
         worker = join(store)
         parent = running(store, worker, task="a task")
         followers = [queued(store, after=after(parent.id), queue="other") for _ in range(2)]
@@ -79,7 +67,7 @@ class CurrentOutcomes:
         assert store.kept_outcome(parent.id) is None
 
     def test_kept_outcome_is_transferred(self, store: Store) -> None:
-        store = _with(_with(store), Feature.TRANSFER)
+        store = having(store, "save_step", "kept_outcome", "dump")
         worker = join(store)
         parent = running(store, worker, task="t")
         queued(store, after=after(parent.id, queued(store)))
@@ -89,7 +77,7 @@ class CurrentOutcomes:
         assert store.kept_outcome(parent.id) == KeptOutcome(parent.id, "t", State.SUCCEEDED, "7")
 
     def test_large_output_reaches_all_followers(self, store: Store) -> None:
-        store = _with(store)
+        store = having(store, "save_step", "kept_outcome")
         worker = join(store)
         parent, result = running(store, worker), f'"{"x" * 200_000}"'
         followers = [queued(store, after=after(parent.id, output=True)) for _ in range(3)]
@@ -104,7 +92,7 @@ class CurrentOutcomes:
     @pytest.mark.parametrize("counted", [True, False])
     @pytest.mark.parametrize("released", [True, False])
     def test_follower_waits_again_for_a_retried_parent(self, store: Store, counted: bool, released: bool) -> None:
-        store = _with(store)
+        store = having(store, "save_step", "kept_outcome")
         worker = join(store)
         parent, other = running(store, worker), running(store, worker)
         follower = queued(store, after=after(parent.id, other.id, strict=False, output=True))
@@ -121,7 +109,7 @@ class CurrentOutcomes:
         assert _outcomes(store, follower) == [(State.SUCCEEDED, "2"), (State.SUCCEEDED, "1")]
 
     def test_follower_keeps_its_delay_when_it_waits_again(self, store: Store) -> None:
-        store = _with(store)
+        store = having(store, "save_step", "kept_outcome")
         worker = join(store)
         parent = job_in(store, State.SUCCEEDED, worker)
         follower = queued(store, after=after(parent.id), delay=MINUTE)
@@ -132,7 +120,7 @@ class CurrentOutcomes:
 
     @pytest.mark.parametrize("gone_on", [True, False])
     def test_job_waits_for_a_retried_child_unless_it_has_gone_on(self, store: Store, gone_on: bool) -> None:
-        store = _with(store)
+        store = having(store, "save_step", "kept_outcome")
         worker = join(store)
         job, [child] = parked(store, worker, 1)
         finish(store, worker, _next(store, worker, child), Failed(BROKEN))
@@ -146,7 +134,7 @@ class CurrentOutcomes:
         assert _outcomes(store, job.id) == [(State.FAILED if gone_on else State.SUCCEEDED, None)]
 
     def test_follower_does_not_wait_for_a_parent_that_is_behind_it(self, store: Store) -> None:
-        store = _with(store)
+        store = having(store, "save_step", "kept_outcome")
         worker = join(store)
         parent = job_in(store, State.FAILED, worker, sequence="s")
         follower = queued(store, after=after(parent.id, strict=False))
@@ -157,7 +145,7 @@ class CurrentOutcomes:
     @pytest.mark.parametrize("first", [Succeeded("1"), _DROPPED, Failed(BROKEN)], ids=["other", "dropped", "failed"])
     @pytest.mark.parametrize("then", ["running", "kept", "not kept"])
     def test_retried_job_gets_its_parents_latest_output(self, store: Store, first: Outcome, then: str) -> None:
-        store = _with(store)
+        store = having(store, "save_step", "kept_outcome")
         worker = join(store)
         parent = running(store, worker)
         follower = queued(store, after=after(parent.id, strict=False, output=True))
@@ -173,7 +161,7 @@ class CurrentOutcomes:
         assert _outcomes(store, follower) == [(State.SUCCEEDED, "2")]
 
     def test_retry_repeats_a_child_whose_result_was_dropped(self, store: Store) -> None:
-        store = _with(store)
+        store = having(store, "save_step", "kept_outcome")
         worker = join(store)
         job, _ = parked(store, worker, 2)
         silent, dropped = claim(store, worker)
@@ -184,7 +172,7 @@ class CurrentOutcomes:
         assert run_all(store, worker) == [[dropped.id], [job.id]]
 
     def test_retry_repeats_no_child_whose_failure_was_caught(self, store: Store) -> None:
-        store = _with(store)
+        store = having(store, "save_step", "kept_outcome")
         worker = join(store)
         job, [child] = parked(store, worker, 1)
         finish(store, worker, _next(store, worker, child), Failed(BROKEN))
@@ -196,7 +184,7 @@ class CurrentOutcomes:
         assert _outcomes(store, job.id) == [(State.FAILED, None)]
 
     def test_children_that_are_gone_are_replaced_after_a_retry(self, store: Store) -> None:
-        store = _with(store)
+        store = having(store, "save_step", "kept_outcome")
         worker = join(store)
         job, children = parked(store, worker, 4)
         change(store, Transition.DELETE, children[0])
@@ -216,7 +204,7 @@ class CurrentOutcomes:
         assert _outcomes(store, job.id) == [*[(State.SUCCEEDED, None)] * 3, (State.SUCCEEDED, "4")]
 
     def test_retry_keeps_the_order_of_a_sequence_whatever_the_ids(self, store: Store) -> None:
-        store = _with(store)
+        store = having(store, "save_step", "kept_outcome")
         jobs = [new(sequence="s") for _ in range(3)][::-1]
         for number, job in enumerate(jobs):
             store.insert([job], NOW - SECOND + number)
@@ -225,7 +213,7 @@ class CurrentOutcomes:
         assert run_all(store, join(store)) == [[job.id] for job in jobs]
 
     def test_job_that_needs_only_a_worker_is_queued_or_counted(self, store: Store) -> None:
-        store = _with(store)
+        store = having(store, "save_step", "kept_outcome")
         worker = join(store)
         parent, slow = running(store, worker), running(store, worker)
         ready = queued(store, after=after(parent.id, strict=False), task="ready")
@@ -240,7 +228,7 @@ class CurrentOutcomes:
         assert store.unsettled_counts(NOW + SECOND) == []
 
     def test_expired_job_that_others_wait_for_is_counted(self, store: Store) -> None:
-        store = _with(_with(store), Feature.EXPIRY)
+        store = having(store, "save_step", "kept_outcome", "cancel_expired")
         slow = queued(store)
         awaited, _ = (queued(store, after=after(slow), expires=SECOND) for _ in range(2))
         queued(store, after=after(awaited, strict=False))
@@ -248,7 +236,7 @@ class CurrentOutcomes:
         assert [(count.jobs, count.oldest) for count in store.unsettled_counts(NOW + MINUTE)] == [(1, NOW + SECOND)]
 
     def test_fresh_retry_drops_the_steps_and_repeats_no_child(self, store: Store) -> None:
-        store = _with(store, Feature.FRESH_RETRY)
+        store = having(store, "save_step", "retry_fresh")
         worker = join(store)
         job, [child] = parked(store, worker, 1)
         finish(store, worker, _next(store, worker, child), Failed(BROKEN))
@@ -257,7 +245,7 @@ class CurrentOutcomes:
         assert (store.links(job.id, 10), run_all(store, worker)) == ([], [[job.id]])
 
     def test_fresh_retry_of_a_parked_job_cancels_its_children(self, store: Store) -> None:
-        store = _with(store, Feature.FRESH_RETRY)
+        store = having(store, "save_step", "retry_fresh")
         worker = join(store)
         job, children = parked(store, worker, 3)
         failed, busy = claim(store, worker, limit=2)
@@ -271,7 +259,7 @@ class CurrentOutcomes:
         assert run_all(store, worker) == [[child.id], [job.id]]
 
     def test_refused_fresh_retry_keeps_the_steps(self, store: Store) -> None:
-        store = _with(store, Feature.FRESH_RETRY)
+        store = having(store, "save_step", "retry_fresh")
         worker = join(store)
         busy, keyed = running(store, worker), running(store, worker, key="k")
         for job in (busy, keyed):

@@ -9,13 +9,12 @@ import pytest
 
 from rota._utils.clock import SECOND, Micros
 from rota.model import Inserted, NewJob, State
-from rota.stores.base import Feature, Store, supports
-from rota.testing.contract.helpers import NOW, OUTCOMES, claim, everything, finish, join, new, put, row, running
+from rota.stores.base import Store
+from rota.testing.contract.helpers import NOW, OUTCOMES, claim, everything, finish, having, join, new, put, row, running
 
 
 def _job(store: Store, number: int, **options: Any) -> NewJob:
-    if not supports(store, Feature.DEBOUNCE):
-        pytest.skip("the store does not support debounce")
+    having(store, "debounce")
     usual: dict[str, Any] = {"key": "k", "key_waiting": True, "replace": True}
     return new(args=f'{{"n":{number}}}', **usual | options)
 
@@ -86,8 +85,7 @@ class Debounce:
         assert row(store, job.id).replaced == 0
 
     def test_each_call_moves_the_expiry_time(self, store: Store) -> None:
-        if not supports(store, Feature.EXPIRY):
-            pytest.skip("the store does not support expiry")
+        having(store, "cancel_expired")
         for second in (0, 1):
             _call(store, second, NOW + second * SECOND, delay=2 * SECOND, expires=SECOND)
         assert [store.promote(10, NOW + seconds * SECOND).expired for seconds in (3, 4)] == [0, 1]

@@ -2,33 +2,24 @@
 
 from __future__ import annotations
 
-from typing import cast
-
 import pytest
 from msgspec.structs import replace
 
 from rota._utils.clock import SECOND
 from rota.errors import SchemaMismatch
 from rota.model import ClaimRequest, State
-from rota.stores.base import Feature, Store, supports
-from rota.stores.base.gates import Gate, GatedStore
-from rota.stores.base.workers import RollingDeployStore
-from rota.testing.contract.helpers import NOW, claim, ids, join, new, put, queued, state
+from rota.stores.base import Store
+from rota.stores.base.gates import Gate
+from rota.testing.contract.helpers import NOW, claim, having, ids, join, new, put, queued, state
 from rota.testing.contract.limit_helpers import join_worker, mail
 
 SKIP = {"default": ("new", 'it\'s "new"')}
 
 
-def _need(store: Store, *features: Feature) -> None:
-    for feature in (Feature.ROLLING_DEPLOYS, *features):
-        if not supports(store, feature):
-            pytest.skip(f"the store lacks Feature.{feature.name}")
-
-
 class RollingDeploys:
     @pytest.mark.parametrize("under_limits", [False, True])
     def test_a_claim_skips_tasks_by_queue_and_keeps_its_order(self, store: Store, under_limits: bool) -> None:
-        _need(store, *[Feature.LIMITS] * under_limits)
+        having(store, "retire", *["admit"] * under_limits)
         worker = join_worker(store, "old", "mail")
         left = [queued(store, task=task, priority=9) for task in SKIP["default"]]
         third = queued(store, NOW + 2, task="old")
@@ -46,35 +37,35 @@ class RollingDeploys:
         assert sorted(ids(claim(store, worker, now=later))) == sorted(left)
 
     def test_a_job_behind_many_skipped_ones_is_claimed(self, store: Store) -> None:
-        _need(store)
+        store = having(store, "retire")
         put(store, *(new("new") for _ in range(6_000)))
         wanted = queued(store, NOW + 1, task="old")
         request = ClaimRequest(join(store), ("default",), 5, skip_tasks=SKIP)
         assert [job.id for _ in range(5) for job in store.claim(request, NOW + SECOND)] == [wanted]
 
     def test_an_unregistered_worker_claims_nothing_when_it_skips(self, store: Store) -> None:
-        _need(store)
+        store = having(store, "retire")
         worker, id = join(store), queued(store)
         store.leave(worker, NOW)
         assert store.claim(ClaimRequest(worker, ("default",), 5, skip_tasks=SKIP), NOW) == []
         assert state(store, id) is State.QUEUED
 
     def test_a_retired_worker_serves_no_queue_and_is_otherwise_unchanged(self, store: Store) -> None:
-        _need(store)
+        store = having(store, "retire")
         worker = join(store, tasks=["old"])
         [before] = store.workers()
-        cast(RollingDeployStore, store).retire(worker)
+        store.retire(worker)
         assert store.workers() == [replace(before, queues=[])]
         store.leave(worker, NOW)
-        cast(RollingDeployStore, store).retire(worker)
+        store.retire(worker)
         assert store.workers() == []
 
     def test_a_worker_that_is_shut_out_keeps_its_lease_until_it_leaves(self, store: Store) -> None:
-        _need(store, Feature.GATES)
+        store = having(store, "retire", "require")
         worker, id = join(store), queued(store)
         claim(store, worker)
         [row] = store.workers()
-        cast(GatedStore, store).require(Gate(schema=999, layout=999))
+        store.require(Gate(schema=999, layout=999))
         with pytest.raises(SchemaMismatch):
             store.beat(worker, [], row.lease_until - 1)
         assert store.lost(10, row.lease_until).lost == []

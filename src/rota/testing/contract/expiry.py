@@ -8,7 +8,7 @@ import pytest
 
 from rota._utils.clock import SECOND
 from rota.model import NewJob, Released, State, TaskRow, Transition
-from rota.stores.base import Feature, Store, supports
+from rota.stores.base import Store
 from rota.testing.contract.helpers import (
     MINUTE,
     NOW,
@@ -16,6 +16,7 @@ from rota.testing.contract.helpers import (
     change,
     claim,
     finish,
+    having,
     join,
     new,
     put,
@@ -27,8 +28,7 @@ from rota.testing.contract.helpers import (
 
 
 def _needs_expiry(store: Store) -> None:
-    if not supports(store, Feature.EXPIRY):
-        pytest.skip("the store does not support expiry")
+    having(store, "cancel_expired")
 
 
 class Expiry:

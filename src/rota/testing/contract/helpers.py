@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Any
+from typing import Any, cast
+
+import pytest
 
 from rota._utils.clock import SECOND, Micros
 from rota._utils.ids import new_id
@@ -28,7 +30,8 @@ from rota.model import (
     Transition,
     WorkerRow,
 )
-from rota.stores.base import Store
+from rota.stores.base import ExtendedStore, Store
+from rota.stores.fallback import implements
 
 NOW: Micros = 1_750_000_000 * SECOND
 """The time at which the tests start."""
@@ -168,3 +171,10 @@ def _unclaimed(store: Store, now: Micros, **options: Any) -> Claimed:
     return Claimed(
         id=job.id, task=job.task, queue=job.queue, args=job.args, claim=0, excused=0, max_attempts=job.max_attempts, key=job.key
     )
+
+
+def having(store: Store, *methods: str) -> ExtendedStore:
+    """Return the store, or skip the test unless it has these methods and the rest of their features."""
+    if missing := [method for method in methods if not implements(store, method)]:
+        pytest.skip(f"the store lacks the feature of {missing[0]}()")
+    return cast("ExtendedStore", store)

@@ -10,10 +10,9 @@ from rota._utils.clock import SECOND, Micros
 from rota.model import Claimed, ClaimRequest, Completion, FinishResult, Handover, Released, State, Succeeded
 from rota.rules.limit_partitions import Partition
 from rota.rules.limit_sizes import Concurrency
-from rota.stores.base import Feature, Store, supports
-from rota.stores.base.limits import ReservationStore
+from rota.stores.base import Store
 from rota.testing.contract.channel_helpers import next_result, open_channel
-from rota.testing.contract.helpers import NOW, ids, put, row
+from rota.testing.contract.helpers import NOW, having, ids, put, row
 from rota.testing.contract.limit_helpers import (
     MAIL,
     ONE,
@@ -138,15 +137,9 @@ class Handovers:
         assert ids(_hand_over(store, worker, [second], size=2).claimed) == [jobs[2].id, jobs[3].id]
 
 
-def _reserving(store: Store) -> ReservationStore:
-    if not supports(store, Feature.RESERVED_STARTS):
-        pytest.skip("the store does not reserve start times")
-    return store  # type: ignore[return-value]  # just probed
-
-
 def _reserve(store: Store, worker: str, now: Micros, limits: DeclaredLimits = _FAST, starts: int = 50) -> list[int]:
     """Claim, and return the reserved start times in milliseconds from `NOW`."""
-    _reserving(store)
+    having(store, "reserve_starts")
     found = store.admit(ClaimRequest(worker, ("default",), 1, 1, 1, starts=starts), limits, now=now)
     return [] if found.starts is None else [(found.starts.starts[each.id] - NOW) // _MS for each in found.claimed]
 
@@ -181,13 +174,13 @@ class ReservedStarts:
     def test_a_missed_start_is_reserved_anew_after_all_others(self, store: Store) -> None:
         put(store, *(job() for _ in range(5)))
         _reserve(store, join_worker(store), NOW)
-        again = _reserving(store).reserve_starts(dict.fromkeys("ab", (Partition(RATE),)), _FAST, now=NOW)
+        again = having(store, "reserve_starts").reserve_starts(dict.fromkeys("ab", (Partition(RATE),)), _FAST, now=NOW)
         assert again.starts == {"a": NOW + 120 * _MS, "b": NOW + 160 * _MS}
         start_cooldown(store, [Partition(RATE)], 5 * SECOND, NOW)
-        assert _reserving(store).reserve_starts({"c": [Partition(RATE)]}, _FAST, now=NOW).starts == {}
+        assert having(store, "reserve_starts").reserve_starts({"c": [Partition(RATE)]}, _FAST, now=NOW).starts == {}
 
     def test_a_job_that_is_released_for_a_missed_start_keeps_its_position(self, store: Store) -> None:
-        _reserving(store)
+        having(store, "reserve_starts")
         worker = join_worker(store)
         put(store, first := job(), job())
         _reserve(store, worker, NOW, starts=1)

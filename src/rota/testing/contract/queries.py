@@ -4,16 +4,12 @@ from __future__ import annotations
 
 from collections import Counter
 from itertools import product
-from typing import cast
-
-import pytest
 
 from rota._utils.clock import SECOND
 from rota.model import Again, Completion, Failed, Failure, Filter, State, Succeeded, Transition
 from rota.model.queries import MAX_ERROR_LENGTH, FailedJob, UnfinishedCount
 from rota.rules.limits import Limit
-from rota.stores.base import Feature, Store, supports
-from rota.stores.base.queries import JobCounter, JobScanner, LimitInspector
+from rota.stores.base import Store
 from rota.testing.contract.helpers import (
     CLAIMED_FIRST,
     MINUTE,
@@ -22,6 +18,7 @@ from rota.testing.contract.helpers import (
     claim,
     everything,
     finish,
+    having,
     ids,
     job_in,
     join,
@@ -35,7 +32,7 @@ from rota.testing.contract.limit_helpers import admit, job, join_worker, mail, s
 
 class BoundedCounts:
     def test_unfinished_counts_are_by_queue_task_and_state(self, store: Store) -> None:
-        counter = _counter(store)
+        counter = having(store, "finished_counts")
         assert (counter.unfinished_counts(NOW), counter.finished_counts()) == ([], [])
         _populate(store)
         queued(store, queue="mail", task="a", run_at=NOW - 5)
@@ -47,7 +44,7 @@ class BoundedCounts:
         } == expected
 
     def test_scheduled_jobs_are_overdue_from_their_due_time(self, store: Store) -> None:
-        counter = _counter(store)
+        counter = having(store, "finished_counts")
         put(store, *(new(delay=seconds * SECOND) for seconds in (1, 2, 3)), new(task="later", delay=MINUTE), new())
         assert set(counter.unfinished_counts(NOW + 2 * SECOND)) == {
             UnfinishedCount("default", "tests.task", State.SCHEDULED, 3, NOW + SECOND, overdue=2),
@@ -56,7 +53,7 @@ class BoundedCounts:
         }
 
     def test_finished_counts_follow_every_change(self, store: Store) -> None:
-        counter = _counter(store)
+        counter = having(store, "finished_counts")
         _populate(store)
         for transition, state in (
             (Transition.CANCEL, State.QUEUED),
@@ -70,7 +67,7 @@ class BoundedCounts:
         assert counter.finished_counts() == []
 
     def test_the_oldest_finished_time_advances_when_jobs_are_pruned(self, store: Store) -> None:
-        counter, worker = _counter(store), join(store)
+        counter, worker = having(store, "finished_counts"), join(store)
         for now in (NOW, NOW + 30 * SECOND):
             job_in(store, State.SUCCEEDED, worker, now)
         assert [(each.jobs, each.oldest) for each in counter.finished_counts()] == [(2, NOW)]
@@ -80,7 +77,7 @@ class BoundedCounts:
 
 class Scanning:
     def test_a_scan_marks_the_jobs_that_find_returns(self, store: Store) -> None:
-        scanner = _scanner(store)
+        scanner = having(store, "scan")
         _populate(store)
         middle = everything(store)[10].id
         choices = [(), *((state,) for state in State), (State.QUEUED, State.FAILED), (State.CANCELLED, State.SUCCEEDED)]
@@ -89,7 +86,7 @@ class Scanning:
             assert [id for id, matches in scanner.scan(which, before) if matches] == ids(store.find(which, 100, before))
 
     def test_a_scan_finds_old_jobs_behind_many_others(self, store: Store) -> None:
-        scanner, worker = _scanner(store), join(store)
+        scanner, worker = having(store, "scan"), join(store)
         old = {state: job_in(store, state, worker, queue="old").id for state in CLAIMED_FIRST}
         put(store, *(new() for _ in range(700)))
         store.finish(worker, [Completion(each.id, each.claim, Succeeded()) for each in claim(store, worker, 700)], now=NOW)
@@ -98,7 +95,7 @@ class Scanning:
         assert [id for id, _ in scanner.scan(Filter())] == ids(everything(store))[::-1]
 
     def test_the_error_type_is_that_of_the_last_attempt(self, store: Store) -> None:
-        scanner, worker = _scanner(store), join(store)
+        scanner, worker = having(store, "scan"), join(store)
         first = running(store, worker)
         finish(store, worker, first, Again(Failure("OSError", "first"), wait=0))
         finish(store, worker, claim(store, worker)[0], Failed(Failure("ValueError", "second")))
@@ -106,7 +103,7 @@ class Scanning:
         assert scanner.failures(5) == [FailedJob(first.id, first.task, "default", NOW, "ValueError", "second")]
 
     def test_failures_are_latest_first_with_the_start_of_their_error(self, store: Store) -> None:
-        scanner, worker = _scanner(store), join(store)
+        scanner, worker = having(store, "scan"), join(store)
         jobs = [running(store, worker) for _ in range(3)]
         for claimed, seconds in zip(jobs, (3, 1, 2), strict=True):
             finish(store, worker, claimed, Failed(Failure("OSError", "x" + "€" * 2_000)), now=NOW + seconds * SECOND)
@@ -116,7 +113,7 @@ class Scanning:
 
 class JobsOfLimits:
     def test_a_partition_lists_its_permit_holders_and_its_held_jobs(self, store: Store) -> None:
-        inspector = cast("LimitInspector", _require(store, Feature.LIMIT_JOBS))
+        inspector = having(store, "held_jobs")
         worker, limits = join_worker(store), mail(concurrency=Limit(2, key=lambda tenant: tenant, name="tenants"))
         jobs = [job(arguments={"tenant": 7}) for _ in range(4)]
         other, urgent = job(arguments={"tenant": 8}), job(arguments={"tenant": 7}, priority=5)
@@ -131,20 +128,6 @@ class JobsOfLimits:
         succeed(store, worker, claimed[0])
         assert inspector.permit_holders("tenants", "7", 10) == [jobs[1].id]
         assert (inspector.permit_holders("unknown", "", 10), inspector.held_jobs("unknown", "", 10)) == ([], [])
-
-
-def _require(store: Store, feature: Feature) -> object:
-    if not supports(store, feature):
-        pytest.skip(f"the store lacks {feature.name}")
-    return store
-
-
-def _counter(store: Store) -> JobCounter:
-    return cast("JobCounter", _require(store, Feature.FAST_COUNTS))
-
-
-def _scanner(store: Store) -> JobScanner:
-    return cast("JobScanner", _require(store, Feature.SCAN))
 
 
 def _populate(store: Store) -> None:

@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from typing import Protocol, cast
 
 import pytest
 
 from rota.model import Claimed, Outcome, Released, Start, StartResult, State, Transition
-from rota.stores.base import Feature, StartStore, Store, supports
-from rota.testing.contract.helpers import LEASE, MINUTE, NOW, OUTCOMES, change, claim, finish, join, row, running, state
+from rota.stores.base import ExtendedStore, Store
+from rota.testing.contract.helpers import LEASE, MINUTE, NOW, OUTCOMES, change, claim, finish, having, join, row, running, state
 from rota.testing.contract.transfer import load
 
 RECORDED, LOST, REPEATED = StartResult.RECORDED, StartResult.LOST, StartResult.REPEATED
@@ -25,23 +24,14 @@ _NEW_STARTS: Mapping[str, Outcome] = {
 }
 
 
-class _RecordingStore(Store, StartStore, Protocol): ...
-
-
-def _with_starts(store: Store) -> _RecordingStore:
-    if not supports(store, Feature.STARTS):
-        pytest.skip("the store does not record starts")
-    return cast(_RecordingStore, store)
-
-
-def _start(store: StartStore, worker: str, job: Claimed, at_most_once: bool = False) -> StartResult:
+def _start(store: ExtendedStore, worker: str, job: Claimed, at_most_once: bool = False) -> StartResult:
     [result] = store.record_starts(worker, [Start(job.id, job.claim, at_most_once)])
     return result
 
 
 class Starts:
     def test_start_is_fenced_and_can_be_repeated(self, store: Store) -> None:
-        store = _with_starts(store)
+        store = having(store, "record_starts")
         worker = join(store, records_starts=True)
         one, two = running(store, worker), running(store, worker)
         assert _start(store, join(store), one) is LOST
@@ -51,7 +41,7 @@ class Starts:
         assert (state(store, two.id), _start(store, worker, two)) == (State.SUCCEEDED, LOST)
 
     def test_rescue_fails_a_last_attempt_only_if_it_started(self, store: Store) -> None:
-        store = _with_starts(store)
+        store = having(store, "record_starts")
         worker = join(store, records_starts=True)
         started, prefetched, cancelled = (running(store, worker, max_attempts=1) for _ in range(3))
         earlier = running(store, worker, max_attempts=2)
@@ -65,7 +55,7 @@ class Starts:
         assert (row(store, earlier.id).attempt, store.workers()) == (1, [])
 
     def test_rescue_fails_every_last_attempt_of_a_worker_that_records_no_starts(self, store: Store) -> None:
-        store = _with_starts(store)
+        store = having(store, "record_starts")
         job = running(store, worker := join(store), max_attempts=1)
         other = join(store, records_starts=True)
         assert {each.id: each.records_starts for each in store.workers()} == {worker: False, other: True}
@@ -73,7 +63,7 @@ class Starts:
         assert state(store, job.id) is State.FAILED
 
     def test_released_jobs_count_toward_the_limit_of_a_rescue(self, store: Store) -> None:
-        store = _with_starts(store)
+        store = having(store, "record_starts")
         worker = join(store, records_starts=True)
         jobs = [running(store, worker, max_attempts=1) for _ in range(3)]
         assert store.lost(2, NOW + LEASE).next_in == 0
@@ -81,7 +71,7 @@ class Starts:
         assert store.lost(2, NOW + LEASE).next_in is None
 
     def test_start_does_not_count_for_a_later_claim(self, store: Store) -> None:
-        store = _with_starts(store)
+        store = having(store, "record_starts")
         worker = join(store, records_starts=True)
         job = running(store, worker, max_attempts=1)
         _start(store, worker, job)
@@ -92,7 +82,7 @@ class Starts:
 
     @pytest.mark.parametrize("how", _INTERRUPTIONS)
     def test_interrupted_job_that_runs_at_most_once_fails_until_a_manual_retry(self, store: Store, how: str) -> None:
-        store = _with_starts(store)
+        store = having(store, "record_starts")
         worker = join(store, records_starts=True)
         job, cancelled = running(store, worker), running(store, worker)
         assert _start(store, worker, job, True) is _start(store, worker, cancelled, True) is RECORDED
@@ -106,7 +96,7 @@ class Starts:
         assert _start(store, worker, claim(store, worker)[0], True) is RECORDED
 
     def test_released_job_that_runs_at_most_once_does_not_start_again(self, store: Store) -> None:
-        store = _with_starts(store)
+        store = having(store, "record_starts")
         worker = join(store, records_starts=True)
         job = running(store, worker)
         _start(store, worker, job, True)
@@ -116,7 +106,7 @@ class Starts:
 
     @pytest.mark.parametrize("outcome", _NEW_STARTS)
     def test_job_that_runs_at_most_once_starts_again_on_request(self, store: Store, outcome: str) -> None:
-        store = _with_starts(store)
+        store = having(store, "record_starts")
         worker = join(store, records_starts=True)
         job = running(store, worker)
         _start(store, worker, job, True)
@@ -127,9 +117,8 @@ class Starts:
         assert _start(store, worker, claim(store, worker, now=NOW + MINUTE)[0], True) is RECORDED
 
     def test_starts_are_exported_and_imported(self, store: Store) -> None:
-        store = _with_starts(store)
-        if not supports(store, Feature.TRANSFER):
-            pytest.skip("the store does not support transfers")
+        store = having(store, "record_starts")
+        having(store, "dump")
         worker = join(store, records_starts=True)
         jobs = [running(store, worker), running(store, worker, max_attempts=1), running(store, worker, max_attempts=1)]
         starts = [Start(jobs[0].id, 1, at_most_once=True), Start(jobs[1].id, 1)]

@@ -2,13 +2,10 @@
 
 from __future__ import annotations
 
-from typing import cast
-
 import pytest
 
 from rota.model import Failed, Link, State, Succeeded, Transition, Waiting
-from rota.stores.base import Feature, Store, supports
-from rota.stores.base.workflows import AttemptResetStore
+from rota.stores.base import Store
 from rota.testing.contract.helpers import (
     BROKEN,
     LEASE,
@@ -18,6 +15,7 @@ from rota.testing.contract.helpers import (
     claim,
     everything,
     finish,
+    having,
     ids,
     join,
     new,
@@ -34,13 +32,12 @@ from rota.testing.contract.workflow_helpers import (
     parked,
     run_all,
     settle,
-    with_workflows,
 )
 
 
 class JobSteps:
     def test_steps_keep_their_order_and_their_first_value(self, store: Store) -> None:
-        store = with_workflows(store)
+        store = having(store, "save_step")
         worker = join(store)
         job = running(store, worker)
         saved = [("z", "1"), ("a é\"'", None), ("m", '"x"')]
@@ -51,7 +48,7 @@ class JobSteps:
         assert store.waiting([job.id]) == {}
 
     def test_step_is_fenced_by_worker_and_claim(self, store: Store) -> None:
-        store = with_workflows(store)
+        store = having(store, "save_step")
         dead = join(store)
         job = running(store, dead)
         assert store.save_step(dead, job.id, job.claim, "first", "1", now=NOW)
@@ -65,23 +62,22 @@ class JobSteps:
         assert ids(everything(store)) == [job.id]
 
     def test_reset_makes_the_running_attempt_the_first(self, store: Store) -> None:
-        if not supports(store, Feature.ATTEMPT_RESET):
-            pytest.skip("the store does not reset attempts")
+        store = having(store, "reset_attempts")
         dead = join(store)
         job = running(store, dead)
         store.lost(10, NOW + LEASE)
         worker = join(store)
         [again] = claim(store, worker)
         for who, number in ((dead, job.claim), (dead, again.claim), (worker, job.claim)):
-            cast(AttemptResetStore, store).reset_attempts(who, job.id, number)
+            store.reset_attempts(who, job.id, number)
         assert row(store, job.id).attempt == 2
-        cast(AttemptResetStore, store).reset_attempts(worker, job.id, again.claim)
+        store.reset_attempts(worker, job.id, again.claim)
         assert row(store, job.id).attempt == 1
         finish(store, worker, again, Succeeded())
         assert (state(store, job.id), row(store, job.id).attempt) == (State.SUCCEEDED, 1)
 
     def test_parked_job_runs_again_when_its_children_have_ended(self, store: Store) -> None:
-        store = with_workflows(store)
+        store = having(store, "save_step")
         worker = join(store)
         job, children = parked(store, worker, 2)
         claims = {each.id: each for each in claim(store, worker)}
@@ -103,7 +99,7 @@ class JobSteps:
     @pytest.mark.parametrize("children", [0, 2])
     @pytest.mark.parametrize("counted", [True, False])
     def test_children_may_end_before_the_job_parks(self, store: Store, counted: bool, children: int) -> None:
-        store = with_workflows(store)
+        store = having(store, "save_step")
         worker = join(store)
         job = running(store, worker)
         store.save_step(worker, job.id, job.claim, "parts", None, [new() for _ in range(children)], NOW)
@@ -115,7 +111,7 @@ class JobSteps:
         assert run_all(store, worker) == [[job.id]]
 
     def test_counting_leaves_the_backoff_of_a_job_alone(self, store: Store) -> None:
-        store = with_workflows(store)
+        store = having(store, "save_step")
         worker = join(store)
         job = running(store, worker)
         child = new()
@@ -125,7 +121,7 @@ class JobSteps:
         assert state(store, job.id) is State.SCHEDULED
 
     def test_followers_wait_for_grandchildren(self, store: Store) -> None:
-        store = with_workflows(store)
+        store = having(store, "save_step")
         worker = join(store)
         job, _ = parked(store, worker, 1)
         follower = queued(store, after=after(job.id))
@@ -136,7 +132,7 @@ class JobSteps:
 
     @pytest.mark.parametrize("move", [Transition.CANCEL, Transition.DELETE])
     def test_removing_a_job_cancels_its_descendants(self, store: Store, move: Transition) -> None:
-        store = with_workflows(store)
+        store = having(store, "save_step")
         worker = join(store)
         job, children = parked(store, worker, 4)
         done, busy, nested = claim(store, worker, limit=3)
@@ -151,7 +147,7 @@ class JobSteps:
 
     @pytest.mark.parametrize(("outcome", "keep"), [(PARKED, True), (OUTCOMES["cancelled"], False)], ids=["parks", "not kept"])
     def test_cancelling_a_running_job_cancels_its_children(self, store: Store, outcome: Failed, keep: bool) -> None:
-        store = with_workflows(store)
+        store = having(store, "save_step")
         worker = join(store)
         job, child = running(store, worker), new()
         change(store, Transition.CANCEL, job.id)
@@ -162,7 +158,7 @@ class JobSteps:
         assert len(store.links(job.id, 10)) == (2 if keep else 0)
 
     def test_retry_keeps_steps_and_retries_the_children_that_did_not_succeed(self, store: Store) -> None:
-        store = with_workflows(store)
+        store = having(store, "save_step")
         worker = join(store)
         job, _ = parked(store, worker, 2)
         good, bad = claim(store, worker)
@@ -176,7 +172,7 @@ class JobSteps:
         assert store.waiting([job.id]) == {job.id: Waiting(total=2, succeeded=2, failed=0, open=0)}
 
     def test_retry_after_a_cancellation_retries_the_descendants(self, store: Store) -> None:
-        store = with_workflows(store)
+        store = having(store, "save_step")
         worker = join(store)
         job, _ = parked(store, worker, 1)
         [child], grandchild = claim(store, worker), new()
@@ -188,7 +184,7 @@ class JobSteps:
         assert run_all(store, worker) == [[grandchild.id], [child.id], [job.id]]
 
     def test_retry_after_a_success_drops_the_steps(self, store: Store) -> None:
-        store = with_workflows(store)
+        store = having(store, "save_step")
         worker = join(store)
         job, children = parked(store, worker, 1)
         run_all(store, worker)
@@ -197,7 +193,7 @@ class JobSteps:
         assert (store.links(job.id, 10), store.followers(children[0], 10)) == ([], [])
 
     def test_retry_of_a_parked_job_does_not_start_it(self, store: Store) -> None:
-        store = with_workflows(store)
+        store = having(store, "save_step")
         worker = join(store)
         job, children = parked(store, worker, 1)
         assert change(store, Transition.RETRY, job.id).after is State.SCHEDULED

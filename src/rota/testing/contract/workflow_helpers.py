@@ -3,29 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Protocol, cast
-
-import pytest
 
 from rota._utils.clock import Micros
 from rota.model import Claimed, Completion, Dependency, Outcome, Snoozed, State, Succeeded
 from rota.model.workflows import NEVER
-from rota.stores.base import Feature, Store, supports
-from rota.stores.base.workflows import WorkflowStore
+from rota.stores.base import ExtendedStore, Store
 from rota.testing.contract.helpers import NOW, claim, finish, new, row, running
 
 PARKED = Snoozed(0, parked=True)
-
-
-class FlowStore(Store, WorkflowStore, Protocol):
-    """A store with workflows."""
-
-
-def with_workflows(store: Store) -> FlowStore:
-    """Return the store, or skip the test if it has no workflows."""
-    if not supports(store, Feature.WORKFLOWS):
-        pytest.skip("the store does not support workflows")
-    return cast(FlowStore, store)
 
 
 def after(*parents: str, strict: bool = True, output: bool = False) -> tuple[Dependency, ...]:
@@ -60,7 +45,7 @@ def run_all(store: Store, worker: str) -> list[list[str]]:
     return rounds
 
 
-def parked(store: FlowStore, worker: str, children: int) -> tuple[Claimed, list[str]]:
+def parked(store: ExtendedStore, worker: str, children: int) -> tuple[Claimed, list[str]]:
     """Create a job that waits for the children of its step `parts`. Return its last claim and their ids."""
     job = running(store, worker)
     parts = [new() for _ in range(children)]

@@ -2,21 +2,19 @@
 
 from __future__ import annotations
 
-import pytest
 from msgspec.structs import replace
 
 from rota.model import ExportedJob, Failed, Link, State, Succeeded, Transition
 from rota.model.workflows import AFTER, NEVER
-from rota.stores.base import Feature, Store, supports
-from rota.testing.contract.helpers import BROKEN, MINUTE, NOW, change, claim, finish, join, queued, running, state
+from rota.stores.base import ExtendedStore, Store
+from rota.testing.contract.helpers import BROKEN, MINUTE, NOW, change, claim, finish, having, join, queued, running, state
 from rota.testing.contract.transfer import exported, load
-from rota.testing.contract.workflow_helpers import FlowStore, after, parked, run_all, with_workflows
+from rota.testing.contract.workflow_helpers import after, parked, run_all
 
 
-def _with_transfer(store: Store) -> FlowStore:
-    if not supports(store, Feature.TRANSFER):
-        pytest.skip("the store does not support transfers")
-    return with_workflows(store)
+def _with_transfer(store: Store) -> ExtendedStore:
+    having(store, "dump")
+    return having(store, "save_step")
 
 
 def reload(store: Store) -> None:

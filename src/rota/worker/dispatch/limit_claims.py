@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Collection, Mapping
-from typing import cast
 
 from msgspec.structs import replace
 
@@ -12,7 +11,7 @@ from rota.execution.attempt import MISSED, Attempt
 from rota.model import Claimed, ClaimRequest, FinishResult, Permits, Released
 from rota.rules.limit_partitions import Partition
 from rota.stores.base import Feature, Store, WorkerChannel, supports
-from rota.stores.base.limits import ReservationStore
+from rota.stores.fallback import extended
 from rota.tasks.app_protocol import App
 from rota.tasks.limits import LimitRegistry
 from rota.worker.dispatch.completer import Completer, EndedAttempt
@@ -157,7 +156,7 @@ class LimitClaims:
         if not wanted:
             return
         sent = time.monotonic()
-        reserved = cast(ReservationStore, self._store).reserve_starts(wanted, self._limits)
+        reserved = extended(self._store).reserve_starts(wanted, self._limits)
         again = [attempt for attempt in missed if attempt.job.id in reserved.starts]
         self._withhold(worker, again)
         self._pacer.add(again, reserved, sent)

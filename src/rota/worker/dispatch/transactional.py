@@ -9,7 +9,8 @@ from rota.errors import StoreUnavailable
 from rota.execution.attempt import Attempt
 from rota.model import Outcome, Succeeded
 from rota.stores.base import Store
-from rota.stores.shared.completion import has_succeeded, record_completions
+from rota.stores.fallback import extended
+from rota.stores.shared.completion import has_succeeded
 from rota.tasks.app_protocol import App
 from rota.tasks.events import log_ignored_outcome
 from rota.worker.dispatch.completer import Completer, EndedAttempt, fallback_outcome
@@ -94,7 +95,7 @@ class TransactionalCompletions:
 
     def _write(self, worker: str, outcomes: list[EndedAttempt]) -> None:
         completions = [self._completer.completion(attempt, outcome) for attempt, outcome in outcomes]
-        settled = record_completions(self._store, worker, completions, self._app.now())
+        settled = extended(self._store).finish_after(worker, completions, self._app.now())
         for (attempt, outcome), completion in zip(outcomes, completions, strict=True):
             if completion.id in settled.open:
                 self._warn_open(attempt)

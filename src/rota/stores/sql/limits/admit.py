@@ -67,7 +67,7 @@ def admit_jobs(database: Database, request: ClaimRequest, limits: Limits, now: M
 
 
 def reserve_starts(database: Database, jobs: Mapping[str, Sequence[Partition]], limits: Limits, now: Micros | None) -> Reserved:
-    """Implement `ReservationStore.reserve_starts`."""
+    """Implement `ExtendedStore.reserve_starts`."""
     context = AdmissionContext(ClaimRequest("", (), 0), limits, list(limits.sizes({})), now)
     candidates = [Candidate(id, tuple(partitions)) for id, partitions in jobs.items()]
 

@@ -1,0 +1,303 @@
+"""`ExtendedStore`: every operation that was added after `Store` was released."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from typing import Protocol
+
+from msgspec import Struct
+
+from rota._utils.clock import Micros
+from rota.errors import StoreUnavailable
+from rota.model import (
+    Changed,
+    Count,
+    Filter,
+    HistoryRange,
+    HistoryRow,
+    Inserted,
+    KeptOutcome,
+    Link,
+    NewJob,
+    Reserved,
+    Start,
+    StartResult,
+    State,
+    Waiting,
+)
+from rota.model.queries import FailedJob, UnfinishedCount
+from rota.rules.limit_partitions import Partition
+from rota.stores.base.gates import Gate
+from rota.stores.base.limits import Limits
+from rota.stores.base.store import Store
+
+
+class HistoryStore(Protocol):
+    """The methods of `Feature.HISTORY`: ordered series of opaque rows. `rota.rules.history` defines their content.
+
+    Under a transfer lock, `put_history` and `swap_history` raise `StoreSealed`.
+    """
+
+    def read_history(self, ranges: Sequence[HistoryRange], now: Micros | None = None) -> tuple[Micros, list[HistoryRow]]:
+        """Return the current time and the rows in these disjoint ranges, in any order, as one consistent snapshot."""
+        ...
+
+    def put_history(self, row: HistoryRow) -> int:
+        """Write a row, replacing the one at its series and position. Return the number of rows that the series now has."""
+        ...
+
+    def swap_history(
+        self, expected: str | None, version: HistoryRow, delete: Sequence[HistoryRange], put: Sequence[HistoryRow]
+    ) -> bool:
+        """Compare and swap: write `version`, delete the ranges and then write the rows, atomically. Return whether it did.
+
+        Nothing changes unless the row at the series and position of `version` has the data `expected`, or is missing if that is
+        `None`. Of concurrent calls that expect the same data, one succeeds. No two rows have the same series and position.
+        """
+        ...
+
+    def load_history(self, seal: str, delete: Sequence[HistoryRange], put: Sequence[HistoryRow]) -> None:
+        """Delete the ranges and then write the rows, atomically. Durable on return.
+
+        Raises `StoreError` unless the store has the transfer lock with the id `seal`.
+        """
+        ...
+
+
+class WorkflowStore(Protocol):
+    """The methods of `Feature.WORKFLOWS`, which eager mode also implements. With them, a store follows these rules.
+
+    - `insert` stores a job with `after`, or with an unfinished predecessor in its `sequence`, as `scheduled` and due `NEVER`. A
+      parent may come earlier in the same insert. An unknown parent raises `JobNotFound`, and nothing is inserted. A job that is
+      skipped for its key gets no links. A job whose parents have all finished may be released by the insert itself.
+    - However a parent finishes or is deleted, its outcome is copied to its links atomically, even if the parent is not kept.
+    - `promote` counts finished links, a bounded number per call, and `next_in` is zero while more remain. It queues a job whose
+      last link was counted, or schedules it for `not_before`. It cancels a job whose strict parent did not succeed, with that
+      parent's id and reason. `FinishResult.promote` asks the worker for this call, and `Promoted.settled` shows progress.
+    - Cancelling or deleting an unfinished job cancels the unfinished jobs that its steps enqueued.
+    - A manual retry or edit never skips a wait: a new time becomes `not_before`. A retry waits again for the parents that had
+      not succeeded, retries the jobs of its steps that had not, and joins its sequence at the end. It keeps the steps of a job
+      that failed or was cancelled, and drops those of a job that succeeded.
+    - A job of a sequence starts only after all jobs inserted earlier with that sequence have finished, in whatever state.
+    - The first link, step or sequence shuts out older workers (`ExtendedStore.require`).
+    """
+
+    def links(self, job: str, limit: int, name: str | None = None, after: tuple[str, int] | None = None) -> list[Link]:
+        """Return up to `limit` of a job's links in the order of name and number, following `after`. `name` selects one name."""
+        ...
+
+    def steps(self, job: str) -> list[Link]:
+        """Return a job's steps in the order in which they were saved, without the links to the jobs that they enqueued."""
+        ...
+
+    def followers(self, parent: str, limit: int, after: str | None = None) -> list[str]:
+        """Return the ids of up to `limit` stored jobs that have a link to this parent, in order, following `after`."""
+        ...
+
+    def waiting(self, ids: Sequence[str], name: str | None = None) -> dict[str, Waiting]:
+        """Count each job's links to parents by outcome. `name` selects one name. A job without such links is omitted."""
+        ...
+
+    def save_step(
+        self,
+        worker: str,
+        job: str,
+        claim: int,
+        name: str,
+        result: str | None,
+        children: Sequence[NewJob] = (),
+        now: Micros | None = None,
+    ) -> bool:
+        """Save a step of a running job, insert `children` and link the job to them, atomically. Durable on return.
+
+        The links keep the children's results and are not strict. Children have no key, sequence or parents. Returns false, and
+        changes nothing, unless the worker holds this claim of the job. If the step exists, returns true and changes nothing.
+        A job with a step has started, and no longer expires.
+        """
+        ...
+
+
+class ExtendedStore(Store, HistoryStore, WorkflowStore, Protocol):
+    """The interface of the built-in stores. Methods that no `Feature` names may change in any release.
+
+    A custom store may implement any part, and must not inherit from this class. `rota.stores.fallback` supplies the rest.
+
+    With `record_starts`, a store follows these rules.
+
+    - `lost` releases a job on its last attempt if its worker has `records_starts` and this claim has no recorded start. The
+      attempt does not count, and the job is not returned, though it counts toward the limit of the call.
+    - A start with `at_most_once` stays in force until the job finishes, or `finish` records `Again`, `Snoozed` or a `Released`
+      that has `withdraws_start`. Meanwhile `lost`, `leave` and `reconcile` fail the job instead of requeuing it, with the
+      attempt outcome `lost` and a reason that begins with "interrupted: ". A requested cancellation still comes first.
+    - `workers` reports `records_starts`, and `dump` and `load` transfer `ExportedJob.start`.
+    - The first start with `at_most_once` shuts out older workers (`require`).
+
+    With `kept_outcome`, `replace_children`, `followed` and `unsettled_counts`, its links follow their parents.
+
+    - A manual retry of a parent makes its followers wait for it again, unless they are running, have finished, or have saved a
+      step since they went on from that link. So that no two jobs wait for each other, a follower that has a sequence or
+      followers of its own does not wait if the parent, or a job that the parent waits for, is behind another in a sequence.
+    - A manual retry of a finished job gives all its links their parents' current outcomes, or else their kept ones. It also
+      retries the children whose results were dropped. If a child that it would retry is gone, that link becomes `cancelled`
+      with the reason `rota.rules.dependencies.MISSING`.
+    - The links of a gather whose error was caught (`rota.rules.dependencies.CAUGHT`) keep their outcomes in a retry, and its
+      children are not repeated: the job replays the error, and may have undone their work.
+    """
+
+    def require(self, gate: Gate) -> None:
+        """Raise the required version to the gate's, unless it is already as high. It is never lowered.
+
+        From then on an older worker can neither claim nor register. It can still finish or release the jobs that it has, and
+        its heartbeats renew its lease but raise `SchemaMismatch`. If it dies, its jobs are rescued when its lease expires.
+        """
+        ...
+
+    def cancel_expired(self, limit: int, now: Micros | None = None) -> int:
+        """Cancel up to `limit` waiting jobs whose expiry time has come, and return how many. `promote` does this first.
+
+        Storing the first job with an expiry time raises the gate `EXPIRY`. A claim reports the time that is left, and the
+        worker decides. The time is cleared by the outcome of an attempt that started: any but a release that took no time.
+        """
+        ...
+
+    def debounce(self, job: NewJob, now: Micros | None = None) -> Inserted:
+        """Insert a job as if it had `replace` set. `insert` and `fire` do the same for the jobs that have it.
+
+        A waiting job with the key keeps its id and creation time, takes everything else from `job`, and gets all its attempts
+        back. A running job gives up the key, and `job` is added.
+        """
+        ...
+
+    def try_insert(self, jobs: Sequence[NewJob], now: Micros | None = None, *, again: bool = False) -> list[Inserted]:
+        """Like `insert`, but raise `Locked` after a brief wait for a lock. With `again`, it does not wait at all.
+
+        Only a store with row locks has it, so ask `implements` first.
+        """
+        ...
+
+    def locked_jobs(self, id: str | None = None) -> list[LockedJob]:
+        """Return the locked jobs, or only this one if it is locked. A read-only user gets none."""
+        ...
+
+    def retire(self, worker: str) -> None:
+        """Record that a worker only finishes its jobs: its row lists no queues from now on. An unknown worker is ignored.
+
+        A store that has this method also honours `ClaimRequest.skip_tasks`.
+        """
+        ...
+
+    def record_starts(self, worker: str, starts: Sequence[Start]) -> list[StartResult]:
+        """Record that these jobs start now, and return a result for each, in order. Repeating a start changes nothing.
+
+        A start with `at_most_once` is durable on return, and so is its claim. Any other survives the death of the worker, but
+        like a claim it need not survive a crash of the store.
+        """
+        ...
+
+    def reserve_starts(self, jobs: Mapping[str, Sequence[Partition]], limits: Limits, now: Micros | None = None) -> Reserved:
+        """Reserve new start times, in order, for claimed jobs that missed theirs. `jobs` has each one's rate partitions.
+
+        A job gets none if it could not start within `rota.rules.admission.RETRY_HORIZON`. A store that has this method
+        also honours `ClaimRequest.starts`.
+        """
+        ...
+
+    def permit_holders(self, name: str, key: str, limit: int) -> list[str]:
+        """Return the ids of up to `limit` running jobs that hold a permit of this partition, in ascending order."""
+        ...
+
+    def held_jobs(self, name: str, key: str, limit: int) -> list[str]:
+        """Return the ids of the first `limit` jobs that this partition holds, in claim order."""
+        ...
+
+    def unfinished_counts(self, now: Micros | None = None) -> list[UnfinishedCount]:
+        """Count unfinished jobs by queue, task and state. Reads no finished job.
+
+        `jobs` is exact. `oldest` may be too early for a task whose jobs all wait behind 10,000 others, and `overdue` may be an
+        estimate once more than 10,000 jobs are overdue.
+        """
+        ...
+
+    def finished_counts(self) -> list[Count]:
+        """Count finished jobs by queue, task and state, reading a bounded number of them. `oldest` is approximate."""
+        ...
+
+    def scan(self, which: Filter, before: str | None = None) -> Iterator[tuple[str, bool]]:
+        """Yield ids below `before` in descending order, each with whether its job has the filter's state, queue and task.
+
+        Jobs that do not match may be left out. The store is read in bounded steps as the iterator advances, and nothing is held
+        between steps, so the caller may stop at any point. The filter's key and worker are not tested.
+        """
+        ...
+
+    def error_types(self, ids: Sequence[str]) -> dict[str, str]:
+        """Return the exception type of each job's last unsuccessful attempt, by id. Jobs without one are left out."""
+        ...
+
+    def failures(self, limit: int) -> list[FailedJob]:
+        """Return up to `limit` failed jobs, most recently failed first."""
+        ...
+
+    def prepare_steps(self, worker: str, job: str, claim: int) -> None:
+        """Take the locks for saving steps in the caller's transaction. Only SQL stores have it, so ask `implements` first."""
+        ...
+
+    def reset_attempts(self, worker: str, job: str, claim: int) -> None:
+        """Count the running attempt as the job's first. Changes nothing unless the worker holds this claim."""
+        ...
+
+    def kept_outcome(self, parent: str) -> KeptOutcome | None:
+        """Return how a job with followers had ended when it was last pruned, deleted or retried."""
+        ...
+
+    def replace_children(
+        self, worker: str, job: str, claim: int, name: str, children: Mapping[int, NewJob], now: Micros | None = None
+    ) -> bool:
+        """Insert jobs in place of a step's `MISSING` children, by link number. Other links, and their jobs, are left out.
+
+        Returns false, and changes nothing more, unless the worker holds this claim of the job. Durable on return.
+        """
+        ...
+
+    def followed(self, ids: Sequence[str]) -> list[str]:
+        """Return those of these jobs that may have followers, at less cost than `followers` for each."""
+        ...
+
+    def unsettled_counts(self, now: Micros | None = None) -> list[Count]:
+        """Count the scheduled jobs that are not due, but that `promote` would queue or cancel now, by queue and task.
+
+        Those are the jobs whose links have ended and are not counted yet, and the expired jobs that others wait for. `oldest`
+        is since when, or the current time if that is unknown. Writes nothing.
+        """
+        ...
+
+    def retry_fresh(self, ids: Sequence[str], now: Micros | None = None, only: Collection[State] = ()) -> list[Changed]:
+        """Retry jobs like `change`. Those that are retried lose their steps, and their unfinished children are cancelled."""
+        ...
+
+    def full_disk(self) -> str | None:
+        """Return a warning if a trial write finds the disk full. Only health checks call this: it costs more than `vitals`."""
+        ...
+
+
+class Locked(StoreUnavailable):
+    """Another transaction holds a lock that the operation needs. Nothing was changed."""
+
+    def __init__(self, message: str, timeout: float | None = None) -> None:
+        super().__init__(message)
+        self.timeout = timeout
+        """The seconds for which the database's settings allow waiting for a lock, or `None` for no limit."""
+
+
+class LockedJob(Struct, frozen=True):
+    """A waiting job that workers pass over because an open transaction has joined or replaced it."""
+
+    id: str
+    queue: str
+    task: str
+    due: Micros
+
+
+def retry_delay(waited: float) -> float:
+    """Return the seconds until the next try of an operation that has been `Locked` for `waited` seconds."""
+    return min(max(waited / 4, 0.02), 0.5)

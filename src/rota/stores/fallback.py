@@ -1,0 +1,136 @@
+"""Presents any store as an `ExtendedStore`, by replacing or refusing the methods that a custom store lacks."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Any, cast
+
+from rota._utils.clock import Micros
+from rota.errors import NotSupported
+from rota.model import FINAL, Completion, Count, NewJob, Settled, State
+from rota.model.queries import MAX_ERROR_LENGTH, FailedJob, UnfinishedCount
+from rota.stores.base import ExtendedStore, Feature, Store, supports
+
+_FEATURE_OF = {method: feature for feature in reversed(Feature) for method in feature.value}
+"""The first feature that names each method."""
+
+_EMPTY: dict[str, type] = {
+    **dict.fromkeys(("links", "steps", "followers", "unsettled_counts", "locked_jobs", "rooms"), list),
+    **dict.fromkeys(("kept_outcome", "full_disk", "sealed", "require", "retire"), type(None)),
+    "waiting": dict,
+}
+"""The methods whose replacement does nothing, each with the type of its empty result."""
+
+_REFUSALS = {
+    "dialect": "the store {url} cannot join your transaction: enqueue without a connection",
+    "dump": "jobs cannot be moved from or to {url}: this store does not support transfers",
+    "permit_holders": "{url} cannot list the jobs of a limit: its store lacks permit_holders() and held_jobs()",
+    "prepare_steps": "the store {url} cannot save a step in your transaction: use step instead",
+    "read_history": "{url} keeps no history: use a store that implements rota.stores.base.HistoryStore",
+    "retry_fresh": "the store {url} does not support a `fresh` retry: retry without it, or enqueue the job again",
+    "save_step": "the store {url} does not support steps and dependencies: use SQLite, Postgres or Redis",
+}
+
+
+def extended(store: Store, needs: str | None = None) -> ExtendedStore:
+    """Return a built-in store itself, and any other in a wrapper. Does no I/O.
+
+    The wrapper raises `NotSupported` for a method that has no replacement. `needs` names a method to check now.
+    """
+    if needs is not None and not implements(store, needs):
+        raise _refusal(store, needs)
+    return cast("ExtendedStore", store if _is_built_in(store) else _Wrapper(store))
+
+
+def implements(store: object, method: str) -> bool:
+    """Return whether the store itself, not its wrapper, has this method and all others of the same `Feature`."""
+    feature = _FEATURE_OF.get(method)
+    return callable(getattr(store, method, None)) if feature is None else supports(store, feature)
+
+
+def check_options(store: Store, job: NewJob) -> None:
+    """Raise `NotSupported` if the store would ignore one of the job's options."""
+    for used, feature, name in (
+        (job.expiring, Feature.EXPIRY, "expires"),
+        (job.replace, Feature.DEBOUNCE, "replace"),
+        (job.after, Feature.WORKFLOWS, "after"),
+        (job.sequence, Feature.WORKFLOWS, "sequence"),
+    ):
+        if used and not supports(store, feature):
+            raise NotSupported(f"the store {store.url} does not support `{name}`: omit it for {job.task}, or use another store")
+
+
+def checked_jobs(store: Store, jobs: Iterable[NewJob]) -> Iterable[NewJob]:
+    """Return the jobs, checking their options as they are read. A sequence is checked now, and returned as a list."""
+    if _is_built_in(store):
+        return jobs
+
+    def checked() -> Iterator[NewJob]:
+        for job in jobs:
+            check_options(store, job)
+            yield job
+
+    return list(checked()) if isinstance(jobs, Sequence) else checked()
+
+
+def _is_built_in(store: Store) -> bool:
+    return hasattr(type(store), "built_in")  # on the class, because a proxy forwards the attributes of an instance
+
+
+def _refusal(store: Store, method: str) -> NotSupported:
+    message = _REFUSALS.get(method, f"the store {{url}} lacks {method}(): use SQLite, Postgres or Redis")
+    return NotSupported(message.format(url=store.url))
+
+
+class _Wrapper:
+    """Selects a custom store's own method, or else its replacement."""
+
+    def __init__(self, store: Store) -> None:
+        self._store = store
+
+    def __getattr__(self, name: str) -> Any:
+        if name.startswith("_") or not hasattr(ExtendedStore, name) or implements(self._store, name):
+            return getattr(self._store, name)
+        if name in _EMPTY:
+            return lambda *_, **__: _EMPTY[name]()
+        if hasattr(_Replacements, name):
+            return getattr(_Replacements(self._store), name)
+        raise _refusal(self._store, name)
+
+
+class _Replacements:
+    """Methods of `ExtendedStore` in terms of `Store`, at whatever cost."""
+
+    def __init__(self, store: Store) -> None:
+        self._store = store
+
+    def finish_after(self, worker: str, ends: Sequence[Completion], now: Micros | None = None) -> Settled:
+        """A store without this method cannot have joined a transaction."""
+        return Settled(frozenset(), self._store.finish(worker, ends, None, now).counted, frozenset())
+
+    def unfinished_counts(self, now: Micros | None = None) -> list[UnfinishedCount]:
+        at = self._store.vitals().now if now is None else now
+        return [
+            UnfinishedCount(c.queue, c.task, c.state, c.jobs, c.oldest, int(c.state is State.SCHEDULED and c.oldest <= at))
+            for c in self._store.counts()
+            if c.state not in FINAL
+        ]
+
+    def finished_counts(self) -> list[Count]:
+        return [count for count in self._store.counts() if count.state in FINAL]
+
+    def error_types(self, ids: Sequence[str]) -> dict[str, str]:
+        return {id: last.failure.type for id in ids for last in self._store.attempts(id)[-1:] if last.failure is not None}
+
+    def failures(self, limit: int) -> list[FailedJob]:
+        rows = self._store.latest(State.FAILED, limit)
+        types = self.error_types([row.id for row in rows])
+        return [
+            FailedJob(
+                row.id, row.task, row.queue, row.finished_at or 0, types.get(row.id, ""), (row.reason or "")[:MAX_ERROR_LENGTH]
+            )
+            for row in rows
+        ]
+
+    def followed(self, ids: Sequence[str]) -> list[str]:
+        return list(ids)
