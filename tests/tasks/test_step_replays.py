@@ -8,11 +8,13 @@ import uuid
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
+from decimal import Decimal
+from enum import Enum
 from types import SimpleNamespace
 
 import pytest
 
-from rota import Abandon, JobFailed, Snooze, StepFailed, current_job
+from rota import Abandon, JobFailed, Retry, Snooze, StepFailed, current_job
 from rota.admin.waits import steps_of
 from rota.codec.step_errors import SavedError, decode_error, encode_error, restore_error, save_error
 from support.workers import eventually, working
@@ -210,6 +212,152 @@ def test_a_saved_error_keeps_its_class_message_and_plain_attributes():
     assert (type(error), error.response.status, error.retries) == (HttpError, 404, 2)
 
 
+class Code(Enum):
+    DECLINED = 1
+
+
+def test_a_saved_error_keeps_enums_slots_and_its_cause():
+    error = OSError(errno.ENOENT, "gone", "file")
+    error.code, error.amounts, error.__cause__ = Code.DECLINED, {1: (Decimal("1.50"),)}, TimeoutError("slow")
+    again = restored(error)
+    assert (again.filename, again.code, again.amounts) == ("file", Code.DECLINED, {1: (Decimal("1.50"),)})
+    assert type(again.__cause__) is TimeoutError
+
+
+@pytest.mark.parametrize("use", [lambda e: e.secret == 1, lambda e: bool(e.secret), lambda e: getattr(e.secret, "code", None)])
+def test_a_replay_that_uses_what_could_not_be_saved_fails_the_job(memory, use):
+    def decline():
+        raise Shy
+
+    @memory.task
+    def order() -> None:
+        try:
+            current_job().step("charge", decline)
+        except Shy as error:
+            with suppress(Exception):
+                use(error)
+            current_job().sleep("wait", 60)
+
+    job = run_to_end(memory, order.enqueue())
+    assert (job.status, job.attempt) == ("failed", 1)
+    assert "Shy.secret" in job.reason
+
+
+def test_concurrent_steps_are_replayed_in_their_first_order(memory):
+    async def book(name: str, seconds: float) -> str:
+        await asyncio.sleep(seconds)
+        if name == "flight":
+            raise ConnectionError
+        return name
+
+    @memory.task(keep_result=True)
+    async def trip() -> list[str]:
+        job, booked = current_job(), []
+
+        async def leg(name, before, seconds):
+            await asyncio.sleep(before)
+            booked.append(await job.astep(name, book, name, seconds))
+
+        await asyncio.gather(leg("slow", 0, 0.2), leg("fast", 0, 0))
+        try:
+            async with asyncio.TaskGroup() as group:
+                group.create_task(leg("flight", 0, 0.5))
+                group.create_task(leg("hotel", 0.02, 0))
+        except* ConnectionError:
+            await job.asleep("wait", 60)
+        return booked
+
+    assert run_to_end(memory, trip.enqueue()).result() == ["fast", "slow", "hotel"]
+
+
+def test_an_error_that_nobody_has_awaited_is_retried(memory, shop):
+    @memory.task(retry=0)
+    async def order() -> None:
+        job = current_job()
+        shipping = asyncio.create_task(job.astep("ship", shop.aship))
+        await asyncio.wait([shipping])
+        await job.astep("pack", shop.note, "pack")
+        await shipping
+
+    assert (run_to_end(memory, order.enqueue()).status, shop.log) == ("succeeded", ["pack", "ship"])
+
+
+def test_a_timeout_around_several_steps_is_replayed(memory):
+    @memory.task(keep_result=True)
+    async def order() -> str:
+        job = current_job()
+        try:
+            async with asyncio.timeout(0.3):
+                await job.astep("pack", asyncio.sleep, 0)
+                await job.astep("ship", asyncio.sleep, 30)
+        except TimeoutError:
+            await job.asleep("wait", 60)
+            return "refunded"
+        return "shipped"
+
+    assert run_to_end(memory, order.enqueue()).result() == "refunded"
+
+
+def test_a_step_inside_a_repeated_step_is_called_again(memory, shop):
+    @memory.task
+    def order() -> None:
+        job = current_job()
+        for turn in range(3):
+            with suppress(ConnectionError):
+                return job.step("outer", lambda: job.step("inner", shop.ship))
+            job.sleep(f"wait {turn}", 60)
+        return None
+
+    assert (run_to_end(memory, order.enqueue()).status, shop.log) == ("succeeded", ["ship"])
+
+
+@pytest.mark.parametrize("control", [Retry, Snooze])
+def test_a_job_that_waits_for_a_step_with_a_saved_error_gets_advice(memory, shop, caplog, control):
+    @memory.task(max_attempts=1)
+    def order() -> None:
+        try:
+            current_job().step("ship", shop.ship)
+        except ConnectionError:
+            current_job().step("tell", int)
+            raise control(60) from None
+
+    job = order.enqueue()
+    memory.drain()
+    assert "the step 'ship' is not repeated" in (job.refresh().reason or caplog.text)
+
+
+def test_the_replay_of_a_repeated_block_may_use_its_steps_again(memory, shop):
+    receipt = memory.task(name="receipt")(lambda: None)
+
+    @memory.task
+    def order() -> None:
+        for _ in range(2):
+            with suppress(ConnectionError), memory.together():
+                current_job().step("receipt", lambda: receipt.enqueue().id)
+                current_job().step("ship", shop.ship)
+        current_job().sleep("wait", 60)
+
+    assert (run_to_end(memory, order.enqueue()).status, len(memory.jobs(task="receipt"))) == ("succeeded", 1)
+
+
+def test_a_retry_does_not_repeat_gathered_jobs_that_run_at_most_once(app, shop):
+    pay = app.task(name="pay", at_most_once=True)(lambda: shop.ship())
+    job = app.task(name="payroll")(lambda: current_job().gather("pay", pay, [()])).enqueue()
+    app.drain()
+    job.retry()
+    app.drain()
+    assert (job.refresh().status, shop.calls, [step.kind for step in steps_of(app.store, job.row)[0]]) == (
+        "failed",
+        1,
+        ["gather"],
+    )
+    assert "retry them yourself" in job.reason
+    app.jobs(task="pay")[0].retry()
+    job.retry()
+    app.drain()
+    assert (job.refresh().status, shop.calls) == ("succeeded", 2)
+
+
 def test_an_error_of_an_unknown_class_is_a_step_failed_with_its_known_base():
     error = restore_error(SavedError([("missing.module", "Declined"), ("builtins", "ValueError")], "no"))
     assert (isinstance(error, StepFailed), isinstance(error, ValueError), str(error)) == (True, True, "no")
@@ -388,7 +536,7 @@ def test_ids_and_times_need_no_annotation(app):
     assert [step.name for step in steps_of(app.store, job.row)[0]] == ["id", "now", "utc", "wait"]
 
 
-NOW = time.time()
+NOW = int(time.time()) + 0.125
 CALLS = {
     "reordered": (["bo", "cy", "bo"], ["cy", "bo", "bo"], ["cy", "bo", "bo"]),
     "added": (["bo", "cy"], ["abe", "bo", "cy"], None),
@@ -396,6 +544,9 @@ CALLS = {
     "added to none": ([], ["cy"], None),
     "one replaced": (["bo", "cy"], ["abe", "cy"], None),
     "the only one replaced": (["bo"], ["abe"], None),
+    "the next page of ids": ([10_000_000, 10_000_001], [10_000_002, 10_000_003], None),
+    "another uuid": ([str(uuid.uuid4())], [str(uuid.uuid4())], None),
+    "a time in milliseconds": ([int(NOW * 1000)], [int(NOW * 1000) + 1], [int(NOW * 1000)]),
     "a time": ([NOW], [NOW + 1], [NOW]),
     "reordered with a time": ([("bo", NOW), ("cy", NOW)], [("cy", NOW + 1), ("bo", NOW + 1)], ["cy", "bo"]),
     "replaced with a time": ([("bo", NOW), ("cy", NOW)], [("abe", NOW + 1), ("bo", NOW + 1)], None),

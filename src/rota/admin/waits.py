@@ -9,7 +9,7 @@ from msgspec import Struct
 from rota._utils.clock import Micros
 from rota.codec.step_errors import decode_error
 from rota.model import AFTER, JobRow, Link, State, Waiting
-from rota.rules.steps import ERROR, split_name
+from rota.rules.steps import ERROR, ONCE, split_name
 from rota.rules.waits import Wait, gathered, wake_time
 from rota.stores.base import Store, WorkflowStore
 from rota.stores.fallback import extended
@@ -40,7 +40,7 @@ def steps_of(store: Store, job: JobRow) -> tuple[list[SavedStep], int]:
     if not job.claim:
         return [], 0
     flows = extended(store)
-    saved = flows.steps(job.id)
+    saved = [step for step in flows.steps(job.id) if split_name(step.name)[1] != ONCE]
     return [_described(flows, step) for step in saved[-MAX_STEPS:]], max(0, len(saved) - MAX_STEPS)
 
 

@@ -223,6 +223,10 @@ class Client:
         """Return whether the task keeps its results, or `None` if it is not declared here."""
         return None if (known := self.app.tasks.get(task)) is None else known.keep_result
 
+    def runs_at_most_once(self, task: str) -> bool:
+        """Return whether the task is declared here with `at_most_once`."""
+        return (known := self.app.tasks.get(task)) is not None and known.at_most_once
+
     def workflow_store(self) -> WorkflowStore:
         """Return where links and steps are kept. Raises `NotSupported` if the store lacks them."""
         return self.eager_workflows if self.app.eager else extended(self.app.store, needs="save_step")

@@ -40,6 +40,7 @@ class StepScope:
         """`required` is true for `step_within`, whose step always joins the connection's transaction."""
         self._app = app
         self._together = together
+        self.in_block = together is not None or connection is not None
         self._collected = 0 if together is None else together.size
         self._adapter: ConnectionAdapter | AsyncConnectionAdapter | None = None
         if required:
@@ -83,7 +84,7 @@ class StepScope:
 
     async def asave(self, step: NewStep) -> None:
         if not self._left_to_block(step) and not await self._ajoin(step):
-            await in_new_thread(step.save)
+            await step.asave()
 
     def _left_to_block(self, step: NewStep) -> bool:
         """If the step has enqueued jobs in a `together` block, leave it to be saved after those."""

@@ -27,7 +27,7 @@ from rota.execution.before_hooks import acall_wrapped, call_wrapped
 from rota.execution.inputs import filled_arguments
 from rota.execution.steps import Steps
 from rota.model import SUCCEEDED, Again, Cancelled, Claimed, Completion, Failed, Failure, Outcome, Permits, Succeeded
-from rota.model.control import Halt, Suspend, find_job_control
+from rota.model.control import Abandon, Halt, Snooze, Suspend, find_job_control
 from rota.model.jobs import EXPIRED
 from rota.rules.outcomes import End, Interrupted, Raised, Stopped, decide
 from rota.tasks.current_job import CurrentJob, enter
@@ -332,9 +332,13 @@ def classify_error(attempt: Attempt, error: BaseException) -> End:
             if error.error is None:
                 return _stopped(attempt.stop or LOST)
             error = error.error
-        elif reason is None and (advice := steps.why_final(error)) is not None:
-            failure = failure_of(error)
-            return Raised(error, replace(failure, message=f"{failure.message or failure.type} ({advice})"), final=True)
+        elif reason is None and (advice := (final := steps.why_final(error)) or steps.why_stuck()) is not None:
+            control = find_job_control(error)
+            if isinstance(control, Snooze) and not final:
+                log.warning("job %s (%s) is snoozed, and %s", attempt.job.id, attempt.job.task, advice)
+            elif final or not isinstance(control, Suspend | Abandon):
+                failure = failure_of(cause := error if final else control or error)
+                return Raised(cause, replace(failure, message=f"{failure.message or failure.type} ({advice})"), bool(final))
     if (control := find_job_control(error)) is not None:
         return Raised(control, failure_of(control))
     if reason is None:

@@ -26,12 +26,22 @@ class Origin:
         self._flow = _current_flow()
         loop = running_loop()
         self._concurrent: WeakSet[Any] = WeakSet(() if loop is None else sys.modules["asyncio"].all_tasks(loop))
+        self._went_on: WeakSet[Any] = WeakSet()
 
-    def was_caught(self, task_function: Callable[..., Any]) -> bool:
-        """Return whether the calling code runs after the exception was caught."""
-        if any(self.error is each for each in being_handled()) or _is_running(task_function):
+    def was_caught(self, task_function: Callable[..., Any], *, waits: bool = False) -> bool:
+        """Return whether the calling code, which begins a step, runs after the exception was caught.
+
+        Code that has run a step since and now `waits` counts too, because the run may end without another sign.
+        """
+        if any(self.error is each for each in being_handled()):
             return True
+        if getattr(self._flow, "_log_traceback", False):  # its asyncio task has ended, and nobody has looked at it
+            return False
         flow = _current_flow()
+        if is_running(task_function) or (waits and flow in self._went_on):
+            return True
+        if not waits:
+            self._went_on.add(flow)
         if flow is self._flow:  # a pool's thread goes on to the next call, whatever the last one raised
             return not any(frame.f_globals.get("__name__") in _POOLS for frame, _ in walk_tb(self.error.__traceback__))
         return not isinstance(flow, threading.Thread) and flow not in self._concurrent
@@ -57,7 +67,7 @@ def _current_flow() -> object:
     return task or threading.current_thread()
 
 
-def _is_running(function: Callable[..., Any]) -> bool:
+def is_running(function: Callable[..., Any]) -> bool:
     """Return whether the function is among the callers."""
     code = getattr(inspect.unwrap(function), "__code__", None)
     return any(frame.f_code is code for frame, _ in walk_stack(sys._getframe()))

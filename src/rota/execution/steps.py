@@ -10,33 +10,37 @@ from collections import Counter
 from collections.abc import Callable, Coroutine, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
-from dataclasses import dataclass
-from datetime import date, datetime
-from decimal import Decimal
-from typing import Any, NoReturn, Protocol, cast
-from uuid import UUID
+from dataclasses import dataclass, field
+from datetime import datetime
+from typing import TYPE_CHECKING, Any, NoReturn, Protocol, cast
 
 import msgspec
+from msgspec.structs import replace
 
 from rota._utils.clock import SECOND, Duration, Micros, machine_now, to_duration, to_timestamp
+from rota._utils.loops import running_loop
 from rota._utils.threads import in_new_thread, sleep
 from rota.codec import Signature
 from rota.codec.json_values import check_size
-from rota.codec.step_errors import SavedError, decode_error, encode_error, restore_error, save_error
+from rota.codec.step_errors import TYPES, SavedError, decode_error, encode_error, restore_error, save_error
 from rota.codec.values import brief
 from rota.errors import ArgumentsError, ConfigError, JobFailed, StoreError, StoreUnavailable
-from rota.execution.caught_errors import Origin, being_handled, is_cancellation
+from rota.execution.caught_errors import Origin, being_handled, is_cancellation, is_running
 from rota.execution.inputs import each_link, suspended_if_unavailable
 from rota.model import AFTER, Claimed, Link, NewJob, State
 from rota.model.control import Abandon, Halt, Suspend
 from rota.model.workflows import Joined
 from rota.rules.dependencies import MISSING
 from rota.rules.options import check_name
-from rota.rules.steps import ERROR, Match, call_keys, match_calls, split_name, stored_name
+from rota.rules.steps import ERROR, ONCE, Match, call_keys, match_calls, split_name, stored_name
 from rota.stores.fallback import extended, implements
 from rota.tasks.children import Children, children_of
 from rota.tasks.parents import Parent
+from rota.tasks.steps import StepScope
 from rota.tasks.task import Task
+
+if TYPE_CHECKING:  # it imports asyncio
+    from rota.execution.replay_order import ReplayOrder
 
 log = logging.getLogger("rota")
 
@@ -46,11 +50,11 @@ _OUTAGE_SECONDS = 3600.0
 """The same while the store cannot be read either."""
 _MIN_SLEEP: Micros = SECOND // 100
 _START_OVER = "retry it with fresh=True (--fresh) to start over"
-_TYPES: dict[str, type] = {"uuid": UUID, "datetime": datetime, "date": date, "decimal": Decimal}
-"""The types that a step's function may return without an annotation, by the tag that they are stored under."""
+_MAX_AFTER = 100
+"""The most steps that a saved error is replayed after."""
 
-_enclosing: ContextVar[list[BaseException] | None] = ContextVar("rota_step", default=None)
-"""While a step's function runs: the suspensions and halts of the steps inside it."""
+_calls: ContextVar[tuple[_Call, ...]] = ContextVar("rota_steps", default=())
+"""The calls of step functions that are in progress here, outermost first."""
 
 
 class GatherFailed(JobFailed, Abandon):
@@ -71,6 +75,14 @@ class StepAttempt(Protocol):
     def must_stop(self) -> bool: ...
     def disown(self) -> None: ...
     def count_as_first(self) -> None: ...
+
+
+@dataclass
+class _Call:
+    """What the steps inside a step's function have done."""
+
+    halted: bool = False
+    tries: dict[str, int] = field(default_factory=dict)
 
 
 @dataclass(eq=False)
@@ -99,6 +111,14 @@ class Steps:
         """The steps of this run that are saved only with the task's block or transaction."""
         self._joined: set[str] = set()
         """Those of them that were written in a transaction."""
+        self._replayed_in_block: set[str] = set()
+        """The steps that were replayed in a transaction, which the task may repeat after an error."""
+        self._positions: dict[str, int] = {}
+        """The order in which earlier runs saved the steps' values."""
+        self._returned: dict[str, None] = {}
+        """The outermost steps that have returned in this run, in order."""
+        self._orders: dict[object, ReplayOrder] = {}
+        self._began = time.monotonic()
         self._tries: Counter[str] = Counter()
         """How often each step has raised in this run."""
         self._unsaved: list[_Error] = []
@@ -115,7 +135,7 @@ class Steps:
             self._prepare(name, caught, scope.locks_store())
             if (error := self._saved_error(name)) is not None:
                 self._raise_again(name, error)
-            if (saved := self._saved_value(name)) is not None:
+            if (saved := self._saved_value(name, scope)) is not None:
                 return self._decode(name, codec, *saved)
             self._check_may_begin()
             scope.check()
@@ -138,10 +158,12 @@ class Steps:
             caught = self._caught(name)
             if self._saved is None or caught or self._postponed:
                 locked = await scope.alocks_store()
-                await in_new_thread(lambda: self._prepare(name, caught, locked))
+                await self._order().in_thread(lambda: self._prepare(name, caught, locked))
             if (error := self._saved_error(name)) is not None:
                 await self._araise_again(name, error)
-            if (saved := self._saved_value(name)) is not None:
+            if (saved := self._saved_value(name, scope)) is not None:
+                if self._is_concurrent():
+                    await self._order().turn(self._positions.get(name, 0))
                 return self._decode(name, codec, *saved)
             self._check_may_begin()
             await scope.acheck()
@@ -198,6 +220,11 @@ class Steps:
         step = next((step for saved, step in self._saved_errors if saved is error), None)
         return step and f"the job went on after this error of the step {step!r}, so the step is not repeated: {_START_OVER}"
 
+    def why_stuck(self) -> str | None:
+        """If a step has a saved error, return the advice for a job that fails or snoozes all the same."""
+        step = self._saved_errors[-1][1] if self._saved_errors else None
+        return step and f"the step {step!r} is not repeated, because the job went on after its error: {_START_OVER}"
+
     def close(self) -> None:
         """Count the steps that the task's transactions committed, and free the task's variables, to which errors refer."""
         self._unsaved, self._saved_errors = [], []
@@ -225,6 +252,8 @@ class Steps:
         if saved is None:
             self._check_not_stopped()
             with children.created(calls) as (jobs, values):
+                if children.at_most_once:
+                    self._write(stored_name(name, ONCE), "null")
                 fields = {"jobs": len(jobs), f"task {children.task}": 0} | call_keys(values)  # older workers read only numbers
                 self._save(name, msgspec.json.encode(fields).decode(), jobs)
         store = self._client.workflow_store()
@@ -242,13 +271,14 @@ class Steps:
                     raise GatherFailed(
                         f"{len(failed):,} of the {len(links):,} jobs of the step {name!r} did not succeed; "
                         f"job {failed[0].parent} {failed[0].outcome}: {failed[0].reason}"
+                        + (" (they run at most once, so retry them yourself first)" if children.at_most_once else "")
                     )
                 return [children.result(links[at]) for at in (range(len(links)) if positions is None else positions)]
 
     def _replace_missing(self, name: str, children: Children, calls: list[tuple[Link, Sequence[Any]]]) -> None:
         """Enqueue the calls again whose jobs a manual retry found pruned or deleted, and wait for them."""
         missing = {link.n: call for link, call in calls if link.reason == MISSING}
-        if not missing or not implements(self._client.workflow_store(), "replace_children"):
+        if not missing or children.at_most_once or not implements(self._client.workflow_store(), "replace_children"):
             return
         self._check_not_stopped()
         with children.created(list(missing.values())) as (jobs, _):
@@ -267,7 +297,7 @@ class Steps:
         if not keys:  # earlier releases saved only the number
             match = Match(list(range(len(values)))) if len(values) <= count else None
         else:
-            match = None if keys.pop(f"task {children.task}", None) is None else match_calls(keys, values)
+            match = None if keys.pop(f"task {children.task}", None) is None else match_calls(keys, values, machine_now())
         # Without results, a call that has dropped out, perhaps because its job did its work, misleads nobody.
         if match is None or (len(values) < count and children.keeps_result is not False):
             self._fail(
@@ -300,12 +330,14 @@ class Steps:
                 suspended = Origin(error)
             if suspended is not None and not any(each.error is error for each in list(self._suspensions.values())):
                 self._suspensions[name] = suspended
-            if isinstance(error, Suspend | Halt) and (enclosing := _enclosing.get()) is not None:
-                enclosing.append(error)
+            for call in _calls.get() if isinstance(error, Suspend | Halt) else ():
+                call.halted = True
             raise
         finally:
             if name == self._unreached:
                 self._unreached = None
+        if not _calls.get():
+            self._returned[name] = None
         if name in self._postponed:
             self._used.discard(name)  # after a rollback, the task may run it again
 
@@ -314,10 +346,11 @@ class Steps:
         """Begin a sleep or a gather, and yield the errors to save first. Concurrent ones may begin after one has suspended."""
         with self._using(name):
             for origin in list(self._suspensions.values()):
-                if origin.was_caught(self._attempt.task.function):
+                if origin.was_caught(self._attempt.task.function, waits=True):
                     raise origin.error
             try:
-                yield [] if self.halt else list(self._unsaved)
+                self._replayed_in_block.clear()
+                yield self._caught(name, waits=True)
             except Exception as error:
                 for unsaved in self._unsaved:
                     if unsaved.origin.error is error:
@@ -327,50 +360,70 @@ class Steps:
     @contextmanager
     def _calling(self, name: str) -> Iterator[None]:
         """Remember the error of a step's function. A function that was stopped or suspended has neither error nor value."""
-        inner: list[BaseException] = []
-        token = _enclosing.set(inner)
+        call = _Call()
+        token = _calls.set((*_calls.get(), call))
         try:
             yield
         except Exception as error:
             if self._attempt.interrupted or self._attempt.stop_noticed:
                 self._stop(error)
-            if not (inner and self.halt):
-                self._remember(name, error, save_error(error))
+            if not (call.halted and self.halt):
+                self._remember(name, error, replace(save_error(error), inner_tries=dict(call.tries)))
                 raise
         finally:
             with suppress(ValueError):  # the garbage collector closes an abandoned coroutine in another context
-                _enclosing.reset(token)
-        if inner and (halt := self.halt) is not None:
+                _calls.reset(token)
+        if call.halted and (halt := self.halt) is not None:
             raise halt
 
     @contextmanager
     def _cancellable(self, name: str) -> Iterator[None]:
         """Remember the cancellation of an async step like an error, unless the job is going to resume there."""
-        began = time.monotonic()
         try:
             yield
         except BaseException as error:
             if is_cancellation(error) and (not self._attempt.interrupted or self._attempt.stops_for_good):
-                after = None if self._attempt.interrupted else time.monotonic() - began
-                self._remember(name, error, SavedError([("", "CancelledError")], "", cancelled_after=after))
+                self._remember(name, error, SavedError([("", "CancelledError")], "", cancelled=not self._attempt.interrupted))
             raise
 
     def _remember(self, step: str, error: BaseException, saved: SavedError) -> None:
+        after = list(self._returned)[-_MAX_AFTER:] if self._is_concurrent() else []
+        saved = replace(saved, seconds=time.monotonic() - self._began, after=after)
         with self._lock:
             self._unsaved.append(_Error(step, stored_name(step, ERROR, self._tries[step]), Origin(error), saved))
-            self._tries[step] += 1
+        self._count_try(step, saved)
 
-    def _caught(self, step: str) -> list[_Error]:
+    def _count_try(self, step: str, saved: SavedError) -> None:
+        """Note that a step has raised, or would have if its function had been called."""
+        for name, tries in (saved.inner_tries | {step: self._tries[step] + 1}).items():
+            self._tries[name] = tries
+            for call in _calls.get():
+                call.tries[name] = tries
+        self._used -= self._replayed_in_block
+        self._replayed_in_block = set()
+
+    def _caught(self, step: str, *, waits: bool = False) -> list[_Error]:
         """Return the unsaved errors that the task has caught, now that this step begins."""
         if not self._unsaved or self.halt:
             return []
         function = self._attempt.task.function
-        caught = [each for each in list(self._unsaved) if each.step == step or each.origin.was_caught(function)]
+        caught = [each for each in list(self._unsaved) if each.step == step or each.origin.was_caught(function, waits=waits)]
         for handled in being_handled():  # the replay of a timeout need not wait for it
             for each in caught:
-                if each.saved.cancelled_after and isinstance(handled, TimeoutError) and handled.__cause__ is each.origin.error:
-                    each.saved = save_error(handled)
+                if each.saved.cancelled and isinstance(handled, TimeoutError) and handled.__cause__ is each.origin.error:
+                    each.saved = replace(each.saved, classes=[("builtins", "TimeoutError")], cancelled=False)
         return caught
+
+    def _is_concurrent(self) -> bool:
+        """Return whether this is a coroutine other than the task function's own."""
+        return running_loop() is not None and not is_running(self._attempt.task.function)
+
+    def _order(self) -> ReplayOrder:
+        from rota.execution.replay_order import ReplayOrder
+
+        if (loop := running_loop()) not in self._orders:
+            self._orders[loop] = ReplayOrder()
+        return self._orders[loop]
 
     def _prepare(self, step: str, caught: list[_Error], locked: bool = False) -> dict[str, str]:
         """Return the saved steps, after saving the caught errors. If the task has `locked` the store, they wait."""
@@ -380,6 +433,7 @@ class Steps:
                 with self._lock:
                     if self._saved is None:
                         self._unreached = split_name(next(reversed(saved)))[0] if saved else None
+                        self._positions = {split_name(name)[0]: position for position, name in enumerate(saved)}
                         self._saved = saved
             if not locked:
                 self._save_errors(caught)
@@ -396,12 +450,14 @@ class Steps:
                 if name not in self._saved and split_name(name)[0] in self._postponed and split_name(name)[1] != ERROR:
                     self._record(name, text)
 
-    def _saved_value(self, step: str) -> tuple[str, str] | None:
+    def _saved_value(self, step: str, scope: StepScope) -> tuple[str, str] | None:
         """Return the tag and the JSON of a step's value."""
         saved = self._saved or {}
-        found = next(((tag, saved[name]) for tag in ("", *_TYPES) if (name := stored_name(step, tag)) in saved), None)
+        found = next(((tag, saved[name]) for tag in ("", *TYPES) if (name := stored_name(step, tag)) in saved), None)
         if found is not None and step in self._postponed:
             self._fail_for_repeat(step)
+        if found is not None and scope.in_block:
+            self._replayed_in_block.add(step)
         return found
 
     def _saved_error(self, step: str) -> SavedError | None:
@@ -410,18 +466,21 @@ class Steps:
 
     def _raise_again(self, step: str, saved: SavedError) -> NoReturn:
         error = restore_error(saved)
-        self._tries[step] += 1
+        self._count_try(step, saved)
         self._saved_errors.append((error, step))
         raise error
 
     async def _araise_again(self, step: str, saved: SavedError) -> NoReturn:
-        """Replay an error. A step that the task had cancelled waits until it does so again."""
-        if saved.cancelled_after is not None:
-            try:
-                await sleep(2 * saved.cancelled_after + 1)
-            except BaseException:
-                self._tries[step] += 1
-                raise
+        """Replay an error after the steps that had returned before it. A cancelled step waits until it is cancelled again."""
+        deadline = time.monotonic() + saved.seconds + 1
+        try:
+            if self._is_concurrent():
+                await self._order().turn(max((self._positions.get(name, -1) for name in saved.after), default=-1) + 0.5)
+            while (saved.cancelled or not self._returned.keys() >= set(saved.after)) and time.monotonic() < deadline:
+                await sleep(0.005)
+        except BaseException:
+            self._count_try(step, saved)
+            raise
         self._raise_again(step, saved)
 
     def _check_may_begin(self) -> None:
@@ -461,7 +520,7 @@ class Steps:
             try:
                 text = codec.encode_result(value)
             except ArgumentsError:
-                if not (tag := next((tag for tag, kind in _TYPES.items() if type(value) is kind), "")):
+                if not (tag := next((tag for tag, kind in TYPES.items() if type(value) is kind), "")):
                     raise
                 text = msgspec.json.encode(value).decode()
             check_size(text.encode(), self._client.max_payload, "its value")
@@ -552,15 +611,15 @@ class Steps:
 
     def _decode(self, name: str, codec: Signature, tag: str, text: str) -> Any:
         try:
-            return msgspec.json.decode(text, type=_TYPES[tag]) if tag else codec.decode_result(text)
+            return msgspec.json.decode(text, type=TYPES[tag]) if tag else codec.decode_result(text)
         except ArgumentsError as error:
             self._fail(Abandon(f"the saved value of the step {name!r} cannot be read: {error}; give a changed step a new name"))
 
-    def _fields(self, name: str, saved: str, field: str, kind: str) -> dict[str, int]:
+    def _fields(self, name: str, saved: str, required: str, kind: str) -> dict[str, int]:
         fields: dict[str, int] = {}
         with suppress(msgspec.MsgspecError):
             fields = msgspec.json.decode(saved, type=dict[str, int])
-        if field not in fields:
+        if required not in fields:
             self._fail(Abandon(f"the saved step {name!r} is not a {kind}: give a changed step a new name"))
         return fields
 
@@ -585,6 +644,9 @@ class _NewStep:
     def save(self) -> None:
         self._steps._save_errors(self._caught)
         self._steps._save(self._name, self._text)
+
+    async def asave(self) -> None:
+        await self._steps._order().in_thread(self.save)
 
     def postponed(self) -> None:
         self._steps._postponed.add(split_name(self._name)[0])

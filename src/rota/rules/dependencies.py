@@ -7,7 +7,7 @@ from collections.abc import Iterable
 
 from rota.errors import JobNotFound
 from rota.model import ExportedJob, JobRow, Link, State
-from rota.rules.steps import ERROR, stored_name
+from rota.rules.steps import ERROR, ONCE, stored_name
 
 DELETED = "deleted"
 """The reason in a link whose parent was deleted before it finished."""
@@ -17,6 +17,8 @@ RESTARTED = "the job that enqueued it started over"
 """The reason of a job that was cancelled by a fresh retry of the job whose step enqueued it."""
 MISSING = "it is no longer stored, so it has to be enqueued again"
 """The reason in a link to a child that a retry would have repeated, had it not been pruned or deleted."""
+AT_MOST_ONCE = stored_name("", ONCE)
+"""Added to the name of a gather, the name of the step that keeps a retry from repeating its jobs."""
 CAUGHT = stored_name("", ERROR)
 """Added to the name of a gather, the name of the step that saves its error once the task has caught it and gone on."""
 

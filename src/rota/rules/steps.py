@@ -2,19 +2,27 @@
 
 from __future__ import annotations
 
+import re
 from base64 import urlsafe_b64encode
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from hashlib import blake2b
 from typing import NamedTuple
 
+from rota._utils.clock import SECOND, Micros
+
 ERROR = "error"
-"""The tag of a step's caught error. The other tags name the type of a value."""
+"""The tag of a step's caught error."""
+ONCE = "once"
+"""The tag of a mark on a gather whose jobs run at most once. The other tags name the type of a value."""
 _SEPARATOR = "\x1f"
 """A step's own name has no control characters."""
 _DIGEST_LENGTH = 8
 _GENERATED_DIGITS = 8
-"""A time, a date or a random id has at least this many digits."""
+"""A time or a random number has at least this many digits."""
+_TIMESTAMP = re.compile(r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d")
+_NUMBER = re.compile(r"(?:^|:)(\d+)(\.\d+)?}?$")
+_DAY = 86_400
 
 
 def stored_name(step: str, tag: str = "", number: int = 0) -> str:
@@ -46,14 +54,14 @@ def call_keys(calls: Iterable[Sequence[str]]) -> dict[str, int]:
     return _positions("".join(map(_digest, call)) for call in calls)
 
 
-def match_calls(saved: Mapping[str, int], calls: Sequence[Sequence[str]]) -> Match | None:
+def match_calls(saved: Mapping[str, int], calls: Sequence[Sequence[str]], now: Micros) -> Match | None:
     """Find the job of each call among the `saved` keys, or return `None` if a call has none. A call is a list of JSON values.
 
     An argument that differs in every call, such as the current time, is ignored if the others still tell the calls apart, or if
-    it looks like a time or a random id.
+    it looks like the current time.
 
     >>> saved = call_keys([['"bo"'], ['"cy"']])
-    >>> match_calls(saved, [['"cy"'], ['"bo"']]).positions, match_calls(saved, [['"abe"'], ['"bo"']])
+    >>> match_calls(saved, [['"cy"'], ['"bo"']], 0).positions, match_calls(saved, [['"abe"'], ['"bo"']], 0)
     ([1, 0], None)
     """
     keys = call_keys(calls)
@@ -64,10 +72,10 @@ def match_calls(saved: Mapping[str, int], calls: Sequence[Sequence[str]]) -> Mat
         return None
     columns = range(widths.pop())
     stable = [at for at in columns if not {call[at] for call in old}.isdisjoint(call[at] for call in new)]
-    before, now = (_positions("".join(call[at] for at in stable) for call in side) for side in (old, new))
-    distinct = len(now) > 1 and all(key.endswith(".0") for key in now)
-    generated = all(_looks_generated(call[at]) for call in calls for at in columns if at not in stable)
-    return Match([before[key] for key in now], True) if before.keys() == now.keys() and (distinct or generated) else None
+    before, after = (_positions("".join(call[at] for at in stable) for call in side) for side in (old, new))
+    distinct = len(after) > 1 and all(key.endswith(".0") for key in after)
+    times = all(_is_time(call[at], now) for call in calls for at in columns if at not in stable)
+    return Match([before[key] for key in after], True) if before.keys() == after.keys() and (distinct or times) else None
 
 
 def _positions(digests: Iterable[str]) -> dict[str, int]:
@@ -88,5 +96,10 @@ def _split(key: str) -> list[str]:
     return [digests[at : at + _DIGEST_LENGTH] for at in range(0, len(digests), _DIGEST_LENGTH)]
 
 
-def _looks_generated(value: str) -> bool:
-    return sum(map(str.isdigit, value)) >= _GENERATED_DIGITS
+def _is_time(value: str, now: Micros) -> bool:
+    """Return whether a value is a timestamp, a long fraction, or today's Unix time in any unit. An id is none of these."""
+    if (number := _NUMBER.search(value)) is None:
+        return _TIMESTAMP.search(value) is not None
+    if number[2]:
+        return len(number[1] + number[2]) > _GENERATED_DIGITS
+    return any(abs(int(number[1][:30]) / 1000**unit - now / SECOND) < _DAY for unit in range(4))

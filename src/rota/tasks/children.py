@@ -33,6 +33,7 @@ class Children:
     options: Options
     new_jobs: Callable[[Iterable[Sequence[Any]]], Iterable[NewJob]]
     keeps_result: bool | None
+    at_most_once: bool
 
     @contextmanager
     def created(self, calls: Iterable[Sequence[Any]]) -> Iterator[tuple[list[NewJob], list[list[str]]]]:
@@ -67,11 +68,18 @@ def children_of(task: object, client: Enqueuer) -> Children:
             raise ConfigError(
                 f"gather returns the results of {declared.name}, which keeps none: declare it with @app.task(keep_result=True)"
             )
-        children = Children(declared.client, declared.name, task._options, task._new_jobs, declared.keep_result)
+        children = Children(
+            declared.client, declared.name, task._options, task._new_jobs, declared.keep_result, declared.at_most_once
+        )
     elif isinstance(task, NamedTask):
         options, connection = task._options(), task._connection
         children = Children(
-            task._client, task.name, options, lambda calls: task._new_jobs(calls, options), client.keeps_result(task.name)
+            task._client,
+            task.name,
+            options,
+            lambda calls: task._new_jobs(calls, options),
+            client.keeps_result(task.name),
+            client.runs_at_most_once(task.name),
         )
     else:
         raise ConfigError(f"gather got {brief(task)}: pass a task, and its calls as a list of tuples")

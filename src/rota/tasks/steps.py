@@ -55,6 +55,8 @@ class NewStep(Protocol):
     def save(self) -> None:
         """Save it on the store's own connection."""
 
+    async def asave(self) -> None: ...
+
     def postponed(self) -> None:
         """Note that it is saved later, or never."""
 
@@ -64,6 +66,8 @@ class NewStep(Protocol):
 
 class StepScope(Protocol):
     """The `together` block and the transaction around a step, if there are any."""
+
+    in_block: bool
 
     def locks_store(self) -> bool:
         """Return whether the transaction may keep the store's own connection from writing."""

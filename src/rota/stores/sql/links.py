@@ -13,7 +13,7 @@ from rota._utils.clock import Micros
 from rota.errors import ConfigError, StoreUnavailable
 from rota.model import Dependency, Inserted, NewJob, State
 from rota.model.workflows import AFTER
-from rota.rules.dependencies import CAUGHT, MISSING, unknown_parent
+from rota.rules.dependencies import AT_MOST_ONCE, CAUGHT, MISSING, unknown_parent
 from rota.stores.base.dialect import Steps, postgres_state
 from rota.stores.base.gates import WORKFLOWS
 from rota.stores.shared.batches import MAX_JOBS, is_linked
@@ -118,7 +118,13 @@ def retry_finished(run: Run, finished: Mapping[str, State], now: Micros | None, 
         run("delete_predecessors", {"ids": ids})
         reopened = [new_link(*row) for row in run("reopen_links", {"ids": ids, "name": CAUGHT})]
         links += reopened
-        level = _lock_repeated(run, [link.parent for link in reopened if link.name != AFTER])
+        gathers = {(link.job, link.name) for link in reopened if link.name != AFTER}
+        repeated = {
+            (job, name)
+            for job, name in gathers
+            if not run("named_links", {"job_id": job, "name": name + AT_MOST_ONCE, "number": -1, "limit": 1})
+        }
+        level = _lock_repeated(run, [link.parent for link in reopened if (link.job, link.name) in repeated])
     if links:
         run("restore_outcomes", {"ids": retried})
     run_steps(run, _put_links(links + run_steps(run, _join_sequences(sequences)), (), callers=False))

@@ -73,7 +73,7 @@ local function drop_steps(id, job)
 end
 
 -- The same as in `rota.rules.dependencies`.
-local MISSING, CAUGHT = 'it is no longer stored, so it has to be enqueued again', '\31error\0310'
+local MISSING, CAUGHT, RUNS_ONCE = 'it is no longer stored, so it has to be enqueued again', '\31error\0310', '\31once\0310'
 
 -- Return whether a retry repeats a child that ended like this: it did not succeed, or its result was dropped.
 local function is_repeated(outcome, result, reason) return outcome ~= 'succeeded' or (not result and reason ~= nil) end
@@ -103,7 +103,8 @@ local function link_again(id, job)
     if field == link_field('', 0) then return remove_link(id, field, link) end
     if not link[PARENT] then return end
     if link[OUTCOME] and call('HEXISTS', links_key(id), link_field(link_name(field) .. CAUGHT, 0)) == 1 then return end
-    local parent, kind = load(link[PARENT]), link_name(field) == '' and ARM or RETRY_CHILD
+    local repeats = link_name(field) ~= '' and call('HEXISTS', links_key(id), link_field(link_name(field) .. RUNS_ONCE, 0)) == 0
+    local parent, kind = load(link[PARENT]), repeats and RETRY_CHILD or ARM
     if not parent then
       restore_outcome(id, field, link)
       if link[OUTCOME] == 'succeeded' then return end
