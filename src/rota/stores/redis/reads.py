@@ -1,15 +1,14 @@
-"""The roles of `rota.stores.base.queries` on Redis."""
+"""Counts and scans jobs in Redis, at a bounded cost."""
 
 from __future__ import annotations
 
-from abc import ABC, abstractmethod
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from msgspec import msgpack
 
 from rota._utils.clock import Micros
-from rota.model import FINAL, Count, Filter, State
+from rota.model import FINAL, Filter, State
 from rota.model.queries import MAX_ERROR_LENGTH, FailedJob, UnfinishedCount
 from rota.stores.redis import stats
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
@@ -35,58 +34,31 @@ _failures = msgpack.Decoder(tuple[int, list[tuple[str, str, str, Micros, str, st
 _ids = msgpack.Decoder(list[str]).decode
 
 
-class RedisReads(ABC):
-    """The part of `RedisStore` that counts and scans jobs at a bounded cost."""
+def unfinished_counts(client: Client, now: Micros | None) -> list[UnfinishedCount]:
+    stored, now = stats.counters(client, now)
+    groups = {group: jobs for group, jobs in stored.items() if group.state not in FINAL}
+    overdue = _count_overdue(client, {group: jobs for group, jobs in groups.items() if group.state is State.SCHEDULED}, now)
+    return [
+        UnfinishedCount(each.queue, each.task, each.state, each.jobs, each.oldest, overdue[each.queue, each.task, each.state])
+        for each in stats.with_oldest(client, groups, now, _MAX_COUNTED)
+    ]
 
-    @abstractmethod
-    def _ready(self) -> Client: ...
 
-    def unfinished_counts(self, now: Micros | None = None) -> list[UnfinishedCount]:
-        client = self._ready()
-        stored, now = stats.counters(client, now)
-        groups = {group: jobs for group, jobs in stored.items() if group.state not in FINAL}
-        overdue = _count_overdue(client, {group: jobs for group, jobs in groups.items() if group.state is State.SCHEDULED}, now)
-        return [
-            UnfinishedCount(
-                each.queue, each.task, each.state, each.jobs, each.oldest, overdue[each.queue, each.task, each.state]
-            )
-            for each in stats.with_oldest(client, groups, now, _MAX_COUNTED)
-        ]
+def error_types(client: Client, ids: Sequence[str]) -> dict[str, str]:
+    replies = (client.run("error_types", batch) for batch in batched(map(compact_id, ids)))
+    return {canonical_id(id): kind for reply in replies for id, kind in _error_types(reply)}
 
-    def finished_counts(self) -> list[Count]:
-        client = self._ready()
-        stored, now = stats.counters(client)
-        return stats.with_oldest(client, {group: jobs for group, jobs in stored.items() if group.state in FINAL}, now)
 
-    def scan(self, which: Filter, before: str | None = None) -> Iterator[tuple[str, bool]]:
-        steps = _scan(self._ready(), which, None if before is None else compact_id(before))
-        return ((canonical_id(id), id in matching) for ids, matching in steps for id in ids)
-
-    def error_types(self, ids: Sequence[str]) -> dict[str, str]:
-        client = self._ready()
-        replies = (client.run("error_types", batch) for batch in batched(map(compact_id, ids)))
-        return {canonical_id(id): kind for reply in replies for id, kind in _error_types(reply)}
-
-    def failures(self, limit: int) -> list[FailedJob]:
-        client = self._ready()
-        found: dict[str, FailedJob] = {}  # by id, because a new failure shifts the pages
-        for offset in range(0, limit, MAX_PER_SCRIPT):
-            step = min(limit - offset, MAX_PER_SCRIPT)
-            examined, rows = _failures(client.run("failures", offset, step, 4 * MAX_ERROR_LENGTH))
-            for id, task, queue, failed_at, kind, error in rows:
-                found[id] = FailedJob(canonical_id(id), task, queue, failed_at, kind, error[:MAX_ERROR_LENGTH])
-            if examined < step:
-                break
-        return list(found.values())
-
-    def permit_holders(self, name: str, key: str, limit: int) -> list[str]:
-        client = self._ready()
-        workers = _ids(client.run("worker_ids"))
-        ids = {id for worker in workers for id in _ids(client.run("permit_holders", worker, name, key))}
-        return [canonical_id(id) for id in sorted(ids)[:limit]]
-
-    def held_jobs(self, name: str, key: str, limit: int) -> list[str]:
-        return [canonical_id(id) for id in _ids(self._ready().run("held_jobs", name, key, limit))]
+def failures(client: Client, limit: int) -> list[FailedJob]:
+    found: dict[str, FailedJob] = {}  # by id, because a new failure shifts the pages
+    for offset in range(0, limit, MAX_PER_SCRIPT):
+        step = min(limit - offset, MAX_PER_SCRIPT)
+        examined, rows = _failures(client.run("failures", offset, step, 4 * MAX_ERROR_LENGTH))
+        for id, task, queue, failed_at, kind, error in rows:
+            found[id] = FailedJob(canonical_id(id), task, queue, failed_at, kind, error[:MAX_ERROR_LENGTH])
+        if examined < step:
+            break
+    return list(found.values())
 
 
 def _count_overdue(client: Client, scheduled: Mapping[Group, int], now: Micros) -> Counter[tuple[str, str, State]]:
@@ -104,7 +76,7 @@ def _count_overdue(client: Client, scheduled: Mapping[Group, int], now: Micros) 
     return counted
 
 
-def _scan(client: Client, which: Filter, before: str | None) -> Iterator[tuple[list[str], set[str]]]:
+def scan(client: Client, which: Filter, before: str | None) -> Iterator[tuple[list[str], set[str]]]:
     """Yield batches of ids and those that match. Scans all jobs while many match, then changes to the state indexes."""
     argument = ([state.value for state in which.states] or None, which.queue, which.task)
     step, may_use_indexes = _FIRST_STEP, which != Filter()

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Generator, Iterable, Mapping, Sequence
+from collections.abc import Collection, Generator, Iterable, Iterator, Mapping, Sequence
 from time import monotonic
 
 from msgspec import msgpack
@@ -11,6 +11,7 @@ from msgspec.structs import astuple, replace
 from rota._utils.clock import Micros
 from rota.errors import ConfigError, NotSupported, StoreError
 from rota.model import (
+    FINAL,
     AdmissionResult,
     Adopted,
     AttemptRow,
@@ -24,10 +25,14 @@ from rota.model import (
     Filter,
     FinishResult,
     HeartbeatResult,
+    HistoryRange,
+    HistoryRow,
     Inserted,
     JobRow,
+    KeptOutcome,
     LimitRow,
     LimitState,
+    Link,
     Migration,
     NewJob,
     Paused,
@@ -48,28 +53,27 @@ from rota.model import (
     TransferLock,
     Transition,
     Unfinished,
+    Waiting,
     WorkerRow,
 )
+from rota.model.queries import FailedJob, UnfinishedCount
 from rota.rules.limit_partitions import Partition
 from rota.rules.limit_sizes import Size
 from rota.stores.base import Limits
 from rota.stores.base.dialect import Dialect
 from rota.stores.base.extended import LockedJob
 from rota.stores.base.gates import Gate
-from rota.stores.redis import acl, health, limit_state, records, search, stats, transfer, transitions
+from rota.stores.redis import acl, health, limit_state, reads, records, search, stats, transfer, transitions, workflows
 from rota.stores.redis import migrate as redis_migrate
 from rota.stores.redis import schedules as redis_schedules
 from rota.stores.redis.channel import RedisChannel, finish_arguments, finish_result
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
-from rota.stores.redis.history import RedisHistory
 from rota.stores.redis.insert import insert
 from rota.stores.redis.limit_claims import Admitter
-from rota.stores.redis.outcomes import RedisOutcomes
 from rota.stores.redis.pool import Connections, Timeouts
-from rota.stores.redis.reads import RedisReads
 from rota.stores.redis.repair import Repair
 from rota.stores.redis.url import read_url
-from rota.stores.redis.workflows import RedisWorkflows
+from rota.stores.shared import transfer_lock
 from rota.stores.shared.completion import has_succeeded
 from rota.stores.shared.deadline import DEFAULT_TIMEOUT
 from rota.stores.shared.lifecycle import Once
@@ -78,6 +82,8 @@ from rota.stores.shared.options import flag, integer, seconds, text
 _MAINTENANCE_INTERVAL = 10.0
 """Seconds between checks for damage and unused partitions while pruning works through a backlog."""
 _PREFIX = "rota"
+
+_strings = msgpack.Decoder(list[str]).decode
 
 
 def open_redis(
@@ -110,7 +116,7 @@ def open_redis(
     return RedisStore(address.shown, Client(Connections(address, timeouts, max_size), name), migrate)
 
 
-class RedisStore(RedisReads, RedisHistory, RedisWorkflows, RedisOutcomes):
+class RedisStore:
     """An `ExtendedStore` that keeps jobs in Redis. `rota.stores.base` documents each operation."""
 
     built_in = True
@@ -335,6 +341,82 @@ class RedisStore(RedisReads, RedisHistory, RedisWorkflows, RedisOutcomes):
     def latest(self, state: State, limit: int) -> list[JobRow]:
         return search.latest(self._ready(), state, limit)
 
+    def unfinished_counts(self, now: Micros | None = None) -> list[UnfinishedCount]:
+        return reads.unfinished_counts(self._ready(), now)
+
+    def finished_counts(self) -> list[Count]:
+        client = self._ready()
+        stored, now = stats.counters(client)
+        return stats.with_oldest(client, {group: jobs for group, jobs in stored.items() if group.state in FINAL}, now)
+
+    def scan(self, which: Filter, before: str | None = None) -> Iterator[tuple[str, bool]]:
+        steps = reads.scan(self._ready(), which, None if before is None else records.compact_id(before))
+        return ((records.canonical_id(id), id in matching) for ids, matching in steps for id in ids)
+
+    def error_types(self, ids: Sequence[str]) -> dict[str, str]:
+        return reads.error_types(self._ready(), ids)
+
+    def failures(self, limit: int) -> list[FailedJob]:
+        return reads.failures(self._ready(), limit)
+
+    def permit_holders(self, name: str, key: str, limit: int) -> list[str]:
+        client = self._ready()
+        workers = _strings(client.run("worker_ids"))
+        ids = {id for worker in workers for id in _strings(client.run("permit_holders", worker, name, key))}
+        return [records.canonical_id(id) for id in sorted(ids)[:limit]]
+
+    def held_jobs(self, name: str, key: str, limit: int) -> list[str]:
+        return [records.canonical_id(id) for id in _strings(self._ready().run("held_jobs", name, key, limit))]
+
+    def links(self, job: str, limit: int, name: str | None = None, after: tuple[str, int] | None = None) -> list[Link]:
+        return workflows.links(self._ready(), job, limit, name, after)
+
+    def steps(self, job: str) -> list[Link]:
+        return workflows.steps(self._ready(), job)
+
+    def followers(self, parent: str, limit: int, after: str | None = None) -> list[str]:
+        return workflows.followers(self._ready(), parent, limit, after)
+
+    def waiting(self, ids: Sequence[str], name: str | None = None) -> dict[str, Waiting]:
+        return workflows.waiting(self._ready(), ids, name)
+
+    def save_step(
+        self,
+        worker: str,
+        job: str,
+        claim: int,
+        name: str,
+        result: str | None,
+        children: Sequence[NewJob] = (),
+        now: Micros | None = None,
+    ) -> bool:
+        return workflows.save_step(self._ready(), worker, job, claim, name, result, children, now)
+
+    def reset_attempts(self, worker: str, job: str, claim: int) -> None:
+        self._ready().run("reset_attempts", worker, records.compact_id(job), claim)
+
+    def kept_outcome(self, parent: str) -> KeptOutcome | None:
+        return next(iter(workflows.kept_outcomes(self._ready(), [parent])), None)
+
+    def replace_children(
+        self, worker: str, job: str, claim: int, name: str, children: Mapping[int, NewJob], now: Micros | None = None
+    ) -> bool:
+        return workflows.replace_children(self._ready(), worker, job, claim, name, children, now)
+
+    def followed(self, ids: Sequence[str]) -> list[str]:
+        client = self._ready()
+        return [
+            records.canonical_id(id)
+            for batch in batched(map(records.compact_id, ids))
+            for id in _strings(client.run("followed", batch))
+        ]
+
+    def unsettled_counts(self, now: Micros | None = None) -> list[Count]:
+        return workflows.unsettled_counts(self._ready(), now)
+
+    def retry_fresh(self, ids: Sequence[str], now: Micros | None = None, only: Collection[State] = ()) -> list[Changed]:
+        return transitions.change(self._ready(), Transition.RETRY, ids, now, only, fresh=True)
+
     def change(
         self, move: Transition, ids: Sequence[str], now: Micros | None = None, only: Collection[State] = ()
     ) -> list[Changed]:
@@ -358,6 +440,31 @@ class RedisStore(RedisReads, RedisHistory, RedisWorkflows, RedisOutcomes):
 
     def prunable(self, ages: Mapping[State, Micros], now: Micros | None = None) -> dict[State, int]:
         return transitions.prunable(self._ready(), ages, now)
+
+    def read_history(self, ranges: Sequence[HistoryRange], now: Micros | None = None) -> tuple[Micros, list[HistoryRow]]:
+        reply = self._ready().run("read_history", _history_ranges(ranges), now=now)
+        present, found = msgpack.decode(reply, type=tuple[int, list[list[str]]])
+        rows = []
+        for wanted, members in zip(ranges, found, strict=True):
+            for member in members:
+                position, _, data = member.partition(":")
+                rows.append(HistoryRow(wanted.series, int(position), data))
+        return present if now is None else now, rows
+
+    def put_history(self, row: HistoryRow) -> int:
+        return msgpack.decode(self._ready().run("put_history", _history_rows([row])), type=int)
+
+    def swap_history(
+        self, expected: str | None, version: HistoryRow, delete: Sequence[HistoryRange], put: Sequence[HistoryRow]
+    ) -> bool:
+        reply = self._ready().run("swap_history", expected, _history_ranges(delete), _history_rows([version, *put]))
+        return msgpack.decode(reply, type=bool)
+
+    def load_history(self, seal: str, delete: Sequence[HistoryRange], put: Sequence[HistoryRow]) -> None:
+        client = self._ready()
+        transfer_lock.check_held(transfer.current_lock(client), seal)
+        if not msgpack.decode(client.run("load_history", seal, _history_ranges(delete), _history_rows(put)), type=bool):
+            raise StoreError("this store is not locked for importing history: another `rota move` may have finished")
 
     def vitals(self) -> StoreHealth:
         return health.report(self._ready())
@@ -406,3 +513,12 @@ class RedisStore(RedisReads, RedisHistory, RedisWorkflows, RedisOutcomes):
         """Open the store if necessary and return its client."""
         self.open()
         return self._client
+
+
+def _history_ranges(ranges: Sequence[HistoryRange]) -> list[tuple[str, str, str]]:
+    """Positions travel as text, which Lua cannot round."""
+    return [(each.series, str(each.first), str(each.last)) for each in ranges]
+
+
+def _history_rows(rows: Sequence[HistoryRow]) -> list[tuple[str, str, str]]:
+    return [(row.series, str(row.position), row.data) for row in rows]

@@ -12,7 +12,6 @@ from rota.model import AttemptRow, ExportedJob, Start, TaskRow, TransferLock
 from rota.rules.dependencies import parent_ids
 from rota.stores.redis import records, workflows
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client
-from rota.stores.redis.outcomes import kept_outcomes
 from rota.stores.redis.records import JobReply
 from rota.stores.shared import transfer_lock
 
@@ -77,7 +76,7 @@ def _exported(client: Client, reply: JobReply, attempts: Sequence[records.Attemp
     looks = 0 if job.state.final else reply.fields.looks or 0
     links = workflows.exported_links(client, job.id) if reply.fields.linked else ()
     ticket = None if job.sequence is None else workflows.ticket(client, job.id, job.sequence)
-    kept = kept_outcomes(client, parent_ids(links))
+    kept = workflows.kept_outcomes(client, parent_ids(links))
     claim = reply.fields.start_claim
     start = None if claim is None else Start(job.id, claim, bool(reply.fields.at_most_once))
     return ExportedJob(job, tuple(map(records.attempt_row, attempts)), looks, permits, links, ticket, kept, start)

@@ -1,16 +1,15 @@
-"""The role of `rota.stores.base.workflows` on Redis. `scripts/prelude/links.lua` describes the keys."""
+"""Reads links and saves steps in Redis. `scripts/prelude/links.lua` describes the keys."""
 
 from __future__ import annotations
 
-from abc import ABC, abstractmethod
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import islice
 
 from msgspec import msgpack
 
 from rota._utils.clock import Micros
-from rota.model import AFTER, ExportedJob, Link, NewJob, State, Waiting
+from rota.model import AFTER, Count, ExportedJob, KeptOutcome, Link, NewJob, State, Waiting
 from rota.rules.dependencies import uncounted
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
 from rota.stores.redis.insert import SECONDS_PER_JOB, transaction
@@ -22,77 +21,73 @@ Counters = dict[str, dict[str, int]]
 
 _link = msgpack.Decoder(tuple[str | None, bool, bool, State | None, str | tuple[str] | None, str | None]).decode
 _counters = msgpack.Decoder(list[list[str]]).decode
+_KEPT_PER_SCRIPT = 100
+"""Each may have a large result."""
+
+_kept = msgpack.Decoder(list[tuple[str, tuple[str, State, str | None, str | None]]]).decode
+_unsettled = msgpack.Decoder(tuple[bool, list[tuple[str, str, str, Micros, int]]]).decode
 
 
-class RedisWorkflows(ABC):
-    """The part of `RedisStore` that reads links and saves steps."""
+def links(client: Client, job: str, limit: int, name: str | None, after: tuple[str, int] | None) -> list[Link]:
+    if limit == 1 and after is not None and after[0] == name and after[1] >= 0:  # a chain's read, in one round trip
+        return list(_read_links(client, job, [(after[0], after[1] + 1)]))
+    [counters] = _read_counters(client, [job])
+    places = _places(counters, sorted(counters if name is None else counters.keys() & {name}), after)
+    return list(islice(_read_links(client, job, places, min(limit + 1, MAX_PER_SCRIPT)), limit))
 
-    @abstractmethod
-    def _ready(self) -> Client: ...
 
-    def links(self, job: str, limit: int, name: str | None = None, after: tuple[str, int] | None = None) -> list[Link]:
-        client = self._ready()
-        if limit == 1 and after is not None and after[0] == name and after[1] >= 0:  # a chain's read, in one round trip
-            return list(_read_links(client, job, [(after[0], after[1] + 1)]))
-        [counters] = _read_counters(client, [job])
-        places = _places(counters, sorted(counters if name is None else counters.keys() & {name}), after)
-        return list(islice(_read_links(client, job, places, min(limit + 1, MAX_PER_SCRIPT)), limit))
+def steps(client: Client, job: str) -> list[Link]:
+    [counters] = _read_counters(client, [job])
+    return list(_read_links(client, job, [(name, 0) for name in _step_names(counters)]))
 
-    def steps(self, job: str) -> list[Link]:
-        client = self._ready()
-        [counters] = _read_counters(client, [job])
-        return list(_read_links(client, job, [(name, 0) for name in _step_names(counters)]))
 
-    def followers(self, parent: str, limit: int, after: str | None = None) -> list[str]:
-        client = self._ready()
-        key = client.key(f"followers:{compact_id(parent)}")
-        found: list[str] = []
-        while len(found) < limit:
-            last = found[-1] if found else after
-            start = b"-" if last is None else b"(%b\xff" % compact_id(last).encode()  # no link's field has this byte
-            members = client.send(b"ZRANGEBYLEX", key, start, b"+", b"LIMIT", b"0", b"%d" % (limit - len(found)))
-            assert isinstance(members, list)
-            if not members:
-                break
-            found += dict.fromkeys(canonical_id(member[:32].decode()) for member in members)
-        return found
+def followers(client: Client, parent: str, limit: int, after: str | None) -> list[str]:
+    key = client.key(f"followers:{compact_id(parent)}")
+    found: list[str] = []
+    while len(found) < limit:
+        last = found[-1] if found else after
+        start = b"-" if last is None else b"(%b\xff" % compact_id(last).encode()  # no link's field has this byte
+        members = client.send(b"ZRANGEBYLEX", key, start, b"+", b"LIMIT", b"0", b"%d" % (limit - len(found)))
+        assert isinstance(members, list)
+        if not members:
+            break
+        found += dict.fromkeys(canonical_id(member[:32].decode()) for member in members)
+    return found
 
-    def waiting(self, ids: Sequence[str], name: str | None = None) -> dict[str, Waiting]:
-        found = {}
-        for id, counters in zip(ids, _read_counters(self._ready(), ids), strict=True):
-            chosen = [counts for each, counts in counters.items() if name in (None, each)]
-            total, succeeded, failed = (sum(each.get(kind, 0) for each in chosen) for kind in ("total", "succeeded", "failed"))
-            if total:
-                found[id] = Waiting(total, succeeded, failed, total - succeeded - failed)
-        return found
 
-    def save_step(
-        self,
-        worker: str,
-        job: str,
-        claim: int,
-        name: str,
-        result: str | None,
-        children: Sequence[NewJob] = (),
-        now: Micros | None = None,
-    ) -> bool:
-        client = self._ready()
-        step = (worker, compact_id(job), claim, name, result)
-        chunks = list(chunked(children, MAX_PER_SCRIPT)) or [[]]
-        if len(chunks) == 1:
-            return msgpack.decode(client.run("save_step", *step, list(map(encode_job, children)), 0, now=now), type=bool)
+def waiting(client: Client, ids: Sequence[str], name: str | None) -> dict[str, Waiting]:
+    found = {}
+    for id, counters in zip(ids, _read_counters(client, ids), strict=True):
+        chosen = [counts for each, counts in counters.items() if name in (None, each)]
+        total, succeeded, failed = (sum(each.get(kind, 0) for each in chosen) for kind in ("total", "succeeded", "failed"))
+        if total:
+            found[id] = Waiting(total, succeeded, failed, total - succeeded - failed)
+    return found
 
-        def calls() -> Iterator[bytes]:
-            offset = 0
-            for chunk in chunks:
-                jobs = list(map(encode_job, chunk))
-                yield client.encode_call("save_step", *step, jobs, offset, compact_id(children[0].id), now=now)
-                offset += len(chunk)
 
-        return msgpack.decode(transaction(client, "save_step", calls(), SECONDS_PER_JOB * len(children))[0], type=bool)
+def save_step(
+    client: Client,
+    worker: str,
+    job: str,
+    claim: int,
+    name: str,
+    result: str | None,
+    children: Sequence[NewJob],
+    now: Micros | None,
+) -> bool:
+    step = (worker, compact_id(job), claim, name, result)
+    chunks = list(chunked(children, MAX_PER_SCRIPT)) or [[]]
+    if len(chunks) == 1:
+        return msgpack.decode(client.run("save_step", *step, list(map(encode_job, children)), 0, now=now), type=bool)
 
-    def reset_attempts(self, worker: str, job: str, claim: int) -> None:
-        self._ready().run("reset_attempts", worker, compact_id(job), claim)
+    def calls() -> Iterator[bytes]:
+        offset = 0
+        for chunk in chunks:
+            jobs = list(map(encode_job, chunk))
+            yield client.encode_call("save_step", *step, jobs, offset, compact_id(children[0].id), now=now)
+            offset += len(chunk)
+
+    return msgpack.decode(transaction(client, "save_step", calls(), SECONDS_PER_JOB * len(children))[0], type=bool)
 
 
 def exported_links(client: Client, job: str) -> tuple[Link, ...]:
@@ -119,6 +114,41 @@ def encode_links(exported: ExportedJob) -> list[tuple[object, ...]]:
         )
         for link in exported.links
     ]
+
+
+def replace_children(
+    client: Client, worker: str, job: str, claim: int, name: str, children: Mapping[int, NewJob], now: Micros | None
+) -> bool:
+    numbers = {child.id: n for n, child in children.items()}
+    for chunk in list(chunked(list(children.values()), MAX_PER_SCRIPT)) or [[]]:
+        new = [(numbers[child.id], encode_job(child)) for child in chunk]
+        if not msgpack.decode(client.run("replace_children", worker, compact_id(job), claim, name, new, now=now)):
+            return False
+    return True
+
+
+def unsettled_counts(client: Client, now: Micros | None) -> list[Count]:
+    work: defaultdict[tuple[str, str, str], list[tuple[int, Micros]]] = defaultdict(list)
+    more, offset = True, 0
+    while more:
+        more, rows = _unsettled(client.run("count_unsettled", offset, MAX_PER_SCRIPT, now=now))
+        offset += MAX_PER_SCRIPT
+        for id, queue, task, since, links in rows:
+            work[id, queue, task].append((links, since))
+    groups: defaultdict[tuple[str, str], list[Micros]] = defaultdict(list)
+    for (_, queue, task), items in work.items():
+        if len(items) >= min(links for links, _ in items):
+            groups[queue, task].append(max(since for _, since in items))
+    return [Count(queue, task, State.SCHEDULED, len(times), min(times)) for (queue, task), times in groups.items()]
+
+
+def kept_outcomes(client: Client, parents: Sequence[str]) -> tuple[KeptOutcome, ...]:
+    """Return the kept outcomes of those of these jobs that have one, in order."""
+    return tuple(
+        KeptOutcome(canonical_id(id), *outcome)
+        for batch in batched(map(compact_id, parents), _KEPT_PER_SCRIPT)
+        for id, outcome in _kept(client.run("kept_outcomes", batch))
+    )
 
 
 def _read_counters(client: Client, ids: Sequence[str]) -> Iterator[Counters]:

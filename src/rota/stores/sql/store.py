@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from functools import partial
+from operator import attrgetter
 
-from msgspec.structs import asdict, replace
+from msgspec.structs import asdict, astuple, replace
 
 from rota._utils.clock import Micros
 from rota.errors import StoreError
@@ -23,10 +24,14 @@ from rota.model import (
     Filter,
     FinishResult,
     HeartbeatResult,
+    HistoryRange,
+    HistoryRow,
     Inserted,
     JobRow,
+    KeptOutcome,
     LimitRow,
     LimitState,
+    Link,
     Lost,
     Migration,
     NewJob,
@@ -38,6 +43,8 @@ from rota.model import (
     Reserved,
     ScheduleRow,
     Settled,
+    Start,
+    StartResult,
     State,
     StoreHealth,
     TaskRow,
@@ -45,35 +52,35 @@ from rota.model import (
     TransferLock,
     Transition,
     Unfinished,
+    Waiting,
     WorkerRow,
 )
+from rota.model.queries import MAX_ERROR_LENGTH, FailedJob, UnfinishedCount
 from rota.rules.limit_partitions import Partition
 from rota.rules.limit_sizes import Size, read_size
 from rota.stores.base import Limits
 from rota.stores.base.dialect import Call, Dialect
 from rota.stores.base.extended import LockedJob
-from rota.stores.base.gates import Gate
-from rota.stores.sql import migrate, rows, transfer, transitions
+from rota.stores.base.gates import AT_MOST_ONCE, Gate
+from rota.stores.sql import migrate, reads, rows, transfer, transitions, workflows
 from rota.stores.sql import schedules as sql_schedules
 from rota.stores.sql.channel import SqlChannel, finish_result, round_trip_calls
 from rota.stores.sql.database import Database, Run, run_steps
 from rota.stores.sql.gate import require_steps
-from rota.stores.sql.history import SqlHistory
 from rota.stores.sql.limits.admit import admit_jobs, reserve_starts
-from rota.stores.sql.outcomes import SqlOutcomes
-from rota.stores.sql.reads import SqlReads
 from rota.stores.sql.recount import recount
 from rota.stores.sql.settle import settle, settle_if_pending
-from rota.stores.sql.starts import SqlStarts
-from rota.stores.sql.workflows import SqlWorkflows
 
 _PARTITIONS_PER_JOB = 20
 """Idle partitions to delete per job of the prune limit. They are small, and every new partition key creates one."""
 _MAX_PRUNE_BATCHES = 50
 """Maximum number of such batches per prune, each in its own transaction: new keys may outnumber one batch."""
+_KEPT_PAGE = 1_000
+_MAX_KEPT_PAGES = 50
+_MIN_ID = "00000000-0000-0000-0000-000000000000"
 
 
-class SqlStore(SqlReads, SqlHistory, SqlStarts, SqlWorkflows, SqlOutcomes):
+class SqlStore:
     """An `ExtendedStore` that keeps its jobs in a SQL database. `rota.stores.base` documents each operation."""
 
     built_in = True
@@ -81,6 +88,8 @@ class SqlStore(SqlReads, SqlHistory, SqlStarts, SqlWorkflows, SqlOutcomes):
     def __init__(self, database: Database) -> None:
         self._database = database
         self._dialect: Dialect | None = None
+        self._last_kept = ""
+        """Where the next search for unused kept outcomes begins."""
         self.url = database.url
 
     def open(self) -> None:
@@ -194,6 +203,19 @@ class SqlStore(SqlReads, SqlHistory, SqlStarts, SqlWorkflows, SqlOutcomes):
 
     def reconcile(self, worker: str, in_hand: Sequence[str], now: Micros | None = None) -> int:
         return self._database.transaction(lambda run: transitions.reconcile(run, worker, in_hand, now))
+
+    def record_starts(self, worker: str, starts: Sequence[Start]) -> list[StartResult]:
+        # Of two claims of one job, only the later can be current.
+        entries = {start.id: (start.claim, start.at_most_once) for start in sorted(starts, key=attrgetter("claim"))}
+        call: Call = ("record_starts", {"worker": worker, "ids": list(entries), "entries": rows.as_json(entries)})
+        if any(start.at_most_once for start in starts):
+            owned, [[needs]] = self._database.send([call, ("needs", {})])
+            if owned and needs < AT_MOST_ONCE.schema:
+                self._database.transaction(lambda run: run_steps(run, require_steps(AT_MOST_ONCE)))
+        else:
+            [owned] = self._database.send([call], durable=False)
+        results = {(id, claim): StartResult.RECORDED if first == claim else StartResult.REPEATED for id, claim, first in owned}
+        return [results.get((start.id, start.claim), StartResult.LOST) for start in starts]
 
     def claim(self, ask: ClaimRequest, now: Micros | None = None) -> list[Claimed]:
         return self.finish(ask.worker, [], ask, now).claimed
@@ -312,6 +334,88 @@ class SqlStore(SqlReads, SqlHistory, SqlStarts, SqlWorkflows, SqlOutcomes):
     def latest(self, state: State, limit: int) -> list[JobRow]:
         return [rows.job(row) for row in self._database.read("latest", {"state": state.value, "limit": limit})]
 
+    def unfinished_counts(self, now: Micros | None = None) -> list[UnfinishedCount]:
+        return [
+            UnfinishedCount(queue, task, State(state), jobs, oldest, overdue)
+            for queue, task, state, jobs, oldest, overdue in self._database.read("unfinished_counts", {"now": now})
+        ]
+
+    def finished_counts(self) -> list[Count]:
+        return reads.finished_counts(self._database)
+
+    def scan(self, which: Filter, before: str | None = None) -> Iterator[tuple[str, bool]]:
+        return reads.scan(self._database, which, before)
+
+    def error_types(self, ids: Sequence[str]) -> dict[str, str]:
+        return {id: kind for id, kind in self._database.read("error_types", {"ids": list(ids)}) if kind}
+
+    def failures(self, limit: int) -> list[FailedJob]:
+        return [FailedJob(*row) for row in self._database.read("failures", {"limit": limit, "number": MAX_ERROR_LENGTH})]
+
+    def permit_holders(self, name: str, key: str, limit: int) -> list[str]:
+        return [id for (id,) in self._database.read("permit_holders", {"name": name, "key": key, "limit": limit})]
+
+    def held_jobs(self, name: str, key: str, limit: int) -> list[str]:
+        return [id for (id,) in self._database.read("held_jobs", {"name": name, "key": key, "limit": limit})]
+
+    def links(self, job: str, limit: int, name: str | None = None, after: tuple[str, int] | None = None) -> list[Link]:
+        start = max(after or ("", -1), (name or "", -1))
+        if name is not None and start[0] != name:
+            return []
+        params = {"job_id": job, "name": start[0], "number": start[1], "limit": limit}
+        return [workflows.link(row) for row in self._database.read("links" if name is None else "named_links", params)]
+
+    def steps(self, job: str) -> list[Link]:
+        return [workflows.link(row) for row in self._database.read("steps", {"job_id": job})]
+
+    def followers(self, parent: str, limit: int, after: str | None = None) -> list[str]:
+        params = {"job_id": parent, "before": after or _MIN_ID, "limit": limit}
+        return [id for (id,) in self._database.read("followers", params)]
+
+    def waiting(self, ids: Sequence[str], name: str | None = None) -> dict[str, Waiting]:
+        return {
+            id: Waiting(total, succeeded, finished - succeeded, total - finished)
+            for id, total, succeeded, finished in self._database.read("waiting", {"ids": list(ids), "name": name})
+        }
+
+    def save_step(
+        self,
+        worker: str,
+        job: str,
+        claim: int,
+        name: str,
+        result: str | None,
+        children: Sequence[NewJob] = (),
+        now: Micros | None = None,
+    ) -> bool:
+        return self._database.transaction(lambda run: workflows.save_step(run, worker, job, claim, name, result, children, now))
+
+    def prepare_steps(self, worker: str, job: str, claim: int) -> None:
+        self._database.transaction(lambda run: run_steps(run, workflows.mark_steps(worker, job, claim)))
+
+    def reset_attempts(self, worker: str, job: str, claim: int) -> None:
+        self._database.transaction(lambda run: run("reset_attempts", workflows.claim_params(worker, job, claim)))
+
+    def kept_outcome(self, parent: str) -> KeptOutcome | None:
+        return next(map(workflows.kept_outcome, self._database.read("kept_outcomes", {"ids": [parent]})), None)
+
+    def replace_children(
+        self, worker: str, job: str, claim: int, name: str, children: Mapping[int, NewJob], now: Micros | None = None
+    ) -> bool:
+        return self._database.transaction(lambda run: workflows.replace_children(run, worker, job, claim, name, children, now))
+
+    def followed(self, ids: Sequence[str]) -> list[str]:
+        return [id for (id,) in self._database.read("followed", {"ids": list(ids)})]
+
+    def unsettled_counts(self, now: Micros | None = None) -> list[Count]:
+        found = self._database.read("unsettled_counts", {"now": now})
+        return [Count(queue, task, State.SCHEDULED, jobs, since) for queue, task, jobs, since in found]
+
+    def retry_fresh(self, ids: Sequence[str], now: Micros | None = None, only: Collection[State] = ()) -> list[Changed]:
+        changes = self._database.transaction(lambda run: transitions.change(run, Transition.RETRY, ids, now, only, fresh=True))
+        settle_if_pending(self._database, now)
+        return [changes[job] for job in ids]
+
     def change(
         self, move: Transition, ids: Sequence[str], now: Micros | None = None, only: Collection[State] = ()
     ) -> list[Changed]:
@@ -356,6 +460,29 @@ class SqlStore(SqlReads, SqlHistory, SqlStarts, SqlWorkflows, SqlOutcomes):
             for state, age in ages.items()
         }
 
+    def read_history(self, ranges: Sequence[HistoryRange], now: Micros | None = None) -> tuple[Micros, list[HistoryRow]]:
+        found = self._database.read("read_history", {"ranges": _as_json(ranges), "now": now})
+        present = next(position for series, position, _ in found if series is None)
+        return present, [HistoryRow(*row) for row in found if row[0] is not None]
+
+    def put_history(self, row: HistoryRow) -> int:
+        calls = [("put_history", {"entries": _as_json([row])}), ("count_history", {"series": row.series})]
+        return int(self._database.send(calls, durable=False)[1][0][0])
+
+    def swap_history(
+        self, expected: str | None, version: HistoryRow, delete: Sequence[HistoryRange], put: Sequence[HistoryRow]
+    ) -> bool:
+        def swap(run: Run) -> bool:
+            if not run("add_history" if expected is None else "swap_history", asdict(version) | {"expected": expected}):
+                return False
+            _write_history(run, delete, put)
+            return True
+
+        return self._database.transaction(swap)
+
+    def load_history(self, seal: str, delete: Sequence[HistoryRange], put: Sequence[HistoryRow]) -> None:
+        self._database.under_transfer_lock(seal, lambda run: _write_history(run, delete, put))
+
     def vitals(self) -> StoreHealth:
         health, lock = self._database.check_health(), self._database.current_transfer_lock()
         return health if lock is None else replace(health, warnings=[lock.words, *health.warnings])
@@ -392,3 +519,27 @@ class SqlStore(SqlReads, SqlHistory, SqlStarts, SqlWorkflows, SqlOutcomes):
 
     def declarations(self) -> list[TaskRow]:
         return [TaskRow(*row) for row in self._database.read("declarations", {})]
+
+    def _prune_kept_outcomes(self) -> None:
+        """Delete kept outcomes whose last follower is gone. A call stops at a page without any, and the next goes on there.
+
+        They cannot be deleted with that follower, because a trigger deletes the links of a job that is not kept.
+        """
+        for _ in range(_MAX_KEPT_PAGES):
+            page = self._database.read("kept_page", {"name": self._last_kept, "limit": _KEPT_PAGE})
+            self._last_kept = page[-1][0] if len(page) == _KEPT_PAGE else ""
+            if unused := [name for name, followed in page if not followed]:
+                self._database.send([("delete_kept", {"names": unused})], durable=False)
+            if not (unused and self._last_kept):
+                return
+
+
+def _write_history(run: Run, delete: Sequence[HistoryRange], put: Sequence[HistoryRow]) -> None:
+    if delete:
+        run("delete_history", {"ranges": _as_json(delete)})
+    if put:
+        run("put_history", {"entries": _as_json(put)})
+
+
+def _as_json(records: Sequence[HistoryRange | HistoryRow]) -> str:
+    return rows.as_json([astuple(record) for record in records])

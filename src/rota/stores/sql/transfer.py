@@ -15,9 +15,8 @@ from rota.stores.sql import rows
 from rota.stores.sql.database import Run, run_steps
 from rota.stores.sql.gate import require_steps
 from rota.stores.sql.links import batches
-from rota.stores.sql.outcomes import kept_outcome
 from rota.stores.sql.rows import as_json, insert_permits_call
-from rota.stores.sql.workflows import link
+from rota.stores.sql.workflows import kept_outcome, link
 
 Read = Callable[[str, Params], list[Row]]
 

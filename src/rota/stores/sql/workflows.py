@@ -1,78 +1,47 @@
-"""The role `WorkflowStore` on a SQL database."""
+"""Saves steps and their children in a SQL database, and converts the rows of links."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 from rota._utils.clock import Micros
-from rota.model import Link, NewJob, State, Waiting
+from rota.model import KeptOutcome, Link, NewJob, State
 from rota.model.workflows import Joined
-from rota.rules.dependencies import DELETED
+from rota.rules.dependencies import DELETED, MISSING
 from rota.stores.base.dialect import Params, Row, Steps
 from rota.stores.base.gates import WORKFLOWS
 from rota.stores.shared.batches import chunked
-from rota.stores.sql.database import Database, Run, run_steps
+from rota.stores.sql.database import Run, run_steps
 from rota.stores.sql.gate import require_steps
 from rota.stores.sql.insert import add
 from rota.stores.sql.links import link_children
 
-_MIN_ID = "00000000-0000-0000-0000-000000000000"
+
+def save_step(
+    run: Run, worker: str, job: str, claim: int, name: str, result: str | None, children: Sequence[NewJob], now: Micros | None
+) -> bool:
+    if not run("lock_claim", claim_params(worker, job, claim)):
+        return False
+    if run("insert_step", {"job_id": job, "name": name, "result": result}):
+        run_steps(run, mark_steps(worker, job, claim))
+        for chunk in chunked(children):
+            add(run, chunk, now)
+        if children:
+            run_steps(run, link_children(job, name, [child.id for child in children]))
+    return True
 
 
-class SqlWorkflows:
-    """The part of `SqlStore` that reads links and saves steps."""
-
-    _database: Database
-
-    def links(self, job: str, limit: int, name: str | None = None, after: tuple[str, int] | None = None) -> list[Link]:
-        start = max(after or ("", -1), (name or "", -1))
-        if name is not None and start[0] != name:
-            return []
-        params = {"job_id": job, "name": start[0], "number": start[1], "limit": limit}
-        return [link(row) for row in self._database.read("links" if name is None else "named_links", params)]
-
-    def steps(self, job: str) -> list[Link]:
-        return [link(row) for row in self._database.read("steps", {"job_id": job})]
-
-    def followers(self, parent: str, limit: int, after: str | None = None) -> list[str]:
-        params = {"job_id": parent, "before": after or _MIN_ID, "limit": limit}
-        return [id for (id,) in self._database.read("followers", params)]
-
-    def waiting(self, ids: Sequence[str], name: str | None = None) -> dict[str, Waiting]:
-        return {
-            id: Waiting(total, succeeded, finished - succeeded, total - finished)
-            for id, total, succeeded, finished in self._database.read("waiting", {"ids": list(ids), "name": name})
-        }
-
-    def save_step(
-        self,
-        worker: str,
-        job: str,
-        claim: int,
-        name: str,
-        result: str | None,
-        children: Sequence[NewJob] = (),
-        now: Micros | None = None,
-    ) -> bool:
-        def save(run: Run) -> bool:
-            if not run("lock_claim", _claim(worker, job, claim)):
-                return False
-            if run("insert_step", {"job_id": job, "name": name, "result": result}):
-                run_steps(run, _mark_steps(worker, job, claim))
-                for chunk in chunked(children):
-                    add(run, chunk, now)
-                if children:
-                    run_steps(run, link_children(job, name, [child.id for child in children]))
-            return True
-
-        return self._database.transaction(save)
-
-    def prepare_steps(self, worker: str, job: str, claim: int) -> None:
-        """Do the part of `join_steps` that takes locks."""
-        self._database.transaction(lambda run: run_steps(run, _mark_steps(worker, job, claim)))
-
-    def reset_attempts(self, worker: str, job: str, claim: int) -> None:
-        self._database.transaction(lambda run: run("reset_attempts", _claim(worker, job, claim)))
+def replace_children(
+    run: Run, worker: str, job: str, claim: int, name: str, children: Mapping[int, NewJob], now: Micros | None
+) -> bool:
+    if not run("lock_claim", claim_params(worker, job, claim)):
+        return False
+    missing = run("missing_children", {"job_id": job, "name": name, "reason": MISSING})
+    new = {n: children[n] for (n,) in missing if n in children}
+    for chunk in chunked(list(new.values())):
+        add(run, chunk, now)
+    run_steps(run, link_children(job, name, [child.id for child in new.values()], new))
+    return True
 
 
 def join_steps(worker: str, job: str, claim: int, links: Sequence[tuple[str, str]], *, prepared: bool) -> Steps[Joined]:
@@ -80,10 +49,10 @@ def join_steps(worker: str, job: str, claim: int, links: Sequence[tuple[str, str
 
     The job is not locked, so its lease can be lost before the commit. The primary key still lets only one attempt commit.
     """
-    if not (yield "holds_claim", _claim(worker, job, claim)):
+    if not (yield "holds_claim", claim_params(worker, job, claim)):
         return Joined.LOST
     if not prepared:
-        yield from _mark_steps(worker, job, claim)
+        yield from mark_steps(worker, job, claim)
     inserted: list[Row] = []
     for name, result in links:
         inserted = yield "insert_step", {"job_id": job, "name": name, "result": result}
@@ -95,12 +64,17 @@ def has_written_steps() -> Steps[bool]:
     return bool((yield "has_written", {}))
 
 
-def _mark_steps(worker: str, job: str, claim: int) -> Steps[None]:
-    yield "mark_steps", _claim(worker, job, claim)
+def kept_outcome(row: Row) -> KeptOutcome:
+    id, task, state, result, reason = row
+    return KeptOutcome(id, task, State(state), result, reason)
+
+
+def mark_steps(worker: str, job: str, claim: int) -> Steps[None]:
+    yield "mark_steps", claim_params(worker, job, claim)
     yield from require_steps(WORKFLOWS)
 
 
-def _claim(worker: str, job: str, claim: int) -> Params:
+def claim_params(worker: str, job: str, claim: int) -> Params:
     return {"ids": [job], "worker": worker, "number": claim}
 
 
