@@ -1,5 +1,5 @@
 """The Postgres store."""
 
-from rota.stores.postgres.database import open_postgres
+from rota.stores.postgres.store import open_postgres
 
 __all__ = ["open_postgres"]

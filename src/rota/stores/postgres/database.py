@@ -1,4 +1,4 @@
-"""The Postgres store: `open_postgres` and its `Database` implementation."""
+"""`PostgresDatabase`, which runs named queries and transactions on a pool of connections."""
 
 from __future__ import annotations
 
@@ -10,9 +10,8 @@ from typing import TypeVar
 
 import psycopg
 
-from rota._utils.clock import MAX_TIMEOUT, Micros
-from rota._utils.text import parse_bool
-from rota.errors import ConfigError, SchemaMismatch, StoreError, StoreUnavailable
+from rota._utils.clock import Micros
+from rota.errors import SchemaMismatch, StoreError, StoreUnavailable
 from rota.model import Inserted, Lost, Migration, NewJob, StoreHealth, TransferLock
 from rota.stores.base.dialect import Call, Dialect, Params, Row
 from rota.stores.postgres import health
@@ -24,20 +23,15 @@ from rota.stores.postgres.pool import PlanMode, Pool
 from rota.stores.postgres.queries import Queries
 from rota.stores.postgres.session import Session, Transaction
 from rota.stores.postgres.stalled import idle_timeout_call, terminate_stalled
-from rota.stores.postgres.store import PostgresStore
 from rota.stores.postgres.transfer_lock import TransferLocker, under_transfer_lock
-from rota.stores.postgres.url import read_url
 from rota.stores.shared import transfer_lock
 from rota.stores.shared.batches import Peekable, has_options
-from rota.stores.shared.deadline import DEFAULT_TIMEOUT
 from rota.stores.shared.lifecycle import Once
-from rota.stores.shared.options import flag, integer, seconds, text
 from rota.stores.sql import rows
 from rota.stores.sql.database import Connection, Run, Send
 from rota.stores.sql.insert import add, all_inserted, fits_one_statement, key_order, resolve_skipped, restore_order
 from rota.stores.sql.links import Linker
 from rota.stores.sql.migrate import is_compatible, mismatch_error, pending, script
-from rota.stores.sql.store import SqlStore
 
 T = TypeVar("T")
 
@@ -56,72 +50,11 @@ _CUSTOM_PLAN_READS = frozenset(
 )
 """Reads whose best plan depends on their parameters and on the size of the tables."""
 
-_KEEPALIVES = {"keepalives_idle": 30, "keepalives_interval": 10, "keepalives_count": 3, "tcp_user_timeout": 30_000}
-"""Detect a network that silently drops packets within 30 to 60 seconds instead of hours."""
-
-_CONNECT_TIMEOUT = 5
-_MAX_NAME_BYTES = 63
-
 _RESCUE_LOCK_TIMEOUT = "500ms"
 """How long the rescue of orphaned jobs waits for a lock."""
 
 _MAX_TRIES = 5
 """How many times a transaction is tried if it keeps hitting deadlocks."""
-
-
-def open_postgres(
-    url: str,
-    *,
-    schema: str = "",
-    pooler: bool | None = None,
-    migrate: bool = True,
-    max_size: int = 4,
-    connect_timeout: int | None = None,
-    timeout: float = DEFAULT_TIMEOUT,
-) -> SqlStore:
-    """Return the store for `postgresql://user@host/database?schema=name`, without connecting yet.
-
-    If the URL lists several hosts, the one that accepts writes is used.
-
-    - `schema`: the schema of Rota's tables, with any name. It can also be given in the URL. Default: `public`.
-    - `pooler`: `True` uses only features that work behind a transaction pooler such as PgBouncer. `False` means that there is
-      no pooler, or one in session mode. `None` detects it. In the URL, write `pooler=true` or `pooler=false`.
-    - `migrate`: if `False`, missing or outdated tables raise `SchemaMismatch` instead of being migrated.
-    - `max_size`: the maximum number of open connections, not counting those of clones and worker channels.
-    - `connect_timeout`: in seconds. Default: the value in the URL, service file or environment, or else 5.
-    - `timeout`: seconds without a reply after which a connection is replaced, unless the server is running the query or
-      waiting for a lock.
-    """
-    integer("max_size", max_size, least=1)
-    flag("migrate", migrate)
-    parsed = read_url(url)
-    name = _schema(text("schema", schema) or parsed.options.get("schema") or "public")
-    in_url = parsed.options.get("pooler", "")
-    if in_url and parse_bool(in_url) is None:
-        raise ConfigError(f"pooler={in_url!r} in the URL is neither true nor false")
-    if pooler is None:
-        pooler = parse_bool(in_url)
-    else:
-        flag("pooler", pooler)
-    defaults: dict[str, int | str] = {"connect_timeout": _CONNECT_TIMEOUT, **_KEEPALIVES}
-    if len(parsed.hosts) > 1:
-        defaults["target_session_attrs"] = "read-write"
-    settings = {key: value for key, value in defaults.items() if key not in parsed.known}
-    if connect_timeout is not None:
-        settings["connect_timeout"] = min(integer("connect_timeout", connect_timeout, least=1), MAX_TIMEOUT)
-    # Unlike `application_name`, this yields to a name from a service file or the environment.
-    settings["fallback_application_name"] = "rota"
-    pool = Pool(parsed, settings, pooler, max_size, seconds("timeout", timeout, least=0.001))
-    return PostgresStore(PostgresDatabase(parsed.redacted, Queries(name), pool, migrate))
-
-
-def _schema(name: str) -> str:
-    if len(name.encode()) > _MAX_NAME_BYTES or name.startswith("pg_") or "\0" in name:
-        raise ConfigError(
-            f"schema={name!r} is invalid: a schema name has at most {_MAX_NAME_BYTES} bytes, has no null character and does "
-            "not begin with pg_"
-        )
-    return name
 
 
 class PostgresDatabase:

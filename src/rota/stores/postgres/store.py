@@ -1,4 +1,4 @@
-"""`PostgresStore`, which keeps calls that wait for someone's open transaction from using up the connections."""
+"""`open_postgres` and `PostgresStore`, which keeps calls that wait for an open transaction from using up the connections."""
 
 from __future__ import annotations
 
@@ -6,19 +6,31 @@ import threading
 import time
 from collections.abc import Callable, Collection, Iterable, Sequence
 from itertools import chain
-from typing import TYPE_CHECKING, TypeVar
+from typing import TypeVar
 
 import psycopg
 
-from rota._utils.clock import Micros
-from rota.errors import StoreUnavailable
-from rota.model import Changed, Edit, Inserted, NewJob, ScheduleRow, State, Transition
+from rota._utils.clock import MAX_TIMEOUT, Micros
+from rota._utils.text import parse_bool
+from rota.errors import ConfigError, StoreUnavailable
+from rota.model import (
+    Changed,
+    Edit,
+    Inserted,
+    NewJob,
+    ScheduleRow,
+    State,
+    Transition,
+)
 from rota.stores.base.extended import Locked, LockedJob, retry_delay
+from rota.stores.postgres.database import PostgresDatabase
+from rota.stores.postgres.pool import Pool
+from rota.stores.postgres.queries import Queries
+from rota.stores.postgres.url import read_url
 from rota.stores.shared.batches import Peekable
+from rota.stores.shared.deadline import DEFAULT_TIMEOUT
+from rota.stores.shared.options import flag, integer, seconds, text
 from rota.stores.sql.store import SqlStore
-
-if TYPE_CHECKING:
-    from rota.stores.postgres.database import PostgresDatabase
 
 T = TypeVar("T")
 
@@ -27,6 +39,59 @@ _BRIEF = "200ms"
 _NO_WAIT = "1ms"
 _MAX_BUFFERED = 1_000
 """The most jobs of an iterator that are kept in memory, so that their insert can be tried again."""
+
+
+_KEEPALIVES = {"keepalives_idle": 30, "keepalives_interval": 10, "keepalives_count": 3, "tcp_user_timeout": 30_000}
+"""Detect a network that silently drops packets within 30 to 60 seconds instead of hours."""
+
+_CONNECT_TIMEOUT = 5
+_MAX_NAME_BYTES = 63
+
+
+def open_postgres(
+    url: str,
+    *,
+    schema: str = "",
+    pooler: bool | None = None,
+    migrate: bool = True,
+    max_size: int = 4,
+    connect_timeout: int | None = None,
+    timeout: float = DEFAULT_TIMEOUT,
+) -> SqlStore:
+    """Return the store for `postgresql://user@host/database?schema=name`, without connecting yet.
+
+    If the URL lists several hosts, the one that accepts writes is used.
+
+    - `schema`: the schema of Rota's tables, with any name. It can also be given in the URL. Default: `public`.
+    - `pooler`: `True` uses only features that work behind a transaction pooler such as PgBouncer. `False` means that there is
+      no pooler, or one in session mode. `None` detects it. In the URL, write `pooler=true` or `pooler=false`.
+    - `migrate`: if `False`, missing or outdated tables raise `SchemaMismatch` instead of being migrated.
+    - `max_size`: the maximum number of open connections, not counting those of clones and worker channels.
+    - `connect_timeout`: in seconds. Default: the value in the URL, service file or environment, or else 5.
+    - `timeout`: seconds without a reply after which a connection is replaced, unless the server is running the query or
+      waiting for a lock.
+    """
+    integer("max_size", max_size, least=1)
+    flag("migrate", migrate)
+    parsed = read_url(url)
+    name = _schema(text("schema", schema) or parsed.options.get("schema") or "public")
+    in_url = parsed.options.get("pooler", "")
+    if in_url and parse_bool(in_url) is None:
+        raise ConfigError(f"pooler={in_url!r} in the URL is neither true nor false")
+    if pooler is None:
+        pooler = parse_bool(in_url)
+    else:
+        flag("pooler", pooler)
+    defaults: dict[str, int | str] = {"connect_timeout": _CONNECT_TIMEOUT, **_KEEPALIVES}
+    if len(parsed.hosts) > 1:
+        defaults["target_session_attrs"] = "read-write"
+    settings = {key: value for key, value in defaults.items() if key not in parsed.known}
+    if connect_timeout is not None:
+        settings["connect_timeout"] = min(integer("connect_timeout", connect_timeout, least=1), MAX_TIMEOUT)
+    # Unlike `application_name`, this yields to a name from a service file or the environment.
+    settings["fallback_application_name"] = "rota"
+    pool = Pool(parsed, settings, pooler, max_size, seconds("timeout", timeout, least=0.001))
+    return PostgresStore(PostgresDatabase(parsed.redacted, Queries(name), pool, migrate))
 
 
 class PostgresStore(SqlStore):
@@ -117,3 +182,12 @@ class PostgresStore(SqlStore):
                 raise
             [[timeout]] = self._database.read("lock_wait_limit", {})
             raise Locked(str(error), timeout) from error.__cause__
+
+
+def _schema(name: str) -> str:
+    if len(name.encode()) > _MAX_NAME_BYTES or name.startswith("pg_") or "\0" in name:
+        raise ConfigError(
+            f"schema={name!r} is invalid: a schema name has at most {_MAX_NAME_BYTES} bytes, has no null character and does "
+            "not begin with pg_"
+        )
+    return name
