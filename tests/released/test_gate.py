@@ -18,8 +18,7 @@ from rota import Rota, State
 from rota._utils.clock import SECOND, machine_now
 from rota.stores import open_store
 from rota.stores.base.gates import EXPIRY
-from rota.testing.contract.helpers import join, running
-from rota.testing.contract.workflow_helpers import with_workflows
+from rota.testing.contract.helpers import having, join, running
 from support.newer_schema import GO_ON, migrated
 from support.workers import eventually, working
 
@@ -142,7 +141,7 @@ def test_workflows_shut_out_an_older_worker(app: Rota, old_worker: Start, featur
     if feature == "step":
         own = join(app.store, machine_now())
         job = running(app.store, own, machine_now(), queue="new")
-        assert with_workflows(app.store).save_step(own, job.id, job.claim, "one", "1")
+        assert having(app.store, "save_step").save_step(own, job.id, job.claim, "one", "1")
     else:
         app.named("quick").using(**{feature: parent if feature == "after" else "s"}).enqueue()
     assert "install a newer Rota here" in worker.communicate(timeout=60)[1]

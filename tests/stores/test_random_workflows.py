@@ -12,8 +12,8 @@ from hypothesis import strategies as st
 from rota._utils.clock import SECOND
 from rota.model import Again, Claimed, Dependency, Failed, JobRow, NewJob, State, Succeeded, Transition
 from rota.stores.base import Store
-from rota.testing.contract.helpers import BROKEN, NOW, OUTCOMES, claim, everything, finish, join, new
-from rota.testing.contract.workflow_helpers import PARKED, settle, with_workflows
+from rota.testing.contract.helpers import BROKEN, NOW, OUTCOMES, claim, everything, finish, having, join, new
+from rota.testing.contract.workflow_helpers import PARKED, settle
 from support.workflow_model import Graph, Node
 
 LEASE = 1_000_000 * SECOND
@@ -24,7 +24,7 @@ class Simulation:
     """Applies each operation to a store and to the model, and then requires the model to explain every job's state."""
 
     def __init__(self, store: Store, random: Random) -> None:
-        self.store = with_workflows(store)
+        self.store = having(store, "save_step")
         self.random = random
         self.graph = Graph()
         self.now = NOW
