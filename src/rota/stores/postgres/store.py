@@ -13,15 +13,7 @@ import psycopg
 from rota._utils.clock import MAX_TIMEOUT, Micros
 from rota._utils.text import parse_bool
 from rota.errors import ConfigError, StoreUnavailable
-from rota.model import (
-    Changed,
-    Edit,
-    Inserted,
-    NewJob,
-    ScheduleRow,
-    State,
-    Transition,
-)
+from rota.model import Changed, Edit, Inserted, NewJob, ScheduleRow, State, Transition
 from rota.stores.base.extended import Locked, LockedJob, retry_delay
 from rota.stores.postgres.database import PostgresDatabase
 from rota.stores.postgres.pool import Pool
@@ -39,7 +31,6 @@ _BRIEF = "200ms"
 _NO_WAIT = "1ms"
 _MAX_BUFFERED = 1_000
 """The most jobs of an iterator that are kept in memory, so that their insert can be tried again."""
-
 
 _KEEPALIVES = {"keepalives_idle": 30, "keepalives_interval": 10, "keepalives_count": 3, "tcp_user_timeout": 30_000}
 """Detect a network that silently drops packets within 30 to 60 seconds instead of hours."""
