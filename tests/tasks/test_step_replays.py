@@ -326,6 +326,18 @@ def test_a_job_that_waits_for_a_step_with_a_saved_error_gets_advice(memory, shop
     assert "the step 'ship' is not repeated" in (job.refresh().reason or caplog.text)
 
 
+def test_a_failed_compensation_is_retried_with_its_own_reason(memory, shop):
+    @memory.task(retry=0, max_attempts=2)
+    def order() -> None:
+        try:
+            current_job().step("ship", shop.ship)
+        except ConnectionError:
+            current_job().step("refund", int, "all")
+
+    job = run_to_end(memory, order.enqueue())
+    assert (job.attempt, shop.calls, job.reason) == (2, 1, "invalid literal for int() with base 10: 'all'")
+
+
 def test_the_replay_of_a_repeated_block_may_use_its_steps_again(memory, shop):
     receipt = memory.task(name="receipt")(lambda: None)
 

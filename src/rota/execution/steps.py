@@ -221,9 +221,9 @@ class Steps:
         return step and f"the job went on after this error of the step {step!r}, so the step is not repeated: {_START_OVER}"
 
     def why_stuck(self) -> str | None:
-        """If a step has a saved error, return the advice for a job that fails or snoozes all the same."""
-        step = self._saved_errors[-1][1] if self._saved_errors else None
-        return step and f"the step {step!r} is not repeated, because the job went on after its error: {_START_OVER}"
+        """Return advice for a run that ends without a new error of a step, although a step has never got past its error."""
+        step = None if self._unsaved else next((step for _, step in self._saved_errors if step not in self._returned), None)
+        return step and f"the step {step!r} is not repeated, because the job went on after its error"
 
     def close(self) -> None:
         """Count the steps that the task's transactions committed, and free the task's variables, to which errors refer."""
