@@ -21,9 +21,7 @@ with recursive freed as materialized (
         select sum(running)::bigint as running, array_agg(id) filter (where running = 0) as stale
         from (
             select id,
-                   (select count((select 1 from rota_jobs
-                                  where id = permit.job::uuid and claim = permit.claim::integer and worker is not null))
-                    from jsonb_each_text(jobs) as permit (job, claim)) as running
+                   (select count(({permit_job})) from jsonb_each_text(jobs) as permit (job, claim)) as running
             from rota_places
             where name = r.name and key = r.key
             offset 0
@@ -44,9 +42,7 @@ with recursive freed as materialized (
     select *, row_number() over (partition by name, key order by priority desc, due, id) as position
     from (
         select j.id, j.priority, j.due, name, hop.key, free, true as held,
-               not closed and tasks ? j.task and hop.queue in :queues and hop.queue <> all(
-                   -- include: skipped_queues
-               ) as eligible
+               not closed and tasks ? j.task and hop.queue in :queues and hop.queue <> all({skipped_queues}) as eligible
         from hop
         cross join lateral (
             select id, task, priority, due
@@ -68,9 +64,7 @@ with recursive freed as materialized (
         left join lateral (
             select * from freed where j.held_limit is not null and name = j.held_limit and key = j.held_key offset 0
         ) as f on true
-        where q.name <> all(
-            -- include: skipped_queues
-        )
+        where q.name <> all({skipped_queues})
     ) as either
 ), chosen as materialized (
     select id
@@ -84,18 +78,7 @@ with recursive freed as materialized (
       and (
           select true
           from rota_rooms as r
-          where look_at <= :now
-            and (name, key) not in (select name, key from freed)
-            and (
-                name in :names
-                or (
-                    select true
-                    from rota_jobs
-                    where state = 'held' and held_limit = r.name and held_key = r.key
-                      and task = any(array(select jsonb_array_elements_text(tasks::jsonb) from rota_workers where id = :worker))
-                    limit 1
-                )
-            )
+          where (name, key) not in (select name, key from freed) and {partition_is_due}
           limit 1
       ) is null
     order by priority desc, due, id
@@ -113,11 +96,9 @@ with recursive freed as materialized (
     select jsonb_object_agg(id, jsonb_build_array(held_limit, held_key)) as partitions from locked
 ), taken as (
     update rota_jobs
-    set state = 'queued', worker = :worker, claim = claim + 1, claimed_at = (select :now),
-        key = case when key_waiting then null else key end, held_limit = null, held_key = null
+    set state = 'queued', {set_claimed}, held_limit = null, held_key = null
     where id = any(array(select id from locked))
-    returning id, task, queue, args, claim, excused, max_attempts, priority, due, key, looks, context, created_at,
-              expires_at - (select :now),
+    returning {claimed_columns},
               (select partitions from by_id) -> (id::text) ->> 0 as limit_name,
               (select partitions from by_id) -> (id::text) ->> 1 as limit_key
 ), forgotten as (
@@ -140,7 +121,7 @@ with recursive freed as materialized (
     on conflict (name, key) do update set look_at = excluded.look_at
     where excluded.look_at is null or rota_rooms.look_at > excluded.look_at
     returning case when look_at is not null
-                   then (select pg_notify(:channel, '') where exists (select 1 from rota_workers where asleep))::text end
+                   then ({wake_idle})::text end
 )
 select * from taken
 

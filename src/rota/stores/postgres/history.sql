@@ -13,20 +13,12 @@ from jsonb_array_elements(:ranges) as wanted, lateral (
     offset 0
 ) as found
 
--- name: count_history
--- The number of rows in a series.
-select count(*) from rota_metrics where series = :series
-
 -- name: put_history
 -- Write rows, replacing those at the same positions.
 insert into rota_metrics (series, position, data)
 select entry ->> 0, (entry ->> 1)::bigint, entry ->> 2
 from jsonb_array_elements(:entries) as entry
 on conflict (series, position) do update set data = excluded.data
-
--- name: add_history
--- Write a row unless it exists, and return it if it was written.
-insert into rota_metrics (series, position, data) values (:series, :position, :data) on conflict do nothing returning position
 
 -- name: swap_history
 -- Replace a row if it has the expected data, and return it if it was replaced. Does not wait for a concurrent swap.

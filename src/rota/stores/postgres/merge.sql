@@ -29,9 +29,7 @@ heads as materialized (
          limit 1)
         limit 1
     ) as head
-    where q.name <> all(
-        -- include: skipped_queues
-    )
+    where q.name <> all({skipped_queues})
     order by head.priority desc, head.due, head.id
 ),
 -- Each round lists the first `wanted` jobs, of which earlier rounds listed `seen`. A round runs only if its rows are needed,
@@ -49,7 +47,7 @@ rounds (wanted, seen, ids, queues) as (
             select j.*
             from heads as h
             cross join lateral (
-                -- include: jobs_from_head
+                {jobs_from_head}
                 limit n.wanted
             ) as j
             limit n.wanted
@@ -65,7 +63,7 @@ rounds (wanted, seen, ids, queues) as (
                 select j.*
                 from leading_queues as h
                 cross join lateral (
-                    -- include: jobs_from_head
+                    {jobs_from_head}
                     limit (select case when count(*) > 1 then n.wanted / count(*) + 1 else 0 end from leading_queues)
                 ) as j
                 order by priority desc, due, id
@@ -126,34 +124,30 @@ rounds (wanted, seen, ids, queues) as (
 -- name: claim_merged
 -- Like `claim` and `claim_after`, for many queues.
 with recursive
--- include: merged_queues
-update rota_jobs
-set worker = :worker, claim = claim + 1, claimed_at = (select :now), key = case when key_waiting then null else key end
+{merged_queues}
+update rota_jobs set {set_claimed}
 where id = any(array(
     with listed as (select * from merged where (select true from rota_workers where id = :worker for key share))
-    -- include: ids_within_max_bytes
+    {ids_within_max_bytes}
 ))
 and (select case when :durable then '' else set_config('synchronous_commit', 'off', true) end) is not null
-returning id, task, queue, args, claim, excused, max_attempts, priority, due, key, looks, context, created_at,
-          expires_at - (select :now)
+returning {claimed_columns}
 
 -- name: candidates_merged
 -- Like `candidates`, for many queues. The jobs are locked again to read them as they are now, and not as in the snapshot.
 with recursive
--- include: merged_queues
+{merged_queues}
 , listed as (
     select j.*
     from merged
     cross join lateral (
-        select id, task, queue, args, claim + 1 as claim, excused, max_attempts, priority, due,
-               case when key_waiting then null else key end as key, looks, context, created_at,
-               expires_at - (select :now) as expires_in, held_limit, held_key
+        select {candidate_columns}
         from rota_jobs
         where id = merged.id
         for update
     ) as j
 )
--- include: candidates_within_max_bytes
+{candidates_within_max_bytes}
 
 -- fragment: jobs_from_head
 -- The jobs of a queue in claim order, from its head `h` on.

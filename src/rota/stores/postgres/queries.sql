@@ -5,6 +5,9 @@
 -- plans (see `PlanMode` in pool.py); searches, counts and pruning are planned on every execution. If many rows need the clock,
 -- it is read in a subquery, which is evaluated once.
 
+-- fragment: wake_idle
+select pg_notify(:channel, '') where exists (select 1 from rota_workers where asleep)
+
 -- name: insert
 -- Insert jobs, skipping those whose id or key is taken, and wake idle workers. Returns how many were added and, if some were
 -- not, the ids of the added ones for `undo_insert`.
@@ -25,12 +28,12 @@ with added as (
 select (select count(*) from added),
        case when (select count(*) from added) < jsonb_array_length(:jobs)
             then (select json_agg(id)::text from added) end,
-       (select pg_notify(:channel, '') where exists (select 1 from rota_workers where asleep))
+       ({wake_idle})
 
 -- name: insert_alike
 -- Like `insert`, for jobs without a key that differ only in their arguments, which are given by id.
 with added as (
-    insert into rota_jobs (id, task, queue, args, priority, due, state, max_attempts, key_waiting, created_at, context)
+    insert into rota_jobs ({plain_columns})
     select job.key::uuid, :task, :queue, job.value, :priority, (select coalesce(:run_at, :now + :delay)),
            (select case when coalesce(:run_at - :now, :delay) > 0 then 'scheduled' else 'queued' end),
            :max_attempts, :key_waiting, (select :now), :context
@@ -42,32 +45,32 @@ with added as (
 select (select count(*) from added),
        case when (select count(*) from added) < (select count(*) from jsonb_object_keys(:jobs))
             then (select json_agg(id)::text from added) end,
-       (select pg_notify(:channel, '') where exists (select 1 from rota_workers where asleep))
+       ({wake_idle})
 
 -- name: insert_strict
 -- Add jobs that have no key, or fail if any id is taken, so that a batch is all or none in one round trip. The id of a finished
 -- job becomes null, which the table refuses.
 with added as (
-    insert into rota_jobs (id, task, queue, args, priority, due, state, max_attempts, key_waiting, created_at, context)
+    insert into rota_jobs ({plain_columns})
     select case when (select true from rota_history where id = (job ->> 0)::uuid) is null then (job ->> 0)::uuid end,
            job ->> 1, job ->> 2, job ->> 3, (job ->> 4)::integer, coalesce((job ->> 5)::bigint, :now + (job ->> 6)::bigint),
            case when coalesce((job ->> 5)::bigint - :now, (job ->> 6)::bigint) > 0 then 'scheduled' else 'queued' end,
            (job ->> 7)::integer, (job ->> 9)::boolean, :now, job ->> 10
     from jsonb_array_elements(:jobs) as job
 )
-select pg_notify(:channel, '') where exists (select 1 from rota_workers where asleep)
+{wake_idle}
 
 -- name: insert_alike_strict
 -- The same for the parameters of `insert_alike`.
 with added as (
-    insert into rota_jobs (id, task, queue, args, priority, due, state, max_attempts, key_waiting, created_at, context)
+    insert into rota_jobs ({plain_columns})
     select case when (select true from rota_history where id = job.key::uuid) is null then job.key::uuid end,
            :task, :queue, job.value, :priority, (select coalesce(:run_at, :now + :delay)),
            (select case when coalesce(:run_at - :now, :delay) > 0 then 'scheduled' else 'queued' end),
            :max_attempts, :key_waiting, (select :now), :context
     from jsonb_each_text(:jobs) as job
 )
-select pg_notify(:channel, '') where exists (select 1 from rota_workers where asleep)
+{wake_idle}
 
 -- name: undo_insert
 -- Delete the jobs that an insert of this transaction reported as added.
@@ -101,12 +104,7 @@ select id, '' from rota_jobs where key = :key and task = :task and worker is not
 -- Insert a job, unless its id or key is taken. Costs half as much as a batch of one. It wakes a random idle worker of the queue,
 -- and puts the others on standby (see `channel.py`). It wakes all idle workers if the job is scheduled, since each keeps its own
 -- timer, or if one of them has no channel of its own.
-insert into rota_jobs (id, task, queue, args, priority, due, state, max_attempts, key, key_waiting, created_at, context)
-select :job_id, :task, :queue, :args, :priority, coalesce(:run_at, :now + :delay),
-       case when coalesce(:run_at - :now, :delay) > 0 then 'scheduled' else 'queued' end, :max_attempts, :key, :key_waiting, :now,
-       :context
-where not exists (select 1 from rota_history where id = :job_id)
-on conflict do nothing
+{insert_one}
 returning (
     select count(pg_notify(channel, ''))
     from (
@@ -156,7 +154,7 @@ select set_config('synchronous_commit', 'off', true), set_config('idle_in_transa
 
 -- name: notify
 -- Wake idle workers, but only if there are any: a notification takes a lock that all commits of the server share.
-select pg_notify(:channel, '') where exists (select 1 from rota_workers where asleep)
+{wake_idle}
 
 -- name: set_idle
 -- Record whether a worker is idle, and the channel on which it alone can be woken.
@@ -195,13 +193,16 @@ select id
 from (select id, sum(size) over (rows unbounded preceding) - size as before from listed) as sized
 where before < :max_bytes
 
+-- fragment: claimed_columns
+-- The fields of `Claimed`.
+id, task, queue, args, claim, excused, max_attempts, priority, due, key, looks, context, created_at, expires_at - (select :now)
+
 -- name: claim
 -- Claim the first queued jobs of these queues for a registered worker, with an index scan per queue. The worker's row is locked
 -- first, so that the claim and a rescue cannot overlap. The commit need not wait for the disk: a claim that a crash undoes is
 -- simply made again.
 with this_worker as (select id from rota_workers where id = :worker for key share)
-update rota_jobs
-set worker = :worker, claim = claim + 1, claimed_at = (select :now), key = case when key_waiting then null else key end
+update rota_jobs set {set_claimed}
 where id = any(array(
     with listed as (
         select first.*
@@ -215,25 +216,21 @@ where id = any(array(
             limit :limit
             for update skip locked
         ) as first
-        where q.name <> all(
-            -- include: skipped_queues
-        )
+        where q.name <> all({skipped_queues})
         order by first.priority desc, first.due, first.id
         limit :limit
     )
-    -- include: ids_within_max_bytes
+    {ids_within_max_bytes}
 ))
 and (select case when :durable then '' else set_config('synchronous_commit', 'off', true) end) is not null
-returning id, task, queue, args, claim, excused, max_attempts, priority, due, key, looks, context, created_at,
-          expires_at - (select :now)
+returning {claimed_columns}
 
 -- name: claim_after
 -- Like `claim`, but resume where the last claim of each queue stopped: [queue, priority, due, id]. While any transaction holds
 -- a snapshot, deleted jobs stay in the index, and a claim from its start scans them all. Higher priorities still come first. A
 -- newer job that is due before the last claimed one is found by the next claim from the start.
 with this_worker as (select id from rota_workers where id = :worker for key share)
-update rota_jobs
-set worker = :worker, claim = claim + 1, claimed_at = (select :now), key = case when key_waiting then null else key end
+update rota_jobs set {set_claimed}
 where id = any(array(
     with listed as (
         select first.*
@@ -273,17 +270,14 @@ where id = any(array(
             ) as less
             limit :limit
         ) as first
-        where q.queue <> all(
-            -- include: skipped_queues
-        )
+        where q.queue <> all({skipped_queues})
         order by first.priority desc, first.due, first.id
         limit :limit
     )
-    -- include: ids_within_max_bytes
+    {ids_within_max_bytes}
 ))
 and (select case when :durable then '' else set_config('synchronous_commit', 'off', true) end) is not null
-returning id, task, queue, args, claim, excused, max_attempts, priority, due, key, looks, context, created_at,
-          expires_at - (select :now)
+returning {claimed_columns}
 
 -- name: lock_completed
 -- Lock the jobs whose claim is current, in id order like every transaction that locks several: the claim by id.
@@ -296,26 +290,21 @@ from (
     for update
 ) as locked
 
+-- fragment: current_claims
+-- Whether a job's claim is current. Its entry starts with the claim.
+id in :ids and worker = :worker and claim = ((:ends -> (id::text)) ->> 0)::integer
+
 -- name: succeed
 -- Move succeeded jobs to the history, if their claim is current: [claim, took, result, reason] by id.
-with done as (
-    delete from rota_jobs
-    where id in :ids and worker = :worker and claim = ((:ends -> (id::text)) ->> 0)::integer
-    returning *, :ends -> (id::text) as entry
-)
-insert into rota_history (id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, args, key,
-                          key_waiting, worker, claimed_at, finished_at, took, result, reason, progress, context)
-select id, task, queue, 'succeeded', priority, due, created_at, claim, excused, max_attempts, args, key,
-       key_waiting, worker, claimed_at, (select :now), (entry ->> 1)::bigint, entry ->> 2, entry ->> 3, progress, context
-from done
+with done as (delete from rota_jobs where {current_claims} returning *, :ends -> (id::text) as entry)
+{insert_history} 'succeeded', due, (select :now), (entry ->> 1)::bigint, entry ->> 2, entry ->> 3
+from done as j
 returning id
 
 -- name: drop
 -- Delete finished jobs that are not to be kept, if their claim is current: [claim] by id.
 with done as (
-    delete from rota_jobs
-    where id in :ids and worker = :worker and claim = ((:ends -> (id::text)) ->> 0)::integer
-    returning id, claim
+    delete from rota_jobs where {current_claims} returning id, claim
 ), deleted_attempts as (
     delete from rota_attempts where job = any(array(select id from done where claim > 1))
 ), ended_links as (
@@ -327,19 +316,14 @@ select id from done
 -- Move failed or cancelled jobs to the history and record the attempt, if their claim is current:
 -- [claim, took, state, reason, outcome, type, message, trace] by id.
 with done as (
-    delete from rota_jobs
-    where id in :ids and worker = :worker and claim = ((:ends -> (id::text)) ->> 0)::integer
-    returning *, :ends -> (id::text) as entry
+    delete from rota_jobs where {current_claims} returning *, :ends -> (id::text) as entry
 ), recorded as (
-    insert into rota_attempts (job, claim, attempt, worker, ended_at, outcome, took, error_type, error_message, error_trace)
+    insert into rota_attempts (job, {attempt_columns})
     select id, claim, claim - excused, worker, :now, entry ->> 4, (entry ->> 1)::bigint, entry ->> 5, entry ->> 6, entry ->> 7
     from done
 )
-insert into rota_history (id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, args, key,
-                          key_waiting, worker, claimed_at, finished_at, took, reason, progress, context)
-select id, task, queue, entry ->> 2, priority, due, created_at, claim, excused, max_attempts, args, key,
-       key_waiting, worker, claimed_at, (select :now), (entry ->> 1)::bigint, entry ->> 3, progress, context
-from done
+{insert_history} entry ->> 2, due, (select :now), (entry ->> 1)::bigint, null, entry ->> 3
+from done as j
 returning id
 
 -- name: put_back
@@ -347,17 +331,17 @@ returning id
 -- cancelled instead. The rows are locked first, so that all parts of the query agree about a concurrent cancellation.
 -- [claim, took, wait, reason, outcome, type, message, trace, excuse, looks, parked, keeps start] by id.
 -- A job without a wait keeps its due time.
--- A parked job is due `NEVER` if it has links to wait for.
+-- A parked job is due `:never` if it has links to wait for.
 with owned as materialized (
     select id, claim, excused, cancelling, :ends -> (id::text) as entry
     from rota_jobs
-    where id in :ids and worker = :worker and claim = ((:ends -> (id::text)) ->> 0)::integer
+    where {current_claims}
     for update
 ), requeued as (
     update rota_jobs
     set state = case when ((:ends -> (id::text)) ->> 2)::bigint > 0 or ((:ends -> (id::text)) ->> 10 = 'true' and waits > 0)
                      then 'scheduled' else 'queued' end,
-        due = case when (:ends -> (id::text)) ->> 10 = 'true' and waits > 0 then 253370764800000000
+        due = case when (:ends -> (id::text)) ->> 10 = 'true' and waits > 0 then :never
                    else coalesce(:now + ((:ends -> (id::text)) ->> 2)::bigint, due) end,
         reason = (:ends -> (id::text)) ->> 3,
         excused = excused + ((:ends -> (id::text)) ->> 8)::integer,
@@ -370,13 +354,10 @@ with owned as materialized (
 ), cancelled as (
     delete from rota_jobs where id = any(array(select id from owned where cancelling)) returning *
 ), kept as (
-    insert into rota_history (id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, args, key,
-                              key_waiting, worker, claimed_at, finished_at, took, reason, progress, context)
-    select id, task, queue, 'cancelled', priority, due, created_at, claim, excused, max_attempts, args, key,
-           key_waiting, worker, claimed_at, :now, ((:ends -> (id::text)) ->> 1)::bigint, 'cancelled while running', progress, context
-    from cancelled
+    {insert_history} 'cancelled', due, :now, ((:ends -> (id::text)) ->> 1)::bigint, null, 'cancelled while running'
+    from cancelled as j
 ), recorded as (
-    insert into rota_attempts (job, claim, attempt, worker, ended_at, outcome, took, error_type, error_message, error_trace)
+    insert into rota_attempts (job, {attempt_columns})
     select id, claim, claim - excused, :worker, :now, entry ->> 4, (entry ->> 1)::bigint, entry ->> 5, entry ->> 6, entry ->> 7
     from owned
 )
@@ -473,19 +454,13 @@ select 1 from rota_workers where id = :worker for update
 -- name: claimed_by
 -- Up to `limit` jobs of these workers, except those that a task's own transaction is finishing. This scans all unfinished jobs:
 -- an index on the worker would slow every claim, and workers rarely die.
-select id, task, queue, claim - excused, worker, max_attempts, cancelling, started = claim, at_most_once
-from rota_jobs
-where worker in :workers
-order by id
+select {rescue_columns} from rota_jobs where worker in :workers order by id
 limit :limit
 for update skip locked
 
 -- name: untracked_claims
 -- A worker's jobs other than these. No task function is running them, so they are never locked for long.
-select id, task, queue, claim - excused, worker, max_attempts, cancelling, started = claim, at_most_once
-from rota_jobs
-where worker = :worker and not (id in :ids)
-order by id
+select {rescue_columns} from rota_jobs where worker = :worker and not (id in :ids) order by id
 for update
 
 -- name: lock_own_jobs
@@ -495,18 +470,13 @@ select id, claim from rota_jobs where id in :ids and worker = :worker for update
 -- name: finalize
 -- Move unfinished jobs to the history in a final state. A job that waited for other jobs gets its own due time back.
 with done as (delete from rota_jobs where id in :ids returning *)
-insert into rota_history (id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, args, key,
-                          key_waiting, worker, claimed_at, finished_at, reason, progress, context)
-select id, task, queue, :state, priority,
-       case when waits > 0 and due = 253370764800000000 then coalesce(not_before, created_at) else due end,
-       created_at, claim, excused, max_attempts, args, key,
-       key_waiting, worker, claimed_at, :now, :reason, progress, context
-from done
+{insert_history} :state, {own_due}, :now, null, null, :reason
+from done as j
 
 -- name: lock_unfinished
 -- The states of those of these jobs that are unfinished, locked until the transaction ends. The lock does not conflict with
 -- that of `lock_holder`, so an edit does not wait for a transaction that joined the job.
-select id, case when worker is null then state else 'running' end from rota_jobs where id in :ids order by id for no key update
+select id, {job_state} from rota_jobs where id in :ids order by id for no key update
 
 -- name: lock_finished
 -- The states of those of these jobs that are finished, locked until the transaction ends.
@@ -514,16 +484,12 @@ select id, state from rota_history where id in :ids order by id for update
 
 -- name: retry_finished
 -- Requeue finished jobs, except those whose key is taken, and return their ids.
-with requeued as (
-    insert into rota_jobs (id, task, queue, args, priority, due, state, max_attempts, key, key_waiting, created_at, claim,
-                           excused, reason, context)
-    select id, task, queue, args, priority, :now, 'queued', max_attempts, key, key_waiting, created_at, claim, claim, reason, context
-    from rota_history
-    where id in :ids
-    on conflict do nothing
-    returning id
-)
+with requeued as ({requeue_finished} returning id)
 delete from rota_history where id = any(array(select id from requeued)) returning id
+
+-- fragment: final_state
+-- What the index of finished jobs is on.
+state
 
 -- name: prunable_ids
 -- The oldest jobs in a final state that finished more than `age` ago.
@@ -533,6 +499,9 @@ where state = :state and finished_at < :now - :age
 order by finished_at
 limit :limit
 for update skip locked
+
+-- fragment: is_recent
+id > (lpad(to_hex((:now - :span) / 1000 - 5000), 12, '0') || '-7000-8000-000000000000')::uuid and created_at > :now - :span
 
 -- name: throughput
 -- How many jobs recently finished or were enqueued, by queue, worker and final state. Ids begin with their creation time in
@@ -544,13 +513,9 @@ group by 1, 2, 3
 union all
 select queue, null, null, count(*)
 from (
-    select queue
-    from rota_jobs
-    where id > (lpad(to_hex((:now - :span) / 1000 - 5000), 12, '0') || '-7000-8000-000000000000')::uuid and created_at > :now - :span
+    select queue from rota_jobs where {is_recent}
     union all
-    select queue
-    from rota_history
-    where id > (lpad(to_hex((:now - :span) / 1000 - 5000), 12, '0') || '-7000-8000-000000000000')::uuid and created_at > :now - :span
+    select queue from rota_history where {is_recent}
 ) as new
 group by 1
 
@@ -630,45 +595,31 @@ commit
 -- Whether a worker is registered. Its row is locked, so that this transaction and a rescue cannot overlap.
 select 1 from rota_workers where id = :worker for key share
 
--- name: any_partition_due
--- Whether a partition is due for a recheck whose limit, or the task of one of whose held jobs, this worker knows.
-select 1
-from rota_rooms as r
-where look_at <= :now
+-- fragment: partition_is_due
+look_at <= :now
   and (
       name in :names
       or (
           select true
           from rota_jobs
           where state = 'held' and held_limit = r.name and held_key = r.key
-            and task = any(array(
-                select jsonb_array_elements_text(tasks::jsonb) from rota_workers where id = :worker
-            ))
+            and task = any(array(select jsonb_array_elements_text(tasks::jsonb) from rota_workers where id = :worker))
           limit 1
       )
   )
-limit 1
+
+-- name: any_partition_due
+-- Whether a partition is due for a recheck whose limit, or the task of one of whose held jobs, this worker knows.
+select 1 from rota_rooms as r where {partition_is_due} limit 1
 
 -- name: due_partitions
 -- The partitions that `any_partition_due` finds, locked. Those that are already locked are skipped.
-select name, key
-from rota_rooms as r
-where look_at <= :now
-  and (
-      name in :names
-      or (
-          select true
-          from rota_jobs
-          where state = 'held' and held_limit = r.name and held_key = r.key
-            and task = any(array(
-                select jsonb_array_elements_text(tasks::jsonb) from rota_workers where id = :worker
-            ))
-          limit 1
-      )
-  )
-order by look_at
-limit :limit
-for update skip locked
+select name, key from rota_rooms as r where {partition_is_due} order by look_at limit :limit for update skip locked
+
+-- fragment: candidate_columns
+-- What `claimed_columns` reads, as it will be after the claim, and the partition that last held the job.
+id, task, queue, args, claim + 1 as claim, excused, max_attempts, priority, due,
+case when key_waiting then null else key end as key, looks, context, created_at, expires_at, held_limit, held_key
 
 -- name: candidates
 -- The first queued jobs of these queues, as they will be once claimed, and the partition that last held each. The columns are
@@ -677,27 +628,22 @@ with listed as (
     select first.*
     from unnest(:queues) as q (name)
     cross join lateral (
-        select id, task, queue, args, claim + 1 as claim, excused, max_attempts, priority, due,
-               case when key_waiting then null else key end as key, looks, context, created_at,
-               expires_at - (select :now) as expires_in, held_limit, held_key
+        select {candidate_columns}
         from rota_jobs
         where queue = q.name and state = 'queued' and worker is null
         order by priority desc, due, id
         limit :limit
         for update skip locked
     ) as first
-    where q.name <> all(
-        -- include: skipped_queues
-    )
+    where q.name <> all({skipped_queues})
     order by first.priority desc, first.due, first.id
     limit :limit
 )
--- include: candidates_within_max_bytes
+{candidates_within_max_bytes}
 
 -- fragment: candidates_within_max_bytes
 -- Like `ids_within_max_bytes`, with all columns.
-select id, task, queue, args, claim, excused, max_attempts, priority, due, key, looks, context, created_at, expires_in,
-       held_limit, held_key
+select {claimed_columns}, held_limit, held_key
 from (
     select *, sum(octet_length(args)) over (rows unbounded preceding) - octet_length(args) as before
     from listed
@@ -714,6 +660,10 @@ from jsonb_array_elements(:partitions) as part
 where (select case current_setting('lock_timeout') when '0' then set_config('lock_timeout', '20s', true) else '' end) is not null
 order by 1, 2
 on conflict (name, key) do update set name = excluded.name where false
+
+-- fragment: permit_job
+-- A row if the job that took `permit` is still running.
+select 1 from rota_jobs where id = permit.job::uuid and claim = permit.claim::integer and worker is not null
 
 -- name: partition_usage
 -- The state of these partitions: [name, key, threshold]. If a partition has more permits than its threshold, its running jobs
@@ -735,8 +685,7 @@ cross join lateral (
            bool_or(recorded.adopted and recorded.running > 0) as adopted
     from (
         select id, adopted,
-               (select count((select 1 from rota_jobs where id = permit.job::uuid and claim = permit.claim::integer and worker is not null))
-                from jsonb_each_text(jobs) as permit (job, claim)) as running
+               (select count(({permit_job})) from jsonb_each_text(jobs) as permit (job, claim)) as running
         from rota_places
         where name = o.part ->> 0 and key = o.part ->> 1 and p.taken + t.taken > (o.part ->> 2)::bigint
         offset 0
@@ -784,6 +733,14 @@ set started_at = coalesce(excluded.started_at, rota_rooms.started_at),
     opens_at = excluded.opens_at,
     look_at = excluded.look_at
 
+-- fragment: first_held
+select id
+from rota_jobs
+where state = 'held' and held_limit = hop.name and held_key = hop.key and queue = hop.queue
+  and (:worker is null or task = any(array(select jsonb_array_elements_text(tasks::jsonb) from rota_workers where id = :worker)))
+order by priority desc, due, id
+limit :many
+
 -- name: release_held
 -- Requeue the first `many` held jobs per queue of these partitions, and return each job's queue: [name, key]. If `worker` is
 -- not null, only jobs of tasks that this worker knows are requeued. A job that `lock_holder` has locked is requeued too, to be
@@ -812,27 +769,9 @@ where id = any(array(
     select first.id
     from hop
     cross join lateral (
-        select * from (
-            select id
-            from rota_jobs
-            where state = 'held' and held_limit = hop.name and held_key = hop.key and queue = hop.queue
-              and (:worker is null
-                   or task = any(array(select jsonb_array_elements_text(tasks::jsonb) from rota_workers where id = :worker)))
-            order by priority desc, due, id
-            limit :many
-            for update skip locked
-        ) as claimable
+        select * from ({first_held} for update skip locked) as claimable
         union all
-        select * from (
-            select id
-            from rota_jobs
-            where state = 'held' and held_limit = hop.name and held_key = hop.key and queue = hop.queue
-              and (:worker is null
-                   or task = any(array(select jsonb_array_elements_text(tasks::jsonb) from rota_workers where id = :worker)))
-            order by priority desc, due, id
-            limit :many
-            for no key update skip locked
-        ) as joined_too
+        select * from ({first_held} for no key update skip locked) as joined_too
     ) as first
 ))
 returning queue
@@ -873,7 +812,7 @@ update rota_rooms as r set look_at = :now from holding where r.name = holding.na
 -- Each partition that has running or held jobs, a last start or a cooldown.
 select * from (
     select name, key,
-           (select count((select 1 from rota_jobs where id = permit.job::uuid and claim = permit.claim::integer and worker is not null))
+           (select count(({permit_job}))
             from rota_places as p
             cross join lateral jsonb_each_text(p.jobs) as permit (job, claim)
             where p.name = r.name and p.key = r.key)
@@ -885,11 +824,8 @@ select * from (
 where running > 0 or held > 0 or started_at is not null or closed_until is not null
 order by name, key
 
--- name: idle_partitions
--- Partitions that are no longer in use.
-select 1
-from rota_rooms as r
-where look_at is null
+-- fragment: partition_is_idle
+look_at is null
   and coalesce(keep_until, 0) < :now
   and coalesce(closed_until, 0) < :now
   and (select true
@@ -900,29 +836,16 @@ where look_at is null
               where id = permit.job::uuid and claim = permit.claim::integer and worker is not null)
        limit 1) is null
   and not exists (select 1 from rota_tallies as t where t.name = r.name and t.key = r.key)
-limit :limit
+
+-- name: idle_partitions
+-- Partitions that are no longer in use.
+select 1 from rota_rooms as r where {partition_is_idle} limit :limit
 
 -- name: prune_partitions
 -- Delete up to `limit` partitions that are no longer in use, and their permit rows.
 with gone as (
     delete from rota_rooms
-    where ctid = any(array(
-        select ctid
-        from rota_rooms as r
-        where look_at is null
-          and coalesce(keep_until, 0) < :now
-          and coalesce(closed_until, 0) < :now
-          and (select true
-               from rota_places as p
-               cross join lateral jsonb_each_text(p.jobs) as permit (job, claim)
-               where p.name = r.name and p.key = r.key
-                 and (select true from rota_jobs
-                      where id = permit.job::uuid and claim = permit.claim::integer and worker is not null)
-               limit 1) is null
-          and not exists (select 1 from rota_tallies as t where t.name = r.name and t.key = r.key)
-        limit :limit
-        for update skip locked
-    ))
+    where ctid = any(array(select ctid from rota_rooms as r where {partition_is_idle} limit :limit for update skip locked))
     returning name, key
 )
 delete from rota_places
@@ -942,32 +865,18 @@ select (extract(epoch from pg_postmaster_start_time()) * 1000000)::bigint,
             else host(inet_server_addr()) || ':' || inet_server_port() end,
        to_char(pg_postmaster_start_time() at time zone 'UTC', 'YYYY-MM-DD HH24:MI:SS UTC')
 
+-- fragment: job_size
+500 + octet_length(args) + coalesce(octet_length(progress), 0) + coalesce(octet_length(context), 0) + coalesce((
+    select sum(200 + coalesce(octet_length(error_message), 0) + coalesce(octet_length(error_trace), 0)) from rota_attempts where job = id
+), 0)::bigint
+
 -- name: dump_ids
 -- The next job ids, with each job's approximate size in bytes.
 select id, weight from (
-    select * from (
-        select id, 500 + octet_length(args) + coalesce(octet_length(progress), 0) + coalesce(octet_length(context), 0) + coalesce((
-                   select sum(200 + coalesce(octet_length(error_message), 0) + coalesce(octet_length(error_trace), 0))
-                   from rota_attempts
-                   where job = id
-               ), 0)::bigint as weight
-        from rota_jobs
-        where id > :after::uuid
-        order by id
-        limit :limit
-    ) as live
+    select * from (select id, {job_size} as weight from rota_jobs where id > :after::uuid order by id limit :limit) as live
     union all
     select * from (
-        select id, 500 + octet_length(args) + coalesce(octet_length(result), 0) + coalesce(octet_length(progress), 0)
-               + coalesce(octet_length(context), 0) + coalesce((
-                   select sum(200 + coalesce(octet_length(error_message), 0) + coalesce(octet_length(error_trace), 0))
-                   from rota_attempts
-                   where job = id
-               ), 0)::bigint as weight
-        from rota_history
-        where id > :after::uuid
-        order by id
-        limit :limit
+        select id, {job_size} + coalesce(octet_length(result), 0) from rota_history where id > :after::uuid order by id limit :limit
     ) as finished
 ) as either
 order by id
@@ -980,7 +889,7 @@ select permit.job, name, key
 from rota_places
 cross join lateral jsonb_each_text(jobs) as permit (job, claim)
 where jobs ?| :ids::text[] and permit.job::uuid in :ids
-  and exists (select 1 from rota_jobs where id = permit.job::uuid and claim = permit.claim::integer and worker is not null)
+  and exists ({permit_job})
 
 -- name: load_unfinished
 -- Import unfinished jobs: the fields of `JobRow` in order, how often each was released because its task was unknown, and its
@@ -1008,7 +917,7 @@ from jsonb_array_elements(:jobs) as job
 
 -- name: load_attempts
 -- Import attempts: [job, claim, attempt, worker, ended_at, outcome, took, type, message, trace].
-insert into rota_attempts (job, claim, attempt, worker, ended_at, outcome, took, error_type, error_message, error_trace)
+insert into rota_attempts (job, {attempt_columns})
 select (entry ->> 0)::uuid, (entry ->> 1)::integer, (entry ->> 2)::integer, entry ->> 3, (entry ->> 4)::bigint, entry ->> 5,
        (entry ->> 6)::bigint, entry ->> 7, entry ->> 8, entry ->> 9
 from jsonb_array_elements(:jobs) as entry

@@ -1,10 +1,10 @@
--- Postgres's queries for `SqlReads`.
+-- Postgres's queries for inspecting the store.
 
 -- name: unfinished_counts
 -- The number of unfinished jobs, their earliest due time and the number of overdue scheduled jobs, by queue, task and state.
 -- It reads through the primary key, which skips dead rows. After a large backlog, a sequential scan would read the pages of all
 -- its jobs until the next vacuum.
-select queue, task, case when worker is null then state else 'running' end, count(*), min(due),
+select queue, task, {job_state}, count(*), min(due),
        count(*) filter (where state = 'scheduled' and worker is null and due <= (select :now))
 from (select queue, task, state, worker, due from rota_jobs order by id offset 0) as live
 group by 1, 2, 3

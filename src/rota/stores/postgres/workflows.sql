@@ -90,13 +90,13 @@ where id in :ids
 
 -- name: keep_dropped_outcomes
 -- Keep the outcomes of the jobs with followers that `drop` is about to delete. The entries are those of `end_dropped_links`.
--- include: insert_kept
+{insert_kept}
        id, id || ' ' || task, coalesce((:entries -> (id::text)) ->> 0, 'succeeded'), (:entries -> (id::text)) ->> 1,
        (:entries -> (id::text)) ->> 2
 from rota_jobs as j
 where id = any(array(select parent from rota_links where parent in :ids and n > 0))
   and worker = :worker and claim = ((:ends -> (id::text)) ->> 0)::integer
--- include: replace_kept
+{replace_kept}
 
 -- name: end_dropped_links
 -- Give the links whose parents `drop` has just deleted their outcomes: [state, reason, result] by id, unless

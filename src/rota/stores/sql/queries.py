@@ -1,7 +1,8 @@
 """Loads the named SQL queries and the migrations.
 
 The `.sql` files in this folder hold the queries that every database runs. Those in a dialect's own package add
-queries, and override these by name. A line `-- include: NAME` in a query stands for the text under `-- fragment: NAME`.
+queries, and override these by name. `{NAME}` in a query stands for the text under `-- fragment: NAME`, and `:never` for
+`rota.model.NEVER`.
 """
 
 from __future__ import annotations
@@ -11,8 +12,10 @@ from collections.abc import Mapping, Sequence
 from functools import cache
 from pathlib import Path
 
+from rota.model import NEVER
+
 _NAMED = re.compile(r"^-- (name|fragment): (\w+)\n", re.MULTILINE)
-_INCLUDE = re.compile(r"^ *-- include: (\w+)\n", re.MULTILINE)
+_INCLUDE = re.compile(r"\{(\w+)\}")
 _COMMENT = re.compile(r"^\s*--.*\n", re.MULTILINE)
 _STATEMENT_END = re.compile(r";[ \t]*(?:\n(?![ \t]+\S|end\b)|\Z)")
 _STORES = Path(__file__).parents[1]
@@ -28,7 +31,7 @@ def load(dialect: str) -> Mapping[str, str]:
     def expand(text: str) -> str:
         return _INCLUDE.sub(lambda found: expand(fragments[found[1]]), text)
 
-    return {name: _COMMENT.sub("", expand(text)).strip() for kind, name, text in sections if kind == "name"}
+    return {name: expand(text).replace(":never", str(NEVER)) for kind, name, text in sections if kind == "name"}
 
 
 @cache
@@ -48,6 +51,6 @@ def statements(text: str) -> list[str]:
 
 
 def _sections(text: str) -> list[tuple[str, str, str]]:
-    """Return the kind, name and text of each query and fragment."""
+    """Return the kind, name and text of each query and fragment, without comments."""
     _, *pieces = _NAMED.split(text)
-    return list(zip(pieces[::3], pieces[1::3], pieces[2::3], strict=True))
+    return list(zip(pieces[::3], pieces[1::3], (_COMMENT.sub("", piece).strip() for piece in pieces[2::3]), strict=True))

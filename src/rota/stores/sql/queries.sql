@@ -120,18 +120,12 @@ select id, name, records_starts from rota_workers where lease_until <= :now orde
 -- name: claimed_by
 -- Up to `limit` jobs of these workers. This scans all unfinished jobs: an index on the worker would slow every claim, and
 -- workers rarely die.
-select id, task, queue, claim - excused, worker, max_attempts, cancelling, started = claim, at_most_once
-from rota_jobs
-where worker in :workers
-order by id
+select {rescue_columns} from rota_jobs where worker in :workers order by id
 limit :limit
 
 -- name: untracked_claims
 -- A worker's jobs other than these.
-select id, task, queue, claim - excused, worker, max_attempts, cancelling, started = claim, at_most_once
-from rota_jobs
-where worker = :worker and not (id in :ids)
-order by id
+select {rescue_columns} from rota_jobs where worker = :worker and not (id in :ids) order by id
 
 -- name: lock_own_jobs
 -- Those of these jobs that belong to a worker, locked until the transaction ends.
@@ -139,7 +133,7 @@ select id, claim from rota_jobs where id in :ids and worker = :worker
 
 -- name: record_attempts
 -- Record the outcome of these jobs' current attempts.
-insert into rota_attempts (job, claim, attempt, worker, ended_at, outcome, took, error_type, error_message, error_trace)
+insert into rota_attempts (job, {attempt_columns})
 select id, claim, claim - excused, worker, :now, :outcome, case when claimed_at > :now then 0 else :now - claimed_at end, :type, :message, ''
 from rota_jobs
 where id in :ids
@@ -152,7 +146,7 @@ where id in :ids
 
 -- name: next_due
 -- When the next scheduled job is due, when the next waiting job expires, and whether links are to be settled.
-select (select min(due) from rota_jobs where state = 'scheduled' and due < 253370764800000000),
+select (select min(due) from rota_jobs where state = 'scheduled' and due < :never),
        (select min(expires_at) from rota_jobs where expires_at is not null and worker is null),
        :now,
        (select 1 from rota_links where stage in ('new', 'ended', 'abandoned') order by job limit 1)
@@ -193,61 +187,33 @@ select name from hop where name is not null
 
 -- name: get
 -- All fields of these jobs.
-select id, task, queue, case when worker is null then state else 'running' end, priority, due, created_at, claim, excused,
-       max_attempts, args, key, worker, claimed_at, cast(null as bigint), cast(null as bigint), cast(null as text), reason,
-       progress, cancelling, case when state = 'held' then held_limit end, case when state = 'held' then held_key end,
-       key_waiting, context, expires_at, replaced, max_due, waits, not_before, sequence
-from rota_jobs
-where id in :ids
+select {unfinished_columns} from rota_jobs where id in :ids
 union all
-select id, task, queue, state, priority, due, created_at, claim, excused,
-       max_attempts, args, key, worker, claimed_at, finished_at, took, result, reason,
-       progress, false, null, null, key_waiting, context, null, null, null, null, null, sequence
-from rota_history
-where id in :ids
+select {finished_columns} from rota_history where id in :ids
 
 -- name: attempts
 -- The attempts of a job that did not succeed, oldest first.
-select claim, attempt, worker, ended_at, outcome, took, error_type, error_message, error_trace
-from rota_attempts
-where job in :ids
-order by claim
+select {attempt_columns} from rota_attempts where job in :ids order by claim
+
+-- fragment: job_filter
+(:before is null or id < :before) and (:queue is null or queue = :queue) and (:task is null or task = :task)
+and (:worker is null or worker = :worker)
 
 -- name: find
 -- The newest jobs that match a filter. Each half reads its table in descending id order, and is skipped if it cannot match.
 select * from (
     select * from (
-        select id, task, queue, case when worker is null then state else 'running' end as state, priority, due, created_at,
-               claim, excused, max_attempts, args, key, worker, claimed_at, cast(null as bigint) as finished_at,
-               cast(null as bigint) as took, cast(null as text) as result, reason, progress, cancelling,
-               case when state = 'held' then held_limit end, case when state = 'held' then held_key end, key_waiting,
-               context, expires_at, replaced, max_due, waits, not_before, sequence
+        select {unfinished_columns}
         from rota_jobs
-        where :among_live
-          and case when worker is null then state else 'running' end in :states
-          and (:before is null or id < :before)
-          and (:queue is null or queue = :queue)
-          and (:task is null or task = :task)
-          and (:key is null or key = :key)
-          and (:worker is null or worker = :worker)
+        where :among_live and {job_state} in :states and (:key is null or key = :key) and {job_filter}
         order by id desc
         limit :limit
     ) as live
     union all
     select * from (
-        select id, task, queue, state, priority, due, created_at,
-               claim, excused, max_attempts, args, key, worker, claimed_at, finished_at,
-               took, result, reason, progress, false as cancelling, null, null, key_waiting, context,
-               cast(null as bigint), cast(null as integer), cast(null as bigint), cast(null as integer),
-               cast(null as bigint), sequence
+        select {finished_columns}
         from rota_history
-        where :among_finished
-          and state in :states
-          and (:before is null or id < :before)
-          and (:queue is null or queue = :queue)
-          and (:task is null or task = :task)
-          and (:key is null or key = :key)
-          and (:worker is null or worker = :worker)
+        where :among_finished and state in :states and (:key is null or key = :key) and {job_filter}
         order by id desc
         limit :limit
     ) as finished
@@ -257,47 +223,26 @@ limit :limit
 
 -- name: find_failed
 -- The newest failed jobs, read from their own index.
-select id, task, queue, state, priority, due, created_at,
-       claim, excused, max_attempts, args, key, worker, claimed_at, finished_at,
-       took, result, reason, progress, false, null, null, key_waiting, context, null, null, null, null, null, sequence
+select {finished_columns}
 from rota_history
-where state = 'failed'
-  and (:before is null or id < :before)
-  and (:queue is null or queue = :queue)
-  and (:task is null or task = :task)
-  and (:key is null or key = :key)
-  and (:worker is null or worker = :worker)
+where state = 'failed' and (:key is null or key = :key) and {job_filter}
 order by id desc
 limit :limit
 
 -- name: find_key
 -- The newest jobs with a unique key, read from the key indexes.
 select * from (
-    select id, task, queue, case when worker is null then state else 'running' end as state, priority, due, created_at,
-           claim, excused, max_attempts, args, key, worker, claimed_at, cast(null as bigint) as finished_at,
-           cast(null as bigint) as took, cast(null as text) as result, reason, progress, cancelling,
-           case when state = 'held' then held_limit end, case when state = 'held' then held_key end, key_waiting,
-           context, expires_at, replaced, max_due, waits, not_before, sequence
-    from rota_jobs
-    where key = :key
+    select {unfinished_columns} from rota_jobs where key = :key
     union all
-    select id, task, queue, state, priority, due, created_at,
-           claim, excused, max_attempts, args, key, worker, claimed_at, finished_at,
-           took, result, reason, progress, false, null, null, key_waiting, context, null, null, null, null, null, sequence
-    from rota_history
-    where key = :key
+    select {finished_columns} from rota_history where key = :key
 ) as either
-where state in :states
-  and (:before is null or id < :before)
-  and (:queue is null or queue = :queue)
-  and (:task is null or task = :task)
-  and (:worker is null or worker = :worker)
+where state in :states and {job_filter}
 order by id desc
 limit :limit
 
 -- name: counts
 -- The number of jobs and their earliest due time, by queue, task and state.
-select queue, task, case when worker is null then state else 'running' end, count(*), min(due)
+select queue, task, {job_state}, count(*), min(due)
 from rota_jobs
 group by 1, 2, 3
 union all
@@ -307,23 +252,21 @@ group by 1, 2, 3
 
 -- name: unfinished
 -- The number of unfinished jobs and their earliest due time, by queue, state and worker.
-select queue, case when worker is null then state else 'running' end, worker, count(*), min(due)
+select queue, {job_state}, worker, count(*), min(due)
 from rota_jobs
 group by 1, 2, 3
 
 -- name: latest
 -- The most recently finished jobs in a final state.
-select id, task, queue, state, priority, due, created_at,
-       claim, excused, max_attempts, args, key, worker, claimed_at, finished_at,
-       took, result, reason, progress, false, null, null, key_waiting, context, null, null, null, null, null, sequence
+select {finished_columns}
 from rota_history
-where state = :state
+where {final_state} = :state
 order by finished_at desc
 limit :limit
 
 -- name: lock_unfinished
 -- The states of those of these jobs that are unfinished, locked until the transaction ends.
-select id, case when worker is null then state else 'running' end from rota_jobs where id in :ids order by id
+select id, {job_state} from rota_jobs where id in :ids order by id
 
 -- name: lock_finished
 -- The states of those of these jobs that are finished.
@@ -335,11 +278,11 @@ update rota_jobs set cancelling = true where id in :ids
 
 -- name: retry_waiting
 -- Queue these waiting jobs now and reset their attempts. A job that was already due keeps its position. A job that
--- waits for other jobs, and so is due `NEVER`, only loses its own delay.
+-- waits for other jobs, and so is due `:never`, only loses its own delay.
 update rota_jobs
-set state = case when waits > 0 and due = 253370764800000000 then state else 'queued' end, excused = claim, looks = 0,
+set state = case when waits > 0 and due = :never then state else 'queued' end, excused = claim, looks = 0,
     not_before = case when not_before is not null then :now end,
-    due = case when waits > 0 and due = 253370764800000000 then due
+    due = case when waits > 0 and due = :never then due
                when state in ('queued', 'held') and due < :now then due else :now end
 where id in :ids
 
@@ -355,13 +298,9 @@ delete from rota_history where id in :ids
 -- Delete these jobs' attempt records.
 delete from rota_attempts where job in :ids
 
--- name: prunable_ids
--- The oldest jobs in a final state that finished more than `age` ago.
-select id from rota_history where state = :state and finished_at < :now - :age order by finished_at limit :limit
-
 -- name: prunable
 -- How many jobs in a final state finished more than `age` ago.
-select count(*) from rota_history where state = :state and finished_at < :now - :age
+select count(*) from rota_history where {final_state} = :state and finished_at < :now - :age
 
 -- name: existing_ids
 -- Those of these ids that are in the store.
@@ -421,9 +360,7 @@ select min(opens_at), :now from rota_rooms where opens_at > :now and name in :na
 
 -- name: claim_ids
 -- Claim these jobs for a worker.
-update rota_jobs
-set worker = :worker, claim = claim + 1, claimed_at = :now, key = case when key_waiting then null else key end,
-    held_limit = null, held_key = null
+update rota_jobs set {set_claimed}, held_limit = null, held_key = null
 where id in :ids
 
 -- name: pause
@@ -484,10 +421,10 @@ delete from rota_schedules where keep_until < :now
 update rota_jobs
 set priority = coalesce(:priority, priority),
     queue = coalesce(:queue, queue),
-    due = case when waits > 0 and due = 253370764800000000 then due else coalesce(:run_at, :now + :delay, due) end,
-    not_before = case when waits > 0 and due = 253370764800000000 then coalesce(:run_at, :now + :delay, not_before) end,
+    due = case when waits > 0 and due = :never then due else coalesce(:run_at, :now + :delay, due) end,
+    not_before = case when waits > 0 and due = :never then coalesce(:run_at, :now + :delay, not_before) end,
     state = case
-        when waits > 0 and due = 253370764800000000 then state
+        when waits > 0 and due = :never then state
         when coalesce(:run_at - :now, :delay, case when state = 'scheduled' then 1 else 0 end) > 0 then 'scheduled'
         else 'queued'
     end,
@@ -497,18 +434,9 @@ where id in :ids
 
 -- name: dump
 -- All fields of these jobs, and how many times in a row each was released because its task was unknown.
-select id, task, queue, case when worker is null then state else 'running' end, priority, due, created_at, claim, excused,
-       max_attempts, args, key, worker, claimed_at, cast(null as bigint), cast(null as bigint), cast(null as text), reason,
-       progress, cancelling, case when state = 'held' then held_limit end, case when state = 'held' then held_key end,
-       key_waiting, context, expires_at, replaced, max_due, waits, not_before, sequence, looks
-from rota_jobs
-where id in :ids
+select {unfinished_columns}, looks from rota_jobs where id in :ids
 union all
-select id, task, queue, state, priority, due, created_at, claim, excused,
-       max_attempts, args, key, worker, claimed_at, finished_at, took, result, reason,
-       progress, false, null, null, key_waiting, context, null, null, null, null, null, sequence, 0
-from rota_history
-where id in :ids
+select {finished_columns}, 0 from rota_history where id in :ids
 
 -- name: dump_starts
 -- The recorded starts of these jobs that are still in force.
@@ -520,10 +448,7 @@ update rota_jobs set started = :number, at_most_once = :at_most_once where id in
 
 -- name: dump_attempts
 -- The attempts of these jobs that did not succeed, oldest first.
-select job, claim, attempt, worker, ended_at, outcome, took, error_type, error_message, error_trace
-from rota_attempts
-where job in :ids
-order by job, claim
+select job, {attempt_columns} from rota_attempts where job in :ids order by job, claim
 
 -- name: dump_partitions
 -- The next partitions that have a last start or a cooldown.
@@ -539,7 +464,7 @@ select name, queue, priority, max_attempts, expires from rota_tasks order by nam
 
 -- name: unfinished_counts
 -- The number of unfinished jobs, their earliest due time and the number of overdue scheduled jobs, by queue, task and state.
-select queue, task, case when worker is null then state else 'running' end, count(*), min(due),
+select queue, task, {job_state}, count(*), min(due),
        count(*) filter (where state = 'scheduled' and worker is null and due <= :now)
 from rota_jobs
 group by 1, 2, 3
@@ -563,7 +488,7 @@ having sum(jobs) <> 0
 
 -- name: miscounted
 -- By how much the counters of finished jobs are too low, where they are wrong. This reads every finished job.
--- include: count_differences
+{count_differences}
 
 -- name: begin_recount
 -- Prepare for `recount`, in the same transaction.
@@ -572,12 +497,12 @@ delete from rota_finished_counts
 -- name: recount
 -- Make the counters of finished jobs exact.
 insert into rota_finished_counts
--- include: count_differences
+{count_differences}
 
 -- name: earliest_finished
 -- The earliest due time by queue and task, among the jobs that first reached a final state.
 select queue, task, min(due)
-from (select queue, task, due from rota_history where state = :state order by finished_at limit :limit) as earliest
+from (select queue, task, due from rota_history where {final_state} = :state order by finished_at limit :limit) as earliest
 group by queue, task
 
 -- name: scan
@@ -629,10 +554,18 @@ select id, task, queue, finished_at,
        coalesce((select error_type from rota_attempts where job = h.id order by claim desc limit 1), ''),
        coalesce(substr(reason, 1, :number), '')
 from rota_history as h
-where state = 'failed'
+where {final_state} = 'failed'
 order by finished_at desc
 limit :limit
 
 -- name: held_jobs
 -- The first jobs that a partition holds, in claim order.
 select id from rota_jobs where state = 'held' and held_limit = :name and held_key = :key order by priority desc, due, id limit :limit
+
+-- name: count_history
+-- The number of rows in a series.
+select count(*) from rota_metrics where series = :series
+
+-- name: add_history
+-- Write a row unless it exists, and return it if it was written.
+insert into rota_metrics (series, position, data) values (:series, :position, :data) on conflict do nothing returning position

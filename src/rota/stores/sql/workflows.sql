@@ -1,10 +1,13 @@
 -- The named queries for dependencies, steps and sequences that every database runs. Migration 0016 describes the tables.
 --
--- A job that waits is scheduled for `NEVER`, which is 253370764800000000. A link that has ended without an outcome had a parent
+-- A job that waits is scheduled for `:never`. A link that has ended without an outcome had a parent
 -- that was deleted.
 --
 -- A kept outcome is a row of `rota_links` that belongs to no job: its job is the nil UUID, and its name is the parent's id, a
 -- space and the parent's task.
+
+-- fragment: no_job
+'00000000-0000-0000-0000-000000000000'
 
 -- name: links_pending
 -- Whether `promote` has links to settle.
@@ -15,34 +18,21 @@ job, name, n, parent, is_strict, output, stage, outcome, result, reason
 
 -- name: links
 -- A page of a job's links.
-select
-    -- include: link_columns
-from rota_links
-where job = :job_id and (name, n) > (:name, :number)
-order by job, name, n
+select {link_columns} from rota_links where job = :job_id and (name, n) > (:name, :number) order by job, name, n
 limit :limit
 
 -- name: named_links
 -- A page of a job's links with one name.
-select
-    -- include: link_columns
-from rota_links
-where job = :job_id and name = :name and n > :number
-order by job, name, n
+select {link_columns} from rota_links where job = :job_id and name = :name and n > :number order by job, name, n
 limit :limit
 
 -- name: steps
 -- A job's steps in the order in which they were saved.
-select
-    -- include: link_columns
-from rota_links
-where job = :job_id and position is not null
-order by job, position
+select {link_columns} from rota_links where job = :job_id and position is not null order by job, position
 
 -- name: dump_links
 -- The links of these jobs: those to their parents, and then each step with the links to its children.
-select
-    -- include: link_columns
+select {link_columns}
 from rota_links as l
 where job in :ids
 order by job, coalesce((select position from rota_links where job = l.job and name = l.name and n = 0), 0), n
@@ -50,7 +40,7 @@ order by job, coalesce((select position from rota_links where job = l.job and na
 -- name: link_sizes
 -- The approximate size of each of these jobs' links.
 select job, cast(sum(200 + coalesce(length(result), 0) + coalesce(length(reason), 0) + coalesce((
-    select length(result) from rota_links where parent = l.parent and job = '00000000-0000-0000-0000-000000000000'
+    select length(result) from rota_links where parent = l.parent and job = {no_job}
 ), 0)) as bigint)
 from rota_links as l
 where job in :ids
@@ -105,7 +95,7 @@ where id in :ids
 -- name: begin_waiting
 -- Make those of these jobs wait that have links to wait for.
 update rota_jobs
-set state = 'scheduled', not_before = due, due = 253370764800000000
+set state = 'scheduled', not_before = due, due = :never
 where id in :ids and waits > 0
 
 -- name: release_linked
@@ -113,7 +103,7 @@ where id in :ids and waits > 0
 update rota_jobs
 set state = case when not_before > :now then 'scheduled' else 'queued' end,
     due = case when not_before > :now then not_before else :now end, not_before = null
-where id in :ids and waits = 0 and due = 253370764800000000 and worker is null
+where id in :ids and waits = 0 and due = :never and worker is null
 returning state = 'queued'
 
 -- name: end_new_links
@@ -173,12 +163,8 @@ update rota_links as l
 set stage = 'new'
 where job in :ids and n > 0 and (stage <> 'counted' or outcome is null or outcome <> 'succeeded' or coalesce(
     (select true from rota_jobs where id = l.parent),
-    (select state <> 'succeeded' or
-        -- include: result_differs
-     from rota_history where id = l.parent),
-    (select outcome <> 'succeeded' or
-        -- include: result_differs
-     from rota_links where parent = l.parent and job = '00000000-0000-0000-0000-000000000000'),
+    (select state <> 'succeeded' or {result_differs} from rota_history where id = l.parent),
+    (select outcome <> 'succeeded' or {result_differs} from rota_links where parent = l.parent and job = {no_job}),
     false
 ))
   and (outcome is null and stage <> 'counted' or (select true from rota_links where job = l.job and name = l.name || :name and n = 0) is null)
@@ -193,10 +179,10 @@ update rota_links as l
 set (outcome, reason, result) = (
     select outcome, case when outcome <> 'succeeded' then reason end, case when l.output then result end
     from rota_links
-    where parent = l.parent and job = '00000000-0000-0000-0000-000000000000'
+    where parent = l.parent and job = {no_job}
 )
 where job in :ids and stage || '' = 'new'
-  and (select true from rota_links where parent = l.parent and job = '00000000-0000-0000-0000-000000000000')
+  and (select true from rota_links where parent = l.parent and job = {no_job})
 
 -- name: repeated_children
 -- Those of these finished jobs that did not succeed, or whose results were dropped.
@@ -210,7 +196,7 @@ where job in :ids and name > '' and stage || '' = 'ended' and (select true from 
   and (outcome is null or outcome <> 'succeeded' or (
       select result is null and reason is not null
       from rota_links
-      where parent = l.parent and job = '00000000-0000-0000-0000-000000000000'
+      where parent = l.parent and job = {no_job}
   ))
 
 -- name: missing_children
@@ -242,8 +228,8 @@ select parent from rota_links where job in :ids and name = '' and n > 0 and stag
 -- name: wait_again
 -- Make these jobs, which have no worker, wait if they do not already.
 update rota_jobs
-set state = 'scheduled', not_before = due, due = 253370764800000000, held_limit = null, held_key = null
-where id in :ids and waits > 0 and due <> 253370764800000000
+set state = 'scheduled', not_before = due, due = :never, held_limit = null, held_key = null
+where id in :ids and waits > 0 and due <> :never
 
 -- name: delete_predecessors
 -- Delete the links of these jobs to their predecessors in a sequence.
@@ -261,43 +247,43 @@ select distinct parent from rota_links where parent in :ids and n > 0
 
 -- fragment: insert_kept
 insert into rota_links (job, n, is_strict, output, stage, parent, name, outcome, reason, result)
-select '00000000-0000-0000-0000-000000000000', 0, false, false, 'counted',
+select {no_job}, 0, false, false, 'counted',
 
 -- fragment: replace_kept
 on conflict (job, name, n) do update set outcome = excluded.outcome, reason = excluded.reason, result = excluded.result
 
 -- name: keep_outcomes
 -- Keep the outcomes of those of these finished jobs that have followers.
--- include: insert_kept
+{insert_kept}
        id, id || ' ' || task, state, reason, result
 from rota_history as h
 where id in :ids and (select true from rota_links where parent = h.id and n > 0 limit 1)
--- include: replace_kept
+{replace_kept}
 
 -- name: load_kept_outcome
 -- Import a kept outcome.
--- include: insert_kept
+{insert_kept}
        :job_id, :job_id || ' ' || :task, :state, :reason, :result
 where true
--- include: replace_kept
+{replace_kept}
 
 -- name: kept_outcomes
 -- The kept outcomes of these jobs.
 select parent, substr(name, 38), outcome, result, reason
 from rota_links
-where parent in :ids and job = '00000000-0000-0000-0000-000000000000'
+where parent in :ids and job = {no_job}
 
 -- name: kept_page
 -- A page of the kept outcomes, each with whether it still has a follower.
 select name, coalesce((select true from rota_links where parent = l.parent and n > 0 limit 1), false)
 from rota_links as l
-where job = '00000000-0000-0000-0000-000000000000' and name > :name
+where job = {no_job} and name > :name
 order by job, name
 limit :limit
 
 -- name: delete_kept
 -- Delete the kept outcomes with these names.
-delete from rota_links where job = '00000000-0000-0000-0000-000000000000' and name in :names
+delete from rota_links where job = {no_job} and name in :names
 
 -- name: unsettled_counts
 -- The number of jobs that `promote` would release or cancel although they are not due, and since when, by queue and task. A new
@@ -315,7 +301,7 @@ with ended as (
     select j.id, j.queue, j.task,
            case when j.not_before > e.since and j.not_before <= :now then j.not_before else coalesce(e.since, :now) end as since
     from ended as e cross join rota_jobs as j
-    where j.id = e.job and j.worker is null and j.due + 0 = 253370764800000000 and (e.broken > 0 or (
+    where j.id = e.job and j.worker is null and j.due + 0 = :never and (e.broken > 0 or (
         e.links >= j.waits and coalesce(j.not_before, 0) <= :now
         and (select true from rota_jobs where sequence = j.sequence and ticket < j.ticket limit 1) is null
     ))

@@ -17,7 +17,7 @@ _SKIPPING = {"claim_skipping": "claim_merged", "candidates_skipping": "candidate
 FIRST_QUEUED = frozenset({*_SINGLE_QUEUE, *_SKIPPING, "claim_merged", "candidates_merged"})
 """Each selects jobs with its first statement. A claim then updates the same jobs."""
 _SELECT, _UPDATE = slice(1), slice(1, None)
-_MAX_INLINE = 65_536
+MAX_INLINE = 65_536
 """Arguments of this many characters are faster to read directly than packed into JSON."""
 _ID, _ARGS, _PRIORITY, _DUE = 0, 3, 7, 8
 
@@ -27,7 +27,7 @@ def first_queued(cursor: Cursor, query: str, given: Mapping[str, Any]) -> list[R
 
     The select leaves out any arguments above an equal share of `max_bytes`, so only then can the jobs be too large together.
     """
-    params = {**without_paused(cursor, given), "max_inline": min(_MAX_INLINE, given["max_bytes"] // given["limit"])}
+    params = {**without_paused(cursor, given), "max_inline": min(MAX_INLINE, given["max_bytes"] // given["limit"])}
     if query in _SKIPPING:
         query, [[params["rowids"]]] = _SKIPPING[query], cursor.run("first_skipping", params)
     elif query not in _SINGLE_QUEUE:

@@ -16,6 +16,7 @@ from rota.stores.base.dialect import Params, Row
 from rota.stores.sql.database import Run
 from rota.stores.sql.limits.usage import LockedPartitions, count_usage, partitions_json
 from rota.stores.sql.rows import as_json, insert_permits_call
+from rota.stores.sqlite.claims import MAX_INLINE
 
 _decode = msgspec.json.Decoder(list[tuple[str, str, int, frozenset[str]]]).decode
 _ID, _ARGS, _CLAIM = 0, 3, 4
@@ -56,7 +57,8 @@ def run_handover(run: Run, params: Params) -> list[Row]:
 
 def _claim(run: Run, params: Params, taken: Mapping[str, Partition]) -> list[Row]:
     """Claim the jobs, store their permits, and return each job with its partition."""
-    jobs = [list(row) for row in run("claim_waiting", {"ids": list(taken), "worker": params["worker"], "now": params["now"]})]
+    claim = {"ids": list(taken), "worker": params["worker"], "now": params["now"], "max_inline": MAX_INLINE}
+    jobs = [list(row) for row in run("claim_waiting", claim)]
     if large := {job[_ID]: job for job in jobs if job[_ARGS] is None}:
         for id, args in run("large_args", {"ids": list(large)}):
             large[id][_ARGS] = args

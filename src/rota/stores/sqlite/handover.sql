@@ -9,20 +9,7 @@ where r.look_at is not null
 
 -- name: first_waiting
 -- The first held jobs per queue of these partitions, [name, key], and the first queued jobs of these queues.
-with recursive hop (name, key, queue) as (
-    select json_extract(o.value, '$[0]'), json_extract(o.value, '$[1]'),
-           (select min(queue)
-            from rota_jobs
-            where state = 'held' and held_limit = json_extract(o.value, '$[0]') and held_key = json_extract(o.value, '$[1]'))
-    from json_each(:partitions) as o
-    union all
-    select name, key,
-           (select min(queue)
-            from rota_jobs
-            where state = 'held' and held_limit = hop.name and held_key = hop.key and queue > hop.queue)
-    from hop
-    where queue is not null
-)
+{held_queues}
 select json_group_array(json_array(-priority, due, id, task, queue, held_limit, held_key, state = 'held')) as packed
 from rota_jobs
 where rowid in (
@@ -48,17 +35,11 @@ where rowid in (
 )
 
 -- name: claim_waiting
--- Claim these held or queued jobs for a worker. Large arguments are left to `large_args`.
-update rota_jobs
-set state = 'queued', worker = :worker, claim = claim + 1, claimed_at = :now, key = case when key_waiting then null else key end,
-    held_limit = null, held_key = null
-where id in :ids;
-select json_group_array(json_array(
-           id, task, queue, case when length(args) < 65536 then args end, claim, excused, max_attempts, priority, due, key, looks,
-           context, created_at, expires_at - :now
-       )) as packed
+-- Claim these held or queued jobs for a worker.
+select json_group_array(json_array({claimed_columns})) as packed
 from rota_jobs
-where id in :ids
+where id in :ids;
+update rota_jobs set state = 'queued', {set_claimed}, held_limit = null, held_key = null where id in :ids
 
 -- name: set_start_times
 -- Record reserved start times as the claim times of these jobs: the time by id.

@@ -10,10 +10,6 @@ cross join rota_metrics
 where series = json_extract(wanted.value, '$[0]')
   and position between json_extract(wanted.value, '$[1]') and json_extract(wanted.value, '$[2]')
 
--- name: count_history
--- The number of rows in a series.
-select count(*) from rota_metrics where series = :series
-
 -- name: put_history
 -- Write rows, replacing those at the same positions.
 insert into rota_metrics (series, position, data)
@@ -21,10 +17,6 @@ select json_extract(value, '$[0]'), json_extract(value, '$[1]'), json_extract(va
 from json_each(:entries)
 where true
 on conflict (series, position) do update set data = excluded.data
-
--- name: add_history
--- Write a row unless it exists, and return it if it was written.
-insert into rota_metrics (series, position, data) values (:series, :position, :data) on conflict do nothing returning position
 
 -- name: swap_history
 -- Replace a row if it has the expected data, and return it if it was replaced.

@@ -37,21 +37,14 @@ select json_group_array(job) from merged
 
 -- name: claim_merged
 -- Like `claim`, for the jobs that `merge_queues` found in this transaction.
-select json_group_array(json_array(
-           id, task, queue, case when length(args) < :max_inline then args end, claim + 1, excused, max_attempts, priority, due,
-           case when key_waiting then null else key end, looks, context, created_at, expires_at - :now
-       )) as packed
+select json_group_array(json_array({claimed_columns})) as packed
 from rota_jobs
 where rowid in :rowids and exists (select 1 from rota_workers where id = :worker);
-update rota_jobs
-set worker = :worker, claim = claim + 1, claimed_at = :now, key = case when key_waiting then null else key end
+update rota_jobs set {set_claimed}
 where rowid in :rowids and exists (select 1 from rota_workers where id = :worker)
 
 -- name: candidates_merged
 -- Like `candidates`, for the jobs that `merge_queues` found in this transaction.
-select json_group_array(json_array(
-           id, task, queue, case when length(args) < :max_inline then args end, claim + 1, excused, max_attempts, priority, due,
-           case when key_waiting then null else key end, looks, context, created_at, expires_at - :now, held_limit, held_key
-       )) as packed
+select json_group_array(json_array({claimed_columns}, held_limit, held_key)) as packed
 from rota_jobs
 where rowid in :rowids

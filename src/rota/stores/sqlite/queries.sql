@@ -23,7 +23,7 @@ select changes(), null
 -- name: insert_alike
 -- Like `insert`, for jobs without a key that differ only in their arguments, which are given by id. Ids sort by time, so most
 -- need no lookup in the history.
-insert into rota_jobs (id, task, queue, args, priority, due, state, max_attempts, key_waiting, created_at, context)
+insert into rota_jobs ({plain_columns})
 select job.key, :task, :queue, job.value, :priority, coalesce(:run_at, :now + :delay),
        case when coalesce(:run_at - :now, :delay) > 0 then 'scheduled' else 'queued' end, :max_attempts, :key_waiting, :now, :context
 from json_each(:jobs) as job
@@ -35,22 +35,16 @@ select changes(), null
 -- Delete the jobs that this transaction added last. They are the last rows, because it is the only writer.
 delete from rota_jobs where rowid in (select rowid from rota_jobs order by rowid desc limit :many)
 
+-- fragment: same_job
+j.task = json_extract(e.value, '$[1]') and j.args = json_extract(e.value, '$[2]') and j.context is json_extract(e.value, '$[4]')
+and (j.key is json_extract(e.value, '$[3]') or (j.key is null and j.key_waiting and j.claim > 0))
+
 -- name: compare
 -- For each of these jobs whose id is taken, whether the stored job is the same one: [id, task, args, key, context].
 -- A key that lasts until the job starts is gone after the first claim.
-select j.id || '',
-       j.task = json_extract(e.value, '$[1]') and j.args = json_extract(e.value, '$[2]')
-       and j.context is json_extract(e.value, '$[4]')
-       and (j.key is json_extract(e.value, '$[3]') or (j.key is null and j.key_waiting and j.claim > 0))
-from json_each(:jobs) as e cross join rota_jobs as j
-where j.id = json_extract(e.value, '$[0]')
+select j.id || '', {same_job} from json_each(:jobs) as e cross join rota_jobs as j where j.id = json_extract(e.value, '$[0]')
 union all
-select j.id || '',
-       j.task = json_extract(e.value, '$[1]') and j.args = json_extract(e.value, '$[2]')
-       and j.context is json_extract(e.value, '$[4]')
-       and (j.key is json_extract(e.value, '$[3]') or (j.key is null and j.key_waiting and j.claim > 0))
-from json_each(:jobs) as e cross join rota_history as j
-where j.id = json_extract(e.value, '$[0]')
+select j.id || '', {same_job} from json_each(:jobs) as e cross join rota_history as j where j.id = json_extract(e.value, '$[0]')
 
 -- name: lock_holder
 -- The same as `holder`: the insert before it took the write lock, so nothing is claimed until the transaction ends.
@@ -58,23 +52,13 @@ select id || '' from rota_jobs where key = :key and task = :task
 
 -- name: insert_one
 -- Insert a job, unless its id or key is taken.
-insert into rota_jobs (id, task, queue, args, priority, due, state, max_attempts, key, key_waiting, created_at, context)
-select :job_id, :task, :queue, :args, :priority, coalesce(:run_at, :now + :delay),
-       case when coalesce(:run_at - :now, :delay) > 0 then 'scheduled' else 'queued' end, :max_attempts, :key, :key_waiting, :now,
-       :context
-where not exists (select 1 from rota_history where id = :job_id)
-on conflict do nothing
+{insert_one}
 returning 1
 
 -- name: insert_one_no_returning
 -- Like `insert_one`, for callers that can read the row count. `returning` builds a temporary table, which takes a tenth of a
 -- durable insert's time.
-insert into rota_jobs (id, task, queue, args, priority, due, state, max_attempts, key, key_waiting, created_at, context)
-select :job_id, :task, :queue, :args, :priority, coalesce(:run_at, :now + :delay),
-       case when coalesce(:run_at - :now, :delay) > 0 then 'scheduled' else 'queued' end, :max_attempts, :key, :key_waiting, :now,
-       :context
-where not exists (select 1 from rota_history where id = :job_id)
-on conflict do nothing
+{insert_one}
 
 -- name: has_queued
 -- Whether a claim on these queues would find anything.
@@ -83,12 +67,14 @@ from json_each(:queues) as q
 where exists (select 1 from rota_jobs where queue = q.value and state = 'queued' and worker is null)
 limit 1
 
+-- fragment: claimed_columns
+-- The fields of `Claimed`, for a job that is about to be claimed. Large arguments are left to `large_args`.
+id, task, queue, case when length(args) < :max_inline then args end, claim + 1, excused, max_attempts, priority, due,
+case when key_waiting then null else key end, looks, context, created_at, expires_at - :now
+
 -- name: claim
 -- Claim the first queued jobs of these queues for a registered worker. Large arguments are left to `large_args`.
-select json_group_array(json_array(
-           id, task, queue, case when length(args) < :max_inline then args end, claim + 1, excused, max_attempts, priority, due,
-           case when key_waiting then null else key end, looks, context, created_at, expires_at - :now
-       )) as packed
+select json_group_array(json_array({claimed_columns})) as packed
 from rota_jobs
 where rowid in (
     select j.rowid
@@ -103,8 +89,7 @@ where rowid in (
     limit :limit
 )
 and exists (select 1 from rota_workers where id = :worker);
-update rota_jobs
-set worker = :worker, claim = claim + 1, claimed_at = :now, key = case when key_waiting then null else key end
+update rota_jobs set {set_claimed}
 where rowid in (
     select j.rowid
     from json_each(:queues) as q cross join rota_jobs as j
@@ -121,10 +106,7 @@ and exists (select 1 from rota_workers where id = :worker)
 
 -- name: claim_one_queue
 -- Like `claim`, for one queue, whose index already has the right order.
-select json_group_array(json_array(
-           id, task, queue, case when length(args) < :max_inline then args end, claim + 1, excused, max_attempts, priority, due,
-           case when key_waiting then null else key end, looks, context, created_at, expires_at - :now
-       )) as packed
+select json_group_array(json_array({claimed_columns})) as packed
 from rota_jobs
 where rowid in (
     select rowid from rota_jobs
@@ -133,8 +115,7 @@ where rowid in (
     limit :limit
 )
 and exists (select 1 from rota_workers where id = :worker);
-update rota_jobs
-set worker = :worker, claim = claim + 1, claimed_at = :now, key = case when key_waiting then null else key end
+update rota_jobs set {set_claimed}
 where rowid in (
     select rowid from rota_jobs
     where queue = :queue and state = 'queued' and worker is null
@@ -151,16 +132,16 @@ select id, args from rota_jobs where id in :ids
 -- No-op: a writer locks the whole file.
 select 1
 
+-- fragment: current_claims
+-- The jobs `j` whose claim is current, each with its entry `e`, which starts with the claim.
+json_each(:ends) as e cross join rota_jobs as j
+where j.id = e.key and j.worker = :worker and j.claim = json_extract(e.value, '$[0]')
+
 -- name: succeed
 -- Move succeeded jobs to the history, if their claim is current: [claim, took, result, reason] by id. The moved jobs are then
 -- among its last rows, and are the only jobs in both tables.
-insert into rota_history (id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, args, key,
-                          key_waiting, worker, claimed_at, finished_at, took, result, reason, progress, context)
-select j.id, j.task, j.queue, 'succeeded', j.priority, j.due, j.created_at, j.claim, j.excused,
-       j.max_attempts, j.args, j.key, j.key_waiting, j.worker, j.claimed_at, :now, json_extract(e.value, '$[1]'),
-       json_extract(e.value, '$[2]'), json_extract(e.value, '$[3]'), j.progress, j.context
-from json_each(:ends) as e cross join rota_jobs as j
-where j.id = e.key and j.worker = :worker and j.claim = json_extract(e.value, '$[0]');
+{insert_history} 'succeeded', due, :now, json_extract(e.value, '$[1]'), json_extract(e.value, '$[2]'), json_extract(e.value, '$[3]')
+from {current_claims};
 select json_group_array(json_array(id)) as packed
 from rota_history as h
 where rowid > (select max(rowid) from rota_history) - json_array_length(:ids)
@@ -172,85 +153,46 @@ where id in (select id from rota_history where rowid > (select max(rowid) from r
 -- name: drop
 -- Delete finished jobs that are not to be kept, if their claim is current: [claim] by id.
 select json_group_array(json_array(j.id)) as packed
-from json_each(:ends) as e cross join rota_jobs as j
-where j.id = e.key and j.worker = :worker and j.claim = json_extract(e.value, '$[0]');
+from {current_claims};
 update rota_links
 set stage = 'ended', outcome = null
 where exists (select 1 from rota_links where stage in ('new', 'ended', 'abandoned'))
   and +stage = 'new'
-  and parent in (
-      select j.id
-      from json_each(:ends) as e cross join rota_jobs as j
-      where j.id = e.key and j.worker = :worker and j.claim = json_extract(e.value, '$[0]')
-  );
-delete from rota_attempts
-where job in (
-    select j.id
-    from json_each(:ends) as e cross join rota_jobs as j
-    where j.id = e.key and j.claim > 1 and j.worker = :worker and j.claim = json_extract(e.value, '$[0]')
-);
-delete from rota_jobs
-where rowid in (
-    select j.rowid
-    from json_each(:ends) as e cross join rota_jobs as j
-    where j.id = e.key and j.worker = :worker and j.claim = json_extract(e.value, '$[0]')
-)
+  and parent in (select j.id from {current_claims});
+delete from rota_attempts where job in (select j.id from {current_claims} and j.claim > 1);
+delete from rota_jobs where rowid in (select j.rowid from {current_claims})
+
+-- fragment: record_attempt
+insert into rota_attempts (job, {attempt_columns})
+select j.id, j.claim, j.claim - j.excused, j.worker, :now, json_extract(e.value, '$[4]'), json_extract(e.value, '$[1]'),
+       json_extract(e.value, '$[5]'), json_extract(e.value, '$[6]'), json_extract(e.value, '$[7]')
+from {current_claims}
 
 -- name: fail
 -- Move failed or cancelled jobs to the history and record the attempt, if their claim is current:
 -- [claim, took, state, reason, outcome, type, message, trace] by id.
 select json_group_array(json_array(j.id)) as packed
-from json_each(:ends) as e cross join rota_jobs as j
-where j.id = e.key and j.worker = :worker and j.claim = json_extract(e.value, '$[0]');
-insert into rota_attempts (job, claim, attempt, worker, ended_at, outcome, took, error_type, error_message, error_trace)
-select j.id, j.claim, j.claim - j.excused, j.worker, :now, json_extract(e.value, '$[4]'), json_extract(e.value, '$[1]'),
-       json_extract(e.value, '$[5]'), json_extract(e.value, '$[6]'), json_extract(e.value, '$[7]')
-from json_each(:ends) as e cross join rota_jobs as j
-where j.id = e.key and j.worker = :worker and j.claim = json_extract(e.value, '$[0]');
-insert into rota_history (id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, args, key,
-                          key_waiting, worker, claimed_at, finished_at, took, result, reason, progress, context)
-select j.id, j.task, j.queue, json_extract(e.value, '$[2]'), j.priority, j.due, j.created_at, j.claim, j.excused,
-       j.max_attempts, j.args, j.key, j.key_waiting, j.worker, j.claimed_at, :now, json_extract(e.value, '$[1]'), null,
-       json_extract(e.value, '$[3]'), j.progress, j.context
-from json_each(:ends) as e cross join rota_jobs as j
-where j.id = e.key and j.worker = :worker and j.claim = json_extract(e.value, '$[0]');
-delete from rota_jobs
-where rowid in (
-    select j.rowid
-    from json_each(:ends) as e cross join rota_jobs as j
-    where j.id = e.key and j.worker = :worker and j.claim = json_extract(e.value, '$[0]')
-)
+from {current_claims};
+{record_attempt};
+{insert_history} json_extract(e.value, '$[2]'), due, :now, json_extract(e.value, '$[1]'), null, json_extract(e.value, '$[3]')
+from {current_claims};
+delete from rota_jobs where rowid in (select j.rowid from {current_claims})
 
 -- name: put_back
 -- Requeue or schedule jobs and record the attempt, if their claim is current. A job whose cancellation was requested is
 -- cancelled instead.
 -- [claim, took, wait, reason, outcome, type, message, trace, excuse, looks, parked, keeps start] by id.
 -- A job without a wait keeps its due time.
--- A parked job is due `NEVER` if it has links to wait for.
+-- A parked job is due `:never` if it has links to wait for.
 select json_group_array(json_array(j.id)) as packed
-from json_each(:ends) as e cross join rota_jobs as j
-where j.id = e.key and j.worker = :worker and j.claim = json_extract(e.value, '$[0]');
-insert into rota_attempts (job, claim, attempt, worker, ended_at, outcome, took, error_type, error_message, error_trace)
-select j.id, j.claim, j.claim - j.excused, j.worker, :now, json_extract(e.value, '$[4]'), json_extract(e.value, '$[1]'),
-       json_extract(e.value, '$[5]'), json_extract(e.value, '$[6]'), json_extract(e.value, '$[7]')
-from json_each(:ends) as e cross join rota_jobs as j
-where j.id = e.key and j.worker = :worker and j.claim = json_extract(e.value, '$[0]');
-insert into rota_history (id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, args, key,
-                          key_waiting, worker, claimed_at, finished_at, took, result, reason, progress, context)
-select j.id, j.task, j.queue, 'cancelled', j.priority, j.due, j.created_at, j.claim, j.excused,
-       j.max_attempts, j.args, j.key, j.key_waiting, j.worker, j.claimed_at, :now, json_extract(e.value, '$[1]'), null,
-       'cancelled while running', j.progress, j.context
-from json_each(:ends) as e cross join rota_jobs as j
-where j.id = e.key and j.worker = :worker and j.claim = json_extract(e.value, '$[0]') and j.cancelling;
-delete from rota_jobs
-where rowid in (
-    select j.rowid
-    from json_each(:ends) as e cross join rota_jobs as j
-    where j.id = e.key and j.worker = :worker and j.claim = json_extract(e.value, '$[0]') and j.cancelling
-);
+from {current_claims};
+{record_attempt};
+{insert_history} 'cancelled', due, :now, json_extract(e.value, '$[1]'), null, 'cancelled while running'
+from {current_claims} and j.cancelling;
+delete from rota_jobs where rowid in (select j.rowid from {current_claims} and j.cancelling);
 update rota_jobs
 set state = case when requeued.wait > 0 or (requeued.parked and waits > 0) then 'scheduled' else 'queued' end,
-    due = case when requeued.parked and waits > 0 then 253370764800000000 else coalesce(:now + requeued.wait, due) end,
+    due = case when requeued.parked and waits > 0 then :never else coalesce(:now + requeued.wait, due) end,
     reason = requeued.reason,
     excused = excused + requeued.excuse, looks = requeued.looks, worker = null, claimed_at = null,
     expires_at = case when requeued.unstarted then expires_at end,
@@ -293,65 +235,43 @@ select changes()
 
 -- name: finalize
 -- Move unfinished jobs to the history in a final state. A job that waited for other jobs gets its own due time back.
-insert into rota_history (id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, args, key,
-                          key_waiting, worker, claimed_at, finished_at, took, result, reason, progress, context)
-select id, task, queue, :state, priority,
-       case when waits > 0 and due = 253370764800000000 then coalesce(not_before, created_at) else due end,
-       created_at, claim, excused, max_attempts, args, key, key_waiting,
-       worker, claimed_at, :now, null, null, :reason, progress, context
-from rota_jobs
+{insert_history} :state, {own_due}, :now, null, null, :reason
+from rota_jobs as j
 where id in :ids;
 delete from rota_jobs where id in :ids
 
 -- name: retry_finished
 -- Requeue finished jobs, except those whose key is taken, and return their ids.
-insert into rota_jobs (id, task, queue, args, priority, due, state, max_attempts, key, key_waiting, created_at, claim,
-                       excused, reason, context)
-select id, task, queue, args, priority, :now, 'queued', max_attempts, key, key_waiting, created_at, claim, claim, reason, context
-from rota_history
-where id in :ids
-on conflict do nothing;
+{requeue_finished};
 select id from rota_jobs where id in :ids;
 delete from rota_history where id in :ids and id in (select id from rota_jobs)
+
+-- fragment: final_state
+-- The index of finished jobs is on this expression, which a query must repeat to use it.
+state || ''
 
 -- name: prunable_ids
 -- The oldest jobs in a final state that finished more than `age` ago.
 select json_group_array(json_array(id)) as packed
-from (select id from rota_history where state || '' = :state and finished_at < :now - :age order by finished_at limit :limit)
+from (select id from rota_history where {final_state} = :state and finished_at < :now - :age order by finished_at limit :limit)
 
--- name: prunable
--- How many jobs in a final state finished more than `age` ago.
-select count(*) from rota_history where state || '' = :state and finished_at < :now - :age
-
--- name: latest
--- The most recently finished jobs in a final state.
-select id, task, queue, state, priority, due, created_at,
-       claim, excused, max_attempts, args, key, worker, claimed_at, finished_at,
-       took, result, reason, progress, false, null, null, key_waiting, context, null, null, null, null, null, sequence
-from rota_history
-where state || '' = :state
-order by finished_at desc
-limit :limit
+-- fragment: is_recent
+id > printf('%08x-%04x-7000-8000-000000000000', ((:now - :span) / 1000 - 5000) >> 16, ((:now - :span) / 1000 - 5000) & 65535)
+and created_at > :now - :span
 
 -- name: throughput
 -- How many jobs recently finished or were enqueued, by queue, worker and final state. Ids begin with their creation time in
 -- milliseconds.
 select queue, worker, state, count(*)
 from rota_history
-where state || '' in ('succeeded', 'failed', 'cancelled') and finished_at > :now - :span
+where {final_state} in ('succeeded', 'failed', 'cancelled') and finished_at > :now - :span
 group by 1, 2, 3
 union all
 select queue, null, null, count(*)
 from (
-    select queue
-    from rota_jobs
-    where id > printf('%08x-%04x-7000-8000-000000000000', ((:now - :span) / 1000 - 5000) >> 16, ((:now - :span) / 1000 - 5000) & 65535)
-      and created_at > :now - :span
+    select queue from rota_jobs where {is_recent}
     union all
-    select queue
-    from rota_history
-    where id > printf('%08x-%04x-7000-8000-000000000000', ((:now - :span) / 1000 - 5000) >> 16, ((:now - :span) / 1000 - 5000) & 65535)
-      and created_at > :now - :span
+    select queue from rota_history where {is_recent}
 )
 group by 1
 
@@ -374,11 +294,8 @@ select 1
 -- Whether a worker is registered.
 select 1 from rota_workers where id = :worker
 
--- name: any_partition_due
--- Whether a partition is due for a recheck whose limit, or the task of one of whose held jobs, this worker knows.
-select 1
-from rota_rooms as r
-where look_at <= :now
+-- fragment: partition_is_due
+look_at <= :now
   and (
       name in :names
       or exists (
@@ -388,31 +305,18 @@ where look_at <= :now
             and task in (select value from json_each((select tasks from rota_workers where id = :worker)))
       )
   )
-limit 1
+
+-- name: any_partition_due
+-- Whether a partition is due for a recheck whose limit, or the task of one of whose held jobs, this worker knows.
+select 1 from rota_rooms as r where {partition_is_due} limit 1
 
 -- name: due_partitions
 -- The partitions that `any_partition_due` finds.
-select name, key
-from rota_rooms as r
-where look_at <= :now
-  and (
-      name in :names
-      or exists (
-          select 1
-          from rota_jobs
-          where state = 'held' and held_limit = r.name and held_key = r.key
-            and task in (select value from json_each((select tasks from rota_workers where id = :worker)))
-      )
-  )
-order by look_at
-limit :limit
+select name, key from rota_rooms as r where {partition_is_due} order by look_at limit :limit
 
 -- name: candidates
 -- The first queued jobs of these queues, and the partition that last held each.
-select json_group_array(json_array(
-           id, task, queue, case when length(args) < :max_inline then args end, claim + 1, excused, max_attempts, priority, due,
-           case when key_waiting then null else key end, looks, context, created_at, expires_at - :now, held_limit, held_key
-       )) as packed
+select json_group_array(json_array({claimed_columns}, held_limit, held_key)) as packed
 from rota_jobs
 where rowid in (
     select j.rowid
@@ -429,10 +333,7 @@ where rowid in (
 
 -- name: candidates_one_queue
 -- Like `candidates`, for one queue, whose index already has the right order.
-select json_group_array(json_array(
-           id, task, queue, case when length(args) < :max_inline then args end, claim + 1, excused, max_attempts, priority, due,
-           case when key_waiting then null else key end, looks, context, created_at, expires_at - :now, held_limit, held_key
-       )) as packed
+select json_group_array(json_array({claimed_columns}, held_limit, held_key)) as packed
 from rota_jobs
 where rowid in (
     select rowid from rota_jobs
@@ -449,6 +350,10 @@ from json_each(:partitions)
 where true
 on conflict do nothing
 
+-- fragment: permit_job
+-- A row if the job that took `permit` is still running.
+select 1 from rota_jobs where id = permit.key and claim = permit.value and worker is not null
+
 -- name: partition_usage
 -- The state of these partitions: [name, key, threshold]. If a partition has more permits than its threshold, its running jobs
 -- are counted, and the ids of permit rows without a running job are returned.
@@ -459,8 +364,7 @@ with part as materialized (
     cross join rota_rooms as r on r.name = json_extract(o.value, '$[0]') and r.key = json_extract(o.value, '$[1]')
 ), recorded as materialized (
     select part.*, p.id as permit_row, p.adopted,
-           (select count((select 1 from rota_jobs where id = permit.key and claim = permit.value and worker is not null))
-            from json_each(p.jobs) as permit) as running
+           (select count(({permit_job})) from json_each(p.jobs) as permit) as running
     from part
     left join rota_places as p on p.name = part.name and p.key = part.key and part.taken > part.threshold
 )
@@ -510,9 +414,8 @@ on conflict (name, key) do update
 set started_at = coalesce(excluded.started_at, started_at), keep_until = coalesce(excluded.keep_until, keep_until),
     opens_at = excluded.opens_at, look_at = excluded.look_at
 
--- name: release_held
--- Requeue the first `many` held jobs per queue of these partitions, and return each job's queue: [name, key]. If `worker` is
--- not null, only jobs of tasks that this worker knows are requeued.
+-- fragment: held_queues
+-- Defines `hop`: the queues in which these partitions hold jobs, found with a skip scan of the index.
 with recursive hop (name, key, queue) as (
     select json_extract(o.value, '$[0]'), json_extract(o.value, '$[1]'),
            (select min(queue)
@@ -527,6 +430,11 @@ with recursive hop (name, key, queue) as (
     from hop
     where queue is not null
 )
+
+-- name: release_held
+-- Requeue the first `many` held jobs per queue of these partitions, and return each job's queue: [name, key]. If `worker` is
+-- not null, only jobs of tasks that this worker knows are requeued.
+{held_queues}
 update rota_jobs
 set state = 'queued'
 where rowid in (
@@ -574,7 +482,7 @@ where rowid in (
 -- Each partition that has running or held jobs, a last start or a cooldown.
 select * from (
     select name, key,
-           (select count((select 1 from rota_jobs where id = permit.key and claim = permit.value and worker is not null))
+           (select count(({permit_job}))
             from rota_places as p
             cross join json_each(p.jobs) as permit
             where p.name = r.name and p.key = r.key) as running,
@@ -585,38 +493,24 @@ select * from (
 where running > 0 or held > 0 or started_at is not null or closed_until is not null
 order by name, key
 
--- name: idle_partitions
--- Partitions that are no longer in use.
-select rowid
-from rota_rooms
-where look_at is null
+-- fragment: partition_is_idle
+look_at is null
   and coalesce(keep_until, 0) < :now
   and coalesce(closed_until, 0) < :now
   and not exists (
-          select 1
-          from rota_places as p cross join json_each(p.jobs) as permit
-          where p.name = rota_rooms.name and p.key = rota_rooms.key
-            and exists (select 1 from rota_jobs where id = permit.key and claim = permit.value and worker is not null)
-      )
-limit :limit
+      select 1
+      from rota_places as p cross join json_each(p.jobs) as permit
+      where p.name = rota_rooms.name and p.key = rota_rooms.key
+        and exists ({permit_job})
+  )
+
+-- name: idle_partitions
+-- Partitions that are no longer in use.
+select rowid from rota_rooms where {partition_is_idle} limit :limit
 
 -- name: prune_partitions
 -- Delete up to `limit` partitions that are no longer in use, and their permit rows.
-delete from rota_rooms
-where rowid in (
-    select rowid
-    from rota_rooms
-    where look_at is null
-      and coalesce(keep_until, 0) < :now
-      and coalesce(closed_until, 0) < :now
-      and not exists (
-          select 1
-          from rota_places as p cross join json_each(p.jobs) as permit
-          where p.name = rota_rooms.name and p.key = rota_rooms.key
-            and exists (select 1 from rota_jobs where id = permit.key and claim = permit.value and worker is not null)
-      )
-    limit :limit
-);
+delete from rota_rooms where rowid in (select rowid from rota_rooms where {partition_is_idle} limit :limit);
 delete from rota_places
 where not exists (select 1 from rota_rooms where rota_rooms.name = rota_places.name and rota_rooms.key = rota_places.key)
 
@@ -629,34 +523,20 @@ select id || '' from rota_jobs where key = :key and task = :task
 -- The files of a connection's databases.
 pragma database_list
 
+-- fragment: job_size
+500 + length(args) + coalesce(length(progress), 0) + coalesce(length(context), 0) + coalesce((
+    select sum(200 + coalesce(length(error_message), 0) + coalesce(length(error_trace), 0)) from rota_attempts where job = id
+), 0)
+
 -- name: dump_ids
 -- The next job ids, with each job's approximate size in characters.
 select id, weight from (
-    select * from (
-        select id, 500 + length(args) + coalesce(length(progress), 0) + coalesce(length(context), 0) + coalesce((
-                   select sum(200 + coalesce(length(error_message), 0) + coalesce(length(error_trace), 0))
-                   from rota_attempts
-                   where job = id
-               ), 0) as weight
-        from rota_jobs
-        where id > :after
-        order by id
-        limit :limit
-    )
+    select * from (select id, {job_size} as weight from rota_jobs where id > :after order by id limit :limit) as live
     union all
     select * from (
-        select id, 500 + length(args) + coalesce(length(result), 0) + coalesce(length(progress), 0)
-               + coalesce(length(context), 0) + coalesce((
-                   select sum(200 + coalesce(length(error_message), 0) + coalesce(length(error_trace), 0))
-                   from rota_attempts
-                   where job = id
-               ), 0) as weight
-        from rota_history
-        where id > :after
-        order by id
-        limit :limit
-    )
-)
+        select id, {job_size} + coalesce(length(result), 0) from rota_history where id > :after order by id limit :limit
+    ) as finished
+) as either
 order by id
 limit :limit
 
@@ -665,7 +545,7 @@ limit :limit
 select permit.key, name, rota_places.key
 from rota_places cross join json_each(jobs) as permit
 where permit.key in :ids
-  and exists (select 1 from rota_jobs where id = permit.key and claim = permit.value and worker is not null)
+  and exists ({permit_job})
 
 -- name: load_unfinished
 -- Import unfinished jobs: the fields of `JobRow` in order, how often each was released because its task was unknown, and its
@@ -698,7 +578,7 @@ from json_each(:jobs)
 
 -- name: load_attempts
 -- Import attempts: [job, claim, attempt, worker, ended_at, outcome, took, type, message, trace].
-insert into rota_attempts (job, claim, attempt, worker, ended_at, outcome, took, error_type, error_message, error_trace)
+insert into rota_attempts (job, {attempt_columns})
 select json_extract(value, '$[0]'), json_extract(value, '$[1]'), json_extract(value, '$[2]'), json_extract(value, '$[3]'),
        json_extract(value, '$[4]'), json_extract(value, '$[5]'), json_extract(value, '$[6]'), json_extract(value, '$[7]'),
        json_extract(value, '$[8]'), json_extract(value, '$[9]')

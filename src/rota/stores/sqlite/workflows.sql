@@ -76,13 +76,13 @@ where rota_jobs.id = place.key
 
 -- name: keep_dropped_outcomes
 -- Keep the outcomes of the jobs with followers that `drop` is about to delete. The entries are those of `end_dropped_links`.
--- include: insert_kept
+{insert_kept}
        j.id, j.id || ' ' || j.task, coalesce(json_extract(:entries, '$."' || j.id || '"[0]'), 'succeeded'),
        json_extract(:entries, '$."' || j.id || '"[1]'), json_extract(:entries, '$."' || j.id || '"[2]')
 from json_each(:ends) as e cross join rota_jobs as j
 where (select true from rota_links where parent = e.key and n > 0 limit 1)
   and j.id = e.key and j.worker = :worker and j.claim = json_extract(e.value, '$[0]')
--- include: replace_kept
+{replace_kept}
 
 -- name: end_dropped_links
 -- Give the links whose parents `drop` has just deleted their outcomes: [state, reason, result] by id, unless
