@@ -114,17 +114,15 @@ def test_no_plan_that_is_kept_from_an_empty_store_reads_a_whole_table(empty: Ses
     assert "JIT:" not in steps, steps
 
 
-@pytest.mark.parametrize("query", ["claim", "claim_after"])
-def test_a_claim_whose_plan_is_kept_takes_each_queue_in_the_order_of_its_index(empty: Session, query: str) -> None:
-    steps = kept_plan(empty, query)
+def test_a_claim_whose_plan_is_kept_takes_each_queue_in_the_order_of_its_index(empty: Session) -> None:
+    steps = kept_plan(empty, "claim")
     inner = steps[steps.rindex("Nested Loop", 0, steps.index("LockRows", steps.index("Sort"))) :]
     assert "Index Scan using rota_jobs_ready" in inner, steps
     assert "Sort" not in inner, steps
 
 
-@pytest.mark.parametrize("query", ["claim", "claim_after"])
-def test_a_claim_takes_each_queue_in_the_order_of_its_index(session: Session, query: str) -> None:
-    steps = plan(session, query)
+def test_a_claim_takes_each_queue_in_the_order_of_its_index(session: Session) -> None:
+    steps = plan(session, "claim")
     inner = steps[steps.rindex("Nested Loop", 0, steps.index("LockRows", steps.index("Sort"))) :]
     assert "Index Scan using rota_jobs_ready" in inner, steps
     assert "Sort" not in inner, steps

@@ -14,10 +14,9 @@ from rota.stores.sql import queries
 FOLDER = Path(str(files(rota.stores)))
 
 ONLY_SQLITE = {
+    "first_of_queue",
     "first_skipping",
     "has_queued_skipping",
-    "candidates_one_queue",
-    "claim_one_queue",
     "claim_waiting",
     "first_waiting",
     "holding_partitions",
@@ -39,7 +38,8 @@ ONLY_POSTGRES = {
     "may",
     "begin",
     "idle_timeout",
-    "claim_after",
+    "claim_merged",
+    "candidates_merged",
     "hand_over",
     "clock",
     "commit",

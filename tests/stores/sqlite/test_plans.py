@@ -39,29 +39,21 @@ def test_no_hot_query_reads_a_whole_table(database: sqlite3.Connection, query: s
     assert not [step for step in steps if step.startswith("SCAN rota_") and step != pending], "\n".join(steps)
 
 
-def test_a_claim_takes_each_queue_in_the_order_of_its_index(database: sqlite3.Connection) -> None:
-    bound = {name: bind(name, value) for name, value in HOT["claim"].items()}
-    for statement in query_statements()["claim"]:
-        steps = [row[3] for row in database.execute(f"explain query plan {statement}", bound)]
-        [at] = [number for number, step in enumerate(steps) if "rota_jobs_ready (queue=?)" in step]
-        assert steps[at - 1] == "CORRELATED LIST SUBQUERY 1"
-        assert "TEMP B-TREE" not in steps[at - 1]
+@pytest.mark.parametrize(("query", "ranges"), [("merge_queues", 4), ("first_of_queue", 1)])
+def test_a_claim_takes_each_queue_in_the_order_of_its_index(database: sqlite3.Connection, query: str, ranges: int) -> None:
+    [statement] = query_statements()[query]
+    found = database.execute(f"explain query plan {statement}", {"queues": '["q1", "q2"]', "queue": "q1", "limit": 100})
+    plan = "\n".join(row[3] for row in found)
+    assert plan.count("rota_jobs_ready (queue=?") == ranges, plan
+    assert "TEMP B-TREE" not in plan
+    assert "SCAN rota_" not in plan
+    assert "SCAN j" not in plan
 
 
 def test_the_insert_without_returning_is_otherwise_the_same() -> None:
     assert [f"{statement}\nreturning 1" for statement in query_statements()["insert_one_no_returning"]] == query_statements()[
         "insert_one"
     ]
-
-
-@pytest.mark.parametrize("query", ["claim_one_queue", "candidates_one_queue"])
-def test_the_first_jobs_of_one_queue_are_read_off_its_index(database: sqlite3.Connection, query: str) -> None:
-    for statement in query_statements()[query]:
-        found = database.execute(f"explain query plan {statement}", {**HOT["claim"], "queue": "q1"})
-        plan = "\n".join(row[3] for row in found)
-        assert "rota_jobs_ready (queue=?)" in plan
-        assert "TEMP B-TREE" not in plan
-        assert "SCAN" not in plan
 
 
 def test_failed_jobs_are_found_newest_first_along_their_own_index(database: sqlite3.Connection) -> None:

@@ -3,7 +3,7 @@
 
 -- fragment: merged_queues
 -- Defines `merged`: the first `limit` unlocked jobs of these queues, locked. `positions` has [priority, due, id] by
--- queue, to resume from as in `claim_after`.
+-- queue, to resume from as in `claim`.
 heads as materialized (
     select q.name as queue, head.*
     from unnest(:queues) as q (name)
@@ -122,7 +122,7 @@ rounds (wanted, seen, ids, queues) as (
 )
 
 -- name: claim_merged
--- Like `claim` and `claim_after`, for many queues.
+-- Like `claim`, for many queues.
 with recursive
 {merged_queues}
 update rota_jobs set {set_claimed}

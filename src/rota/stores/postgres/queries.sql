@@ -198,37 +198,11 @@ where before < :max_bytes
 id, task, queue, args, claim, excused, max_attempts, priority, due, key, looks, context, created_at, expires_at - (select :now)
 
 -- name: claim
--- Claim the first queued jobs of these queues for a registered worker, with an index scan per queue. The worker's row is locked
--- first, so that the claim and a rescue cannot overlap. The commit need not wait for the disk: a claim that a crash undoes is
--- simply made again.
-with this_worker as (select id from rota_workers where id = :worker for key share)
-update rota_jobs set {set_claimed}
-where id = any(array(
-    with listed as (
-        select first.*
-        from this_worker
-        cross join unnest(:queues) as q (name)
-        cross join lateral (
-            select id, priority, due, octet_length(args) as size
-            from rota_jobs
-            where queue = q.name and state = 'queued' and worker is null
-            order by priority desc, due, id
-            limit :limit
-            for update skip locked
-        ) as first
-        where q.name <> all({skipped_queues})
-        order by first.priority desc, first.due, first.id
-        limit :limit
-    )
-    {ids_within_max_bytes}
-))
-and (select case when :durable then '' else set_config('synchronous_commit', 'off', true) end) is not null
-returning {claimed_columns}
-
--- name: claim_after
--- Like `claim`, but resume where the last claim of each queue stopped: [queue, priority, due, id]. While any transaction holds
--- a snapshot, deleted jobs stay in the index, and a claim from its start scans them all. Higher priorities still come first. A
--- newer job that is due before the last claimed one is found by the next claim from the start.
+-- Claim the first queued jobs for a registered worker, with an index scan per queue. The worker's row is locked first, so that
+-- the claim and a rescue cannot overlap. The commit need not wait for the disk: a claim that a crash undoes is simply made again.
+-- Each queue is read from a position, [queue, priority, due, id], which is its start or where the last claim stopped. While any
+-- transaction holds a snapshot, deleted jobs stay in the index, and a claim from its start scans them all. Higher priorities
+-- still come first. A newer job that is due before the last claimed one is found by the next claim from the start.
 with this_worker as (select id from rota_workers where id = :worker for key share)
 update rota_jobs set {set_claimed}
 where id = any(array(

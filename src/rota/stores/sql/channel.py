@@ -13,7 +13,7 @@ from rota.stores.sql import rows
 from rota.stores.sql.database import Database
 from rota.stores.sql.limits.handover import handover_calls
 
-_CLAIMS = frozenset({"claim", "claim_after", "claim_merged", "claim_skipping"})
+_CLAIMS = frozenset({"claim", "claim_merged", "claim_skipping"})
 
 
 class SqlChannel:

@@ -80,13 +80,12 @@ def claim_call(request: ClaimRequest, now: Micros | None, scans_dead_rows: bool)
     queues = list(dict.fromkeys(request.queues))
     if request.skip_tasks:
         return "claim_skipping", params | {"queues": queues, "skip": as_json(request.skip_tasks)}
-    behind = request.behind if scans_dead_rows else {}
-    if len(queues) >= _MERGE_FROM:
-        positions = {queue: (last.priority, last.due, last.id) for queue, last in behind.items()}
-        return "claim_merged", params | {"queues": queues, "positions": as_json(positions)}
-    if not behind:
+    if not scans_dead_rows:
         return "claim", params | {"queues": queues}
-    return "claim_after", params | {"positions": _positions_json(request)}
+    if len(queues) >= _MERGE_FROM:
+        positions = {queue: (last.priority, last.due, last.id) for queue, last in request.behind.items()}
+        return "claim_merged", params | {"queues": queues, "positions": as_json(positions)}
+    return "claim", params | {"positions": as_json([_position(queue, request.behind.get(queue)) for queue in queues])}
 
 
 def candidates_call(request: ClaimRequest, limit: int, now: Micros | None) -> Call:
@@ -110,12 +109,8 @@ def claim_bounds(request: ClaimRequest) -> dict[str, object]:
     return {"max_bytes": request.max_bytes or _NO_MAX_BYTES, "skip_paused": request.skip_paused}
 
 
-def _positions_json(request: ClaimRequest) -> str:
-    """Return the position in each queue after which to claim."""
-    return as_json([_position(name, request.behind.get(name)) for name in dict.fromkeys(request.queues)])
-
-
 def _position(queue: str, last: Claimed | None) -> tuple[str, int, Micros, str]:
+    """Return the position in a queue after which to claim."""
     return (queue, _ABOVE_MAX_PRIORITY, 0, _NO_ID) if last is None else (queue, last.priority, last.due, last.id)
 
 

@@ -10,12 +10,14 @@ import msgspec
 from rota.stores.base.dialect import Row
 from rota.stores.sqlite.queries import Cursor
 
-_SINGLE_QUEUE = {"claim": "claim_one_queue", "candidates": "candidates_one_queue"}
-"""The queries that read the head of several queues, and their variants for one queue."""
-_SKIPPING = {"claim_skipping": "claim_merged", "candidates_skipping": "candidates_merged"}
-"""The queries that skip tasks, and those that read the jobs once their row ids are known."""
-FIRST_QUEUED = frozenset({*_SINGLE_QUEUE, *_SKIPPING, "claim_merged", "candidates_merged"})
-"""Each selects jobs with its first statement. A claim then updates the same jobs."""
+FIRST_QUEUED = {
+    "claim": ("merge_queues", "claim"),
+    "claim_skipping": ("first_skipping", "claim"),
+    "candidates": ("merge_queues", "candidates"),
+    "candidates_merged": ("merge_queues", "candidates"),
+    "candidates_skipping": ("first_skipping", "candidates"),
+}
+"""For each call, the query that finds the row ids, and the one that selects those jobs and, for a claim, updates them."""
 _SELECT, _UPDATE = slice(1), slice(1, None)
 MAX_INLINE = 65_536
 """Arguments of this many characters are faster to read directly than packed into JSON."""
@@ -28,18 +30,14 @@ def first_queued(cursor: Cursor, query: str, given: Mapping[str, Any]) -> list[R
     The select leaves out any arguments above an equal share of `max_bytes`, so only then can the jobs be too large together.
     """
     params = {**without_paused(cursor, given), "max_inline": min(MAX_INLINE, given["max_bytes"] // given["limit"])}
-    if query in _SKIPPING:
-        query, [[params["rowids"]]] = _SKIPPING[query], cursor.run("first_skipping", params)
-    elif query not in _SINGLE_QUEUE:
-        [[params["rowids"]]] = cursor.run("merge_queues", params)
-    elif len(params["queues"]) == 1:
-        query, [params["queue"]] = _SINGLE_QUEUE[query], params["queues"]
+    find, query = FIRST_QUEUED[query]
+    if find == "merge_queues" and len(params["queues"]) == 1:
+        find, [params["queue"]] = "first_of_queue", params["queues"]
+    [[params["rowids"]]] = cursor.run(find, params)
     found = cursor.run(query, params, _SELECT)
     if any(row[_ARGS] is None for row in found):
         found = _with_large_args(cursor, found, params["max_bytes"])
-        params["limit"] = len(found)
-        if "rowids" in params:
-            params["rowids"] = msgspec.json.decode(params["rowids"])[: len(found)]
+        params["rowids"] = msgspec.json.decode(params["rowids"])[: len(found)]
     if found:
         cursor.run(query, params, _UPDATE)
     return found

@@ -67,62 +67,63 @@ from json_each(:queues) as q
 where exists (select 1 from rota_jobs where queue = q.value and state = 'queued' and worker is null)
 limit 1
 
+-- name: merge_queues
+-- The rowids of the first queued jobs of these queues, as one JSON array. The ordered recursion is a k-way merge: it takes the
+-- first of the jobs found so far, and adds the next of that job's queue. It reads one job of every queue, and
+-- one more for each job that it returns.
+with recursive merged (job, queue, priority, due, id) as (
+    select j.rowid, j.queue, j.priority, j.due, j.id
+    from json_each(:queues) as q cross join rota_jobs as j
+    where j.rowid = (
+        select rowid from rota_jobs
+        where queue = q.value and state = 'queued' and worker is null
+        order by priority desc, due, id
+        limit 1
+    )
+    union all
+    select j.rowid, j.queue, j.priority, j.due, j.id
+    from merged as m cross join rota_jobs as j
+    where j.rowid = coalesce(
+        (select rowid from rota_jobs
+         where queue = m.queue and state = 'queued' and worker is null and priority = m.priority and due = m.due and id > m.id
+         order by id
+         limit 1),
+        (select rowid from rota_jobs
+         where queue = m.queue and state = 'queued' and worker is null and priority = m.priority and due > m.due
+         order by due, id
+         limit 1),
+        (select rowid from rota_jobs
+         where queue = m.queue and state = 'queued' and worker is null and priority < m.priority
+         order by priority desc, due, id
+         limit 1)
+    )
+    order by 3 desc, 4, 5
+    limit :limit
+)
+select json_group_array(job) from merged
+
+-- name: first_of_queue
+-- Like `merge_queues`, for one queue, whose index already has the right order. Merging would slow a large claim by a quarter.
+select json_group_array(rowid)
+from (select rowid from rota_jobs where queue = :queue and state = 'queued' and worker is null order by priority desc, due, id limit :limit)
+
 -- fragment: claimed_columns
 -- The fields of `Claimed`, for a job that is about to be claimed. Large arguments are left to `large_args`.
 id, task, queue, case when length(args) < :max_inline then args end, claim + 1, excused, max_attempts, priority, due,
 case when key_waiting then null else key end, looks, context, created_at, expires_at - :now
 
 -- name: claim
--- Claim the first queued jobs of these queues for a registered worker. Large arguments are left to `large_args`.
+-- Claim the jobs with these row ids, which were found in this transaction, if the worker is registered.
 select json_group_array(json_array({claimed_columns})) as packed
 from rota_jobs
-where rowid in (
-    select j.rowid
-    from json_each(:queues) as q cross join rota_jobs as j
-    where j.rowid in (
-        select rowid from rota_jobs
-        where queue = q.value and state = 'queued' and worker is null
-        order by priority desc, due, id
-        limit :limit
-    )
-    order by j.priority desc, j.due, j.id
-    limit :limit
-)
-and exists (select 1 from rota_workers where id = :worker);
-update rota_jobs set {set_claimed}
-where rowid in (
-    select j.rowid
-    from json_each(:queues) as q cross join rota_jobs as j
-    where j.rowid in (
-        select rowid from rota_jobs
-        where queue = q.value and state = 'queued' and worker is null
-        order by priority desc, due, id
-        limit :limit
-    )
-    order by j.priority desc, j.due, j.id
-    limit :limit
-)
-and exists (select 1 from rota_workers where id = :worker)
+where rowid in :rowids and exists (select 1 from rota_workers where id = :worker);
+update rota_jobs set {set_claimed} where rowid in :rowids and exists (select 1 from rota_workers where id = :worker)
 
--- name: claim_one_queue
--- Like `claim`, for one queue, whose index already has the right order.
-select json_group_array(json_array({claimed_columns})) as packed
+-- name: candidates
+-- Those jobs as they will be once claimed, and the partition that last held each.
+select json_group_array(json_array({claimed_columns}, held_limit, held_key)) as packed
 from rota_jobs
-where rowid in (
-    select rowid from rota_jobs
-    where queue = :queue and state = 'queued' and worker is null
-    order by priority desc, due, id
-    limit :limit
-)
-and exists (select 1 from rota_workers where id = :worker);
-update rota_jobs set {set_claimed}
-where rowid in (
-    select rowid from rota_jobs
-    where queue = :queue and state = 'queued' and worker is null
-    order by priority desc, due, id
-    limit :limit
-)
-and exists (select 1 from rota_workers where id = :worker)
+where rowid in :rowids
 
 -- name: large_args
 -- Arguments that are faster to read directly than packed into JSON.
@@ -313,34 +314,6 @@ select 1 from rota_rooms as r where {partition_is_due} limit 1
 -- name: due_partitions
 -- The partitions that `any_partition_due` finds.
 select name, key from rota_rooms as r where {partition_is_due} order by look_at limit :limit
-
--- name: candidates
--- The first queued jobs of these queues, and the partition that last held each.
-select json_group_array(json_array({claimed_columns}, held_limit, held_key)) as packed
-from rota_jobs
-where rowid in (
-    select j.rowid
-    from json_each(:queues) as q cross join rota_jobs as j
-    where j.rowid in (
-        select rowid from rota_jobs
-        where queue = q.value and state = 'queued' and worker is null
-        order by priority desc, due, id
-        limit :limit
-    )
-    order by j.priority desc, j.due, j.id
-    limit :limit
-)
-
--- name: candidates_one_queue
--- Like `candidates`, for one queue, whose index already has the right order.
-select json_group_array(json_array({claimed_columns}, held_limit, held_key)) as packed
-from rota_jobs
-where rowid in (
-    select rowid from rota_jobs
-    where queue = :queue and state = 'queued' and worker is null
-    order by priority desc, due, id
-    limit :limit
-)
 
 -- name: lock_partitions
 -- Create those of these partitions that are missing: [name, key, …]. The write lock already excludes other writers.
