@@ -8,20 +8,15 @@
 -- fragment: wake_idle
 select pg_notify(:channel, '') where exists (select 1 from rota_workers where asleep)
 
+-- fragment: each_job
+jsonb_array_elements(:jobs) as job
+
 -- name: insert
 -- Insert jobs, skipping those whose id or key is taken, and wake idle workers. Returns how many were added and, if some were
 -- not, the ids of the added ones for `undo_insert`.
 with added as (
-    insert into rota_jobs (id, task, queue, args, priority, due, state, max_attempts, key, key_waiting, created_at, context,
-                           expires_at, replaced, max_due)
-    select (job ->> 0)::uuid, job ->> 1, job ->> 2, job ->> 3, (job ->> 4)::integer,
-           coalesce((job ->> 5)::bigint, :now + (job ->> 6)::bigint),
-           case when coalesce((job ->> 5)::bigint - :now, (job ->> 6)::bigint) > 0 then 'scheduled' else 'queued' end,
-           (job ->> 7)::integer, job ->> 8, (job ->> 9)::boolean, :now, job ->> 10,
-           coalesce((job ->> 12)::bigint, (job ->> 11)::bigint + coalesce((job ->> 5)::bigint, :now + (job ->> 6)::bigint)),
-           case when (job ->> 13)::boolean then 0 end, :now + (job ->> 14)::bigint
-    from jsonb_array_elements(:jobs) as job
-    where (select true from rota_history where id = (job ->> 0)::uuid) is null
+    {insert_jobs}
+    where (select true from rota_history where id = {new.id}) is null
     on conflict do nothing
     returning id
 )
@@ -52,11 +47,9 @@ select (select count(*) from added),
 -- job becomes null, which the table refuses.
 with added as (
     insert into rota_jobs ({plain_columns})
-    select case when (select true from rota_history where id = (job ->> 0)::uuid) is null then (job ->> 0)::uuid end,
-           job ->> 1, job ->> 2, job ->> 3, (job ->> 4)::integer, coalesce((job ->> 5)::bigint, :now + (job ->> 6)::bigint),
-           case when coalesce((job ->> 5)::bigint - :now, (job ->> 6)::bigint) > 0 then 'scheduled' else 'queued' end,
-           (job ->> 7)::integer, (job ->> 9)::boolean, :now, job ->> 10
-    from jsonb_array_elements(:jobs) as job
+    select case when (select true from rota_history where id = {new.id}) is null then {new.id} end, {new.task}, {new.queue},
+           {new.args}, {new.priority}, {new_due}, {new_state}, {new.max_attempts}, {new.key_waiting}, :now, {new.context}
+    from {each_job}
 )
 {wake_idle}
 
@@ -865,29 +858,9 @@ cross join lateral jsonb_each_text(jobs) as permit (job, claim)
 where jobs ?| :ids::text[] and permit.job::uuid in :ids
   and exists ({permit_job})
 
--- name: load_unfinished
--- Import unfinished jobs: the fields of `JobRow` in order, how often each was released because its task was unknown, and its
--- ticket.
-insert into rota_jobs (id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, args, key, worker,
-                       claimed_at, reason, progress, cancelling, held_limit, held_key, key_waiting, context, expires_at,
-                       replaced, max_due, waits, not_before, sequence, looks, ticket)
-select (job ->> 0)::uuid, job ->> 1, job ->> 2, case job ->> 3 when 'running' then 'queued' else job ->> 3 end,
-       (job ->> 4)::integer, (job ->> 5)::bigint, (job ->> 6)::bigint, (job ->> 7)::integer, (job ->> 8)::integer,
-       (job ->> 9)::integer, job ->> 10, job ->> 11, job ->> 12, (job ->> 13)::bigint, job ->> 17, job ->> 18,
-       (job ->> 19)::boolean, job -> 20 ->> 0, job -> 20 ->> 1, (job ->> 21)::boolean, job ->> 22, (job ->> 23)::bigint,
-       (job ->> 24)::integer, (job ->> 25)::bigint, (job ->> 26)::integer, (job ->> 27)::bigint, job ->> 28,
-       (job ->> 29)::integer, (job ->> 30)::bigint
-from jsonb_array_elements(:jobs) as job
-
--- name: load_finished
--- Import finished jobs: the fields of `JobRow` in order.
-insert into rota_history (id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, args, key, worker,
-                          claimed_at, finished_at, took, result, reason, progress, key_waiting, context, sequence)
-select (job ->> 0)::uuid, job ->> 1, job ->> 2, job ->> 3, (job ->> 4)::integer, (job ->> 5)::bigint, (job ->> 6)::bigint,
-       (job ->> 7)::integer, (job ->> 8)::integer, (job ->> 9)::integer, job ->> 10, job ->> 11, job ->> 12,
-       (job ->> 13)::bigint, (job ->> 14)::bigint, (job ->> 15)::bigint, job ->> 16, job ->> 17, job ->> 18,
-       (job ->> 21)::boolean, job ->> 22, job ->> 28
-from jsonb_array_elements(:jobs) as job
+-- fragment: held_by
+-- The limit and key of the partition that holds an imported job.
+{row.held_by}::jsonb ->> 0, {row.held_by}::jsonb ->> 1
 
 -- name: load_attempts
 -- Import attempts: [job, claim, attempt, worker, ended_at, outcome, took, type, message, trace].

@@ -94,7 +94,9 @@ class JobReply(Struct, array_like=True, frozen=True, gc=False):
 Attempt = tuple[int, int, str | None, Micros, str, Micros, str | None, str | None, str | None]
 """[claim, attempt, worker, ended at, outcome, took, type, message, trace]"""
 
-_ARGS, _CONTEXT, _RESULT, _REASON, _PROGRESS = "6", "19", "20", "21", "22"
+_ARGS, _CONTEXT, _RESULT, _REASON, _PROGRESS = (
+    str(Fields.__struct_fields__.index(name) + 1) for name in ("args", "context", "result", "reason", "progress")
+)
 """The numbers of the fields whose text may be stored out of line."""
 _job_reply = msgpack.Decoder(JobReply).decode
 _jobs = msgpack.Decoder(list[JobReply]).decode

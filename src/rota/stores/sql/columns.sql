@@ -22,6 +22,20 @@ claim, attempt, worker, ended_at, outcome, took, error_type, error_message, erro
 -- fragment: rescue_columns
 id, task, queue, claim - excused, worker, max_attempts, cancelling, started = claim, at_most_once
 
+-- fragment: new_due
+coalesce({new.run_at}, :now + {new.delay})
+
+-- fragment: new_state
+case when coalesce({new.run_at} - :now, {new.delay}) > 0 then 'scheduled' else 'queued' end
+
+-- fragment: insert_jobs
+insert into rota_jobs (id, task, queue, args, priority, due, state, max_attempts, key, key_waiting, created_at, context,
+                       expires_at, replaced, max_due)
+select {new.id}, {new.task}, {new.queue}, {new.args}, {new.priority}, {new_due}, {new_state}, {new.max_attempts}, {new.key},
+       {new.key_waiting}, :now, {new.context}, coalesce({new.expires_at}, {new.expires} + {new_due}),
+       case when {new.replace} then 0 end, :now + {new.max_delay}
+from {each_job}
+
 -- fragment: plain_columns
 -- What is stored of a new job that has no key and does not expire.
 id, task, queue, args, priority, due, state, max_attempts, key_waiting, created_at, context

@@ -2,7 +2,7 @@
 
 The `.sql` files in this folder hold the queries that every database runs. Those in a dialect's own package add
 queries, and override these by name. `{NAME}` in a query stands for the text under `-- fragment: NAME`, and `:never` for
-`rota.model.NEVER`.
+`rota.model.NEVER`. `{new.FIELD}` and `{row.FIELD}` read a field of a `NewJob` or an exported `JobRow` in `{each_job}`.
 """
 
 from __future__ import annotations
@@ -11,13 +11,15 @@ import re
 from collections.abc import Mapping, Sequence
 from functools import cache
 from pathlib import Path
+from typing import get_args, get_type_hints
 
-from rota.model import NEVER
+from rota.model import NEVER, JobRow, NewJob
 
 _NAMED = re.compile(r"^-- (name|fragment): (\w+)\n", re.MULTILINE)
-_INCLUDE = re.compile(r"\{(\w+)\}")
+_INCLUDE = re.compile(r"\{([\w.]+)\}")
 _COMMENT = re.compile(r"^\s*--.*\n", re.MULTILINE)
 _STATEMENT_END = re.compile(r";[ \t]*(?:\n(?![ \t]+\S|end\b)|\Z)")
+_CASTS = {int: "::bigint", bool: "::boolean"}
 _STORES = Path(__file__).parents[1]
 
 
@@ -26,7 +28,7 @@ def load(dialect: str) -> Mapping[str, str]:
     """Return the text of each query of a dialect, without comments."""
     files = [*sorted((_STORES / "sql").glob("*.sql")), *sorted((_STORES / dialect).glob("*.sql"))]
     sections = [section for file in files for section in _sections(file.read_text("utf-8"))]
-    fragments = {name: text for kind, name, text in sections if kind == "fragment"}
+    fragments = {name: text for kind, name, text in sections if kind == "fragment"} | _field_fragments(dialect)
 
     def expand(text: str) -> str:
         return _INCLUDE.sub(lambda found: expand(fragments[found[1]]), text)
@@ -48,6 +50,17 @@ def statements(text: str) -> list[str]:
     If the next line is indented or starts with `end`, the semicolon is in the body of a trigger or function and ends nothing.
     """
     return [part for piece in _STATEMENT_END.split(_COMMENT.sub("", text)) if (part := piece.strip())]
+
+
+def _field_fragments(dialect: str) -> dict[str, str]:
+    """Return the expression that reads each field of a job, which is sent as a JSON array in the order of its fields."""
+    records = {"new": get_type_hints(NewJob), "row": get_type_hints(JobRow) | {"looks": int, "ticket": int}}
+    fragments = {}
+    for record, fields in records.items():
+        for at, (name, hint) in enumerate(fields.items()):
+            cast = "::uuid" if name == "id" else _CASTS.get((*get_args(hint), hint)[0], "")
+            fragments[f"{record}.{name}"] = f"json_extract(value, '$[{at}]')" if dialect == "sqlite" else f"(job ->> {at}){cast}"
+    return fragments
 
 
 def _sections(text: str) -> list[tuple[str, str, str]]:

@@ -442,6 +442,26 @@ select {finished_columns}, 0 from rota_history where id in :ids
 -- The recorded starts of these jobs that are still in force.
 select id, started, at_most_once from rota_jobs where id in :ids and (at_most_once or (worker is not null and started = claim))
 
+-- name: load_unfinished
+-- Import unfinished jobs.
+insert into rota_jobs (id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, args, key, worker,
+                       claimed_at, reason, progress, cancelling, held_limit, held_key, key_waiting, context, expires_at,
+                       replaced, max_due, waits, not_before, sequence, looks, ticket)
+select {row.id}, {row.task}, {row.queue}, case {row.state} when 'running' then 'queued' else {row.state} end, {row.priority},
+       {row.due}, {row.created_at}, {row.claim}, {row.excused}, {row.max_attempts}, {row.args}, {row.key}, {row.worker},
+       {row.claimed_at}, {row.reason}, {row.progress}, {row.cancelling}, {held_by}, {row.key_waiting}, {row.context},
+       {row.expires_at}, {row.replaced}, {row.max_due}, {row.waits}, {row.not_before}, {row.sequence}, {row.looks}, {row.ticket}
+from {each_job}
+
+-- name: load_finished
+-- Import finished jobs.
+insert into rota_history (id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, args, key, worker,
+                          claimed_at, finished_at, took, result, reason, progress, key_waiting, context, sequence)
+select {row.id}, {row.task}, {row.queue}, {row.state}, {row.priority}, {row.due}, {row.created_at}, {row.claim}, {row.excused},
+       {row.max_attempts}, {row.args}, {row.key}, {row.worker}, {row.claimed_at}, {row.finished_at}, {row.took}, {row.result},
+       {row.reason}, {row.progress}, {row.key_waiting}, {row.context}, {row.sequence}
+from {each_job}
+
 -- name: load_start
 -- Import the recorded start of a job.
 update rota_jobs set started = :number, at_most_once = :at_most_once where id in :ids

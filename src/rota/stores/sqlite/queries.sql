@@ -4,19 +4,14 @@
 -- result. A column named `packed` holds all rows as one JSON array: fetching rows one by one releases and reacquires the GIL
 -- for each, which costs milliseconds per row while another thread is computing.
 
+-- fragment: each_job
+json_each(:jobs)
+
 -- name: insert
 -- Insert jobs, skipping those whose id or key is taken, and return how many were added. The second column is for Postgres,
 -- whose `undo_insert` needs ids.
-insert into rota_jobs (id, task, queue, args, priority, due, state, max_attempts, key, key_waiting, created_at, context,
-                       expires_at, replaced, max_due)
-select json_extract(value, '$[0]'), json_extract(value, '$[1]'), json_extract(value, '$[2]'), json_extract(value, '$[3]'),
-       json_extract(value, '$[4]'), coalesce(json_extract(value, '$[5]'), :now + json_extract(value, '$[6]')),
-       case when coalesce(json_extract(value, '$[5]') - :now, json_extract(value, '$[6]')) > 0 then 'scheduled' else 'queued' end,
-       json_extract(value, '$[7]'), json_extract(value, '$[8]'), json_extract(value, '$[9]'), :now, json_extract(value, '$[10]'),
-       coalesce(json_extract(value, '$[12]'), json_extract(value, '$[11]') + coalesce(json_extract(value, '$[5]'), :now + json_extract(value, '$[6]'))),
-       case when json_extract(value, '$[13]') then 0 end, :now + json_extract(value, '$[14]')
-from json_each(:jobs)
-where not exists (select 1 from rota_history where id = json_extract(value, '$[0]'))
+{insert_jobs}
+where not exists (select 1 from rota_history where id = {new.id})
 on conflict do nothing;
 select changes(), null
 
@@ -520,34 +515,9 @@ from rota_places cross join json_each(jobs) as permit
 where permit.key in :ids
   and exists ({permit_job})
 
--- name: load_unfinished
--- Import unfinished jobs: the fields of `JobRow` in order, how often each was released because its task was unknown, and its
--- ticket.
-insert into rota_jobs (id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, args, key, worker,
-                       claimed_at, reason, progress, cancelling, held_limit, held_key, key_waiting, context, expires_at,
-                       replaced, max_due, waits, not_before, sequence, looks, ticket)
-select json_extract(value, '$[0]'), json_extract(value, '$[1]'), json_extract(value, '$[2]'),
-       case json_extract(value, '$[3]') when 'running' then 'queued' else json_extract(value, '$[3]') end,
-       json_extract(value, '$[4]'), json_extract(value, '$[5]'), json_extract(value, '$[6]'), json_extract(value, '$[7]'),
-       json_extract(value, '$[8]'), json_extract(value, '$[9]'), json_extract(value, '$[10]'), json_extract(value, '$[11]'),
-       json_extract(value, '$[12]'), json_extract(value, '$[13]'), json_extract(value, '$[17]'), json_extract(value, '$[18]'),
-       json_extract(value, '$[19]'), json_extract(value, '$[20][0]'), json_extract(value, '$[20][1]'),
-       json_extract(value, '$[21]'), json_extract(value, '$[22]'), json_extract(value, '$[23]'), json_extract(value, '$[24]'),
-       json_extract(value, '$[25]'), json_extract(value, '$[26]'), json_extract(value, '$[27]'), json_extract(value, '$[28]'),
-       json_extract(value, '$[29]'), json_extract(value, '$[30]')
-from json_each(:jobs)
-
--- name: load_finished
--- Import finished jobs: the fields of `JobRow` in order.
-insert into rota_history (id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, args, key, worker,
-                          claimed_at, finished_at, took, result, reason, progress, key_waiting, context, sequence)
-select json_extract(value, '$[0]'), json_extract(value, '$[1]'), json_extract(value, '$[2]'), json_extract(value, '$[3]'),
-       json_extract(value, '$[4]'), json_extract(value, '$[5]'), json_extract(value, '$[6]'), json_extract(value, '$[7]'),
-       json_extract(value, '$[8]'), json_extract(value, '$[9]'), json_extract(value, '$[10]'), json_extract(value, '$[11]'),
-       json_extract(value, '$[12]'), json_extract(value, '$[13]'), json_extract(value, '$[14]'), json_extract(value, '$[15]'),
-       json_extract(value, '$[16]'), json_extract(value, '$[17]'), json_extract(value, '$[18]'), json_extract(value, '$[21]'),
-       json_extract(value, '$[22]'), json_extract(value, '$[28]')
-from json_each(:jobs)
+-- fragment: held_by
+-- The limit and key of the partition that holds an imported job.
+json_extract({row.held_by}, '$[0]'), json_extract({row.held_by}, '$[1]')
 
 -- name: load_attempts
 -- Import attempts: [job, claim, attempt, worker, ended_at, outcome, took, type, message, trace].

@@ -41,7 +41,7 @@ local function deliver()
     local worker = found[at]
     if offer_applies(cmsgpack.unpack(found[at + 1])) and tonumber(call('ZSCORE', leases, worker) or 0) > now then
       call('HDEL', offers, worker)
-      if call('PUBLISH', channel_prefix .. worker, '\147\217\32' .. id .. '\192' .. packed) > 0 then
+      if call('PUBLISH', channel_prefix .. worker, REPLY_HEAD .. id .. NIL .. packed) > 0 then
         local updated = packed .. '\1' .. pack(worker, now)
         call('SET', job_key(id), updated)
         call('HSET', base .. ':running:' .. worker, id, updated)

@@ -51,6 +51,11 @@ local MAX_INLINE = 1000
 
 local PLAIN_HEAD = string.char(0x90 + DUE)
 
+-- The start of a job's reply [id, texts, job]: the headers of an array of three and of a string of 32 bytes.
+local REPLY_HEAD = '\147\217\32'
+
+local NIL = '\192' -- packed
+
 local PERMITS_MARK = '\211\0\0\0\0\0\0' -- the start of a 64-bit integer; two more bytes complete it
 
 local FINAL = {succeeded = true, failed = true, cancelled = true}

@@ -17,7 +17,7 @@ end
 -- Return the data shared by all jobs that a worker claims with these permits, or with none.
 local function claim_template(worker, permits)
   if not permits or #permits == 0 then return {tail = pack(worker, now)} end
-  local tail = pack(worker, now) .. '\192\192\192' .. pack(permits) .. PERMITS_MARK
+  local tail = pack(worker, now) .. NIL:rep(3) .. pack(permits) .. PERMITS_MARK
   local length = #tail + 2
   return {tail = tail .. string.char(math.floor(length / 256), length % 256), permits = permits, total = 0}
 end
@@ -34,7 +34,7 @@ local function claim_plain(running, id, packed, claims, template)
   local updated = packed .. string.char(claims + 1) .. template.tail
   job_cache[id], unsaved[id] = updated, updated
   add_running(running, id, updated)
-  return '\147\217\32' .. id .. '\192' .. packed
+  return REPLY_HEAD .. id .. NIL .. packed
 end
 
 -- Claim any other job and return its reply. A reserved `start` is recorded as the time of the claim.
