@@ -155,4 +155,4 @@ def test_pruning_reads_only_its_batch_although_the_table_was_never_analyzed(plan
         counts = f"select seq_tup_read + idx_tup_fetch from pg_stat_user_tables where relid = '{table}'::regclass"
         [(rows_read,)] = eventually(lambda: run(f"{counts} and n_tup_del > 0"))
         store.close()
-    assert rows_read < 3_000
+    assert rows_read < 4_000  # the batch is read three times: to select it, to keep its outcomes and to delete it
