@@ -59,7 +59,9 @@ def _field_fragments(dialect: str) -> dict[str, str]:
     for record, fields in records.items():
         for at, (name, hint) in enumerate(fields.items()):
             cast = "::uuid" if name == "id" else _CASTS.get((*get_args(hint), hint)[0], "")
-            fragments[f"{record}.{name}"] = f"json_extract(value, '$[{at}]')" if dialect == "sqlite" else f"(job ->> {at}){cast}"
+            fragments[f"{record}.{name}"] = (
+                f"json_extract(value, '$[{at}]')" if dialect == "sqlite" else f"(job ->> {at}){cast}"
+            )
     return fragments
 
 
