@@ -156,7 +156,7 @@ end
 -- The finished jobs that this script has retried: a list of their ids, and a set.
 local retried_jobs, was_retried = {}, {}
 
--- Make the followers of `retried_jobs` wait for them again; see `rota.stores.base.outcomes`.
+-- Make the followers of `retried_jobs` wait for them again; see `rota.stores.base.extended`.
 local function reopen_followers()
   local names, reopened = {}, {}
   for _, parent in ipairs(retried_jobs) do

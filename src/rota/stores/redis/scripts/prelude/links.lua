@@ -1,4 +1,4 @@
--- The links of jobs to their parents and steps; see `rota.stores.base.workflows`.
+-- The links of jobs to their parents and steps; see `rota.stores.base.extended`.
 
 local WORKFLOWS_VERSION, SHARED_RESULTS_VERSION = 3, 4
 
