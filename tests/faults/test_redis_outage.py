@@ -296,3 +296,19 @@ def test_a_step_waits_for_the_store_however_long_it_is_down(
         eventually(lambda: job.refresh().status.final)
         restarts[0].join()
         assert (job.status, len(restarts)) == (State.SUCCEEDED, 1)
+
+
+def test_a_job_that_runs_at_most_once_waits_for_the_store_to_read_its_steps(frail_redis: RedisServer, url: str) -> None:
+    restart = threading.Timer(1, frail_redis.start)
+
+    def pay() -> None:
+        frail_redis.stop()
+        restart.start()
+        current_job().step("charge", int)
+
+    with Rota(url) as app:
+        job = app.task(name="pay", at_most_once=True)(pay).enqueue()
+        with working(app):
+            eventually(lambda: job.refresh().status.final)
+        restart.join()
+        assert job.status is State.SUCCEEDED

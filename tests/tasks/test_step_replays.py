@@ -370,6 +370,31 @@ def test_a_retry_does_not_repeat_gathered_jobs_that_run_at_most_once(app, shop):
     assert (job.refresh().status, shop.calls) == ("succeeded", 2)
 
 
+def test_a_retry_does_not_repeat_a_deleted_job_that_may_have_gathered_some(memory, shop):
+    pay = memory.task(name="pay", at_most_once=True)(lambda: shop.ship())
+    team = memory.task(name="team")(lambda: current_job().gather("pay", pay, [()]))
+    job = memory.task(name="payroll")(lambda: current_job().gather("teams", team, [()])).enqueue()
+    memory.drain()
+    memory.jobs(task="team")[0].delete()
+    job.retry()
+    memory.drain()
+    assert (job.refresh().status, shop.calls) == ("failed", 1)
+    assert "fresh=True" in job.reason
+
+
+def test_a_debounced_call_does_not_replace_a_job_with_steps(app):
+    @app.task(keep_result=True)
+    def publish(version: int) -> list[int]:
+        rendered = current_job().step("render", int, version)
+        current_job().sleep("wait", 60)
+        return [rendered, version]
+
+    first = publish.using(key="page").enqueue(1)
+    app.drain()
+    second = publish.using(key="page", replace=True).enqueue(2)
+    assert [run_to_end(app, job).result() for job in (first, second)] == [[1, 1], [2, 2]]
+
+
 def test_an_error_of_an_unknown_class_is_a_step_failed_with_its_known_base():
     error = restore_error(SavedError([("missing.module", "Declined"), ("builtins", "ValueError")], "no"))
     assert (isinstance(error, StepFailed), isinstance(error, ValueError), str(error)) == (True, True, "no")

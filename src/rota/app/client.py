@@ -227,6 +227,10 @@ class Client:
         """Return whether the task is declared here with `at_most_once`."""
         return (known := self.app.tasks.get(task)) is not None and known.at_most_once
 
+    def may_run_at_most_once(self, task: str) -> bool:
+        """Return whether the task, or one that it gathers, could have `at_most_once`."""
+        return task not in self.app.tasks or any(each.at_most_once for each in self.app.tasks.values())
+
     def workflow_store(self) -> WorkflowStore:
         """Return where links and steps are kept. Raises `NotSupported` if the store lacks them."""
         return self.eager_workflows if self.app.eager else extended(self.app.store, needs="save_step")

@@ -33,6 +33,7 @@ from rota.model.workflows import Joined
 from rota.rules.dependencies import MISSING
 from rota.rules.options import check_name
 from rota.rules.steps import ERROR, ONCE, Match, call_keys, match_calls, split_name, stored_name
+from rota.stores.base import WorkflowStore
 from rota.stores.fallback import extended, implements
 from rota.tasks.children import Children, children_of
 from rota.tasks.parents import Parent
@@ -195,7 +196,7 @@ class Steps:
 
     def after(self, step: str | None) -> Iterator[Parent]:
         name = AFTER if step is None else check_name("step", step)
-        store = self._client.workflow_store()
+        store = self._reader()
 
         def parents() -> Iterator[Parent]:
             try:
@@ -256,7 +257,7 @@ class Steps:
                     self._write(stored_name(name, ONCE), "null")
                 fields = {"jobs": len(jobs), f"task {children.task}": 0} | call_keys(values)  # older workers read only numbers
                 self._save(name, msgspec.json.encode(fields).decode(), jobs)
-        store = self._client.workflow_store()
+        store = self._reader()
         with suspended_if_unavailable():
             counts = store.waiting([self._job.id], name).get(self._job.id)
             if counts is not None and counts.open:
@@ -272,13 +273,21 @@ class Steps:
                         f"{len(failed):,} of the {len(links):,} jobs of the step {name!r} did not succeed; "
                         f"job {failed[0].parent} {failed[0].outcome}: {failed[0].reason}"
                         + (" (they run at most once, so retry them yourself first)" if children.at_most_once else "")
+                        + (f" (check what it did, and {_START_OVER})" if failed[0].reason == MISSING else "")
                     )
                 return [children.result(links[at]) for at in (range(len(links)) if positions is None else positions)]
 
     def _replace_missing(self, name: str, children: Children, calls: list[tuple[Link, Sequence[Any]]]) -> None:
-        """Enqueue the calls again whose jobs a manual retry found pruned or deleted, and wait for them."""
+        """Enqueue the calls again whose jobs a manual retry found pruned or deleted, and wait for them.
+
+        Nothing is known of what those jobs did, so a call is not repeated if it could lead to a job that runs at most once.
+        """
         missing = {link.n: call for link, call in calls if link.reason == MISSING}
-        if not missing or children.at_most_once or not implements(self._client.workflow_store(), "replace_children"):
+        if (
+            not missing
+            or self._client.may_run_at_most_once(children.task)
+            or not implements(self._client.workflow_store(), "replace_children")
+        ):
             return
         self._check_not_stopped()
         with children.created(list(missing.values())) as (jobs, _):
@@ -442,7 +451,12 @@ class Steps:
         return self._saved
 
     def _read(self) -> dict[str, str]:
-        return {link.name: link.result or "null" for link in self._client.workflow_store().steps(self._job.id)}
+        return {link.name: link.result or "null" for link in self._reader().steps(self._job.id)}
+
+    def _reader(self) -> WorkflowStore:
+        """Return the store to read. A job that runs at most once cannot be suspended for an outage, so it waits."""
+        store = self._client.workflow_store()
+        return cast(WorkflowStore, _Patient(store, self._attempt)) if self._attempt.task.at_most_once else store
 
     def _find_committed(self) -> None:
         if self._postponed and self._saved is not None:
@@ -622,6 +636,27 @@ class Steps:
         if required not in fields:
             self._fail(Abandon(f"the saved step {name!r} is not a {kind}: give a changed step a new name"))
         return fields
+
+
+class _Patient:
+    """Repeats the calls to a store while that is unavailable, until the attempt must stop."""
+
+    def __init__(self, store: WorkflowStore, attempt: StepAttempt) -> None:
+        self._store = store
+        self._attempt = attempt
+
+    def __getattr__(self, name: str) -> Callable[..., object]:
+        def call(*args: object) -> object:
+            deadline = time.monotonic() + _OUTAGE_SECONDS
+            while True:
+                try:
+                    return getattr(self._store, name)(*args)
+                except StoreUnavailable as error:
+                    if error.for_good or self._attempt.must_stop() or time.monotonic() >= deadline:
+                        raise
+                time.sleep(0.5)
+
+        return call
 
 
 class _NewStep:

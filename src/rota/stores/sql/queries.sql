@@ -156,11 +156,12 @@ select (select min(due) from rota_jobs where state = 'scheduled' and due < :neve
 select id from rota_jobs where expires_at <= :now and worker is null order by expires_at limit :limit
 
 -- name: lock_debounced
--- Lock the other job that has this unique key, and return it with the partition that released it, if any.
+-- Lock the other job that has this unique key, and return it with the partition that released it, if any. A job that may
+-- have steps counts as running: they belong to its arguments.
 update rota_jobs
 set key_waiting = true
 where key = :key and task = :task and id <> :job_id
-returning id || '', worker is not null, created_at + 0, coalesce(not_before, due),
+returning id || '', worker is not null or (claim > 0 and waits is not null), created_at + 0, coalesce(not_before, due),
           case when state = 'queued' then held_limit end, held_key || '', :now
 
 -- name: release_key

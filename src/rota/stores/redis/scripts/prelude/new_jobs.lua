@@ -2,12 +2,12 @@
 
 local EXPIRY_VERSION = 2
 
--- Overwrite the waiting job `id` with a new one and return its id. A running job gives up its key instead, and the result is
--- nil. The due time is that of `rota.rules.debounce`.
+-- Overwrite the waiting job `id` with a new one and return its id. A job that is running or may have steps gives up its key
+-- instead, and the result is nil. The due time is that of `rota.rules.debounce`.
 local function replace_holder(id, new, args, context, expires, max_delay)
   local job = load(id)
   job[KEY_WAITING] = true
-  if job[STATE] == 'running' then
+  if job[STATE] == 'running' or (job[CLAIM] > 0 and (job[LINKED] or job[SEQUENCE])) then
     drop_key(id, job)
     save(id, job)
     return nil
