@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import signal
 from collections import Counter
 from pathlib import Path
 from typing import Any
@@ -69,3 +70,19 @@ def test_crashes_of_postgres_repeat_no_job(frail: PostgresServer, tmp_path: Path
             assert {row.state for row in rows_of(app, ids)} <= {State.SUCCEEDED, State.FAILED}
     finally:
         fleet.close()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("shared_url", ["sqlite"], indirect=True)
+def test_a_job_that_keeps_its_permit_until_the_exit_is_reported(app: Rota, fleet: Fleet, ledger: Path) -> None:
+    job = app.send("limited", str(ledger), 600)
+    stopped = fleet.program(
+        "rota", "worker", "--app", "support.limited_once_tasks:app", "--shutdown-timeout", "0s", "--log-format", "json"
+    )
+    eventually(lambda: starts(ledger))
+    stopped.send(signal.SIGTERM)
+    assert stopped.wait() == 0
+    assert job.refresh().status is State.FAILED
+    assert stopped.log.count("on_failure: Interrupted") == 1
+    assert [json.loads(line).get("event") for line in stopped.log.splitlines()].count("failed") == 1
+    assert "release them immediately (started at-most-once jobs fail instead)" in stopped.log

@@ -3,7 +3,7 @@
 import pytest
 
 from rota._utils.clock import SECOND
-from rota.rules.pacing import ClockOffset
+from rota.rules.pacing import ClockOffset, RecordWaits
 
 KNOWN = ClockOffset().after(sent=100.0, store_now=5 * SECOND, received=100.002)
 
@@ -26,3 +26,14 @@ def test_a_long_stall_before_the_first_reply_makes_its_jobs_late() -> None:
 def test_the_offset_follows_a_store_clock_that_was_set(step: int) -> None:
     now = (6 + step) * SECOND
     assert KNOWN.after(101.0, now, 101.002).window(now, 0.02) == pytest.approx((101.002, 101.022))
+
+
+def test_the_usual_wait_for_a_record_is_tolerated() -> None:
+    assert RecordWaits().after(0.0, 0.25).after(1.0, 1.25).tolerance == 0.5
+
+
+def test_a_stall_is_not_tolerated_however_many_jobs_it_delays() -> None:
+    waits = RecordWaits()
+    for began in range(8):
+        waits = waits.after(began, 10.0)
+    assert waits.tolerance == 0

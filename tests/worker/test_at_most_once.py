@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import threading
+import time
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import Any
@@ -14,9 +15,9 @@ from rota.model import Start, StartResult
 from rota.stores.base import Store
 from rota.testing.contract.helpers import OUTCOMES, finish
 from rota.worker import Worker
-from support import at_most_once_tasks
+from support import at_most_once_tasks, limited_once_tasks
 from support.app_helpers import claimed
-from support.execution_log import starts
+from support.execution_log import lines, starts
 from support.workers import eventually, working
 
 IN_MEMORY = pytest.mark.parametrize("store_url", ["memory"], indirect=True)
@@ -154,8 +155,12 @@ def test_the_shutdown_timeout_fails_it(once: Rota, ledger: Path, task: str) -> N
 
 @IN_MEMORY
 @pytest.mark.parametrize("concurrency", [None, 1])
-def test_a_thread_that_outlasts_the_shutdown_fails(app: Rota, go: threading.Event, concurrency: int | None) -> None:
+def test_a_thread_that_outlasts_the_shutdown_fails(
+    app: Rota, go: threading.Event, concurrency: int | None, caplog: pytest.LogCaptureFixture
+) -> None:
     begun = threading.Event()
+    failures: list[tuple[str, bool]] = []
+    app.on_failure(lambda job, failure: failures.append((failure.type, failure.final)))
 
     @app.task(at_most_once=True, concurrency=concurrency)
     def charge() -> None:
@@ -169,6 +174,9 @@ def test_a_thread_that_outlasts_the_shutdown_fails(app: Rota, go: threading.Even
     assert job.wait(60).status is State.FAILED
     assert job.row.reason == "interrupted: the worker shut down before it ended"
     eventually(lambda: not app.store.workers())
+    eventually(lambda: failures)
+    assert failures == [("Interrupted", True)]
+    assert caplog.text.count("on attempt 1: interrupted") == 1
 
 
 @pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
@@ -245,3 +253,61 @@ def test_a_store_that_records_no_starts_is_refused_only_this_option(app: Rota) -
     for run in (app.drain, lambda: Worker(app)):
         with pytest.raises(NotSupported, match="task charge has at_most_once=True"):
             run()
+
+
+def paced(app: Rota, kind: str, rate: str, **options: Any) -> None:
+    """Declare the task `paced`, which logs its start and takes the ledger and a duration."""
+    function = {"thread": at_most_once_tasks.in_thread, "coroutine": at_most_once_tasks.in_coroutine}[kind].function
+    app.task(name="paced", rate=rate, **options)(function)
+
+
+@IN_MEMORY
+@pytest.mark.parametrize("kind", ["thread", "coroutine"])
+@pytest.mark.parametrize("options", [{"max_attempts": 1}, {"at_most_once": True}], ids=str)
+def test_a_write_that_is_always_slow_wastes_no_start_times(app: Rota, ledger: Path, kind: str, options: dict[str, Any]) -> None:
+    observe(app, lambda: time.sleep(0.06))
+    paced(app, kind, "10/s", **options)
+    jobs = app.named("paced").enqueue_many([(str(ledger), 0)] * 10)
+    with working(app):
+        assert {job.wait(60).status for job in jobs} == {State.SUCCEEDED}
+    assert starts(ledger) == 10
+    assert sum(job.row.claim for job in jobs) <= 15  # a job that misses its time is claimed again
+
+
+@IN_MEMORY
+@pytest.mark.parametrize("kind", ["thread", "coroutine"])
+def test_a_stalled_write_causes_no_burst(app: Rota, ledger: Path, kind: str) -> None:
+    stalls = [0.8, 0.0, 0.0]
+    observe(app, lambda: time.sleep(stalls.pop() if stalls else 0))
+    paced(app, kind, "10/s", at_most_once=True)
+    jobs = app.named("paced").enqueue_many([(str(ledger), 0)] * 10)
+    with working(app):
+        assert {job.wait(60).status for job in jobs} == {State.SUCCEEDED}
+    times = sorted(line.monotonic / 1e9 for line in lines(ledger))
+    assert len(times) == 10
+    assert min(later - at for at, later in zip(times, times[3:], strict=False)) > 0.1
+
+
+@pytest.mark.parametrize("kind", ["thread", "coroutine"])
+@pytest.mark.parametrize("options", [{"max_attempts": 1}, {"at_most_once": True}], ids=str)
+def test_a_job_that_misses_its_time_keeps_no_recorded_start(
+    app: Rota, ledger: Path, kind: str, options: dict[str, Any]
+) -> None:
+    stalls = [0.4]
+    observe(app, lambda: time.sleep(stalls.pop() if stalls else 0))
+    paced(app, kind, "1/s", **options)
+    job = app.send("paced", str(ledger), 0)
+    with working(app):
+        assert (job.wait(60).status, job.attempt, starts(ledger)) == (State.SUCCEEDED, 1, 1)
+    assert app.store.attempts(job.id)[0].outcome == "released"
+
+
+@pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
+def test_an_isolated_job_is_released_until_the_slow_write_is_usual(store_url: str, ledger: Path) -> None:
+    limited_once_tasks.app.url = store_url
+    with limited_once_tasks.app as app:
+        observe(app, lambda: time.sleep(0.2))
+        job = app.send("paced process", str(ledger))
+        with working(app):
+            assert (job.wait(60).status, job.attempt, starts(ledger)) == (State.SUCCEEDED, 1, 1)
+        assert app.store.attempts(job.id)[0].outcome == "released"

@@ -17,6 +17,7 @@ _DRIFT = 0.001
 _MAX_UNCERTAINTY = 0.5
 """Seconds of uncertainty about the store's clock that are put down to the network. More may be a stall of this process."""
 _MAX_JOBS_PER_SLOT = 200
+_RECORD_SAMPLES = 5
 
 
 class ClockOffset(Struct, frozen=True):
@@ -39,6 +40,26 @@ class ClockOffset(Struct, frozen=True):
     def window(self, start: Micros, tolerance: float) -> tuple[float, float]:
         """Return the local times between which a job may start. The first is never before `start` on the store's clock."""
         return start / SECOND + self.high, start / SECOND + min(self.high, self.low + _MAX_UNCERTAINTY) + tolerance
+
+
+class RecordWaits(Struct, frozen=True):
+    """How many seconds a task's latest jobs waited for the record of their start, the last of them until `at`."""
+
+    waits: tuple[float, ...] = (0.0,)
+    at: float = float("-inf")
+
+    def after(self, began: float, ended: float) -> RecordWaits:
+        """Return the waits with this one added. Waits that overlap count once, since one stall delays them all."""
+        return self if began < self.at else RecordWaits((*self.waits, ended - began)[-_RECORD_SAMPLES:], ended)
+
+    @property
+    def tolerance(self) -> float:
+        """The seconds that the record adds to a job's tolerance: twice the median, as it may wait for an earlier write.
+
+        >>> RecordWaits((0.03, 0.03, 5.0)).tolerance
+        0.06
+        """
+        return 2 * sorted(self.waits)[(len(self.waits) - 1) // 2]
 
 
 def tolerance(interval: Micros, misses: int) -> float:

@@ -73,6 +73,10 @@ class HookThread:
         self._was_backlogged = True
         return True
 
+    def start(self) -> None:
+        """Start the thread ahead of the first outcome, which may arrive when an exiting interpreter starts no threads."""
+        self._ensure_thread()
+
     def ended(self, attempt: Attempt, completion: Completion) -> None:
         """Queue the hooks for an attempt whose outcome was recorded."""
         if has_after_hooks(self._app.hooks, attempt, completion.outcome):

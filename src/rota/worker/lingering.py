@@ -12,7 +12,7 @@ import os
 import sys
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextvars import Context
 from types import FrameType
 
@@ -23,7 +23,10 @@ from rota.execution.attempt import SHUTDOWN, Attempt
 from rota.execution.starts import final_outcome
 from rota.model import Completion, Released, WorkerRow
 from rota.stores.base import Store
+from rota.tasks.app_protocol import App
 from rota.tasks.current_job import entered
+from rota.worker.dispatch.completer import Completer
+from rota.worker.hooks import HookThread
 from rota.worker.slots import Slots
 
 log = logging.getLogger("rota")
@@ -31,7 +34,7 @@ log = logging.getLogger("rota")
 EXIT_COOLDOWN: Micros = 2 * SECOND
 """How long a limit admits no job after a release at exit. The task function runs until the process is gone."""
 _EXIT_TIMEOUT = 2.0
-"""Seconds that an exiting process waits for the store."""
+"""Seconds that an exiting process waits for the store and for hooks."""
 _CHECK_INTERVAL = 0.05
 _RELEASED = Released("the worker shut down before it ended")
 _keepers: set[PermitKeeper] = set()
@@ -45,13 +48,19 @@ def outlives_stop(slots: Slots, attempt: Attempt) -> bool:
 
 
 class PermitKeeper:
-    """Releases a stopped worker's lingering jobs as they end, then unregisters the worker and closes `store`."""
+    """Releases a stopped worker's lingering jobs as they end, then unregisters the worker and closes `store`.
 
-    def __init__(self, store: Store, worker: WorkerRow, slots: Slots, now: Callable[[], Micros | None]) -> None:
+    A job that runs at most once fails instead. Its hooks run in a copy of `context`.
+    """
+
+    def __init__(self, app: App, store: Store, worker: WorkerRow, slots: Slots, context: Context) -> None:
         self._store = store
         self._worker = worker
         self._slots = slots
-        self._now = now
+        self._now = app.now
+        self._hooks = HookThread(app, store, lambda: None)  # the worker's own has stopped
+        self._hooks.context = context
+        self._completer = Completer(app, store, self._hooks, None)
         self._attempts = list(slots.lingering)
         self._pid = os.getpid()
         self._exiting = threading.Event()
@@ -65,6 +74,8 @@ class PermitKeeper:
                 attempt.job.task,
                 attempt.job.id,
             )
+        if self._hooks.enabled and any(attempt.task.at_most_once for attempt in self._attempts):
+            self._hooks.start()
         _keepers.add(self)
         try:
             self._thread.start()
@@ -94,16 +105,19 @@ class PermitKeeper:
                             return
                         renewed_at = time.monotonic()
                 except StoreError as error:
+                    self._completer.resent = True
                     if exiting or time.monotonic() - renewed_at > lease:
                         log.warning("jobs of the stopped worker are requeued when its lease expires: %s", message_of(error))
                         return
                     self._exiting.wait(1.0)
         finally:
+            self._hooks.close()
             _keepers.discard(self)
             self._store.close()
 
     def _release(self, exiting: bool) -> None:
         running = [attempt for attempt in self._attempts if outlives_stop(self._slots, attempt)]
+        ended = [each for each in self._attempts if exiting or each not in running]
         completions = [
             Completion(
                 each.job.id,
@@ -114,12 +128,17 @@ class PermitKeeper:
                 closes=each.permits if each in running else (),
                 closes_for=EXIT_COOLDOWN,
             )
-            for each in self._attempts
-            if exiting or each not in running
+            for each in ended
         ]
         if completions:
-            self._store.finish(self._worker.id, completions, None, self._now())
+            result = self._store.finish(self._worker.id, completions, None, self._now())
+            self._completer.report([(each, _RELEASED) for each in ended], completions, result.counted)
         self._attempts = [] if exiting else running
+
+
+def jobs_linger() -> bool:
+    """Return whether a stopped worker of this process has outcomes left to store and report."""
+    return bool(_keepers)
 
 
 @atexit.register

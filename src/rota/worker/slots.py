@@ -5,13 +5,14 @@ from __future__ import annotations
 import os
 import threading
 import time
-from collections import deque
+from collections import defaultdict, deque
 from collections.abc import Callable, Sequence
 
 from rota._utils.fork import exit_forked_child
 from rota._utils.wakeup import Wakeup
 from rota.execution.attempt import LOST, MISSED, Attempt
 from rota.model import Again, Failed, Outcome, Permits, Released, Succeeded
+from rota.rules.pacing import RecordWaits
 from rota.worker.starts import StartRecorder
 
 Start = Callable[[Sequence[Attempt]], None]
@@ -23,8 +24,8 @@ class Slots:
     """Runs at most `capacity` jobs at a time, in claim order.
 
     A slot passes directly from an ended job to the next one, so it never waits for the dispatcher or the store. Runners call
-    `end`, `next`, `suspend`, `resume`, `check_lease` and `start_timer` from any thread. The other methods are for the
-    dispatcher thread unless they state otherwise.
+    `end`, `next`, `suspend`, `resume`, `check_lease`, `check_recorded` and `start_timer` from any thread. The other methods
+    are for the dispatcher thread unless they state otherwise.
     """
 
     def __init__(self, capacity: int, wakeup: Wakeup, start: Start, owns: Owns) -> None:
@@ -47,6 +48,8 @@ class Slots:
         """Attempts that were ended by `cut_off` and whose task function has not returned."""
         self.lingering: list[Attempt] = []
         """Ended attempts that stay claimed after a forced stop. See `rota.worker.lingering`."""
+        self._record_waits: defaultdict[str, RecordWaits] = defaultdict(RecordWaits)
+        """By task name, because only some tasks wait for the disk or for a busy event loop."""
         self._owns = owns
         self._pid = os.getpid()
         self._lock = threading.Lock()
@@ -248,12 +251,19 @@ class Slots:
                 self._resumed.pop()
                 self._free -= 1
 
-    def check_lease(self, attempt: Attempt) -> None:
+    def check_lease(self, attempt: Attempt, extra_tolerance: float = 0.0) -> None:
         """Keep a job from starting if the process stalled: its lease has expired, or its reserved start time is long past."""
         if not self._owns(attempt.worker):
             attempt.request_stop(LOST)
-        elif attempt.reservation is not None and time.monotonic() > attempt.reservation.start_by:
+        elif attempt.reservation is not None and time.monotonic() > attempt.reservation.start_by + extra_tolerance:
             attempt.request_stop(MISSED)
+
+    def check_recorded(self, attempt: Attempt, since: float) -> None:
+        """Repeat `check_lease` for a job that has waited for the record of its start. The usual wait does not make it late."""
+        with self._lock:
+            waits = self._record_waits[attempt.job.task].after(since, time.monotonic())
+            self._record_waits[attempt.job.task] = waits
+        self.check_lease(attempt, waits.tolerance)
 
     def start_timer(self, attempt: Attempt) -> None:
         """Start the attempt's clock, and track its deadline if the task has a timeout."""

@@ -6,6 +6,7 @@ import logging
 import os
 import threading
 from collections.abc import Callable, Sequence
+from contextvars import Context
 from typing import NamedTuple
 
 from msgspec.structs import replace
@@ -75,12 +76,17 @@ def join_store(app: App, registration: Registration, stopping: threading.Event) 
 
 
 def leave_store(
-    app: App, store: Store, registration: Registration, slots: Slots, bounded: Callable[[Callable[[], object]], bool]
+    app: App,
+    store: Store,
+    registration: Registration,
+    slots: Slots,
+    context: Context,
+    bounded: Callable[[Callable[[], object]], bool],
 ) -> None:
     """Unregister the worker, now or when its lingering jobs end. `bounded` returns whether a call ended in time."""
     try:
         if slots.lingering:
-            PermitKeeper(store, registration.row, slots, app.now).start()
+            PermitKeeper(app, store, registration.row, slots, context).start()
         elif not bounded(lambda: store.leave(registration.id, app.now())):
             log.warning("could not unregister the worker from the store: it did not respond in time")
     except StoreSealed:

@@ -161,8 +161,8 @@ class Worker(Generic[AppT]):
         """Run until SIGTERM or SIGINT. Return the exit status: 0, or 1 after a fatal error.
 
         Raises errors that prevent startup, such as `SchemaMismatch`. An unavailable store is retried. The first signal starts a
-        graceful shutdown; a second releases running jobs immediately. SIGHUP, as from a closed terminal, acts the same way if
-        it would otherwise kill the process.
+        graceful shutdown; a second releases running jobs immediately, or fails those that run at most once. SIGHUP, as from a
+        closed terminal, acts the same way if it would otherwise kill the process.
         """
         previous = {number: install_handler(number, self._on_signal) for number in stop_signals()}
         try:
@@ -222,6 +222,8 @@ class Worker(Generic[AppT]):
         if not self._stopping.is_set():
             running = len(self._slots.in_flight) - self._slots.waiting
             hint = "; send another signal to release them immediately" if self._signals else ""
+            if hint and any(task.at_most_once for task in self.app.tasks.values()):
+                hint += " (started at-most-once jobs fail instead)"
             with suppress(Exception):  # a logging failure must not prevent the stop
                 limit = "no deadline" if math.isinf(handback_in) else f"{handback_in:g} s"
                 log.info("stopping: %d running, with %s to finish%s", running, limit, hint)
@@ -399,7 +401,7 @@ class Worker(Generic[AppT]):
         if (store := self._store) is None:
             return
         if not (self._ended.is_set() and self._slots.lingering):  # their permits are already being kept
-            leave_store(self.app, store, self._registration, self._slots, bounded)
+            leave_store(self.app, store, self._registration, self._slots, self._threads.context, bounded)
         if self._dispatcher is not None and self._watchdog.gave_up:
             bounded(self._dispatcher.hooks.close)
         elif self._dispatcher is not None:

@@ -19,6 +19,7 @@ from rota.cli.repeats import Repeatable
 from rota.cli.signals import unblock_signals
 from rota.errors import RotaError
 from rota.worker import Worker
+from rota.worker.lingering import jobs_linger
 from rota.worker.shutdown import ensure_exit
 from rota.worker.supervisor import Supervisor, SupervisorConfig
 from rota.worker.supervisor.pipe import SupervisorPipe
@@ -132,7 +133,8 @@ def worker(
     """Start a worker that runs the app's jobs until SIGTERM or Ctrl+C.
 
     The first signal starts a graceful shutdown: the worker stops taking jobs and waits for the running ones. A second signal
-    requeues them immediately. Requeued jobs do not use up an attempt. Logs go to stderr.
+    requeues them immediately, except that started at-most-once jobs fail. Requeued jobs do not use up an attempt. Logs go to
+    stderr.
 
     With --processes, --max-jobs, --max-memory, --wedged-after or --reload, this process becomes a supervisor that runs the
     workers as child processes. SIGHUP then starts a rolling restart, which loads new code.
@@ -154,7 +156,7 @@ def worker(
     supervised = any(option is not None for option in (processes, max_jobs, max_memory, wedged_after)) or reload
     if pipe is not None or not supervised:
         unblock_signals()  # a supervisor unblocks them once its handlers are installed
-    with log_to_stderr(log_level, log_format, None if pipe is None else pipe.label) as log:
+    with log_to_stderr(log_level, log_format, None if pipe is None else pipe.label, keep=jobs_linger) as log:
         report_health = _serve_probes(ctx, health_host or "", health_port if pipe is None else None)
         if pipe is None and supervised:
             ctx.exit(

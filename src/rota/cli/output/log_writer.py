@@ -13,7 +13,7 @@ import sys
 import threading
 import time
 from collections import deque
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from typing import TextIO
 
@@ -30,10 +30,13 @@ _FLUSH_TIMEOUT = 2.0
 
 
 @contextmanager
-def log_to_stderr(level: str, log_format: str, process: str | None = None) -> Iterator[logging.Logger]:
+def log_to_stderr(
+    level: str, log_format: str, process: str | None = None, keep: Callable[[], bool] = lambda: False
+) -> Iterator[logging.Logger]:
     """Write Rota's log to stderr within the block. Other loggers are included unless the app has configured logging.
 
-    `process` labels this process's lines when several processes share the stream.
+    `process` labels this process's lines when several processes share the stream. If `keep` returns true at the end of the
+    block, later lines are written too.
     """
     log = logging.getLogger("rota")
     stream = sys.stderr or io.StringIO()  # stderr is None if it was closed at startup
@@ -50,9 +53,10 @@ def log_to_stderr(level: str, log_format: str, process: str | None = None) -> It
     try:
         yield log
     finally:
-        log.removeHandler(handler)
-        root.removeHandler(handler)
-        log.propagate = True
+        if not keep():
+            log.removeHandler(handler)
+            root.removeHandler(handler)
+            log.propagate = True
         handler.stop()
 
 
@@ -68,7 +72,7 @@ class BackgroundHandler(logging.Handler):
         self._pending = threading.Event()
         self._closing = False
         self._writing = threading.RLock()
-        self._forked = False
+        self._has_thread = True
         around_fork(self._before_fork, self._after_fork)
         in_child(self._in_fork)
         self._thread = threading.Thread(target=self._write_all, name="rota-log", daemon=True)
@@ -82,7 +86,7 @@ class BackgroundHandler(logging.Handler):
             line = self._format_line(record)
         except Exception as error:  # noqa: BLE001  # the record's arguments do not match its format string
             line = f"{record.name}: cannot format log record ({type(error).__name__}): {visible(repr(record.msg))}"
-        if self._forked:  # there is no background thread here
+        if not self._has_thread:  # after a fork or `stop`
             self._write([line])
             return
         self._lines.append(line)
@@ -94,6 +98,7 @@ class BackgroundHandler(logging.Handler):
 
     def stop(self) -> None:
         """Flush buffered lines, waiting at most `_FLUSH_TIMEOUT` seconds."""
+        self._has_thread = False
         self._closing = True
         self._pending.set()
         self._thread.join(_FLUSH_TIMEOUT)
@@ -108,7 +113,7 @@ class BackgroundHandler(logging.Handler):
             self._writing.release()
 
     def _in_fork(self) -> None:
-        self._forked = True
+        self._has_thread = False
         self._writing = threading.RLock()
         self._lines.clear()
 

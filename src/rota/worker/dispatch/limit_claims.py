@@ -139,7 +139,10 @@ class LimitClaims:
             self._completer.pending[worker] = rest
 
     def _retry_missed(self, worker: str) -> None:
-        """Reserve new start times for jobs that missed theirs. Those without a time or a free slot are released."""
+        """Reserve new start times for jobs that missed theirs. Those without a time or a free slot are released.
+
+        So is a job whose start is recorded: it would fail if the worker died while it waited.
+        """
         outcomes = self._completer.pending.get(worker, [])
         missed = [attempt for attempt, _ in outcomes if attempt.stop == MISSED]
         if not missed:
@@ -147,6 +150,7 @@ class LimitClaims:
         outcomes[:] = [(attempt, _MISSED if attempt.stop == MISSED else outcome) for attempt, outcome in outcomes]
         for attempt in missed:
             attempt.reset()  # also keeps a release that was already sent from being retried
+        missed = [attempt for attempt in missed if not attempt.start_sent]
         missed.sort(key=lambda attempt: (-attempt.job.priority, attempt.job.due, attempt.job.id))
         wanted = {
             attempt.job.id: [Partition(*rate) for rate in attempt.reservation.rates]

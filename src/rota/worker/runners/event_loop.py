@@ -6,6 +6,7 @@ import asyncio
 import logging
 import sys
 import threading
+import time
 import traceback
 from asyncio import Handle
 from collections.abc import Callable, Sequence
@@ -177,12 +178,14 @@ class Loop:
 
     async def _recorded(self, attempt: Attempt, recording: Pending) -> Outcome | None:
         """Wait until the attempt's start is recorded. Return its outcome if it must not start."""
+        since = time.monotonic()
         try:
             refusal = await asyncio.wrap_future(recording)
         except asyncio.CancelledError:
             attempt.request_stop(SHUTDOWN)  # without an earlier request, the loop is closing
             return None
-        self._slots.check_lease(attempt)
+        if refusal is None:
+            self._slots.check_recorded(attempt, since)
         return refusal
 
     def _pong(self) -> None:

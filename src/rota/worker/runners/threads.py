@@ -118,9 +118,10 @@ class Threads:
         try:
             self._slots.check_lease(attempt)
             if (recording := self._slots.starts.submit(attempt)) is not None:
+                since = time.monotonic()
                 if (refusal := recording.result()) is not None:
                     return refusal
-                self._slots.check_lease(attempt)
+                self._slots.check_recorded(attempt, since)
             if attempt.task.isolated and attempt.start_error is None:
                 return self._children.perform(attempt, self._slots.start_timer)
             self._slots.start_timer(attempt)

@@ -343,7 +343,10 @@ class Supervisor:
             slot.start_at = None
         if self._signals == 1:
             self._notifier.stopping("waiting for running jobs")
-            log.info("stopping %s; send another signal to release their jobs immediately", _workers(len(self._children())))
+            log.info(
+                "stopping %s; send another signal to release their jobs immediately (started at-most-once jobs fail instead)",
+                _workers(len(self._children())),
+            )
         for child in self._children():
             if self._signals == 1:
                 child.stop("stop", config.shutdown_timeout + config.grace)
