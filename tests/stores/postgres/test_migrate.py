@@ -116,7 +116,7 @@ def test_a_prepared_transaction_that_holds_a_table_is_named(
             other.execute("rollback prepared 'forgotten'")
 
 
-def test_a_user_without_the_create_privilege_is_told_which_role_has_it(postgres_server: PostgresServer) -> None:
+def test_a_user_without_the_create_privilege_learns_which_role_has_it(postgres_server: PostgresServer) -> None:
     with postgres_server.database() as url:
         with psycopg.connect(url, autocommit=True) as admin:
             admin.execute("drop role if exists maker")
