@@ -79,6 +79,12 @@ def test_parallel(project: Project) -> None:
     assert "Ran 15 tests" in project.run(*TEST, "bakery.django_cases", "--parallel=2")
 
 
+@_kinds("sqlite-memory", others=())
+@pytest.mark.parametrize("options", [pytest.param([], marks=pytest.mark.smoke), ["--parallel=2"]], ids=["serial", "parallel"])
+def test_no_job_is_left_for_the_next_test(project: Project, options: list[str]) -> None:
+    assert "Ran 9 tests" in project.run(*TEST, "bakery.leak_cases", *options)
+
+
 @_kinds(others=("sqlite-file",))
 def test_a_kept_test_database_has_no_jobs_for_the_next_run(project: Project) -> None:
     for options in (["--keepdb"], ["--keepdb", "--reverse"], []):
@@ -102,6 +108,7 @@ def test_pytest_django(project: Project) -> None:
     cases = str(PROJECT / "bakery/pytest_cases.py")
     options = ["-c", "pytest.ini", "--noconftest", "--import-mode=importlib", "-p", "no:cacheprovider"]
     assert "6 passed" in project.run("-m", "pytest", *options, cases, *(["-n2"] if "postgres" in project.url else []))
+    assert "9 passed" in project.run("-m", "pytest", *options, str(PROJECT / "bakery/leak_cases.py"))
 
 
 LOCAL_BACKENDS = """

@@ -31,6 +31,12 @@ def active() -> bool:
     return hasattr(getattr(sys.modules.get("django.test.utils"), "_TestState", None), "saved_data")
 
 
+def in_test_case() -> bool:
+    """Return whether this thread is inside the transaction of a `TestCase`, which never commits."""
+    blocks = (block for connection in connections.all(initialized_only=True) for block in connection.atomic_blocks)
+    return active() and any(getattr(block, "_from_testcase", False) for block in blocks)
+
+
 def protect(app: Rota) -> None:
     """Make the app use an in-memory store whenever a test run is active."""
     if not isinstance(app.lazy_store, _Switch):
@@ -57,9 +63,21 @@ def reset() -> None:
 
     for store in stores:
         empty_store(store)
-    for callback in pending_callbacks():
-        if isinstance(callback, DeferredInsert) and callback.store in stores:
-            callback.done = False
+    for callback in _deferred_inserts():
+        callback.done = False
+
+
+def _deferred_inserts() -> list[DeferredInsert]:
+    stores = [each.open() for each in _memory_stores if each.is_open]
+    return [each for each in pending_callbacks() if isinstance(each, DeferredInsert) and each.store in stores]
+
+
+def _forget_finished_jobs() -> None:
+    """Keep the jobs that `setUpTestData` has run from running again: their effects are part of the class's data."""
+    for callback in _deferred_inserts():
+        if callback.done:
+            waiting = {row.id for row in callback.store.get([job.id for job in callback.jobs]) if not row.state.final}
+            callback.jobs = [job for job in callback.jobs if job.id in waiting]
 
 
 class _Switch:
@@ -94,11 +112,10 @@ class _MemoryStore(LazyStore):
         super().__init__("memory://", {})
         _memory_stores.add(self)
 
-    def open(self) -> Store:
-        if not self.is_open:
-            _reset_between_tests()
-            atexit.register(self.close)
-        return super().open()
+    def unopened(self) -> Store:
+        _reset_between_tests()
+        atexit.register(self.close)
+        return super().unopened()
 
 
 @cache
@@ -111,7 +128,11 @@ def _reset_between_tests() -> None:
 
     @wraps(pre_setup)
     def before_test(cls: type) -> None:
-        reset_once()  # drops the jobs that imports and the test database's migrations enqueued
+        _forget_finished_jobs()
+        if cls.__module__.startswith("pytest_django."):
+            reset_once()  # only the jobs of imports and migrations: a fixture may have enqueued for this test
+        else:
+            reset()
         pre_setup(cls)
 
     @wraps(post_teardown)

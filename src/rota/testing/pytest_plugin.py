@@ -35,7 +35,7 @@ def _set_running(value: bool) -> None:
     running = value
 
 
-def pytest_runtest_logfinish() -> None:
+def pytest_runtest_logstart() -> None:
     if (sandbox := sys.modules.get("rota.django.sandbox")) is not None:
         sandbox.reset()
 

@@ -55,7 +55,7 @@ def python(folder: Path, *arguments: str, url: str = "", **settings: Any) -> str
     """Run Python with the project's settings and these overrides. Return its output, and fail unless it succeeds."""
     environment = {
         **os.environ,
-        "PYTHONPATH": str(PROJECT),
+        "PYTHONPATH": os.pathsep.join(filter(None, [str(PROJECT), os.environ.get("PYTHONPATH")])),
         "DJANGO_SETTINGS_MODULE": "bakery.settings",
         "BAKERY_SETTINGS": json.dumps(settings),
         "BAKERY_URL": url,
