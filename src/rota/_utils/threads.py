@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 import threading
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from contextvars import copy_context
 from functools import partial
@@ -58,12 +58,36 @@ async def without_asyncio(call: Callable[[], T]) -> T:
 
 async def sleep(seconds: float) -> None:
     """Sleep under asyncio or Trio."""
-    if running_loop() is None and (trio := _running_trio()) is not None:
-        await trio.sleep(seconds)
+    await interruptible_sleep()[0](seconds)
+
+
+def interruptible_sleep() -> tuple[Callable[[float], Awaitable[None]], Callable[[], None]]:
+    """Return a function that sleeps once under asyncio or Trio, and one with which any thread can end that sleep."""
+    trio = _running_trio() if running_loop() is None else None
+    if trio is not None:
+        event, call_soon = trio.Event(), trio.lowlevel.current_trio_token().run_sync_soon
     else:
         import asyncio
 
-        await asyncio.sleep(seconds)
+        loop = asyncio.get_running_loop()
+        event, call_soon = asyncio.Event(), loop.call_soon_threadsafe
+
+    async def sleep(seconds: float) -> None:
+        if trio is not None:
+            with trio.move_on_after(seconds):
+                await event.wait()
+            return
+        timer = loop.call_later(seconds, event.set)
+        try:
+            await event.wait()
+        finally:
+            timer.cancel()
+
+    def interrupt() -> None:
+        with suppress(RuntimeError):  # the loop is closed, so nothing sleeps
+            call_soon(event.set)
+
+    return sleep, interrupt
 
 
 def _running_trio() -> Any:

@@ -26,6 +26,7 @@ from rota.rules.cron import Cron
 from rota.rules.explain import Explanation
 from rota.rules.options import Options
 from rota.stores.base import Store, WorkflowStore
+from rota.stores.base.waiter import Waiter
 from rota.stores.fallback import check_options, checked_jobs, extended, implements
 from rota.stores.shared.batches import has_options
 from rota.stores.sql.transactional import finish_steps
@@ -239,6 +240,10 @@ class Client:
         if not is_id(id):
             return None
         return (self.eager_workflows if self.app.eager else extended(self.app.store)).waiting([id]).get(id)
+
+    def waiter(self, id: str) -> Waiter:
+        """Does no I/O, so a coroutine may call it."""
+        return extended(self.app.store).waiter(id) if self.app.lazy_store.is_open else Waiter()
 
     def parent(self, link: Link) -> Parent:
         return Parent(link, self._parent_result)

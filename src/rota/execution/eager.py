@@ -31,6 +31,7 @@ from rota.model import (
     Waiting,
 )
 from rota.rules.explain import Explanation, explain
+from rota.stores.base.waiter import Waiter
 from rota.tasks.events import Event, ended
 from rota.tasks.job import Job
 from rota.tasks.task import Task
@@ -76,6 +77,9 @@ class EagerJobClient:
 
     def waiting(self, id: str) -> Waiting | None:
         return self._waiting
+
+    def waiter(self, id: str) -> Waiter:
+        return Waiter()
 
     def explain(self, id: str) -> Explanation:
         return explain(self._row, self._row.finished_at or self._row.due)

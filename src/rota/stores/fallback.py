@@ -10,6 +10,7 @@ from rota.errors import NotSupported
 from rota.model import FINAL, Completion, Count, NewJob, Settled, State
 from rota.model.queries import MAX_ERROR_LENGTH, FailedJob, UnfinishedCount
 from rota.stores.base import ExtendedStore, Feature, Store, supports
+from rota.stores.base.waiter import Waiter
 
 _FEATURE_OF = {method: feature for feature in reversed(Feature) for method in feature.value}
 """The first feature that names each method."""
@@ -18,6 +19,7 @@ _EMPTY: dict[str, type] = {
     **dict.fromkeys(("links", "steps", "followers", "unsettled_counts", "locked_jobs", "rooms"), list),
     **dict.fromkeys(("kept_outcome", "full_disk", "sealed", "require", "retire"), type(None)),
     "waiting": dict,
+    "waiter": Waiter,
 }
 """The methods whose replacement does nothing, each with the type of its empty result."""
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
@@ -11,19 +12,22 @@ from typing import Any, Generic, Protocol, Self, TypeVar, cast
 import msgspec
 
 from rota._utils.celery_hints import hint_attributes
-from rota._utils.clock import SECOND, Micros, to_datetime, to_duration
+from rota._utils.clock import SECOND, to_datetime, to_duration
 from rota._utils.ids import is_id
-from rota._utils.threads import sleep
 from rota.codec.values import brief, describe_type
 from rota.errors import JobFailed, JobNotFound, MoveRefused, ResultNotKept, WaitTimeout
 from rota.model import TRANSITIONS, AttemptRow, Changed, Edit, JobRow, Progress, State, Transition, Waiting
 from rota.rules.explain import Explanation
 from rota.rules.options import check_flag, edit_of
+from rota.stores.base.waiter import Waiter
 from rota.tasks.current_job import attempt_of, running_job
 from rota.tasks.outputs import Output
 
 R_co = TypeVar("R_co", covariant=True)
 T = TypeVar("T")
+
+_EARLY_POLL = 0.02
+"""Polls at shorter intervals happen even if the store watches the job: it may miss an end that was being committed."""
 
 
 class JobClient(Protocol):
@@ -37,6 +41,7 @@ class JobClient(Protocol):
     def read_result(self, task: str, text: str) -> Any: ...
     def explain(self, id: str) -> Explanation: ...
     def waiting(self, id: str) -> Waiting | None: ...
+    def waiter(self, id: str) -> Waiter: ...
     async def in_thread(self, call: Callable[[], T], *, may_wait: bool = False) -> T: ...
 
 
@@ -171,18 +176,22 @@ class Job(Generic[R_co]):
 
         Raises `JobNotFound` if the job no longer exists, as when it ends in a state that the app does not retain.
         """
-        for interval in self._poll_intervals(timeout):
-            if self.refresh().row.state.final:
-                break
-            time.sleep(interval)
+        intervals = self._poll_intervals(timeout)
+        if not self.refresh().row.state.final:
+            with self._client.waiter(self.id) as waiter:
+                for interval, must_poll in intervals:
+                    if (waiter.sleep(interval) or must_poll) and self.refresh().row.state.final:
+                        break
         return self
 
     async def await_(self, timeout: float | timedelta | str | None = None) -> Self:
         """Async version of `wait`. The name ends in an underscore because `await` is a keyword."""
-        for interval in self._poll_intervals(timeout):
-            if (await self.arefresh()).row.state.final:
-                break
-            await sleep(interval)
+        intervals = self._poll_intervals(timeout)
+        if not (await self.arefresh()).row.state.final:
+            with self._client.waiter(self.id) as waiter:
+                for interval, must_poll in intervals:
+                    if (await waiter.asleep(interval) or must_poll) and (await self.arefresh()).row.state.final:
+                        break
         return self
 
     def result(self) -> R_co:
@@ -321,20 +330,26 @@ class Job(Generic[R_co]):
             raise not_found(self.id)
         return changed
 
-    def _poll_intervals(self, timeout: float | timedelta | str | None) -> Iterator[float]:
-        """Yield the seconds to sleep between polls, growing to half a second. Raises `WaitTimeout` at the timeout."""
-        limit: Micros | None = None if timeout is None else to_duration(timeout, "timeout")
-        end = None if limit is None else time.monotonic() + limit / SECOND
-        interval = 0.005
+    def _poll_intervals(self, timeout: float | timedelta | str | None) -> Iterator[tuple[float, bool]]:
+        """Return the seconds of each sleep, growing to half a second, and whether a poll must follow it in any case.
+
+        The timeout starts now, and the iterator raises `WaitTimeout` at its end.
+        """
+        seconds = math.inf if timeout is None else to_duration(timeout, "timeout") / SECOND
+        end = time.monotonic() + seconds
         attempt = None if (caller := running_job()) is None else attempt_of(caller)
-        while True:
-            if attempt is not None and hasattr(attempt, "waited_at"):  # lets the worker warn about a deadlock
-                attempt.waited_at = time.monotonic()
-            left = None if end is None else end - time.monotonic()
-            yield interval if left is None else max(0.0, min(interval, left))
-            if left is not None and left <= 0:
-                raise WaitTimeout(f"job {self.id} was still {self.row.state} after {(limit or 0) / SECOND:g} s")
-            interval = min(interval * 1.5, 0.5)
+
+        def intervals() -> Iterator[tuple[float, bool]]:
+            interval = 0.005
+            while (left := end - time.monotonic()) > 0:
+                if attempt is not None and hasattr(attempt, "waited_at"):  # lets the worker warn about a deadlock
+                    attempt.waited_at = time.monotonic()
+                yield min(interval, left), interval < _EARLY_POLL
+                interval = min(interval * 1.5, 0.5)
+            yield 0.0, True
+            raise WaitTimeout(f"job {self.id} was still {self.row.state} after {seconds:g} s")
+
+        return intervals()
 
 
 def result_of(client: JobClient, task: str, result: str | None, reason: str | None) -> Any:

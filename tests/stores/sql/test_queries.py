@@ -29,6 +29,9 @@ ONLY_SQLITE = {
     "has_transfer_lock",
 }
 ONLY_POSTGRES = {
+    "watch",
+    "unwatch",
+    "prune_watches",
     "candidates_skipping",
     "claim_skipping",
     "little_memory",

@@ -30,6 +30,7 @@ from rota.rules.limit_partitions import Partition
 from rota.stores.base.gates import Gate
 from rota.stores.base.limits import Limits
 from rota.stores.base.store import Store
+from rota.stores.base.waiter import Waiter
 
 
 class HistoryStore(Protocol):
@@ -273,6 +274,10 @@ class ExtendedStore(Store, HistoryStore, WorkflowStore, Protocol):
 
     def retry_fresh(self, ids: Sequence[str], now: Micros | None = None, only: Collection[State] = ()) -> list[Changed]:
         """Retry jobs like `change`. Those that are retried lose their steps, and their unfinished children are cancelled."""
+        ...
+
+    def waiter(self, id: str) -> Waiter:
+        """Return a waiter that is woken when the job has finished or no longer exists. Does no I/O in the calling thread."""
         ...
 
     def full_disk(self) -> str | None:

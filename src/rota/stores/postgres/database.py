@@ -24,6 +24,7 @@ from rota.stores.postgres.queries import Queries
 from rota.stores.postgres.session import Session, Transaction
 from rota.stores.postgres.stalled import idle_timeout_call, terminate_stalled
 from rota.stores.postgres.transfer_lock import TransferLocker, under_transfer_lock
+from rota.stores.postgres.watch import PostgresWatch
 from rota.stores.shared import transfer_lock
 from rota.stores.shared.batches import Peekable, has_options
 from rota.stores.shared.lifecycle import Once
@@ -205,6 +206,10 @@ class PostgresDatabase:
         channel = PostgresChannel(self._pool, self._queries, name)
         self._wake_channel = name if channel.wakes_one else None
         return channel
+
+    def watch(self) -> PostgresWatch:
+        self.open()
+        return PostgresWatch(self._pool, self._queries)
 
     def dialect(self) -> Dialect:
         return PostgresDialect(self._queries, self._pool.location, self.read, self._pool.address, self._opened, self._identity)

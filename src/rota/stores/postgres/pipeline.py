@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import select
 from collections import deque
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from weakref import WeakSet
 
@@ -88,6 +88,8 @@ class Pipeline:
         if self._poll is not None:
             self._poll.register(self._libpq.socket, select.POLLIN)
         _PIPELINES.add(self)
+        self.on_notification: Callable[[str], object] | None = None
+        """Called with the payload of each notification."""
         self.notified = False
         """Whether a notification has arrived since this was last reset."""
         self.other_notified = False
@@ -242,6 +244,8 @@ class Pipeline:
         found = False
         while (notification := self._libpq.notifies()) is not None:
             found = True
+            if self.on_notification is not None:
+                self.on_notification(notification.extra.decode(errors="replace"))
             if notification.relname.endswith(_STANDBY):
                 self.other_notified = True
             else:

@@ -56,6 +56,11 @@ class Pool:
         at_exit(self)
 
     @property
+    def pooled(self) -> bool:
+        """Whether the URL is known to lead to a transaction pooler."""
+        return self._pooled
+
+    @property
     def has_spare(self) -> bool:
         """Whether one connection may wait indefinitely without starving others. A pooler's connections are shared."""
         return self._max_size > 1 and not self._pooled

@@ -63,6 +63,7 @@ from rota.stores.base import Limits
 from rota.stores.base.dialect import Dialect
 from rota.stores.base.extended import LockedJob
 from rota.stores.base.gates import Gate
+from rota.stores.base.waiter import Waiter
 from rota.stores.redis import acl, health, limit_state, reads, records, search, stats, transfer, transitions, workflows
 from rota.stores.redis import migrate as redis_migrate
 from rota.stores.redis import schedules as redis_schedules
@@ -73,11 +74,13 @@ from rota.stores.redis.limit_claims import Admitter
 from rota.stores.redis.pool import Connections, Timeouts
 from rota.stores.redis.repair import Repair
 from rota.stores.redis.url import read_url
+from rota.stores.redis.watch import RedisWatch
 from rota.stores.shared import transfer_lock
 from rota.stores.shared.completion import has_succeeded
 from rota.stores.shared.deadline import DEFAULT_TIMEOUT
 from rota.stores.shared.lifecycle import Once
 from rota.stores.shared.options import flag, integer, seconds, text
+from rota.stores.shared.waiters import Waiters
 
 _MAINTENANCE_INTERVAL = 10.0
 """Seconds between checks for damage and unused partitions while pruning works through a backlog."""
@@ -128,6 +131,7 @@ class RedisStore:
         self._repair = Repair(client)
         self._maintain_by = 0.0
         self._migrates = migrates
+        self._waiters = Waiters(lambda: RedisWatch(self._ready()))
         self._opened = Once()
         self._acl_checked = Once()
 
@@ -135,6 +139,7 @@ class RedisStore:
         self._opened.do(self._check_layout)
 
     def close(self) -> None:
+        self._waiters.close()
         self._opened.undo()
         self._client.connections.close()
 
@@ -319,6 +324,9 @@ class RedisStore:
         return [
             row for batch in batched(ids) for row in records.jobs(client.run("get", [records.compact_id(id) for id in batch]))
         ]
+
+    def waiter(self, id: str) -> Waiter:
+        return self._waiters.add(id)
 
     def attempts(self, id: str) -> list[AttemptRow]:
         client = self._ready()

@@ -9,6 +9,7 @@ from rota._utils.clock import Micros
 from rota._utils.wakeup import Wakeup
 from rota.model import Inserted, Lost, Migration, NewJob, StoreHealth, TransferLock
 from rota.stores.base.dialect import Call, Dialect, Params, Row, Steps
+from rota.stores.shared.waiters import JobWatch
 
 T = TypeVar("T")
 
@@ -128,6 +129,8 @@ class Database(Protocol):
         ...
 
     def connect(self) -> Connection: ...
+
+    def watch(self) -> JobWatch: ...
 
     def dialect(self) -> Dialect: ...
 

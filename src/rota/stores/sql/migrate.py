@@ -19,7 +19,7 @@ create table if not exists rota_migrations (version integer primary key, name te
 
 _COMPATIBILITY = re.compile(r"-- Older processes (?P<effect>go on|end)(?:: (?P<remark>[^\n]+))?\.\n")
 
-_CREATE_TABLE = re.compile(r"create table (\w+)")
+_CREATE_TABLE = re.compile(r"create (?:unlogged )?table (\w+)")
 _CREATE_INDEX = re.compile(r"create (?:unique )?index \w+\s+on (\w+)")
 _CREATE_TRIGGER = re.compile(r"create trigger \w+ after [\w, ]+? on (\w+)")
 _FUNCTION = re.compile(r"create (?:or replace )?function |revoke execute on function |select set_config\(|do \$grants\$")

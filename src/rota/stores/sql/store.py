@@ -62,6 +62,8 @@ from rota.stores.base import Limits
 from rota.stores.base.dialect import Call, Dialect
 from rota.stores.base.extended import LockedJob
 from rota.stores.base.gates import AT_MOST_ONCE, Gate
+from rota.stores.base.waiter import Waiter
+from rota.stores.shared.waiters import Waiters
 from rota.stores.sql import migrate, reads, rows, transfer, transitions, workflows
 from rota.stores.sql import schedules as sql_schedules
 from rota.stores.sql.channel import SqlChannel, finish_result, round_trip_calls
@@ -90,12 +92,14 @@ class SqlStore:
         self._dialect: Dialect | None = None
         self._last_kept = ""
         """Where the next search for unused kept outcomes begins."""
+        self._waiters = Waiters(database.watch)
         self.url = database.url
 
     def open(self) -> None:
         self._database.open()
 
     def close(self) -> None:
+        self._waiters.close()
         self._database.close()
 
     def twin(self) -> SqlStore:
@@ -127,6 +131,9 @@ class SqlStore:
 
     def cancel_expired(self, limit: int, now: Micros | None = None) -> int:
         return self._database.transaction(lambda run: transitions.cancel_expired(run, limit, now))
+
+    def waiter(self, id: str) -> Waiter:
+        return self._waiters.add(id)
 
     def declare(self, tasks: Sequence[TaskRow]) -> None:
         calls: list[Call] = [

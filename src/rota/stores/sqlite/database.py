@@ -20,13 +20,14 @@ from rota.stores.sql.insert import add, resolve_skipped
 from rota.stores.sql.links import Linker
 from rota.stores.sql.store import SqlStore
 from rota.stores.sqlite import filesystem, transfer_lock
-from rota.stores.sqlite.channel import CommitWatch, DirectChannel, MemoryWatch
+from rota.stores.sqlite.channel import CommitWatch, DirectChannel, MemoryWatch, Watch
 from rota.stores.sqlite.claims import FIRST_QUEUED, first_queued, without_paused
 from rota.stores.sqlite.dialect import SqliteDialect
 from rota.stores.sqlite.engine import Engine, FileEngine
 from rota.stores.sqlite.handover import run_handover
 from rota.stores.sqlite.memory import MemoryEngine
 from rota.stores.sqlite.queries import Cursor
+from rota.stores.sqlite.watch import SqliteWatch
 
 T = TypeVar("T")
 
@@ -194,11 +195,17 @@ class SqliteDatabase:
         return frozenset(self._idle)
 
     def connect(self) -> Connection:
+        return DirectChannel(self.send, self._watch_commits())
+
+    def watch(self) -> SqliteWatch:
+        return SqliteWatch(self.read, self._watch_commits())
+
+    def _watch_commits(self) -> Watch:
         self.open()
         if isinstance(self._engine, FileEngine):
-            return DirectChannel(self.send, CommitWatch(self._engine.version, self._engine.path))
+            return CommitWatch(self._engine.version, self._engine.path)
         assert isinstance(self._engine, MemoryEngine)
-        return DirectChannel(self.send, MemoryWatch(self._engine.commits))
+        return MemoryWatch(self._engine.commits)
 
     def dialect(self) -> Dialect:
         if not isinstance(self._engine, FileEngine):

@@ -26,7 +26,7 @@ local function kept_key(id) return base .. ':kept:' .. id end
 -- The unfinished jobs of a sequence, by their place in it.
 local function sequence_key(name) return base .. ':sequence:' .. name end
 
--- The unfinished jobs that a link waits for.
+-- The unfinished jobs that a link or a process waits for.
 local AWAITED = base .. ':awaited'
 
 -- What `promote` has to do. Each member is one of these letters, a job's id and a link's field; for ABANDON, the child's id.
@@ -179,6 +179,7 @@ local succeeded_links = {}
 -- Copy a parent's outcome to the links that wait for it. A `result` or `reason` of `true` is stored out of line.
 local function end_links(parent, outcome, result, reason)
   if not is_anything_awaited() or call('HDEL', AWAITED, parent) == 0 then return end
+  redis.pcall('PUBLISH', WAKEUP_CHANNEL .. ':job:' .. parent, '') -- for `Job.wait`, which polls if the user may not publish
   if result == true then result = call('HGET', texts_key(parent), RESULT) end
   if reason == true then reason = call('HGET', texts_key(parent), REASON) end
   for _, member in ipairs(call('ZRANGE', followers_key(parent), 0, -1)) do

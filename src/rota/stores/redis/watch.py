@@ -1,0 +1,63 @@
+"""A connection on which Redis reports that jobs have finished."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+
+from msgspec import msgpack
+
+from rota._utils.wakeup import Wakeup
+from rota.stores.redis import records
+from rota.stores.redis.client import Client, batched
+from rota.stores.redis.script_loader import command
+
+_decode_ids = msgpack.Decoder(list[str]).decode
+
+
+class RedisWatch:
+    """A `JobWatch` that marks its jobs as awaited, like the parents of other jobs, and subscribes to a channel for each."""
+
+    def __init__(self, client: Client) -> None:
+        self._client = client
+        self._subscriber = client.connections.connect()
+        self._subscribed: set[str] = set()
+        self._finished: list[str] = []
+
+    def add(self, ids: Collection[str]) -> Collection[str]:
+        new = set(ids) - self._subscribed
+        self._subscribed |= new
+        self._request(b"SUBSCRIBE", new)
+        replies = [self._client.run("watch", batch) for batch in batched(map(records.compact_id, ids))]
+        return [records.canonical_id(id) for reply in replies for id in _decode_ids(reply)]
+
+    def remove(self, ids: Collection[str]) -> None:
+        self._subscribed.difference_update(ids)
+        self._request(b"UNSUBSCRIBE", ids)
+
+    def wait(self, timeout: float, wakeup: Wakeup) -> Collection[str]:
+        with self._client.connections.errors:
+            timeout = min(timeout, self._subscriber.keep_alive())
+            if not (self._finished or self._subscriber.ready):
+                wakeup.wait(timeout, self._subscriber.socket)
+            while self._subscriber.ready:
+                self._read()
+        finished, self._finished = self._finished, []
+        return finished
+
+    def close(self) -> None:
+        self._subscriber.close()
+
+    def _request(self, name: bytes, ids: Collection[str]) -> None:
+        """Subscribe or unsubscribe, and wait for the reply for each channel."""
+        with self._client.connections.errors:
+            for batch in batched(ids):
+                self._subscriber.send(command(name, *(self._client.key(f"ring:job:{records.compact_id(id)}") for id in batch)))
+                for _ in batch:
+                    while self._read() == b"message":
+                        pass
+
+    def _read(self) -> bytes:
+        kind, channel, _ = records.pubsub_message(self._subscriber.read())
+        if kind == b"message":
+            self._finished.append(records.canonical_id(channel.rpartition(b":")[2].decode()))
+        return kind

@@ -1,0 +1,174 @@
+"""Wakes the callers of `Job.wait` when their jobs finish, with one thread and one connection for all of them."""
+
+from __future__ import annotations
+
+import logging
+import os
+import threading
+import time
+from collections.abc import Callable, Collection, Iterable
+from typing import Protocol
+
+from rota._utils.wakeup import Wakeup
+from rota.errors import RotaError
+from rota.stores.base.waiter import Waiter
+
+log = logging.getLogger("rota")
+
+_CHECK_INTERVAL = 0.5
+"""Seconds between checks of all watched jobs. They find the ends that were not reported, such as that of a deleted job."""
+_CHECK_FACTOR = 20
+"""The interval is at least this many times the duration of a check."""
+_MAX_DELAY = 1.0
+"""Seconds by which a check may be overdue before the callers poll for themselves."""
+_IDLE_TIMEOUT = 10.0
+"""Seconds without a caller after which the thread ends and closes its connection."""
+_RETRY_DELAY = 5.0
+"""Seconds for which the callers poll after the store could not be watched."""
+
+
+class JobWatch(Protocol):
+    """Reports that jobs have finished. One thread owns it, and closes it after a `RotaError`."""
+
+    def add(self, ids: Collection[str]) -> Collection[str]:
+        """Watch these jobs, and return those that have already finished or do not exist. Idempotent."""
+        ...
+
+    def remove(self, ids: Collection[str]) -> None: ...
+
+    def wait(self, timeout: float, wakeup: Wakeup) -> Collection[str]:
+        """Sleep for at most `timeout` seconds or until a wake-up, and return the watched jobs that may have finished."""
+        ...
+
+    def close(self) -> None: ...
+
+
+class Waiters:
+    """The waiters of one store. Thread-safe. Starts nothing until the first of them."""
+
+    def __init__(self, open_watch: Callable[[], JobWatch]) -> None:
+        self._open_watch = open_watch
+        self._by_process: dict[int, _Notifier] = {}
+
+    def add(self, id: str) -> Waiter:
+        pid = os.getpid()  # a forked child has neither the parent's thread nor its waiters
+        notifier = self._by_process.get(pid) or self._by_process.setdefault(pid, _Notifier(self._open_watch))
+        return notifier.add(id)
+
+    def close(self) -> None:
+        """Close the connection. The current waiters go on by polling."""
+        if (notifier := self._by_process.pop(os.getpid(), None)) is not None:
+            notifier.close()
+
+
+class _Notifier:
+    """Runs a thread for as long as there are waiters."""
+
+    def __init__(self, open_watch: Callable[[], JobWatch]) -> None:
+        self._open_watch = open_watch
+        self._lock = threading.RLock()  # the garbage collector may end an abandoned coroutine's wait at any time
+        self._waiters: dict[str, set[Waiter]] = {}
+        self._changed: set[str] = set()
+        """The jobs that have gained a waiter or lost their last one since the thread looked."""
+        self._wakeup = Wakeup()
+        self._thread: threading.Thread | None = None
+        self._closed = False
+        self._used_at = 0.0
+        self._reliable_until = 0.0
+
+    def add(self, id: str) -> Waiter:
+        waiter = Waiter(lambda: time.monotonic() < self._reliable_until, lambda: self._remove(id, waiter))
+        with self._lock:
+            self._waiters.setdefault(id, set()).add(waiter)
+            self._changed.add(id)
+            if self._thread is None:
+                self._start()
+            self._wakeup.notify()
+        return waiter
+
+    def close(self) -> None:
+        with self._lock:
+            self._closed, thread = True, self._thread
+            self._wakeup.notify()
+        if thread is not None and thread is not threading.current_thread():
+            thread.join(_MAX_DELAY)  # it may be waiting for an unresponsive server
+
+    def _start(self) -> None:
+        self._wakeup = Wakeup()
+        self._thread = threading.Thread(target=self._run, args=(self._wakeup,), name="rota-waiters", daemon=True)
+        try:
+            self._thread.start()
+        except RuntimeError:  # the interpreter is exiting, or the system is out of threads
+            self._thread = None
+
+    def _remove(self, id: str, waiter: Waiter) -> None:
+        with self._lock:
+            self._used_at = time.monotonic()
+            self._waiters[id].discard(waiter)
+            if not self._waiters[id]:
+                del self._waiters[id]
+                if self._thread is not None:
+                    self._changed.add(id)
+                    self._wakeup.notify()
+
+    def _run(self, wakeup: Wakeup) -> None:
+        retry_at = 0.0
+        try:
+            while self._is_needed():
+                if not self._waiters or time.monotonic() < retry_at:
+                    self._take_changes()
+                    wakeup.wait(_CHECK_INTERVAL)
+                    continue
+                retry_at = time.monotonic() + _RETRY_DELAY
+                try:
+                    self._watch(wakeup)
+                except (RotaError, OSError) as error:
+                    log.debug("waiting for jobs by polling: %s", error)
+        finally:
+            wakeup.close()
+
+    def _is_needed(self) -> bool:
+        """Return whether the thread must go on. If not, the next waiter starts another."""
+        with self._lock:
+            if self._is_idle():
+                self._thread = None
+            return self._thread is not None
+
+    def _is_idle(self) -> bool:
+        return self._closed or (not self._waiters and time.monotonic() - self._used_at >= _IDLE_TIMEOUT)
+
+    def _watch(self, wakeup: Wakeup) -> None:
+        watch = self._open_watch()
+        check_at = 0.0
+        try:
+            while not self._is_idle():
+                began = time.monotonic()
+                added, removed = self._take_changes(everything=began >= check_at)
+                if removed:
+                    watch.remove(removed)
+                if added:
+                    self._wake(watch.add(added))
+                now = time.monotonic()
+                if began >= check_at:
+                    check_at = now + max(_CHECK_INTERVAL, _CHECK_FACTOR * (now - began))
+                    self._reliable_until = check_at + _MAX_DELAY
+                if self._waiters:
+                    self._wake(watch.wait(check_at - now, wakeup))
+                else:
+                    wakeup.wait(_IDLE_TIMEOUT)
+        finally:
+            self._reliable_until = 0.0
+            watch.close()
+
+    def _take_changes(self, everything: bool = False) -> tuple[list[str], list[str]]:
+        """Return the jobs to start watching, or with `everything` all jobs to watch, and those to stop watching."""
+        with self._lock:
+            changed, self._changed = self._changed, set()
+            added = list(self._waiters) if everything else [id for id in changed if id in self._waiters]
+            return added, [id for id in changed if id not in self._waiters]
+
+    def _wake(self, ids: Iterable[str]) -> None:
+        with self._lock:
+            waiters = [waiter for id in ids for waiter in tuple(self._waiters.get(id, ()))]
+        for waiter in waiters:
+            waiter.wake()
