@@ -1,9 +1,10 @@
-"""Derives a store's URL from an entry of the `DATABASES` setting."""
+"""Derives a store's URL and connection parameters from an entry of the `DATABASES` setting."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Mapping
+from functools import cache, partial
 from pathlib import Path
 from typing import Any
 from urllib.parse import quote, unquote, urlsplit
@@ -12,11 +13,6 @@ from django.db import connections
 
 from rota.errors import ConfigError
 
-_NOT_LIBPQ = frozenset(
-    {"pool", "isolation_level", "server_side_binding", "assume_role", "client_encoding"}
-    | {"context", "cursor_factory", "row_factory", "prepare_threshold", "autocommit"}
-)
-"""The keys of a Postgres database's `OPTIONS` that configure Django or psycopg, and not the connection."""
 _SEARCH_PATH = re.compile(r"(?:-c\s*|--)search[_-]path=((?:\\.|\S)+)")
 
 
@@ -40,6 +36,35 @@ def database_url(database: str) -> str:
     return (_sqlite_url if connection.vendor == "sqlite" else _postgres_url)(connection.settings_dict)
 
 
+def store_arguments(database: str, options: Mapping[str, Any]) -> tuple[str, dict[str, Any]]:
+    """Return the URL and options with which the store in this database connects as Django does."""
+    url = database_url(database)
+    if connections[database].vendor == "sqlite":
+        return url, dict(options)
+    settings = connections[database].settings_dict
+    without_role = {**settings, "OPTIONS": {**settings["OPTIONS"], "assume_role": None}}
+    return _postgres_url(without_role), {**options, "_parameters": partial(_parameters, database, settings["NAME"])}
+
+
+def _parameters(database: str, name: str | None) -> dict[str, Any]:
+    """Ask the database backend, which may supply a token or a host that the settings do not have."""
+    connection = connections[database]
+    params = {**connection.get_connection_params(), "assume_role": connection.settings_dict["OPTIONS"].get("assume_role")}
+    if connection.settings_dict["NAME"] != name:  # renamed by a test runner: an open store stays where it is
+        params["dbname"] = name
+    return params
+
+
+@cache
+def _libpq_keywords() -> frozenset[str]:
+    """Return the keys of `OPTIONS` that belong in a URL. The others configure Django, psycopg or a custom backend."""
+    try:
+        from rota.stores.postgres.url import libpq_keywords
+    except ImportError:  # opening the store reports the missing driver
+        return frozenset()
+    return libpq_keywords() - {"client_encoding"}
+
+
 def _sqlite_url(settings: Mapping[str, Any]) -> str:
     name = str(settings["NAME"])
     path = unquote(urlsplit(name).path) if name.startswith("file:") else name
@@ -49,7 +74,7 @@ def _sqlite_url(settings: Mapping[str, Any]) -> str:
 def _postgres_url(settings: Mapping[str, Any]) -> str:
     """Apply Django's precedence: `OPTIONS` override `NAME`, and the other settings override `OPTIONS`."""
     options = settings["OPTIONS"]
-    params = {"dbname": settings["NAME"], **{name: value for name, value in options.items() if name not in _NOT_LIBPQ}}
+    params = {"dbname": settings["NAME"], **{name: value for name, value in options.items() if name in _libpq_keywords()}}
     params |= {name.lower(): settings[name] for name in ("USER", "PASSWORD", "HOST", "PORT") if settings[name]}
     params["schema"] = _first_schema(params.get("options") or "")
     if role := options.get("assume_role"):

@@ -5,8 +5,9 @@ from __future__ import annotations
 from contextlib import AbstractContextManager
 
 from rota.django.config import Config
-from rota.django.database import database_url
+from rota.django.database import database_url, store_arguments, why_no_store
 from rota.errors import ConfigError, StoreUnavailable
+from rota.stores import open_store
 from rota.stores.base import Store
 from rota.stores.lazy import LazyStore
 from rota.stores.shared.url import normalize_url
@@ -69,6 +70,14 @@ class ProjectStore(LazyStore):
     def borrow(self) -> AbstractContextManager[Store]:  # type: ignore[override]
         self._follow_settings()
         return super().borrow()
+
+    def unopened(self) -> Store:
+        database = self.config.database
+        # An isolated process is assigned its worker's URL, which still leads to the project's database.
+        if self.config.in_database and why_no_store(database) is None and self.url == database_url(database):
+            url, options = store_arguments(database, self._options)
+            return open_store(url, **options)
+        return super().unopened()
 
     def _follow_settings(self) -> None:
         url = self.url

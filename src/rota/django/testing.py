@@ -18,7 +18,7 @@ from rota.app.step_scope import DeferredStep
 from rota.codec.values import brief
 from rota.django import sandbox
 from rota.django.aliases import declared_tasks, get_alias, rota_aliases
-from rota.django.database import database_url, why_no_store
+from rota.django.database import store_arguments, why_no_store
 from rota.django.discovery import load_app
 from rota.django.framework import is_task, task_backends
 from rota.errors import ConfigError
@@ -97,7 +97,7 @@ def database_store(alias: str = "default") -> Iterator[Rota]:
         raise ConfigError(f"database_store would empty the store in the real database {str(name)!r}: use TransactionTestCase")
     if connection.in_atomic_block:
         raise ConfigError("database_store cannot be used inside a transaction: use TransactionTestCase instead of TestCase")
-    url, options = database_url(config.database), config.store if config.in_database else {}
+    url, options = store_arguments(config.database, config.store if config.in_database else {})
     with fresh_store(app, emptied(url, **options), **options):
         yield app
 

@@ -4,20 +4,28 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Any, LiteralString, TypeVar, cast
 
 import psycopg
+from msgspec import Struct
+from psycopg import sql
 from psycopg.abc import PQGen
 from psycopg.waiting import Wait
 
 from rota._utils.wakeup import ready
+from rota.errors import StoreUnavailable
 from rota.stores.postgres.errors import NoReply
 from rota.stores.postgres.queries import QUERY_MARKER
+from rota.stores.postgres.url import libpq_keywords
 from rota.stores.shared.deadline import Activity, Deadline
+from rota.stores.shared.passwords import Password, ask, current_password
 
 T = TypeVar("T")
+
+LOGIN = "login"
+"""The key of the `Login` among a connection's settings. The others are libpq's."""
 
 _REJECTED = re.compile(r"\b(FATAL|ERROR):")
 """Matches a connection error that the server or a pooler sent, as opposed to one of the network."""
@@ -34,11 +42,25 @@ where pid = %(pid)s::integer and extract(epoch from backend_start) between %(at)
 """
 
 
+class Login(Struct, frozen=True):
+    """The functions that supply what may differ for each new connection. Both override the URL."""
+
+    password: Password | None = None
+    parameters: Callable[[], Mapping[str, object]] | None = None
+    """Returns a framework's connection parameters. Of those that libpq does not know, only `assume_role` is used."""
+
+    def current(self) -> dict[str, object]:
+        params = {} if self.parameters is None else dict(ask(self.parameters, "the database backend"))
+        return params if self.password is None else {**params, "password": current_password(self.password)}
+
+
 class Connection(psycopg.Connection[tuple[Any, ...]]):
     """Applies `deadline` to psycopg's own waits: statements, transactions and COPY."""
 
     deadline: Deadline
     backend: Backend
+    role: object
+    """The role to assume after logging in, or `None`."""
 
     def wait(self, gen: PQGen[T], *args: Any, **kwargs: Any) -> T:
         if self.deadline.expired is not None:  # psycopg's cleanup would hide the cause behind "the connection is closed"
@@ -86,11 +108,21 @@ def connect(conninfo: str, settings: Mapping[str, Any], timeout: float, location
     address = {"host": connection.info.host, "hostaddr": connection.info.hostaddr, "port": connection.info.port}
     connection.backend = Backend(conninfo, {**settings, **address}, timeout / 4)
     connection.deadline = Deadline(timeout, f"Postgres at {location}", NoReply, connection.backend)
+    if connection.role:
+        try:  # not a startup option, which poolers reject
+            connection.execute(sql.SQL("set role {}").format(sql.Identifier(str(connection.role))))
+        except BaseException:
+            connection.close()
+            raise
     return connection
 
 
 def _open(conninfo: str, settings: Mapping[str, Any]) -> Connection:
-    return Connection.connect(conninfo, autocommit=True, prepare_threshold=None, **settings)
+    params = {**settings.get(LOGIN, Login()).current(), **settings}
+    known = {name: value for name, value in params.items() if name in libpq_keywords()}
+    connection = Connection.connect(conninfo, autocommit=True, prepare_threshold=None, **known)
+    connection.role = params.get("assume_role")
+    return connection
 
 
 class Backend:
@@ -114,6 +146,8 @@ class Backend:
             [(busy, tracked)] = self._query(_ACTIVITY, {"pid": self.pid, "marker": self.marker.decode()})
         except psycopg.errors.ConnectionTimeout:
             return Activity.HUNG
+        except StoreUnavailable:  # no password was to be had
+            return Activity.UNKNOWN
         except NoReply:
             return Activity.UNKNOWN if self.pooled else Activity.IDLE
         except psycopg.Error as error:
@@ -124,7 +158,7 @@ class Backend:
 
     def terminate(self) -> None:
         if self.set_up_at is not None:
-            with suppress(psycopg.Error):
+            with suppress(psycopg.Error, StoreUnavailable):
                 self._query(_TERMINATE, {"pid": self.pid, "at": self.set_up_at})
 
     def _query(self, query: LiteralString, params: Mapping[str, object]) -> list[tuple[Any, ...]]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import threading
 import time
-from collections.abc import Callable, Collection, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from itertools import chain
 from typing import TypeVar
 
@@ -15,6 +15,7 @@ from rota._utils.text import parse_bool
 from rota.errors import ConfigError, StoreUnavailable
 from rota.model import Changed, Edit, Inserted, NewJob, ScheduleRow, State, Transition
 from rota.stores.base.extended import Locked, LockedJob, retry_delay
+from rota.stores.postgres.connection import LOGIN, Login
 from rota.stores.postgres.database import PostgresDatabase
 from rota.stores.postgres.pool import Pool
 from rota.stores.postgres.queries import Queries
@@ -22,6 +23,7 @@ from rota.stores.postgres.url import read_url
 from rota.stores.shared.batches import Peekable
 from rota.stores.shared.deadline import DEFAULT_TIMEOUT
 from rota.stores.shared.options import flag, integer, seconds, text
+from rota.stores.shared.passwords import Password, check_password
 from rota.stores.sql.store import SqlStore
 
 T = TypeVar("T")
@@ -48,6 +50,8 @@ def open_postgres(
     max_size: int = 4,
     connect_timeout: int | None = None,
     timeout: float = DEFAULT_TIMEOUT,
+    password: Password | None = None,
+    _parameters: Callable[[], Mapping[str, object]] | None = None,
 ) -> SqlStore:
     """Return the store for `postgresql://user@host/database?schema=name`, without connecting yet.
 
@@ -61,7 +65,9 @@ def open_postgres(
     - `connect_timeout`: in seconds. Default: the value in the URL, service file or environment, or else 5.
     - `timeout`: seconds without a reply after which a connection is replaced, unless the server is running the query or
       waiting for a lock.
+    - `password`: a function that returns the current password. It is called for each new connection, and overrides the URL's.
     """
+    check_password(password)
     integer("max_size", max_size, least=1)
     flag("migrate", migrate)
     parsed = read_url(url)
@@ -76,11 +82,12 @@ def open_postgres(
     defaults: dict[str, int | str] = {"connect_timeout": _CONNECT_TIMEOUT, **_KEEPALIVES}
     if len(parsed.hosts) > 1:
         defaults["target_session_attrs"] = "read-write"
-    settings = {key: value for key, value in defaults.items() if key not in parsed.known}
+    settings: dict[str, object] = {key: value for key, value in defaults.items() if key not in parsed.known}
     if connect_timeout is not None:
         settings["connect_timeout"] = min(integer("connect_timeout", connect_timeout, least=1), MAX_TIMEOUT)
     # Unlike `application_name`, this yields to a name from a service file or the environment.
     settings["fallback_application_name"] = "rota"
+    settings[LOGIN] = Login(password, _parameters)
     pool = Pool(parsed, settings, pooler, max_size, seconds("timeout", timeout, least=0.001))
     return PostgresStore(PostgresDatabase(parsed.redacted, Queries(name), pool, migrate))
 

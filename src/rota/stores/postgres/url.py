@@ -9,6 +9,7 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Mapping
+from functools import cache
 from pathlib import Path
 from typing import NoReturn
 from urllib.parse import unquote
@@ -102,6 +103,12 @@ def read_url(url: str) -> PostgresUrl:
     if "@" in database and (password or (user is None and ":" in hosts)):
         return PostgresUrl(conninfo, f"{scheme}…@{database.rpartition('@')[2]}", options, _with_defaults(known), ambiguous=True)
     return PostgresUrl(conninfo, redacted, options, _with_defaults(known))
+
+
+@cache
+def libpq_keywords() -> frozenset[str]:
+    """Return the names of the connection parameters that the installed libpq knows."""
+    return frozenset(option.keyword.decode() for option in psycopg.pq.Conninfo.parse(b""))
 
 
 def _check_no_stray_password(user: str | None, password: str, where: str, parameters: list[str]) -> None:

@@ -111,7 +111,7 @@ class Connections:
         settings: dict[str, Any] = {
             "db": address.db,
             "username": address.username,
-            "password": address.password,
+            "password": address.current_password(),
             "socket_timeout": timeouts.connect,  # for the initial exchanges, such as the TLS handshake
             "socket_connect_timeout": timeouts.connect,
             "retry": Retry(NoBackoff(), 0),  # a caller that sent a claim must learn that the reply was lost

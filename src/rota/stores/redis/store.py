@@ -80,6 +80,7 @@ from rota.stores.shared.completion import has_succeeded
 from rota.stores.shared.deadline import DEFAULT_TIMEOUT
 from rota.stores.shared.lifecycle import Once
 from rota.stores.shared.options import flag, integer, seconds, text
+from rota.stores.shared.passwords import Password, check_password
 from rota.stores.shared.waiters import Waiters
 
 _MAINTENANCE_INTERVAL = 10.0
@@ -97,6 +98,7 @@ def open_redis(
     max_size: int = 4,
     connect_timeout: float = 5.0,
     timeout: float = DEFAULT_TIMEOUT,
+    password: Password | None = None,
 ) -> RedisStore:
     """Return a Redis or Valkey store for a URL such as `redis://user:password@host:6379/0`, without connecting.
 
@@ -105,11 +107,13 @@ def open_redis(
 
     Every key starts with `prefix` in braces. It can also be set in the URL and defaults to "rota". With `migrate=False`, an
     uninitialized store is an error. `max_size` limits the pooled connections; clones and worker channels open their own.
-    `connect_timeout` and `timeout` are the seconds to wait for a connection and for a reply.
+    `connect_timeout` and `timeout` are the seconds to wait for a connection and for a reply. `password` is a function that
+    returns the current password; it is called for each new connection, and overrides the URL's.
     """
+    check_password(password)
     flag("migrate", migrate)
     integer("max_size", max_size, least=1)
-    address = read_url(url)
+    address = replace(read_url(url), password_function=password)
     name = text("prefix", prefix or address.prefix or _PREFIX)
     if "{" in name or "}" in name:
         raise ConfigError(

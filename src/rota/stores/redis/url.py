@@ -12,6 +12,7 @@ from msgspec import Struct
 from rota._utils.redaction import has_password_setting
 from rota._utils.text import parse_bool
 from rota.errors import ConfigError
+from rota.stores.shared.passwords import Password, current_password
 
 _URL_PATTERN = re.compile(
     r"(?P<scheme>(?:redis|valkey)s?(?:\+sentinel)?|unix)://"
@@ -54,6 +55,11 @@ class Address(Struct, frozen=True):
     """TLS settings under the driver's names; `None` without TLS."""
     sentinel: Sentinel | None
     prefix: str | None
+    password_function: Password | None = None
+
+    def current_password(self) -> str | None:
+        """Return the password for a new connection."""
+        return self.password if self.password_function is None else current_password(self.password_function)
 
     @property
     def location(self) -> str:

@@ -69,3 +69,8 @@ def prove(name: str) -> None:
     with transaction.atomic():
         current_job().step("knead", lambda: Loaf.objects.create(name=name).pk)
     current_job().sleep("rise", 60)
+
+
+@app.task(isolated=True, keep_result=True)
+def isolated_jobs() -> int:
+    return len(app.jobs())
