@@ -143,6 +143,8 @@ def _describe_current(app: Rota) -> str:
 def _pending_steps(app: Rota) -> Sequence[tuple[str, str]]:
     """Return the name and SQL of each pending migration."""
     pending, exists = {migration.name for migration in app.pending()}, app.there()
+    if any(name.startswith("restore_") for name in pending):
+        raise click.ClickException("some of the store's tables were dropped: run `rota migrate` without --sql to create them")
     return [(name, text) for name, text in app.schema() if name in pending or (name.startswith("0000_") and not exists)]
 
 

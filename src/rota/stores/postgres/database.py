@@ -100,7 +100,7 @@ class PostgresDatabase:
         return self._pool.has_spare
 
     def migrate(self) -> list[str]:
-        ran = [] if self._is_compatible() else self._migrate()
+        ran = self._migrate(restore=True) if not self._is_compatible() or self.pending() else []
         self._opened.done()
         return ran
 
@@ -313,9 +313,9 @@ class PostgresDatabase:
             where = f"the schema {self._queries.schema!r} of {self.url}"
             return mismatch_error(session.run if has_tables else None, self.kind, where)
 
-    def _migrate(self) -> list[str]:
+    def _migrate(self, restore: bool = False) -> list[str]:
         with self._pool.session(self._queries) as session:
-            return Migrator(session, self._pool.location).run()
+            return Migrator(session, self._pool.location).run(restore)
 
     def _schema_params(self) -> Params:
         return schema_params(self._queries)

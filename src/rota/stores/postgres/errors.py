@@ -199,7 +199,7 @@ def translate(error: psycopg.Error, location: str) -> StoreError:
         case _ if isinstance(error, psycopg.errors.UndefinedTable | psycopg.errors.UndefinedColumn):
             return SchemaMismatch(
                 f"the tables in Postgres at {location} do not match this version of Rota ({detail}): run `rota migrate`, "
-                "which upgrades older tables and reports newer ones"
+                "which upgrades older tables, creates missing ones and reports newer ones"
             )
         case "26" | "42" if state in {"26000", "42P05"}:
             return StoreError(

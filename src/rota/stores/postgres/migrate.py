@@ -34,8 +34,8 @@ class Migrator:
         self._schema = session.queries.schema
         self._statement = ""
 
-    def run(self) -> list[str]:
-        """Migrate, and return the names of the migrations that ran.
+    def run(self, restore: bool = False) -> list[str]:
+        """Migrate, and return the names of the migrations that ran. With `restore`, dropped tables are created again.
 
         Raises `StoreUnavailable`, naming the blocking session, if another process migrates for too long or locks a table that
         must change. Raises `StoreError` if this user lacks a privilege.
@@ -44,7 +44,7 @@ class Migrator:
             with self._session.transaction():
                 self._session.send([idle_timeout_call(durable=True)])
                 self._acquire_lock()
-                return self._migrate()
+                return self._migrate(restore)
         except psycopg.errors.LockNotAvailable as error:
             raise self._blocked() from error
         except psycopg.errors.InsufficientPrivilege as error:
@@ -55,16 +55,20 @@ class Migrator:
                 "of `rota migrate --sql`"
             ) from error
 
-    def _migrate(self) -> list[str]:
+    def _migrate(self, restore: bool) -> list[str]:
         session = self._session
         [(has_tables, schema)] = session.run("tables", schema_params(session.queries))
         if not schema:
             self._execute(f"create schema {session.queries.quoted}")
         if not has_tables:
             self._script(migrate.TABLE)
+        if not session.run("version", {})[0][0]:
+            for name in migrate.functions("postgres"):  # left over if the tables were dropped
+                self._script(f"drop function if exists {name} cascade;")
+        restored = migrate.restore_tables(session.run, self._script, "postgres") if restore else []
         self._lock_tables(migrate.locked_tables("postgres", session.run("version", {})[0][0] or 0))
         session.run("set_lock_timeout", {"timeout": f"{_LOCK_TIMEOUT}s"})
-        return migrate.migrate(session.run, self._script, "postgres")
+        return restored + migrate.migrate(session.run, self._script, "postgres")
 
     def _lock_tables(self, tables: Mapping[str, bool]) -> None:
         """Try to take all table locks first, releasing them and starting again whenever one is not granted quickly.

@@ -490,6 +490,13 @@ group by 1
 -- Whether the tables exist, and whether their schema does.
 select to_regclass(:migrations) is not null, exists (select 1 from pg_namespace where nspname = :schema)
 
+-- name: existing_tables
+-- The tables in the schema of the table of migrations.
+select relname::text
+from pg_class
+where relkind in ('r', 'p')
+  and relnamespace = (select typnamespace from pg_type where oid = pg_typeof(null::rota_migrations))
+
 -- name: lock_migrations
 -- Allow one migration at a time per schema. The lock ends with the transaction.
 select pg_advisory_xact_lock(hashtext('rota'), hashtext(:schema))

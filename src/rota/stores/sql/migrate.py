@@ -5,13 +5,17 @@ The first line of each script states whether processes of older versions can kee
 
 from __future__ import annotations
 
+import logging
 import re
 from collections.abc import Callable, Mapping
+from functools import cache
 
 from rota.errors import SchemaMismatch
 from rota.model import Migration
 from rota.stores.sql import queries
 from rota.stores.sql.database import Run
+
+log = logging.getLogger("rota")
 
 TABLE = """\
 create table if not exists rota_migrations (version integer primary key, name text not null, applied_at bigint not null);"""
@@ -22,15 +26,68 @@ _COMPATIBILITY = re.compile(r"-- Older processes (?P<effect>go on|end)(?:: (?P<r
 _CREATE_TABLE = re.compile(r"create (?:unlogged )?table (\w+)")
 _CREATE_INDEX = re.compile(r"create (?:unique )?index \w+\s+on (\w+)")
 _CREATE_TRIGGER = re.compile(r"create trigger \w+ after [\w, ]+? on (\w+)")
-_FUNCTION = re.compile(r"create (?:or replace )?function |revoke execute on function |select set_config\(|do \$grants\$")
+_FUNCTION = re.compile(r"create (?:or replace )?function |revoke execute on function |select set_config\(|do \$\w+\$")
 _ADD_COLUMN = re.compile(r"alter table (\w+)\s+add column (?!.*\bcheck\b)")
 _SET_OPTIONS = re.compile(r"alter table (\w+) set \(")
 _MODIFY_TABLE = re.compile(r"(?:alter table|drop table|update|delete from|insert into) (\w+)")
+_DEFINE_TABLE = re.compile(r"(?:create (?:unlogged )?|alter |drop )table (\w+)")
+_CREATE_FUNCTION = re.compile(r"create function (\w+)")
+_RENAMED = {"rota_slots_closed": "rota_slots"}
+"""The tables that a script creates under one name and gives another."""
 
 
 def newest(dialect: str) -> int:
     """Return the schema version that this release uses."""
     return queries.migrations(dialect)[-1][0]
+
+
+def tables(dialect: str, version: int) -> list[str]:
+    """Return the tables that the migrations up to this version create."""
+    found = (match[1] for statement in _statements(dialect, version) if (match := _CREATE_TABLE.match(statement)))
+    return [name for name in found if name not in _RENAMED]
+
+
+@cache
+def all_tables() -> frozenset[str]:
+    """Return the names of Rota's tables in any database, including the one of SQLite's transfer lock."""
+    created = (name for dialect in ("sqlite", "postgres") for name in tables(dialect, newest(dialect)))
+    return frozenset(["rota_migrations", "rota_seal", *created])
+
+
+def functions(dialect: str) -> list[str]:
+    """Return the functions that the migrations create. They outlast dropped tables."""
+    return [match[1] for statement in _statements(dialect, newest(dialect)) if (match := _CREATE_FUNCTION.match(statement))]
+
+
+def dropped_tables(run: Run, dialect: str) -> list[str]:
+    """Return the tables that are missing although their migration has run. A newer Rota may have dropped one on purpose."""
+    found, existing = run("version", {})[0][0] or 0, _existing_tables(run)
+    return [name for name in tables(dialect, found) if name not in existing] if found <= newest(dialect) else []
+
+
+def restore_tables(run: Run, script: Callable[[str], None], dialect: str) -> list[str]:
+    """Create the dropped tables again, empty, and return a name for each such step. Needs the migration lock."""
+    dropped = dropped_tables(run, dialect)
+    if not dropped:
+        return []
+    statements = _statements(dialect, run("version", {})[0][0])
+    # SQLite renames a table only once no trigger refers to a missing one.
+    for name in sorted(dropped, key=lambda name: name in _RENAMED.values()):
+        for statement in statements:
+            match = _DEFINE_TABLE.match(statement) or _CREATE_INDEX.match(statement) or _CREATE_TRIGGER.match(statement)
+            if match and _RENAMED.get(match[1], match[1]) == name:
+                script(f"{statement};")
+    log.warning("these tables had been dropped and are created again, empty: %s", ", ".join(dropped))
+    return [f"restore_{name}" for name in dropped]
+
+
+def _existing_tables(run: Run) -> set[str]:
+    return {name for (name,) in run("existing_tables", {})}
+
+
+def _statements(dialect: str, version: int) -> list[str]:
+    scripts = (text for number, _, text in queries.migrations(dialect) if number <= version)
+    return [statement for text in scripts for statement in queries.statements(text)]
 
 
 def compatibility(name: str, text: str) -> tuple[bool, str]:
@@ -83,11 +140,11 @@ def script(dialect: str) -> list[tuple[str, str]]:
 
 def pending(run: Run | None, dialect: str, sizes: Mapping[str, int]) -> list[Migration]:
     """Return the migrations that `migrate` would run. `sizes` has row counts by table; `run` is `None` without tables."""
-    found = 0
+    found, dropped = 0, []
     if run is not None:
         is_compatible(run, dialect)
-        found = run("version", {})[0][0] or 0
-    return [
+        found, dropped = run("version", {})[0][0] or 0, dropped_tables(run, dialect)
+    return [Migration(f"restore_{name}", True, "the table was dropped", []) for name in dropped] + [
         Migration(name, *compatibility(name, text), locks(text, sizes))
         for version, name, text in queries.migrations(dialect)
         if version > found
@@ -99,6 +156,11 @@ def migrate(run: Run, script: Callable[[str], None], dialect: str) -> list[str]:
     if is_compatible(run, dialect):
         return []
     found = run("version", {})[0][0] or 0
+    if not found and (left := sorted(_existing_tables(run).intersection(tables(dialect, newest(dialect))))):
+        raise SchemaMismatch(
+            f"the table rota_migrations is missing or empty, but these tables exist: {', '.join(left)}. Restore it from a "
+            "backup, or drop them, with the jobs in them, and run `rota migrate`"
+        )
     ran = []
     for version, name, text in queries.migrations(dialect):
         if version <= found:
@@ -135,14 +197,14 @@ def locks(text: str, sizes: Mapping[str, int]) -> list[str]:
 def locked_tables(dialect: str, after: int) -> dict[str, bool]:
     """Return the existing tables whose writes the scripts after this version block, and for each whether reads are too."""
     new: set[str] = set()
-    tables: dict[str, bool] = {}
+    locked: dict[str, bool] = {}
     for version, _, text in queries.migrations(dialect):
         for statement in queries.statements(text) if version > after else ():
             if found := _CREATE_TABLE.match(statement):
                 new.add(found[1])
             elif (table := table_of(statement)) and table not in new and not _SET_OPTIONS.match(statement):
-                tables[table] = tables.get(table, False) or statement.startswith("alter")
-    return tables
+                locked[table] = locked.get(table, False) or statement.startswith("alter")
+    return locked
 
 
 def table_of(statement: str) -> str | None:

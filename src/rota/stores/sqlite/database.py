@@ -101,7 +101,12 @@ class SqliteDatabase:
 
     def migrate(self) -> list[str]:
         ran = self._ready(auto_migrate=True)  # creates missing tables
-        return ran + self._engine.write(lambda cursor: sql_migrate.migrate(cursor.run, cursor.script, self.kind), durable=True)
+
+        def write(cursor: Cursor) -> list[str]:
+            restored = sql_migrate.restore_tables(cursor.run, cursor.script, self.kind)
+            return restored + sql_migrate.migrate(cursor.run, cursor.script, self.kind)
+
+        return ran + self._engine.write(write, durable=True)
 
     def pending(self) -> list[Migration]:
         return self._engine.pending()

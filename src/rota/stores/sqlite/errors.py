@@ -39,7 +39,7 @@ def translate(error: sqlite3.Error, path: Path, timeout: float) -> StoreError:
         case _ if _MISSING.match(f"{error}"):
             return SchemaMismatch(
                 f"the tables in the SQLite file {path} do not match this version of Rota ({error}): run `rota migrate`, which "
-                "upgrades older tables and reports newer ones"
+                "upgrades older tables, creates missing ones and reports newer ones"
             )
         case _ if locked := parse_error(f"{error}"):
             return locked

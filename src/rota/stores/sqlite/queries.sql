@@ -487,6 +487,10 @@ where not exists (select 1 from rota_rooms where rota_rooms.name = rota_places.n
 -- connection do not apply to it.
 select id || '' from rota_jobs where key = :key and task = :task
 
+-- name: existing_tables
+-- The tables of the database.
+select name from sqlite_master where type = 'table'
+
 -- name: files
 -- The files of a connection's databases.
 pragma database_list

@@ -1,0 +1,139 @@
+"""`rota_enqueue`, with which triggers and other languages enqueue."""
+
+from __future__ import annotations
+
+import re
+import time
+from concurrent.futures import ThreadPoolExecutor
+from datetime import UTC, date, datetime, timedelta
+from pathlib import Path
+from uuid import UUID
+
+import psycopg
+import pytest
+from msgspec.structs import replace
+
+from rota import Rota
+from support.workers import eventually, working
+
+
+@pytest.fixture
+def url(postgres_server):
+    with postgres_server.database() as url:
+        yield url
+
+
+@pytest.fixture
+def app(url):
+    with Rota(url) as app:
+        app.migrate()
+        yield app
+
+
+@pytest.fixture
+def db(app, url):
+    with psycopg.connect(url, autocommit=True) as connection:
+        yield connection
+
+
+def enqueue(db, arguments):
+    return str(db.execute(f"select rota_enqueue({arguments})".encode()).fetchone()[0])
+
+
+def test_the_examples_run_and_the_commit_wakes_a_worker(app, db):
+    ran = []
+    app.task(lambda order: ran.append(order), name="shop.index")
+    page = (Path(__file__).parents[3] / "docs/tasks/sql-enqueue.md").read_text()
+    with working(app, poll=600):
+        eventually(lambda: db.execute("select 1 from rota_workers where asleep").fetchone())
+        time.sleep(1.2)  # its polls after going idle
+        db.execute("create table orders (id integer)")
+        for block in re.findall(r"```sql\n(.*?)```", page, re.DOTALL):
+            db.execute(block.encode())
+        with db.transaction(force_rollback=True):
+            db.execute("insert into orders values (1)")
+        db.execute("insert into orders values (2), (3)")
+        eventually(lambda: sorted(ran) == [2, 3, 7], within=20)
+    [later] = app.jobs(status="scheduled")
+    assert (later.queue, later.key, later.run_at - later.created_at) == ("search", "order-7", timedelta(minutes=5))
+
+
+@pytest.mark.parametrize("declared", [False, True])
+def test_the_job_equals_one_that_python_enqueues_by_name(app, url, db, declared):
+    if declared:
+        with Rota(url) as worker_app:
+            worker_app.task(print, name="t", queue="q", priority=3, max_attempts=2, expires=60)
+            with working(worker_app):
+                eventually(lambda: app.store.declared("t"))
+    sql = app.get(enqueue(db, "'t'")).row
+    assert db.execute("select max(needs) >= 14 from rota_migrations").fetchone() == (declared,)
+    python = app.send("t").row
+    shift = sql.created_at - python.created_at
+    expires_at = python.expires_at and python.expires_at + shift
+    assert sql == replace(python, id=sql.id, due=python.due + shift, created_at=sql.created_at, expires_at=expires_at)
+
+
+def test_options_and_arguments_reach_the_task(app, db):
+    @app.task(name="t", keep_result=True)
+    def describe(day: date, text: str = "") -> str:
+        return f"{day.year} {text}"
+
+    options = "queue => 'q', priority => -2, max_attempts => 1, run_at => '2020-01-02 03:04:05.678901+01'"
+    named = app.get(enqueue(db, f"""'t', '{{"day": "2024-02-29", "text": "it''s \\"é\\""}}', {options}"""))
+    assert (named.queue, named.priority, named.max_attempts) == ("q", -2, 1)
+    assert named.run_at == datetime(2020, 1, 2, 2, 4, 5, 678901, UTC)
+    positional, wrong = app.get(enqueue(db, """'t', '["2025-01-01"]'""")), app.get(enqueue(db, """'t', '{"day": 5}'"""))
+    app.drain()
+    assert (named.result(), positional.result()) == ('2024 it\'s "é"', "2025 ")
+    assert "day: expected `date`" in wrong.refresh().reason
+
+
+def test_ids_are_version_7_and_in_order(app, db):
+    before = app.send("t").id
+    ids = [str(id) for (id,) in db.execute("select rota_enqueue('t') from generate_series(1, 200)")]
+    assert [before, *ids, app.send("t").id] == sorted({before, *ids, app.jobs(limit=1)[0].id})
+    assert {UUID(id).version for id in ids} == {7}
+
+
+def test_a_key_is_shared_with_python_and_between_transactions(app, url, db):
+    assert enqueue(db, "'t', key => 'a'") == app.named("t").using(key="a").enqueue().id
+    with ThreadPoolExecutor() as pool, psycopg.connect(url) as other:
+        first = enqueue(other, "'t', key => 'b'")
+        second = pool.submit(enqueue, db, "'t', key => 'b'")
+        other.commit()
+        assert second.result(30) == first != enqueue(db, "'u', key => 'b'")
+
+
+def test_bad_input_is_refused_by_name(app, db):
+    for arguments, message in {
+        "null": "task of a job",
+        "''": "task of a job",
+        "repeat('x', 201)": "task of a job",
+        "'t', queue => e'a\\nb'": "queue of a job",
+        "'t', key => ''": "key of a job",
+        "'t', '7'": "args of a job",
+        "'t', null": "args of a job",
+        "'t', max_attempts => 0": "max_attempts",
+        "'t', run_at => now(), delay => '1s'": "both given",
+        "'t', delay => '-1s'": "not negative",
+        "'t', run_at => 'infinity'": "before the year",
+    }.items():
+        with pytest.raises(psycopg.errors.InvalidParameterValue, match=message):
+            enqueue(db, arguments)
+    assert not app.jobs()
+
+
+def test_it_finds_its_own_schema_with_the_documented_privileges(url, app, db):
+    with Rota(url, schema='Odd $enqueue$ "name"') as odd:
+        odd.migrate()
+        schema = '"Odd $enqueue$ ""name"""'
+        db.execute(f"create role sender; grant usage on schema {schema} to sender; set search_path = {schema}".encode())
+        try:
+            db.execute("grant select on rota_jobs, rota_tasks, rota_workers, rota_migrations to sender")
+            db.execute("grant insert on rota_jobs to sender; reset search_path; set role sender")
+            [(id,)] = db.execute(f"select {schema}.rota_enqueue('t')".encode())
+            with pytest.raises(psycopg.errors.InsufficientPrivilege):
+                enqueue(db, "'t'")
+        finally:
+            db.execute("reset role; drop owned by sender; drop role sender")
+        assert ([job.id for job in odd.jobs()], list(app.jobs())) == ([str(id)], [])
