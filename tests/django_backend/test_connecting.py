@@ -6,8 +6,11 @@ from pathlib import Path
 
 import pytest
 
+from django_backend.core_project import database_of
 from django_backend.user_project import python
 from support.passwords import guarded_postgres
+from support.pgbouncer import bouncing
+from support.postgres_servers import PostgresServer
 
 ROTATING = """
 import sys, django, psycopg
@@ -39,6 +42,62 @@ def test_a_backends_token_a_service_file_and_a_role(tmp_path: Path, monkeypatch:
         monkeypatch.setenv("PGSERVICEFILE", str(tmp_path / "services"))
         options = {"service": "shop", "token_file": "token", "assume_role": "owner"}
         databases = {"default": {"ENGINE": "bakery.tokendb", "OPTIONS": options}}
-        assert (
-            python(tmp_path, "-c", ROTATING, server.url("shop"), DATABASES=databases) == "owner\n3\n"
-        )  # with a data migration's job
+        assert python(tmp_path, "-c", ROTATING, server.url("shop"), DATABASES=databases) == "owner\n3\n"
+
+
+READS = """
+import faulthandler, django
+faulthandler.dump_traceback_later(60, exit=True)
+django.setup()
+from django.db import connection, transaction
+from bakery import tasks
+from rota.django import app
+from rota.django.framework import exception, task_backends
+
+for isolation in ("read committed", "repeatable read"):
+    with transaction.atomic():
+        connection.cursor().execute(f"set transaction isolation level {isolation}")
+        result = tasks.add.using(key=isolation).enqueue(1, 2)
+        result.refresh()
+        assert tasks.add.get_result(result.id).id == tasks.add.using(key=isolation).enqueue(1, 2).id
+        job = app.send("elsewhere.greet")
+        print(result.status, job.refresh().status, app.get(job.id).attempts())
+"""
+MIGRATE = ("-m", "django", "migrate")
+
+
+@pytest.mark.slow
+def test_reads_in_a_transaction_that_holds_the_poolers_only_connection(postgres_server: PostgresServer, tmp_path: Path) -> None:
+    with postgres_server.database() as url, bouncing(postgres_server.directory, default_pool_size=1) as pooler:
+        python(tmp_path, *MIGRATE, DATABASES={"default": database_of(url)})
+        direct = database_of(url)
+        pooled = {**database_of(pooler.url(direct["NAME"])), "OPTIONS": {"assume_role": "postgres"}}
+        assert python(tmp_path, "-c", READS, DATABASES={"default": pooled}) == "READY queued []\n" * 2
+        assert "bakery.tasks.add" in python(tmp_path, "-m", "django", "rota", "jobs", DATABASES={"default": pooled})
+
+
+SNAPSHOT = """
+import threading, django
+django.setup()
+from django.core.management import call_command
+from django.db import connection, transaction
+from bakery import tasks
+from rota.django import app
+
+call_command("migrate", verbosity=0)
+result = tasks.add.enqueue(1, 2)
+with transaction.atomic():
+    connection.cursor().execute("set transaction isolation level repeatable read")
+    result.refresh()
+    (worker := threading.Thread(target=app.drain)).start()
+    worker.join()
+    result.refresh()
+    print(result.status)
+    transaction.set_rollback(True)
+    result.refresh()
+"""
+
+
+def test_a_snapshot_does_not_hide_a_workers_progress(postgres_server: PostgresServer, tmp_path: Path) -> None:
+    with postgres_server.database() as url:
+        assert python(tmp_path, "-c", SNAPSHOT, DATABASES={"default": database_of(url)}) == "SUCCESSFUL\n"

@@ -111,3 +111,46 @@ except ImproperlyConfigured as error:
 def test_without_the_auth_app_tasks_run_and_the_dashboard_stays_closed(tmp_path: Path) -> None:
     output = python(tmp_path, "-c", WITHOUT_AUTH, DATABASES={"default": sqlite(tmp_path)})
     assert output.startswith("ran bakery.tasks.add\nrota.django.urls needs Django's login")
+
+
+SECOND_FACTOR = """
+import django
+django.setup()
+from django.contrib import admin
+from django.contrib.auth.models import Permission, User
+from django.core.management import call_command
+from django.test import Client, override_settings
+from django.urls import include, path
+
+call_command("migrate", verbosity=0)
+member = User.objects.create_user("member")
+member.user_permissions.add(Permission.objects.get(codename="view_job"))
+root = User.objects.create_superuser("root")
+
+class TwoFactorSite(admin.AdminSite):
+    def has_permission(self, request):
+        return super().has_permission(request) and "verified" in request.COOKIES
+
+def visit(site, **kwargs):
+    class Urls:
+        urlpatterns = [path("admin/", site.urls), path("rota/", include("rota.django.urls"), kwargs)]
+    statuses = []
+    with override_settings(ROOT_URLCONF=Urls):
+        for user, cookies in ((member, {}), (root, {}), (root, {"verified": "yes"})):
+            client = Client(headers={"host": "bakery.example.com"})
+            client.force_login(user)
+            client.cookies.load(cookies)
+            statuses.append(client.get("/rota/jobs").status_code)
+    print(*statuses)
+
+visit(admin.site)
+visit(TwoFactorSite(name="secure"))
+visit(TwoFactorSite(name="secure"), admin_sites=[])
+admin.site.__class__ = TwoFactorSite
+visit(admin.site)
+"""
+
+
+def test_the_dashboard_refuses_whom_the_admins_own_rule_refuses(tmp_path: Path) -> None:
+    output = python(tmp_path, "-c", SECOND_FACTOR, DATABASES={"default": sqlite(tmp_path)}, **WITH_ADMIN)
+    assert output.splitlines() == ["200 200 200", "302 302 200", "200 200 200", "302 302 200"]

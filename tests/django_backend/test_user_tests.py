@@ -85,6 +85,11 @@ def test_no_job_is_left_for_the_next_test(project: Project, options: list[str]) 
     assert "Ran 9 tests" in project.run(*TEST, "bakery.leak_cases", *options)
 
 
+@_kinds("postgres", others=())
+def test_every_way_to_run_jobs_in_a_test_case(project: Project) -> None:
+    assert "Ran 8 tests" in project.run(*TEST, "bakery.running_cases")
+
+
 @_kinds(others=("sqlite-file",))
 def test_a_kept_test_database_has_no_jobs_for_the_next_run(project: Project) -> None:
     for options in (["--keepdb"], ["--keepdb", "--reverse"], []):

@@ -28,6 +28,7 @@ from rota.app.together import Together
 from rota.codec.values import brief, describe_type
 from rota.errors import ConfigError, JobNotFound, NotSupported
 from rota.execution import inline
+from rota.execution.host import Host
 from rota.execution.inline import InlineConfig
 from rota.execution.isolated import check_isolated
 from rota.model import Changed, Migration, State, Transition, WorkerRow
@@ -62,7 +63,7 @@ from rota.tasks.named_task import NamedTask
 from rota.tasks.names import is_second_import, name_conflict, name_of
 from rota.tasks.propagation import ContextPropagator
 from rota.tasks.resources import Resource
-from rota.tasks.runtime import Runtime, run_lending_loop
+from rota.tasks.runtime import Runtime
 from rota.tasks.schedules import ScheduleRegistry
 from rota.tasks.task import Task, TaskDecorator, check_function, declarations
 
@@ -139,6 +140,7 @@ class Rota:
         self.lazy_store = LazyStore(url, store_options)
         """The app's store, opened on first use."""
         self._client = Client(self)
+        self._host = Host()
 
     @overload
     def task(self, function: Callable[P, Coroutine[Any, Any, R]], /) -> Task[P, R, Coroutine[Any, Any, R]]: ...
@@ -477,11 +479,11 @@ class Rota:
         enqueued first, by the same clock as leases.
         """
         with Together.none():
-            return inline.run_one(self._inline_config(queues, now))
+            return self._host.run_one(self._inline_config(queues, now))
 
     async def arun_one(self, queues: Sequence[str] | None = None, now: datetime | None = None) -> Event | None:
         """Async variant of `run_one`. An async task runs on the caller's event loop, and a synchronous one in a thread."""
-        return await run_lending_loop(lambda: self.run_one(queues, now))
+        return await self._host.in_thread(lambda: self.run_one(queues, now))
 
     def drain(self, queues: Sequence[str] | None = None, now: datetime | None = None) -> list[Event]:
         """Run every due job of these queues in the caller, one at a time. Return an `Event` for each attempt.
@@ -490,11 +492,11 @@ class Rota:
         never waits for a limit: under a rate limit one job starts, and the others stay held until the clock advances.
         """
         with Together.none():
-            return inline.drain(self._inline_config(queues, now))
+            return self._host.drain(self._inline_config(queues, now))
 
     async def adrain(self, queues: Sequence[str] | None = None, now: datetime | None = None) -> list[Event]:
         """Async variant of `drain`. Async tasks run on the caller's event loop, and synchronous ones in a thread."""
-        return await run_lending_loop(lambda: self.drain(queues, now))
+        return await self._host.in_thread(lambda: self.drain(queues, now))
 
     def _inline_config(self, queues: Sequence[str] | None, now: datetime | None) -> InlineConfig:
         clocks = inline.Clocks(self.now, _timestamp_or_none(now))
@@ -512,6 +514,7 @@ class Rota:
             restore,
             self.schedule_registry,
             self.settings.history,
+            unknown_task_remedy=self._host.unknown_task_remedy,
         )
 
     def beside(self, **options: Unpack[EmbeddedWorkerOptions]) -> EmbeddedWorker[Self]:

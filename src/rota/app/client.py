@@ -184,7 +184,8 @@ class Client:
     def _step_connection(self) -> object:
         return self._connection_or_scope(None)
 
-    def rows(self, ids: Sequence[str]) -> list[JobRow]:
+    def rows(self, ids: Sequence[str], *, committed: bool = False) -> list[JobRow]:
+        """Read jobs. Unless `committed` is set, a subclass may include those of the caller's open transaction."""
         known = [id for id in ids if is_id(id)]
         if (together := Together.of(self)) is not None and (collected := next(filter(together.collected, known), None)):
             raise JobNotFound(f"job {collected} is not stored until its app.together() block ends: read it after the block")

@@ -19,6 +19,7 @@ from rota.app import Rota
 from rota.django.config import Config
 from rota.django.connections import manage_connections
 from rota.django.execution import Executor
+from rota.django.host import DjangoHost
 from rota.django.sandbox import protect
 from rota.django.task import declared_options
 from rota.django.transactions import ProjectApp
@@ -163,6 +164,7 @@ class Alias:
             app.settings = changed.settings
             app.max_payload = app._client.max_payload = changed.max_payload
             app.project_store.configure(self.config)
+            vars(app).pop("propagator", None)
         return self._project_app
 
     def _import_app(self, path: str) -> Rota:
@@ -181,6 +183,7 @@ class Alias:
             app.on_success(self._succeeded)
             app.on_failure(self._failed)
             app.lazy_store.loader = AppLoader(self.name)
+            app._host = DjangoHost(self.config)
             protect(app)
         for path in declared_tasks:
             with suppress(ConfigError):  # as in `update`
@@ -200,13 +203,13 @@ class AppLoader:
     """Loads an alias's app. In an isolated process it uses the parent's databases, which a test runner may have renamed."""
 
     def __init__(self, alias: str) -> None:
-        self._alias = alias
+        self.alias = alias
 
     def __call__(self) -> Rota:
-        return _load(self._alias, {})
+        return _load(self.alias, {})
 
     def __reduce__(self) -> tuple[Any, ...]:
-        return partial, (_load, self._alias, {name: each["NAME"] for name, each in connections.settings.items()})
+        return partial, (_load, self.alias, {name: each["NAME"] for name, each in connections.settings.items()})
 
 
 def _load(alias: str, database_names: Mapping[str, Any]) -> Rota:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
+from types import ModuleType
 
 from django.apps import AppConfig
 from django.core import checks
@@ -12,14 +13,18 @@ from rota.django import sandbox
 from rota.django.aliases import get_alias, rota_aliases
 from rota.django.checks import check_backends
 from rota.django.migrate import migrate_stores
+from rota.django.names import free_label
 from rota.errors import ConfigError
 
 
 class RotaConfig(AppConfig):  # type: ignore[misc]
     name = "rota.django"
-    label = "rota"
     verbose_name = "Rota"
     default_auto_field = "django.db.models.BigAutoField"
+
+    def __init__(self, app_name: str, app_module: ModuleType) -> None:
+        self.label: str = getattr(self, "label", None) or free_label()
+        super().__init__(app_name, app_module)
 
     def ready(self) -> None:
         checks.register(check_backends, "rota")

@@ -50,6 +50,7 @@ def check_options(config: Config) -> Iterator[Any]:
         yield checks.Error(problem, id="rota.E001")
     yield from _errors("rota.E001", lambda: Rota("", **config.app_options), config.where())
     yield from _errors("rota.E001", partial(_trial_defaults, config), config.where("defaults"))
+    yield from _errors("rota.E002", config.propagator)
     if config.dashboard:
         yield from _errors("rota.E001", partial(_trial_dashboard, config), config.where("dashboard"))
     for name in config.imports:

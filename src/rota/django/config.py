@@ -6,6 +6,11 @@ from collections.abc import Collection, Iterator, Mapping
 from difflib import get_close_matches
 from typing import Any
 
+from django.utils.module_loading import import_string
+
+from rota.errors import ConfigError
+from rota.tasks.propagation import ContextPropagator
+
 TASK_OPTIONS = ("concurrency", "rate", "max_attempts", "retry", "timeout", "isolated", "expires", "at_most_once")
 APP_OPTIONS = ("keep_succeeded", "keep_failed", "keep_cancelled", "max_payload", "history")
 DASHBOARD_OPTIONS = ("trusted_origins", "redact", "title", "links", "refresh", "max_wait", "max_pause", "ignore")
@@ -14,6 +19,7 @@ _TYPES: dict[str, tuple[tuple[type, ...], str]] = {
     **dict.fromkeys(("database", "url", "app"), ((str,), "a string")),
     **dict.fromkeys(("store", "defaults", "tasks", "schedules", "worker", "dashboard"), ((Mapping,), "a dict")),
     "imports": ((list, tuple), "a list of module names"),
+    "context": ((list, tuple), "a list of context variables or their import paths"),
 }
 
 
@@ -33,6 +39,7 @@ class Config:
         self.worker: Mapping[str, Any] = valid.get("worker", {})
         self.dashboard: Mapping[str, Any] = valid.get("dashboard", {})
         self.imports: list[str] = [str(name) for name in valid.get("imports", ())]
+        self.context: list[object] = list(valid.get("context", ()))
         self.tasks = _entries(valid.get("tasks", {}))
         self.schedules = _entries(valid.get("schedules", {}))
         self.app_options = {name: options[name] for name in APP_OPTIONS if name in options}
@@ -45,6 +52,14 @@ class Config:
     def where(self, *keys: str) -> str:
         """Return the place of an option in the settings, for messages."""
         return f"TASKS[{self.alias!r}]['OPTIONS']" + "".join(f"[{key!r}]" for key in keys)
+
+    def propagator(self) -> ContextPropagator | None:
+        """Import the variables of the `context` option. Raises `ConfigError` if an entry is not a context variable."""
+        try:
+            variables: list[Any] = [import_string(each) if isinstance(each, str) else each for each in self.context]
+            return ContextPropagator(variables) if variables else None
+        except (ImportError, ConfigError) as error:
+            raise ConfigError(f"{self.where('context')} is invalid: {error}") from error
 
     def task_options(self, path: str, declared: Mapping[str, Any]) -> dict[str, Any]:
         """Return a task's options: its entry in `tasks` overrides its decorator, which overrides `defaults`."""
@@ -62,7 +77,7 @@ class Config:
             if name in self.options and not isinstance(self.options[name], types):
                 yield f"{self.where(name)} is of type {type(self.options[name]).__name__}: set it to {description}."
         if self.app is not None:
-            for name in ("url", "store", *APP_OPTIONS):
+            for name in ("url", "store", "context", *APP_OPTIONS):
                 if name in self.options:
                     yield f"{self.where(name)} cannot be combined with 'app': set it where that app is created."
         yield from unknown_options(self.where("defaults"), self.defaults, TASK_OPTIONS)

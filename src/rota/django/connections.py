@@ -11,6 +11,7 @@ from django.db import connections
 
 from rota.app import Rota
 from rota.django import sandbox
+from rota.django.job_state import SessionWatcher, default_locale, public_tenant
 from rota.django.transactions import in_transaction
 from rota.tasks.current_job import CurrentJob
 from rota.tasks.hooks import Hook, When
@@ -28,18 +29,21 @@ def manage_connections(app: Rota) -> None:
 def _around_function() -> Iterator[None]:
     # A transaction that is already open belongs to the caller of `drain`, such as a `TestCase`.
     callers = []
-    for connection in connections.all(initialized_only=True):
-        if in_transaction(connection):
-            callers.append(connection)
-        elif connection.connection is not None:
-            _close_if_obsolete(connection)
-            connection.health_check_enabled = True  # it may have been idle for hours; the check runs on first use
-    try:
-        yield
-    finally:
+    with default_locale(), public_tenant(), SessionWatcher() as watcher:
         for connection in connections.all(initialized_only=True):
-            if connection not in callers:
-                _release(connection)
+            if in_transaction(connection):
+                callers.append(connection)
+            elif connection.connection is not None:
+                _close_if_obsolete(connection)
+                connection.health_check_enabled = True  # it may have been idle for hours; the check runs on first use
+                if connection.connection is not None:
+                    watcher.watch(connection)
+        try:
+            yield
+        finally:
+            for connection in connections.all(initialized_only=True):
+                if connection not in callers:
+                    _release(connection, watcher)
 
 
 recycled_connections = contextmanager(_around_function)
@@ -48,20 +52,41 @@ recycled_connections = contextmanager(_around_function)
 async def _around_coroutine() -> AsyncIterator[None]:
     """Give the job its own thread for ORM calls. Otherwise all async jobs would wait for one thread."""
     async with ThreadSensitiveContext() as context:
-        try:
-            yield
-        finally:
-            if context in SyncToAsync.context_to_thread_executor:  # otherwise the job never needed the thread
-                await sync_to_async(_close_thread_connections)()
+        with default_locale(), SessionWatcher() as watcher:
+            try:
+                yield
+            finally:
+                if context in SyncToAsync.context_to_thread_executor:  # otherwise the job never needed the thread
+                    await sync_to_async(_close_thread_connections)(watcher)
 
 
-def _release(connection: Any) -> None:
+def _release(connection: Any, watcher: SessionWatcher) -> None:
     connection.queries_log.clear()
     if connection.in_atomic_block:  # the task never left the block, so this object cannot reconnect
         del connections[connection.alias]
-        connection.close()
+        _close(connection, watcher)
+    elif connection in watcher.changed:
+        _close(connection, watcher)
     else:
         _close_if_obsolete(connection)
+
+
+def _close(connection: Any, watcher: SessionWatcher) -> None:
+    if connection in watcher.changed and connection.connection is not None and getattr(connection, "pool", None):
+        _reset_session(connection)  # the pool hands it to another job
+    connection.close()
+
+
+def _reset_session(connection: Any) -> None:
+    """Make a pooled Postgres connection as good as new, or else close it, which makes the pool log a warning."""
+    session = connection.connection
+    try:
+        session.rollback()
+        session.autocommit = True
+        session.execute("reset all; reset role")
+        connection._configure_connection(session)
+    except Exception:  # noqa: BLE001  # whatever went wrong, the session must not be reused
+        session.close()
 
 
 def _close_if_obsolete(connection: Any) -> None:
@@ -70,8 +95,8 @@ def _close_if_obsolete(connection: Any) -> None:
         connection.close_if_unusable_or_obsolete()
 
 
-def _close_thread_connections() -> None:
+def _close_thread_connections(watcher: SessionWatcher) -> None:
     """Close connections whatever their age, because their thread ends with the job."""
     for connection in connections.all(initialized_only=True):
         if not connection.in_atomic_block:  # under `async_to_sync`, this is the caller's thread
-            connection.close()
+            _close(connection, watcher)

@@ -34,6 +34,7 @@ def load_app(alias: str = "default") -> Rota:
         raise ConfigError(problem)
     app = state.app
     import_tasks(state.config)
+    state.config.propagator()  # raises now instead of in each job
     for path in list(declared_tasks):
         state.executor(path)
     for name, entry in state.config.schedules.items():

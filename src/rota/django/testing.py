@@ -2,32 +2,25 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Iterator, Sequence
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import contextmanager
 from dataclasses import replace
 from datetime import datetime
 from typing import Any
 
 from asgiref.sync import sync_to_async
-from django.db import DatabaseError, connections, transaction
+from django.db import connections
 from django.utils import timezone
 
 from rota.app import Rota
-from rota.app.step_scope import DeferredStep
 from rota.codec.values import brief
 from rota.django import sandbox
 from rota.django.aliases import declared_tasks, get_alias, rota_aliases
 from rota.django.database import store_arguments, why_no_store
 from rota.django.discovery import load_app
 from rota.django.framework import is_task, task_backends
+from rota.django.host import run_in_test
 from rota.errors import ConfigError
-from rota.execution import inline
-from rota.execution.attempt import Attempt
-from rota.execution.coroutines import perform_on_loop
-from rota.model import Outcome
-from rota.stores.transactions.django import pending_callbacks
-from rota.stores.transactions.enqueue import DeferredInsert
 from rota.tasks.events import Event
 from rota.tasks.runtime import lending_loop
 from rota.testing.assertions.queries import pending_jobs, rows_of
@@ -46,17 +39,7 @@ def drain(alias: str = "default", *, queues: Sequence[str] | None = None, now: d
     app = _app_under_test("drain", alias)
     if isinstance(now, datetime) and timezone.is_naive(now):
         now = timezone.make_aware(now, timezone.get_default_timezone())
-    config = replace(app._inline_config(queues, now), schedules=None, perform=_perform)
-    for callback in pending_callbacks():
-        if isinstance(callback, DeferredInsert) and callback.store is config.store:
-            callback()
-    events: list[Event] = []
-    while True:
-        with _running_commit_callbacks():
-            event = inline.run_one(config)
-        if event is None:
-            return events
-        events.append(event)
+    return list(run_in_test(replace(app._inline_config(queues, now), schedules=None)))
 
 
 async def adrain(alias: str = "default", *, queues: Sequence[str] | None = None, now: datetime | None = None) -> list[Event]:
@@ -108,44 +91,3 @@ def _app_under_test(function: str, alias: str) -> Rota:
     if not sandbox.active():
         raise ConfigError(f"{function} would use the real store outside a test run: call it under manage.py test or pytest")
     return load_app(alias)
-
-
-def _open_transactions() -> list[Any]:
-    return [connection for connection in connections.all(initialized_only=True) if connection.in_atomic_block]
-
-
-def _perform(attempt: Attempt) -> Outcome:
-    attempt.started = time.monotonic_ns()
-    with ExitStack() as stack:
-        for connection in _open_transactions():
-            stack.enter_context(_savepoint(connection))
-        if attempt.task.is_coroutine:
-            outcome = perform_on_loop(attempt, serve_thread=True)  # its ORM calls then use this thread's connections
-        else:
-            outcome = inline.perform_in_process(attempt)
-    for callback in pending_callbacks():
-        if isinstance(callback, DeferredStep):  # the other callbacks run once the attempt is recorded, too late for a step
-            callback()
-    return outcome
-
-
-@contextmanager
-def _savepoint(connection: Any) -> Iterator[None]:
-    """Keep a job's database error from breaking the test's transaction."""
-    block = transaction.atomic(connection.alias)
-    block._from_testcase = True  # allows `atomic(durable=True)` in the task
-    # After a failed statement, Postgres refuses to release the savepoint, and Django rolls back to it.
-    with suppress(DatabaseError), block:
-        yield
-
-
-@contextmanager
-def _running_commit_callbacks() -> Iterator[None]:
-    """Run the `on_commit` callbacks that the block registers, as a worker would, where the task's transaction commits."""
-    counts = [(connection, len(connection.run_on_commit)) for connection in _open_transactions()]
-    yield
-    while added := [(connection, count) for connection, count in counts if len(connection.run_on_commit) > count]:
-        connection, count = added[0]
-        _, callback, robust = connection.run_on_commit.pop(count)
-        with suppress(Exception) if robust else ExitStack():
-            callback()

@@ -2,24 +2,30 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
+from functools import cached_property
 from typing import Any
 
 from django.db import connections
 
+from rota._utils.ids import is_id
 from rota.app import Rota
 from rota.app.client import Client
+from rota.app.together import Together
 from rota.django.config import Config
-from rota.django.sandbox import store_in_use
+from rota.django.sandbox import in_test_case, store_in_use
 from rota.django.store import ProjectStore
-from rota.errors import NotSupported
+from rota.errors import JobNotFound, NotSupported, StoreError
 from rota.model import AttemptRow, Inserted, JobRow, NewJob, State
+from rota.rules.options import Options
 from rota.stores.base.dialect import Steps
 from rota.stores.shared.batches import peek
 from rota.stores.sql import rows
 from rota.stores.transactions import WrongDatabase, run_steps, sync_adapter
 from rota.stores.transactions.django import in_own_transaction, pending_callbacks
 from rota.stores.transactions.enqueue import DeferredInsert, insert_through
+from rota.tasks.propagation import ContextPropagator
 
 StoredJob = tuple[JobRow, list[AttemptRow]]
 
@@ -31,6 +37,12 @@ class ProjectApp(Rota):
         super().__init__("", **config.app_options)
         self.lazy_store = self.project_store = ProjectStore(config)
         self._client = _ProjectClient(self, self.project_store)
+        del self.propagator
+
+    @cached_property
+    def propagator(self) -> ContextPropagator | None:  # type: ignore[override]
+        """Imported on first use, because the module of a context variable may itself import this app."""
+        return self.project_store.config.propagator()
 
 
 class _ProjectClient(Client):
@@ -50,6 +62,29 @@ class _ProjectClient(Client):
             first, jobs = peek(jobs)
             return insert_through(self._store.open_for_transaction(), adapter, first, jobs, self.app.now)
         return super()._insert(jobs, connection)
+
+    def defaults(self, name: str, connection: object = None) -> Options:
+        return super().defaults(name, self._connection_or_scope(connection) or _joinable(self._store.config))
+
+    def rows(self, ids: Sequence[str], *, committed: bool = False) -> list[JobRow]:
+        config = self._store.config
+        if Together.of(self) is not None or open_transaction(config) is None:
+            return super().rows(ids)
+        # In this order, a job that only the transaction finds is its own, unless it was just deleted.
+        found = [job[0] for id in ids if is_id(id) and (job := find_job(self._app, config, id)) is not None]
+        if not committed:
+            return found
+        stored = super().rows(ids)
+        if len(stored) < len(found):
+            remedy = "run it with rota.django.testing.drain()" if in_test_case() else "wait for it after the commit"
+            raise JobNotFound(f"job {found[0].id} is not committed yet, so no worker can see it: {remedy}")
+        return stored
+
+    def attempts_of(self, id: str) -> list[AttemptRow]:
+        if not is_id(id) or _joinable(self._store.config) is None:
+            return super().attempts_of(id)
+        found = find_job(self._app, self._store.config, id, all_attempts=True)
+        return [] if found is None else found[1]
 
     def _step_connection(self) -> object:
         if (scoped := super()._step_connection()) is not None:
@@ -78,34 +113,58 @@ def in_transaction(connection: Any) -> bool:
     return bool(connection.in_atomic_block or (connection.connection is not None and not connection.autocommit))
 
 
-def find_job(app: Rota, config: Config, id: str) -> StoredJob | None:
+def find_job(app: Rota, config: Config, id: str, *, all_attempts: bool = False) -> StoredJob | None:
     """Return a job and its unsuccessful attempts, even if this thread's transaction has not committed it.
 
-    The store is asked first, because the transaction's snapshot may hide a worker's progress.
+    A Postgres transaction reads on its own connection, because it may hold a pooler's last one. Without `all_attempts`, a job
+    whose attempts all preceded a manual retry has none.
     """
     connection = open_transaction(config)
     store = app.store if connection is None else app.lazy_store.open_for_transaction()
-    for row in store.get([id]):
-        return row, store.attempts(id) if _has_attempt_rows(row) else []
-    if connection is None:
-        return None
     for callback in pending_callbacks():
         if isinstance(callback, DeferredInsert) and not callback.done and callback.store is store:
             for job in callback.jobs:
                 if job.id == id:
                     return _pending_row(job), []
-    try:
-        return run_steps(store, sync_adapter(connection, "get_result"), _find_steps(id))
-    except (WrongDatabase, NotSupported):
-        return None
+
+    def read_in_transaction() -> StoredJob | None:
+        return run_steps(store, sync_adapter(connection, "get_result"), _find_steps(id, all_attempts))
+
+    found = None
+    if joinable := _joinable(config) is not None:
+        with suppress(WrongDatabase, NotSupported, StoreError):  # the store's own connection may still work
+            found = read_in_transaction()
+            if _is_current(connection, found):
+                return found
+    for row in store.get([id]):
+        return row, store.attempts(id) if all_attempts or _has_attempt_rows(row) else []
+    if connection is not None and not joinable:
+        with suppress(WrongDatabase, NotSupported):
+            return read_in_transaction()
+    return found
 
 
-def _find_steps(id: str) -> Steps[StoredJob | None]:
+def _joinable(config: Config) -> Any:
+    """Return the connection to the alias's database if it is in a Postgres transaction that can run queries."""
+    connection = open_transaction(config)
+    usable = connection is not None and connection.alias == config.database and not connection.needs_rollback
+    return connection if usable and connection.vendor == "postgresql" else None
+
+
+def _is_current(connection: Any, found: StoredJob | None) -> bool:
+    """Return whether a read is up to date. Above READ COMMITTED, the snapshot hides what workers did to an older job."""
+    with connection.cursor() as cursor:
+        cursor.execute("select current_setting('transaction_isolation'), (extract(epoch from now()) * 1000000)::bigint")
+        isolation, began = cursor.fetchone()
+    return isolation.startswith("read ") or (found is not None and found[0].created_at >= began)
+
+
+def _find_steps(id: str, all_attempts: bool) -> Steps[StoredJob | None]:
     found = yield "get", {"ids": [id]}
     if not found:
         return None
     row = rows.job(found[0])
-    attempts = (yield "attempts", {"ids": [id]}) if _has_attempt_rows(row) else []
+    attempts = (yield "attempts", {"ids": [id]}) if all_attempts or _has_attempt_rows(row) else []
     return row, [rows.attempt(attempt) for attempt in attempts]
 
 

@@ -2,9 +2,10 @@
 
 from django.urls import path
 
+from rota.django.names import app_label
 from rota.django.views import dashboard
 
-app_name = "rota"
+app_name = app_label()
 urlpatterns = [
     path("", dashboard, name="dashboard"),
     path("<path:page>", dashboard, name="page"),

@@ -5,7 +5,9 @@ from __future__ import annotations
 import io
 import sys
 import threading
+from collections.abc import Sequence
 from contextlib import suppress
+from http import HTTPStatus
 from typing import TYPE_CHECKING, Any, Literal
 
 from django.apps import apps
@@ -16,6 +18,7 @@ from django.http import HttpResponse
 from django.urls import NoReverseMatch, is_valid_path, reverse
 from django.views.decorators.csrf import csrf_exempt
 
+from rota.django import names
 from rota.django.aliases import get_alias, rota_aliases
 from rota.django.discovery import load_app
 from rota.errors import DriverMissing
@@ -27,8 +30,13 @@ _loading = threading.Lock()
 
 
 @csrf_exempt  # type: ignore[untyped-decorator]  # the dashboard rejects cross-site requests itself
-def dashboard(request: Any, page: str = "", alias: str | None = None, **_: Any) -> Any:
-    """Serve a page of the dashboard. Values that the project's URL prefix captures are ignored."""
+def dashboard(
+    request: Any, page: str = "", alias: str | None = None, admin_sites: Sequence[Any] | None = None, **_: Any
+) -> Any:
+    """Serve a page of the dashboard. Values that the project's URL prefix captures are ignored.
+
+    `admin_sites` are the sites that must admit the user, in place of those that are mounted.
+    """
     request.get_host()  # enforces ALLOWED_HOSTS
     if not apps.is_installed("django.contrib.auth") or not hasattr(request, "user"):
         raise ImproperlyConfigured(
@@ -38,6 +46,9 @@ def dashboard(request: Any, page: str = "", alias: str | None = None, **_: Any) 
     if not request.user.is_authenticated:
         return _redirect_to_login(request)
     role = _role_of(request.user)
+    for site in _guarding_sites(request.user) if admin_sites is None else admin_sites:
+        if (response := site.admin_view(_admitted, cacheable=True)(request)).status_code != HTTPStatus.NO_CONTENT:
+            return response
     try:
         application = _application(request, role, alias or _default_alias())
     except DriverMissing as error:
@@ -52,11 +63,36 @@ for _database in connections:
 
 
 def _role_of(user: Any) -> Literal["viewer", "operator"]:
-    if user.has_perm("rota.change_job"):
+    label = names.app_label()
+    if user.has_perm(f"{label}.change_job"):
         return "operator"
-    if user.has_perm("rota.view_job"):
+    if user.has_perm(f"{label}.view_job"):
         return "viewer"
-    raise PermissionDenied("The dashboard needs the permission rota.view_job or rota.change_job.")
+    raise PermissionDenied(f"The dashboard needs the permission {label}.view_job or {label}.change_job.")
+
+
+def _guarding_sites(user: Any) -> list[Any]:
+    """Return the mounted admin sites that list the dashboard, or all if none does.
+
+    A site with Django's own rule asks only for staff. It is left out for other users, who were given the permission on purpose.
+    """
+    if not (sites := names.admin_sites()):
+        return []
+    from django.contrib.admin import AdminSite  # an optional app
+
+    from rota.django.models import Job
+
+    def has_own_rule(site: Any) -> bool:
+        methods = ("has_permission", "admin_view")
+        return any(getattr(getattr(site, name), "__func__", None) is not getattr(AdminSite, name) for name in methods)
+
+    listing = [site for site in sites if site.is_registered(Job)] or sites
+    return [site for site in listing if getattr(user, "is_staff", False) or has_own_rule(site)]
+
+
+@csrf_exempt  # type: ignore[untyped-decorator]
+def _admitted(request: Any) -> Any:
+    return HttpResponse(status=HTTPStatus.NO_CONTENT)
 
 
 def _redirect_to_login(request: Any) -> Any:
@@ -72,8 +108,8 @@ def _redirect_to_login(request: Any) -> Any:
 
 
 def _default_alias() -> str:
-    names = rota_aliases()
-    return "default" if "default" in names or not names else names[0]
+    aliases = rota_aliases()
+    return "default" if "default" in aliases or not aliases else aliases[0]
 
 
 def _application(request: Any, role: Literal["viewer", "operator"], alias: str) -> Dashboard:

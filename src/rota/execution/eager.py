@@ -57,7 +57,7 @@ class EagerJobClient:
         self._row = row
         self._attempts = attempts
 
-    def rows(self, ids: Sequence[str]) -> list[JobRow]:
+    def rows(self, ids: Sequence[str], *, committed: bool = False) -> list[JobRow]:
         return [self._row]
 
     def attempts_of(self, id: str) -> list[AttemptRow]:

@@ -95,6 +95,7 @@ class InlineConfig:
     """Whether to record history."""
     perform: Callable[[Attempt], Outcome] | None = None
     """Runs each attempt in place of `perform_inline`."""
+    unknown_task_remedy: str = ""
 
 
 def run_one(config: InlineConfig) -> Event | None:
@@ -220,7 +221,7 @@ def _reconcile_completion(config: InlineConfig, worker: str, attempt: Attempt, e
 def _run_job(config: InlineConfig, worker: str, job: Claimed) -> tuple[Attempt, Outcome]:
     task = config.tasks.get(job.task)
     if task is None:
-        reason = unknown_task_reason(job.task, config.tasks)
+        reason = unknown_task_reason(job.task, config.tasks, config.unknown_task_remedy)
         end = Raised(LookupError(reason), Failure("UnknownTask", reason))
         return Attempt.unknown(job, worker), decide(end, job, Polynomial(), 0.0)
     attempt = Attempt(job, task, worker)

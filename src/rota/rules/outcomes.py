@@ -71,22 +71,22 @@ def decide(end: End, job: Claimed, policy: RetryPolicy, dice: float, limits: Seq
             assert_never(end)
 
 
-def unknown_task_outcome(job: Claimed, known: Iterable[str] = ()) -> Outcome:
+def unknown_task_outcome(job: Claimed, known: Iterable[str] = (), remedy: str = "") -> Outcome:
     """Return the outcome for a job whose task the worker does not know: release it with backoff, and eventually fail it.
 
     Workers of several releases or programs may share a queue, so another worker may know the task, or this one may after its
     next deploy.
     """
-    reason = unknown_task_reason(job.task, known)
+    reason = unknown_task_reason(job.task, known, remedy)
     wait = unknown_task_backoff(job.looks)
     if wait is None:
         return Failed(Failure("UnknownTask", reason))
     return Released(reason, wait, job.looks + 1)
 
 
-def unknown_task_reason(task: str, known: Iterable[str] = ()) -> str:
+def unknown_task_reason(task: str, known: Iterable[str] = (), remedy: str = "") -> str:
     """Return the reason for a job whose task is not registered. The wording is documented, and users alert on it."""
-    return f"no performer is named {task}{did_you_mean(task, known)}"
+    return f"no performer is named {task}{did_you_mean(task, known)}" + (f" ({remedy})" if remedy else "")
 
 
 def is_retained(outcome: Outcome, kept: frozenset[State]) -> bool:

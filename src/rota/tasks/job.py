@@ -33,7 +33,7 @@ _EARLY_POLL = 0.02
 class JobClient(Protocol):
     """The operations that a `Job` needs from its app."""
 
-    def rows(self, ids: Sequence[str]) -> list[JobRow]: ...
+    def rows(self, ids: Sequence[str], *, committed: bool = False) -> list[JobRow]: ...
     def attempts_of(self, id: str) -> list[AttemptRow]: ...
     def change(self, move: Transition, ids: Sequence[str], *, fresh: bool = False) -> list[Changed]: ...
     def retry_with_followers(self, id: str, *, fresh: bool = False) -> Changed: ...
@@ -162,7 +162,10 @@ class Job(Generic[R_co]):
 
     def refresh(self) -> Self:
         """Reload the job from the store. Raises `JobNotFound` if it no longer exists."""
-        rows = self._client.rows([self.id])
+        return self._reload(committed=False)
+
+    def _reload(self, *, committed: bool) -> Self:
+        rows = self._client.rows([self.id], committed=committed)
         if not rows:
             raise not_found(self.id)
         self._row = rows[0]
@@ -177,7 +180,7 @@ class Job(Generic[R_co]):
         Raises `JobNotFound` if the job no longer exists, as when it ends in a state that the app does not retain.
         """
         intervals = self._poll_intervals(timeout)
-        if not self.refresh().row.state.final:
+        if not self._reload(committed=True).row.state.final:  # a wait for the caller's own commit would never end
             with self._client.waiter(self.id) as waiter:
                 for interval, must_poll in intervals:
                     if (waiter.sleep(interval) or must_poll) and self.refresh().row.state.final:

@@ -9,7 +9,6 @@ from rota._utils.clock import Micros, to_datetime, to_timestamp
 from rota.app import Rota
 from rota.errors import ConfigError, NotSupported
 from rota.tasks.events import Event
-from rota.tasks.runtime import run_lending_loop
 from rota.testing.clock import Clock, time_after
 
 _BATCH_SIZE = 500
@@ -56,7 +55,7 @@ async def adrain_through(
     app: Rota, span: timedelta | float = 0.0, /, *, queues: Sequence[str] | None = None, **units: float
 ) -> list[Event]:
     """Async variant of `drain_through`. Like `app.adrain`, it runs async tasks on the caller's event loop."""
-    return await run_lending_loop(lambda: drain_through(app, span, queues=queues, **units))
+    return await app._host.in_thread(lambda: drain_through(app, span, queues=queues, **units))
 
 
 def _clock_of(app: Rota) -> Clock:

@@ -24,6 +24,7 @@ from rota._utils.wakeup import Wakeup
 from rota.codec import kind_and_message, message_of
 from rota.errors import ConfigError, ResourceError, SchemaMismatch
 from rota.execution.attempt import Attempt
+from rota.execution.host import host_of
 from rota.execution.rescuer import Rescuer
 from rota.execution.starts import check_store
 from rota.model import WorkerRow
@@ -95,6 +96,7 @@ class Worker(Generic[AppT]):
         name: str | None = None,
         burst: bool = False,
     ) -> None:
+        host_of(app).before_worker()
         self.app = app
         self.queues = check_queues(queues)
         if isinstance(concurrency, bool) or not isinstance(concurrency, int) or concurrency < 1:

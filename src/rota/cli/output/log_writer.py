@@ -17,6 +17,8 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from typing import TextIO
 
+import click
+
 from rota._utils.fork import around_fork, in_child
 from rota.cli.output.log_format import LineFormatter, json_formatter, text_formatter
 from rota.codec.text import visible
@@ -147,6 +149,8 @@ class BackgroundHandler(logging.Handler):
 
 
 def _use_colour(stream: TextIO) -> bool:
+    if (ctx := click.get_current_context(silent=True)) is not None and ctx.color is not None:
+        return ctx.color
     if os.environ.get("NO_COLOR"):
         return False
     return stream.isatty() and os.environ.get("TERM") != "dumb"

@@ -9,6 +9,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from rota.execution.attempt import Attempt
+from rota.execution.host import host_of
 from rota.model import Claimed, ClaimRequest, Completion, Handover, Permits, Released
 from rota.rules.outcomes import unknown_task_outcome
 from rota.rules.prefetch import MAX_WAIT_SECONDS, Prefetch
@@ -153,8 +154,9 @@ class Fetcher:
             unknown = [job for job in claimed if job.task not in tasks]
             foreign = self._poller.foreign
             foreign.learn(unknown)
+            remedy = host_of(self._app).unknown_task_remedy
             for job in unknown:
-                outcome = _FOREIGN if foreign.covers(job.queue, job.task) else unknown_task_outcome(job, tasks)
+                outcome = _FOREIGN if foreign.covers(job.queue, job.task) else unknown_task_outcome(job, tasks, remedy)
                 rejected.append((Attempt.unknown(job, worker), outcome))
         return rejected
 

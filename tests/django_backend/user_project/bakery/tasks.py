@@ -3,6 +3,7 @@ from functools import partial
 import django
 from bakery.models import Loaf
 from django.db import connection, transaction
+from django.utils import timezone, translation
 
 from rota import current_job
 from rota.django import app
@@ -74,3 +75,11 @@ def prove(name: str) -> None:
 @app.task(isolated=True, keep_result=True)
 def isolated_jobs() -> int:
     return len(app.jobs())
+
+
+@task
+def switch_locale():
+    before = [translation.get_language(), timezone.get_current_timezone_name()]
+    translation.activate("de")
+    timezone.activate("Asia/Tokyo")
+    return before

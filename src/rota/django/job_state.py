@@ -1,0 +1,91 @@
+"""Keeps a job from inheriting or leaving state: the language, the time zone, the tenant and database session settings."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar, copy_context
+from typing import Any
+
+from django.db import connections
+from django.db.backends.signals import connection_created
+from django.dispatch import receiver
+from django.utils import timezone, translation
+
+_changes_session = re.compile(
+    r"(?:^|;)\s*set\s+(?!local\b|transaction\b|constraints\b)|\bset_config\s*\((?![^()]*,\s*true\s*\))", re.IGNORECASE
+).search
+_watcher: ContextVar[SessionWatcher | None] = ContextVar("rota_session_watcher", default=None)
+
+
+@contextmanager
+def default_locale() -> Iterator[None]:
+    """Use the language and time zone of the settings, as a worker does, whatever the caller has activated."""
+    language = translation.get_language()
+    translation.deactivate()
+    try:
+        with timezone.override(None):
+            yield
+    finally:
+        if language is None:
+            translation.deactivate_all()
+        elif language != translation.get_language():
+            translation.activate(language)
+
+
+@contextmanager
+def public_tenant() -> Iterator[None]:
+    """Start in the public schema of django-tenants, which keeps the tenant on the connection. Restore the tenant afterwards."""
+    # In a copy of the context, because a project's EXTRA_SET_TENANT_METHOD may set variables that the job has restored.
+    before = {each: (each.tenant, each.include_public_schema) for each in _with_tenants()}
+    for connection in before:
+        copy_context().run(connection.set_schema_to_public)
+    try:
+        yield
+    finally:
+        for connection in _with_tenants():
+            if connection in before:
+                copy_context().run(connection.set_tenant, *before[connection])
+            else:
+                copy_context().run(connection.set_schema_to_public)
+
+
+def _with_tenants() -> list[Any]:
+    return [each for each in connections.all(initialized_only=True) if hasattr(each, "set_schema_to_public")]
+
+
+class SessionWatcher:
+    """Notes the connections on which a job changes a session setting, such as the tenant for row-level security."""
+
+    def __init__(self) -> None:
+        self.changed: set[Any] = set()
+        self._watched: list[Any] = []
+
+    def __enter__(self) -> SessionWatcher:
+        self._outer = _watcher.get()
+        _watcher.set(self)
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        _watcher.set(self._outer)
+        for connection in self._watched:
+            connection.execute_wrappers[:] = [each for each in connection.execute_wrappers if each is not self]
+
+    def watch(self, connection: Any) -> None:
+        if connection.vendor != "sqlite" and connection not in self._watched:
+            self._watched.append(connection)
+            connection.execute_wrappers.insert(0, self)  # Django removes the last one when its block ends
+
+    def __call__(self, execute: Callable[..., object], sql: object, params: object, many: bool, context: Any) -> object:
+        connection = context["connection"]
+        # django-tenants sets its search path again for the next job.
+        if _changes_session(str(sql)) and not getattr(connection, "_setting_search_path", False):
+            self.changed.add(connection)
+        return execute(sql, params, many, context)
+
+
+@receiver(connection_created)  # type: ignore[untyped-decorator]
+def _watch_new_connection(connection: Any, **_: Any) -> None:
+    if (watcher := _watcher.get()) is not None:
+        watcher.watch(connection)

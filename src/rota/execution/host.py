@@ -1,0 +1,37 @@
+"""What a framework that hosts an app may change about running its jobs."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import TypeVar
+
+from rota.execution import inline
+from rota.tasks.events import Event
+from rota.tasks.runtime import run_lending_loop
+
+T = TypeVar("T")
+
+
+class Host:
+    """The behaviour without a framework."""
+
+    unknown_task_remedy = ""
+    """Appended to the reason of a job whose task is not registered."""
+
+    def run_one(self, config: inline.InlineConfig) -> Event | None:
+        return inline.run_one(config)
+
+    def drain(self, config: inline.InlineConfig) -> list[Event]:
+        return inline.drain(config)
+
+    async def in_thread(self, call: Callable[[], T]) -> T:
+        """Make a call that runs jobs inline, on behalf of a coroutine."""
+        return await run_lending_loop(call)
+
+    def before_worker(self) -> None:
+        """Called in the thread that creates a worker."""
+
+
+def host_of(app: object) -> Host:
+    host: Host = getattr(app, "_host", None) or Host()
+    return host

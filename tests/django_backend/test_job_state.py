@@ -1,0 +1,171 @@
+"""A job gets the context of its caller, and nothing that the previous job left on its thread or connection."""
+
+from __future__ import annotations
+
+import re
+from importlib.util import find_spec
+from pathlib import Path
+
+import pytest
+
+from django_backend.core_project import database_of
+from django_backend.user_project import backend, python, sqlite
+from support.postgres_servers import PostgresServer
+
+GUIDE = Path(__file__).parents[2] / "docs/integrations/django.md"
+SET_UP = """
+import django
+django.setup()
+from django.core.management import call_command
+from django.db import connection
+from rota.django import app
+"""
+TASKS = """
+from contextvars import ContextVar
+from asgiref.sync import sync_to_async
+from bakery.tasks import task
+from django.core.management import call_command
+from django.db import connection
+from rota.django import app
+
+request_id = ContextVar("request_id", default=None)
+
+def query(sql):
+    with connection.cursor() as cursor:
+        cursor.execute(sql)
+        return cursor.description and cursor.fetchone()[0]
+
+@task
+def run(sql):
+    return query(sql)
+
+@task
+async def arun(sql):
+    return await sync_to_async(query)(sql)
+
+@task
+def current_request():
+    return request_id.get()
+
+@app.task(isolated=True, keep_result=True)
+def isolated(sql: str) -> list:
+    return [query(sql), request_id.get()]
+
+def work(*results):
+    call_command("rota", "worker", "--burst", "--concurrency=1", "--log-level=error")
+    print(*(app.get(each.id).result() for each in results))
+"""
+
+CONTEXT = """
+from shop.tasks import current_request, isolated, request_id, work
+call_command("migrate", verbosity=0, skip_checks=False)
+token = request_id.set("r1")
+results = [current_request.enqueue(), isolated.enqueue("select 1")]
+request_id.reset(token)
+work(*results, current_request.enqueue())
+"""
+
+
+@pytest.fixture
+def folder(tmp_path: Path) -> Path:
+    (tmp_path / "shop").mkdir()
+    (tmp_path / "shop/__init__.py").touch()
+    (tmp_path / "shop/tasks.py").write_text(TASKS)
+    return tmp_path
+
+
+@pytest.mark.slow
+def test_the_context_option_reaches_workers_and_isolated_processes(folder: Path) -> None:
+    tasks = backend(context=["shop.tasks.request_id"], imports=["shop.tasks"])
+    assert python(folder, "-c", SET_UP + CONTEXT, DATABASES={"default": sqlite(folder)}, TASKS=tasks) == "r1 [1, 'r1'] None\n"
+
+
+def test_the_checks_name_an_entry_that_is_no_context_variable(folder: Path) -> None:
+    script = SET_UP + "from django.core import checks; print(*checks.run_checks())"
+    output = python(folder, "-c", script, DATABASES={"default": sqlite(folder)}, TASKS=backend(context=["shop.tasks.run"]))
+    assert re.search(r"rota.E002.*\['context'\] is invalid.*not a ContextVar", output)
+
+
+SESSION = """
+from shop.tasks import arun, run, work
+call_command("migrate", verbosity=0)
+read = "select nullif(current_setting('shop.tenant', true), '')"
+results = []
+for task, sql in ((run, "set shop.tenant = 'a'"), (arun, "select set_config('shop.tenant', 'a', false)")):
+    task.enqueue(sql)
+    results.append(run.enqueue(read))
+work(*results)
+work(*(run.enqueue("select pg_backend_pid()") for _ in range(2)))
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("extra", [{"CONN_MAX_AGE": None}, {"OPTIONS": {"pool": {"min_size": 1}}}], ids=["persistent", "pool"])
+def test_a_session_setting_ends_with_its_job(postgres_server: PostgresServer, folder: Path, extra: dict[str, object]) -> None:
+    with postgres_server.database() as url:
+        settings = {"DATABASES": {"default": database_of(url, **extra)}, "TASKS": backend(worker={"concurrency": 1})}
+        tenants, backends = python(folder, "-c", SET_UP + SESSION, **settings).splitlines()
+    assert tenants == "None None"
+    assert len(set(backends.split())) == 1
+
+
+MODELS = """
+from django_tenants.models import DomainMixin, TenantMixin
+
+class Client(TenantMixin): ...
+class Domain(DomainMixin): ...
+"""
+TENANTS = """
+from django_tenants.utils import schema_context
+from shop import tasks
+
+for name in ("public", "a", "b"):
+    tasks.query(f"create schema if not exists {name}; create table {name}.owner as select '{name}' as name")
+read = "select name from owner"
+
+@tasks.task
+def leave_tenant():
+    connection.set_schema("a")
+
+leave_tenant.enqueue()
+tasks.work(tasks.run.enqueue(read))
+
+import shop.recipe
+results = []
+for task in (tasks.run, tasks.arun, tasks.isolated):
+    for name in ("a", "b", "public"):
+        with schema_context(name), django.db.transaction.atomic():
+            results.append(task.enqueue(read))
+tasks.work(*results)
+
+django.test.utils.setup_test_environment()
+from rota.django.testing import drain
+with schema_context("a"):
+    results = [tasks.run.enqueue(read), tasks.arun.enqueue(read)]
+with schema_context("b"):
+    drain()
+    print(*(app.get(each.id).result() for each in results), tasks.query(read))
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(find_spec("django_tenants") is None, reason="the environments of other Django versions lack it")
+def test_the_guides_recipe_for_django_tenants(postgres_server: PostgresServer, folder: Path) -> None:
+    [recipe] = [code for code in re.findall(r"```py\w*\n(.*?)```", GUIDE.read_text(), re.DOTALL) if "save_tenant" in code]
+    (folder / "shop/recipe.py").write_text(recipe)
+    (folder / "shop/models.py").write_text(MODELS)
+    shared = ["django_tenants", "django.contrib.contenttypes", "rota.django", "shop"]
+    with postgres_server.database() as url:
+        output = python(
+            folder,
+            "-c",
+            SET_UP + "import django.test.utils\ncall_command('migrate_schemas', shared=True, verbosity=0)" + TENANTS,
+            DATABASES={"default": database_of(url, CONN_MAX_AGE=None, ENGINE="django_tenants.postgresql_backend")},
+            DATABASE_ROUTERS=["django_tenants.routers.TenantSyncRouter"],
+            INSTALLED_APPS=[*shared, "bakery"],
+            SHARED_APPS=shared,
+            TENANT_APPS=["bakery"],
+            TENANT_MODEL="shop.Client",
+            TENANT_DOMAIN_MODEL="shop.Domain",
+        )
+    assert output.splitlines() == ["public", "a b public a b public ['a', None] ['b', None] ['public', None]", "a a b"]
