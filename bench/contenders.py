@@ -36,6 +36,8 @@ class Contender:
     """In how many rounds it takes part at the most, so that a run ends in time."""
     django: bool = False
     """Whether it is a backend of `django.tasks`."""
+    measures: tuple[str, ...] = ()
+    """The only measures that it takes part in, if not all."""
     variables: Mapping[str, str] = field(default_factory=dict)
     """Environment variables for its adapter and its workers."""
 
@@ -168,6 +170,17 @@ CONTENDERS = (
         once_queued=("analyze",),
         slow=True,
         rounds=1,
+    ),
+    Contender(
+        name="awa",
+        store="postgres",
+        adapter="peer_awa",
+        worker=("{bin}/python", "-c", "import asyncio, peer_awa; asyncio.run(peer_awa.work())"),
+        unfinished="",
+        settings="64 slots, async tasks",
+        package="awa-pg",
+        needs=("awa-pg",),
+        measures=("steady", "snapshot"),
     ),
     *DJANGO_BACKENDS,
     rota("sqlite"),

@@ -87,6 +87,37 @@ SECTIONS = (
         ),
     ),
     Section(
+        "Jobs that arrive one at a time",
+        "One producer enqueues 200 jobs per second for ten seconds, and two workers run them.\n"
+        "CPU time is per job. The total is that of the server, the workers and the producer.",
+        "steady",
+        compared=(
+            Figure("Total CPU time", "steady cpu", MICROSECONDS),
+            Figure("Server", "steady cpu server", MICROSECONDS),
+            Figure("Workers", "steady cpu workers", MICROSECONDS),
+            Figure("Producer", "steady cpu producer", MICROSECONDS),
+            Figure("Median latency", "steady latency", MILLISECONDS),
+        ),
+    ),
+    Section(
+        "Long transaction",
+        "The same load while another client holds a snapshot, as `pg_dump` does, so that vacuum can remove nothing.\n"
+        "Each column states how many jobs have run since the snapshot was taken. CPU time is the server's, per job.",
+        "snapshot",
+        compared=tuple(
+            Figure(f"{label}, {count}", f"snapshot {key} {jobs}", unit)
+            for label, key, unit in (("Latency", "latency", MILLISECONDS), ("CPU", "cpu", MICROSECONDS))
+            for count, jobs in (("no snapshot", 0), ("300,000", 300_000), ("1,000,000", 1_000_000))
+        ),
+    ),
+    Section(
+        "Waiting for a result",
+        "Median time from the return of a task function that takes a third of a second to the return of the wait.",
+        "wait",
+        rota_only=(Figure("`job.wait()`", "wait", MILLISECONDS), Figure("`await job.await_()`", "await_", MILLISECONDS)),
+        unit="Delay",
+    ),
+    Section(
         "Celery's pools",
         "Jobs per second of one worker in the middle of a backlog, with the same concurrency for both libraries.\n"
         "Sync tasks run against Celery's thread pool, async tasks against gevent, and `isolated=True` against prefork.\n"
@@ -264,7 +295,7 @@ SECTIONS = (
         "Scaling and overhead",
         "Rota's throughput under different conditions, with one worker and 20,000 jobs unless stated.\n"
         "Rows with the same prefix are measured back to back, so compare those with each other.",
-        "scaling,floor,held",
+        "scaling,floor",
         rota_only=(
             Figure("Backlog: 5,000 jobs", "few queued"),
             Figure("Backlog: 20,000 jobs", "many queued"),
@@ -273,8 +304,6 @@ SECTIONS = (
             Figure("Large backlog: 200,000 jobs", "heaps queued"),
             Figure("Worker overhead: a bare loop that claims and completes jobs", "floor"),
             Figure("Worker overhead: a worker", "beside the floor"),
-            Figure("Long transaction: none", "held without"),
-            Figure("Long transaction: one left open by another client", "held with"),
         ),
     ),
     Section(

@@ -31,7 +31,7 @@ class Measure:
     """Whether it measures the Django backends instead of the other contenders."""
 
     def includes(self, contender: Contender) -> bool:
-        return contender.django == self.django and self.who(contender)
+        return contender.django == self.django and self.name in (contender.measures or [self.name]) and self.who(contender)
 
 
 @dataclass

@@ -9,6 +9,9 @@ from pathlib import Path
 
 import psutil
 
+from bench.stores import Place, PostgresPlace
+from bench.valkey import RedisPlace
+
 
 def cpu_seconds(pid: int) -> float:
     """Return the CPU time of a process and its descendants, including children that have exited."""
@@ -19,6 +22,15 @@ def cpu_seconds(pid: int) -> float:
         with suppress(OSError, psutil.NoSuchProcess):
             total += _own_cpu_seconds(process)
     return total
+
+
+def server_pid(place: Place) -> int | None:
+    """Return the id of the server's main process. SQLite has none."""
+    if isinstance(place, RedisPlace):
+        return int(place.client.info("server")["process_id"])
+    if isinstance(place, PostgresPlace):
+        return int(place.ask("select split_part(pg_read_file('postmaster.pid'), chr(10), 1)"))
+    return None
 
 
 def peak_megabytes(pid: int) -> float:

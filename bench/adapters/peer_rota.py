@@ -41,6 +41,12 @@ def nap() -> None:
     tally.nap(0.02)
 
 
+@app.task(keep_result=True)
+def slow(seconds: float) -> int:
+    time.sleep(seconds)
+    return time.monotonic_ns()
+
+
 def setup() -> None:
     app.store.open()
 
@@ -78,6 +84,21 @@ def naps(n: int) -> None:
 
 def ping(n: int) -> None:
     script.ping(stamped.enqueue, n)
+
+
+def wait(n: int) -> None:
+    for pause in script.pauses(n):
+        ended = slow.enqueue(0.3 + pause).wait().result()
+        script.answer(delay=time.monotonic_ns() - ended)
+
+
+def await_(n: int) -> None:
+    async def main() -> None:
+        for pause in script.pauses(n):
+            job = await (await slow.aenqueue(0.3 + pause)).await_()
+            script.answer(delay=time.monotonic_ns() - job.result())
+
+    asyncio.run(main())
 
 
 def wake() -> None:

@@ -13,7 +13,7 @@ import os
 import random
 import sys
 import time
-from collections.abc import Awaitable, Callable, Coroutine
+from collections.abc import Awaitable, Callable, Coroutine, Iterator
 from pathlib import Path
 
 from tally import SEEN, SENT, open_slots
@@ -97,6 +97,16 @@ def pauses(n: int) -> list[float]:
     return [dice.uniform(0.02, 0.08) for _ in range(n)]
 
 
+def steady_pauses(n: int) -> Iterator[float]:
+    """Yield the seconds until each of `n` jobs is due, after one job that opens the connection."""
+    yield 0
+    wait_at_gate()
+    start, cpu = time.monotonic(), time.process_time()
+    for number in range(n - 1):
+        yield max(0, start + number / int(os.environ["BENCH_RATE"]) - time.monotonic())
+    answer(cpu=time.process_time() - cpu)
+
+
 def worker_slots() -> memoryview:
     """The tally of the one worker that runs."""
     (path,) = Path(os.environ["BENCH_TALLY"]).glob("*.tally")
@@ -108,7 +118,15 @@ def arrived(sent: int, returned: int, slots: memoryview) -> None:
 
 
 def ping(send: Callable[[int], object], n: int) -> None:
-    """Send single jobs to an idle worker and answer for each how long its body took to begin, in nanoseconds."""
+    """Send single jobs to an idle worker and answer for each how long its body took to begin, in nanoseconds.
+
+    With `BENCH_RATE`, send that many a second instead, and answer with the CPU time that it took.
+    """
+    if "BENCH_RATE" in os.environ:
+        for pause in steady_pauses(n):
+            time.sleep(pause)
+            send(time.monotonic_ns())
+        return
     slots = worker_slots()
     for pause in pauses(n):
         time.sleep(pause)
@@ -137,6 +155,11 @@ def workflow(send: Callable[[int], object], size: int, repeats: int) -> None:
 
 
 async def aping(send: Callable[[int], Awaitable[object]], n: int) -> None:
+    if "BENCH_RATE" in os.environ:
+        for pause in steady_pauses(n):
+            await asyncio.sleep(pause)
+            await send(time.monotonic_ns())
+        return
     slots = worker_slots()
     for pause in pauses(n):
         await asyncio.sleep(pause)

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import mmap
 import os
+import sys
 import threading
 import time
 from pathlib import Path
@@ -28,6 +29,12 @@ def open_slots(path: Path) -> memoryview:
 
 _slots: memoryview | None = None
 _lock = threading.Lock()
+_LATENCIES = (
+    os.open(Path(os.environ["BENCH_TALLY"], "latencies"), os.O_WRONLY | os.O_CREAT | os.O_APPEND)
+    if "BENCH_RATE" in os.environ
+    else None
+)
+"""The file that receives every latency, if jobs arrive at a steady rate."""
 
 
 def body() -> None:
@@ -40,6 +47,8 @@ def stamped(sent: int) -> None:
     """The body of the jobs that latency is measured with: `sent` is the moment at which the job was enqueued."""
     seen = time.monotonic_ns()
     slots = _slots or _begin()
+    if _LATENCIES is not None:
+        os.write(_LATENCIES, (seen - sent).to_bytes(8, sys.byteorder))
     slots[SEEN] = seen
     slots[SENT] = sent
 

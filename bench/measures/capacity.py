@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from bench.cases import case
 from bench.contenders import Contender
 from bench.session import Measure, Session, is_rota
-from bench.usage import cpu_seconds
+from bench.usage import cpu_seconds, server_pid
 from bench.valkey import RedisPlace
 from bench.workers import Run
 
@@ -23,10 +23,8 @@ class Server:
 
     def __init__(self, run: Run) -> None:
         self._place = place = run.place
-        if isinstance(place, RedisPlace):
-            self._pid = int(place.client.info("server")["process_id"])
-        else:
-            self._pid = int(place.ask("select split_part(pg_read_file('postmaster.pid'), chr(10), 1)"))
+        self._pid = server_pid(place) or 0
+        if not isinstance(place, RedisPlace):
             place.run("checkpoint")  # earlier measures leave the server nothing to write
 
     def cpu(self) -> float:
