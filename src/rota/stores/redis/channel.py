@@ -32,6 +32,18 @@ class PendingRequest(Struct, frozen=True):
     """`None` for a claim that was not sent because a job had already been delivered."""
 
 
+class Offer(Struct, frozen=True):
+    """A worker's offer to run the next job of one of these queues."""
+
+    worker: str
+    queues: list[str]
+    skip_paused: bool
+
+    @classmethod
+    def of(cls, ask: ClaimRequest) -> Offer:
+        return cls(ask.worker, [queue for queue in ask.queues if queue not in ask.skip_tasks], ask.skip_paused)
+
+
 class FinishReply(Struct, array_like=True, frozen=True):
     """The reply of `scripts/finish_and_claim.lua`."""
 
@@ -48,7 +60,7 @@ class RedisChannel:
     """A `WorkerChannel` for Redis. Notifications need a second connection, since a subscribed one cannot run commands.
 
     A worker that goes idle with a claim ready offers to run the next job. The insert script claims that job for the worker and
-    delivers it in the notification.
+    delivers it in the notification. The request that records the job's outcome makes the next offer.
     """
 
     ahead = 2
@@ -60,8 +72,7 @@ class RedisChannel:
         self._pending: deque[PendingRequest] = deque()
         self._subscribed_worker: str | None = None
         """The worker whose private channel is subscribed to."""
-        self._offered: ClaimRequest | None = None
-        """The claim request of the current offer, if there is one."""
+        self._offered: Offer | None = None
         self._offered_at = 0.0
         self._delivered: list[tuple[str, Claimed]] = []
         """Jobs delivered by notification and not yet returned to the caller, each with the worker it was claimed for."""
@@ -86,11 +97,19 @@ class RedisChannel:
         now: Micros | None = None,
         tally: object = None,
     ) -> None:
-        payload = self._client.encode_call("finish_and_claim", *finish_arguments(worker, ends, ask), now=now)
-        with self._client.connections.errors:
-            self._requests.send(payload)
+        self._send(worker, ends, finish_arguments(worker, ends, ask), now)
         self._offered = None
-        self._pending.append(PendingRequest(worker, ends, payload))
+
+    def post_idle(self, ends: Sequence[Completion], when_rung: ClaimRequest) -> None:
+        """Send the outcomes of a worker that will then wait with this claim, and make or keep its offer."""
+        offer = Offer.of(when_rung)
+        if self._subscribed_worker != offer.worker or self._delivered:
+            self.post(offer.worker, ends)
+        elif self._stands(offer):
+            self._send(offer.worker, ends, finish_arguments(offer.worker, ends, None, True))
+        else:
+            self._send(offer.worker, ends, finish_arguments(offer.worker, ends, None, (offer.queues, offer.skip_paused)))
+            self._offered, self._offered_at = offer, monotonic()
 
     def answered(self) -> FinishResult | None:
         if not self._pending:
@@ -114,8 +133,8 @@ class RedisChannel:
             notified = self._poll_notifications()
             if when_rung is None and not self._pending:
                 self._decline()
-            elif when_rung is not None and not notified:
-                self._offer(when_rung)
+            elif when_rung is not None and not (notified or self._delivered):
+                self._offer(Offer.of(when_rung))
             timeout = min(timeout, self._requests.keep_alive(), self._subscriber.keep_alive())
             notified |= self._poll_notifications()  # a ping's reply may have been read together with a message
             # Several replies may have arrived together. `ready` also reads the reply to a ping.
@@ -133,14 +152,23 @@ class RedisChannel:
         self._requests.close()
         self._subscriber.close()
 
-    def _offer(self, ask: ClaimRequest) -> None:
-        """Offer to run the next job that matches this claim request."""
-        if ask == self._offered and monotonic() - self._offered_at < _OFFER_REFRESH:
+    def _send(self, worker: str, ends: Sequence[Completion], arguments: Sequence[object], now: Micros | None = None) -> None:
+        payload = self._client.encode_call("finish_and_claim", *arguments, now=now)
+        with self._client.connections.errors:
+            self._requests.send(payload)
+        self._pending.append(PendingRequest(worker, ends, payload))
+
+    def _stands(self, offer: Offer) -> bool:
+        """Return whether this is the current offer and needs no renewal."""
+        return offer == self._offered and monotonic() - self._offered_at < _OFFER_REFRESH
+
+    def _offer(self, offer: Offer) -> None:
+        if self._stands(offer):
             return
-        if self._subscribed_worker != ask.worker:
-            self._subscribe(ask.worker)
-        self._client.run("offer", ask.worker, [queue for queue in ask.queues if queue not in ask.skip_tasks], ask.skip_paused)
-        self._offered, self._offered_at = ask, monotonic()
+        if self._subscribed_worker != offer.worker:
+            self._subscribe(offer.worker)
+        self._client.run("offer", offer.worker, offer.queues, offer.skip_paused)
+        self._offered, self._offered_at = offer, monotonic()
 
     def _subscribe(self, worker: str) -> None:
         """Subscribe to the worker's own channel and wait for the reply, so that no job goes only to a replaced connection."""
@@ -191,11 +219,13 @@ class RedisChannel:
             return connection.request(request.payload)
 
 
-def finish_arguments(worker: str, ends: Sequence[Completion], ask: ClaimRequest | None) -> tuple[object, ...]:
-    """Return the arguments of `finish_and_claim.lua`."""
+def finish_arguments(
+    worker: str, ends: Sequence[Completion], ask: ClaimRequest | None, offer: bool | tuple[list[str], bool] = False
+) -> tuple[object, ...]:
+    """Return the arguments of `finish_and_claim.lua`. A claim withdraws the worker's offer."""
     cooldowns = [(*partition, end.closes_for) for end in ends for partition in end.closes]
     if ask is None or ask.limit <= 0 or not ask.queues or ask.ample is not None:
-        return worker, *records.encode_completions(ends), (), 0, cooldowns
+        return worker, *records.encode_completions(ends), (), 0, cooldowns, None, False, None, None, offer
     handover = None if ask.handover is None else (ask.handover.names, ask.handover.limits)
     claim = (list(dict.fromkeys(ask.queues)), ask.limit, cooldowns, ask.max_bytes, ask.skip_paused)
     return worker, *records.encode_completions(ends), *claim, handover, ask.skip_tasks or None

@@ -26,6 +26,8 @@ _NUMBERS = re.compile(r"^local ([A-Z_]+(?:, [A-Z_]+)*) = (\d+(?:, \d+)*)(?: --.*
 """Matches a definition of integer constants."""
 _CONSTANT = re.compile(r"--.*|'(?:\\.|[^'\\])*'|\b[A-Z_]+\b")
 """Matches the name of a constant. It also matches comments and strings, so that names in those are passed over."""
+_STAGE = re.compile(r"^(?=-- stage: )", re.MULTILINE)
+"""Matches the start of a later part of a script. A call that returns before it does not evaluate that part's prelude."""
 _GUARDS = frozenset({"lock_error", "oom_bypass"})
 """The prelude names that every script gets, unless one of its flags leaves them out."""
 _FLAGS = {"none": (), "read-only": _GUARDS, "skips-transfer-lock": ("lock_error",), "allocates-memory": ("oom_bypass",)}
@@ -45,7 +47,11 @@ class Script(Struct, frozen=True):
 def script(name: str) -> Script:
     """Assemble the script in the file of this name."""
     own = (_FOLDER / f"{name}.lua").read_text("utf-8")
-    text = _inline_numbers(f"{_prelude_for(own, _guards(name, own))}\n\n{own}").encode()
+    guards = _guards(name, own)
+    parts = _blocks()[:2]
+    for stage in _STAGE.split(own):
+        parts += [*(block for block in _prelude_for(stage, guards) if block not in parts), stage]
+    text = _inline_numbers("\n\n".join(parts)).encode()
     return Script(name, text, sha1(text, usedforsecurity=False).hexdigest().encode())
 
 
@@ -66,21 +72,20 @@ def _inline_numbers(text: str) -> str:
     return _CONSTANT.sub(lambda found: values.get(found[0], found[0]), _NUMBERS.sub("", text))
 
 
-def _prelude_for(text: str, guards: frozenset[str]) -> str:
-    """Return the prelude blocks that a script uses, directly or through other blocks.
+def _prelude_for(text: str, guards: frozenset[str]) -> list[str]:
+    """Return the prelude blocks that a script uses, directly or through other blocks, except the first two, which all use.
 
     The server evaluates the prelude on every call. All of it would take a quarter of the time of a single insert.
     """
-    head, first, *blocks = _blocks()
     words = set(re.findall(r"\w+", _COMMENT.sub("", text)))
     needed = []
-    for block in reversed(blocks):
+    for block in reversed(_blocks()[2:]):
         code = _COMMENT.sub("", block)
         defined = {name for names in _DEFINITION.findall(code) for name in re.findall(r"\w+", names)}
         if defined & (words | guards):
             needed.append(block)
             words.update(re.findall(r"\w+", code))
-    return "\n\n".join([head, first, *reversed(needed)])
+    return needed[::-1]
 
 
 @cache

@@ -306,7 +306,11 @@ class Dispatcher:
 
     def _send(self, channel: WorkerChannel, worker: str, outcomes: list[EndedAttempt], request: ClaimRequest | None) -> None:
         completions = [self._completer.completion(attempt, outcome) for attempt, outcome in outcomes]
-        channel.post(worker, completions, request, self._app.now())
+        post_idle = getattr(channel, "post_idle", None) if request is None else None
+        if post_idle is not None and (idle := self._request_on_notify()) is not None and idle.worker == worker:
+            post_idle(completions, idle)
+        else:
+            channel.post(worker, completions, request, self._app.now())
         self._completer.mark_sent(worker)
         self._requests.append(PendingRequest(outcomes, completions, request, worker, self._poller.notifications))
 
@@ -380,7 +384,7 @@ class Dispatcher:
                 until.append(self._prefetch_check.next_at)
         until += [at for at in (self._reconciler.again_at, self._transactional.next_at) if at is not None]
         until.append(self._shutdown.next_at() if self._shutdown.begun else self._poller.next_at())
-        request = self._request_on_notify()
+        request = None if self._completer.pending else self._request_on_notify()
         if channel.wait(min(until) - now, self._wakeup, request):
             self._poller.notify()
             self._poller.update()
@@ -393,6 +397,6 @@ class Dispatcher:
 
     def _request_on_notify(self) -> ClaimRequest | None:
         """Return the claim that the channel may send as soon as the store notifies this idle worker."""
-        if self._requests or self._completer.pending or self._reconciler.active or self._shutdown.begun:
+        if self._requests or self._reconciler.active or self._shutdown.begun:
             return None
         return self._fetcher.request_on_notify()

@@ -1,39 +1,23 @@
 -- flags: none
 -- Record the outcomes of attempts and claim jobs: [now, worker, succeeded, ends, queues, limit, cooldowns, max_bytes,
--- skip_paused, handover, skip_tasks].
+-- skip_paused, handover, skip_tasks, offer].
 --
 -- `succeeded` is [ids, claims, tooks, results] for successful attempts whose jobs are kept. Every other completion is in `ends`
 -- as [id, claim, outcome, took, keep, wait, excuse, looks, reason, result, kind, message, trace, keeps_start]. A cooldown is
 -- [name, key, duration]. With `handover`, only jobs that take over the freed permits are claimed. Returns the ids of stale
 -- completions, whether to promote, the claimed jobs and, after a handover, the partition of each.
+--
+-- `offer` is [queues, skip_paused] to make an offer, true to keep the current one, and false to withdraw it.
 
-local worker, succeeded, ends, queues, limit, cooldowns, max_bytes, skip_paused, handover, skip = unpack(input, 2, 11)
+local worker, succeeded, ends, queues, limit, cooldowns, max_bytes, skip_paused, handover, skip, offer = unpack(input, 2, 12)
 if skip_paused then queues = unpaused(queues) end
-local bytes_left = max_bytes and max_bytes > 0 and max_bytes or math.huge
 local running = running_key(worker)
 local stale, claimed = {}, {}
-caller_promotes = true
-call('HDEL', OFFERS, worker) -- the worker is awake and claims what it can run
-
-local function finish(id, job, outcome, took, keep, wait, excuse, looks, reason, result, kind, message, trace, keeps_start)
-  if FINAL[outcome] and not keep then
-    unindex_job(id, job)
-    delete_job(id, job, outcome, result, reason)
-    return
-  end
-  if outcome ~= 'succeeded' then record_attempt(id, job, outcome, took, kind, message, trace) end
-  if FINAL[outcome] then
-    set_text(id, job, RESULT, result)
-    finish_job(id, job, outcome, reason, took)
-  elseif job[CANCELLING] then
-    finish_job(id, job, 'cancelled', 'cancelled while running', took)
-  else
-    job[EXCUSED] = job[EXCUSED] + excuse
-    job[LOOKS] = looks > 0 and looks or nil
-    if outcome ~= 'released' or took > 0 then job[EXPIRES] = nil end -- it has started
-    if not keeps_start then job[AT_MOST_ONCE] = nil end
-    requeue(id, job, reason, wait)
-  end
+local awaited_successes = {} -- [id, result] of the plain jobs that links wait for
+if not offer then
+  call('HDEL', OFFERS, worker)
+elseif offer ~= true then
+  make_offer(worker, offer[1], offer[2])
 end
 
 -- Return a plain job with permits cut off after its claim number, and the suffix for its finished form without permits.
@@ -71,7 +55,7 @@ local function finish_plain()
         remove_running(running, id)
         add(history, now, id)
         moved[head] = (moved[head] or 0) + 1
-        if awaited and awaited[offset] then end_links(id, 'succeeded', result) end
+        if awaited and awaited[offset] then awaited_successes[#awaited_successes + 1] = {id, result} end
       else
         ends[#ends + 1] = {id, claim, 'succeeded', tooks[number], true, nil, nil, nil, nil, result}
       end
@@ -79,6 +63,37 @@ local function finish_plain()
   end
   count_plain(moved, 'running', 'succeeded')
   for _, entry in pairs(released) do release_permits(entry.permits, entry.total) end
+end
+
+if #succeeded > 0 then finish_plain() end
+if limit == 0 and #ends + #awaited_successes + #cooldowns == 0 and not handover then
+  return done(array(3) .. pack(stale, false, claimed))
+end
+
+-- stage: A job that arrived alone and succeeded needs none of the rest, which takes longer to define than the above to run.
+
+local bytes_left = max_bytes and max_bytes > 0 and max_bytes or math.huge
+caller_promotes = true
+
+local function finish(id, job, outcome, took, keep, wait, excuse, looks, reason, result, kind, message, trace, keeps_start)
+  if FINAL[outcome] and not keep then
+    unindex_job(id, job)
+    delete_job(id, job, outcome, result, reason)
+    return
+  end
+  if outcome ~= 'succeeded' then record_attempt(id, job, outcome, took, kind, message, trace) end
+  if FINAL[outcome] then
+    set_text(id, job, RESULT, result)
+    finish_job(id, job, outcome, reason, took)
+  elseif job[CANCELLING] then
+    finish_job(id, job, 'cancelled', 'cancelled while running', took)
+  else
+    job[EXCUSED] = job[EXCUSED] + excuse
+    job[LOOKS] = looks > 0 and looks or nil
+    if outcome ~= 'released' or took > 0 then job[EXPIRES] = nil end -- it has started
+    if not keeps_start then job[AT_MOST_ONCE] = nil end
+    requeue(id, job, reason, wait)
+  end
 end
 
 local function finish_rest()
@@ -130,10 +145,10 @@ local function start_cooldown(partition, duration)
   retain_partition(partition, now + duration, 'closed', math.max(now + duration, read_partition(partition).closed or 0))
 end
 
-if #succeeded > 0 then finish_plain() end
+for _, each in ipairs(awaited_successes) do end_links(each[1], 'succeeded', each[2]) end
 if #ends > 0 then finish_rest() end
 local followers = #succeeded_links > 0 and count_succeeded_links()
-for _, each in ipairs(cooldowns or {}) do start_cooldown(partition_name(each), each[3]) end
+for _, each in ipairs(cooldowns) do start_cooldown(partition_name(each), each[3]) end
 if handover then
   if followers and #followers > 0 then notify() end
   local passed, permits = hand_over(worker, queues, limit, handover)

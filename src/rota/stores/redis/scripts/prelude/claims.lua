@@ -14,6 +14,13 @@ local function unpaused(queues)
   return rest
 end
 
+-- Offer to run the next job inserted into one of these queues. The offer lasts until a job is delivered, the worker withdraws
+-- it or a queue is paused, and for a few seconds at most.
+local function make_offer(worker, queues, skip_paused)
+  if skip_paused then queues = unpaused(queues) end
+  if call('HEXISTS', WORKERS, worker) == 1 then call('HSET', OFFERS, worker, pack(queues, now)) end
+end
+
 -- Return the data shared by all jobs that a worker claims with these permits, or with none.
 local function claim_template(worker, permits)
   if not permits or #permits == 0 then return {tail = pack(worker, now)} end
