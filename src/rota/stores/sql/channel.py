@@ -61,11 +61,7 @@ class SqlChannel:
     def wait(self, timeout: float, bell: Wakeup, when_rung: ClaimRequest | None = None) -> bool:
         if when_rung is None:
             return self._connection.wait(timeout, bell, ())
-        if self._database.reads_before_locking:
-            if notified := self._connection.wait(timeout, bell, ()):
-                self.post(when_rung.worker, [], when_rung)
-            return notified
-        calls = round_trip_calls(self._database, when_rung.worker, [], when_rung, None)
+        calls = round_trip_calls(self._database, when_rung.worker, [], when_rung, None, may_read=False)
         if notified := self._connection.wait(timeout, bell, calls):
             self._pending.append(calls)
         return notified
@@ -80,6 +76,8 @@ def round_trip_calls(
     completions: Sequence[Completion],
     request: ClaimRequest | None,
     now: Micros | None,
+    *,
+    may_read: bool = True,
 ) -> list[Call]:
     """Return the queries of one round trip. There are none if nothing has completed and a read finds nothing to claim.
 
@@ -96,8 +94,8 @@ def round_trip_calls(
     if completions:
         calls.append(("links_pending", {}))
     if request is not None and request.limit > 0 and request.queues and request.ample is None:
-        nothing_queued = not calls and database.reads_before_locking and not database.read(*rows.has_queued_call(request))
-        if not nothing_queued:
+        reads = may_read and not calls and database.reads_before_locking
+        if not reads or database.read(*rows.has_queued_call(request)):
             calls.append(rows.claim_call(request, now, database.scans_dead_rows))
     return calls
 

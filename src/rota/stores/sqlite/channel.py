@@ -6,11 +6,11 @@ import time
 from collections import deque
 from collections.abc import Callable, Sequence
 from pathlib import Path
-from typing import NamedTuple, Protocol
+from typing import NamedTuple, Protocol, cast
 
 from rota._utils.wakeup import Wakeup
 from rota.errors import StoreUnavailable
-from rota.stores.base.dialect import Call, Row
+from rota.stores.base.dialect import Call, Params, Row
 from rota.stores.sqlite.inotify import watch_files
 
 _POLL_INTERVAL = 0.008
@@ -19,9 +19,13 @@ _FALLBACK_POLL_INTERVAL = 0.25
 """Seconds between polls with inotify, which misses writes from another machine that shares the file."""
 _FAST_POLL_PERIOD = 0.05
 """Seconds of fast polling after a write, because inotify reports it before it is committed."""
-_FAST_POLL_INTERVAL = 0.0005
+_FAST_POLL_INTERVAL = 0.001
 _BACKOFF_DIVISOR = 8
 """After that, the interval is an eighth of the time since the write, since a slow disk may delay the commit."""
+_BUSY_PERIOD = 0.008
+"""Seconds of fast polling after a commit. Others usually follow, and inotify would wake the thread twice for each."""
+_QUIET_DIVISOR = 2
+"""After that, polls back off faster: they are only for a transaction that wrote just before the last commit was seen."""
 
 
 class Version(NamedTuple):
@@ -35,22 +39,34 @@ class Version(NamedTuple):
 class Watch(Protocol):
     """Detects commits to a database."""
 
-    def wait(self, timeout: float, wakeup: Wakeup) -> bool:
-        """Sleep until a wake-up or a commit. Return whether there was a commit since the last wait ended."""
+    def wait(self, timeout: float, wakeup: Wakeup, matters: Callable[[], bool] | None = None) -> bool:
+        """Sleep until a wake-up or a commit. Return whether there was a commit since the last wait ended.
+
+        A commit is ignored if `matters` returns false after it.
+        """
         ...
 
     def close(self) -> None: ...
 
 
 class DirectChannel:
-    """Runs each transaction as it is sent, and waits on a `Watch`."""
+    """Runs each transaction as it is sent, and waits on a `Watch`.
+
+    Most commits are claims and completions. An idle worker sleeps through them, at the cost of one read.
+    """
 
     ahead = 1
     wakes_one = False
 
-    def __init__(self, send: Callable[[Sequence[Call], bool], list[list[Row]]], watch: Watch) -> None:
+    def __init__(
+        self, send: Callable[[Sequence[Call], bool], list[list[Row]]], read: Callable[[str, Params], list[Row]], watch: Watch
+    ) -> None:
         self._send = send
+        self._read = read
         self._watch = watch
+        self._timers: list[object] | None = None
+        """The due time, expiry time and pauses that the worker was last notified of."""
+        self._may_claim = False
         self._results: deque[list[list[Row]] | Exception] = deque()
 
     def send(self, calls: Sequence[Call], durable: bool) -> None:
@@ -68,12 +84,29 @@ class DirectChannel:
         return result
 
     def wait(self, timeout: float, wakeup: Wakeup, on_notify: Sequence[Call]) -> bool:
-        if (notified := self._watch.wait(timeout, wakeup)) and on_notify:
+        if not on_notify:
+            self._timers = None
+            return self._watch.wait(timeout, wakeup)
+        [(_, claim)] = on_notify
+        if not self._watch.wait(timeout, wakeup, lambda: self._has_work(cast("list[str]", claim["queues"]))):
+            return False
+        if self._may_claim:
             self.send(on_notify, durable=False)
-        return notified
+        else:
+            self._results.append([[]])  # an empty claim, without the write lock
+        return True
 
     def close(self) -> None:
         self._watch.close()
+
+    def _has_work(self, queues: list[str]) -> bool:
+        """Return whether the worker may have a job to claim, a queue to discover, links to settle or a timer to set."""
+        [[queue, links, *timers]] = self._read("outlook", {})
+        self._may_claim = queue is not None and (queue in queues or bool(self._read("has_queued", {"queues": queues})))
+        if self._may_claim:
+            return True  # a worker that gets a job skips the other checks, so they are left to the next commit: its claim
+        before, self._timers = self._timers, timers
+        return queue is not None or links is not None or timers != before
 
 
 class CommitWatch:
@@ -84,9 +117,12 @@ class CommitWatch:
         self._seen = version()
         self._files = [path, Path(f"{path}-wal")]
         self._file_watch = watch_files(self._files)
-        self._modified_at = float("-inf")
+        self._active_at = float("-inf")
+        """When a write or a commit was last seen."""
+        self._uncommitted = False
+        """Whether that was a write."""
 
-    def wait(self, timeout: float, wakeup: Wakeup) -> bool:
+    def wait(self, timeout: float, wakeup: Wakeup, matters: Callable[[], bool] | None = None) -> bool:
         deadline = time.monotonic() + timeout
         woken = False
         while True:
@@ -100,7 +136,11 @@ class CommitWatch:
                     self.close()
                     self._file_watch = watch_files(self._files)
                 self._seen = version
-                return True
+                self._active_at, self._uncommitted = time.monotonic(), False
+                if self._file_watch is not None:
+                    self._file_watch.modified()  # discards the events of this commit
+                if matters is None or matters():
+                    return True
             now = time.monotonic()
             if now >= deadline or woken:
                 return False
@@ -114,12 +154,13 @@ class CommitWatch:
         """Sleep until the next poll, a write or a wake-up. Return whether it was a wake-up."""
         if self._file_watch is None:
             return wakeup.wait(min(left, _POLL_INTERVAL))
-        since = now - self._modified_at
-        if since < _FAST_POLL_PERIOD:
+        since = now - self._active_at
+        period, divisor = (_FAST_POLL_PERIOD, _BACKOFF_DIVISOR) if self._uncommitted else (_BUSY_PERIOD, _QUIET_DIVISOR)
+        if since < period:
             return wakeup.wait(min(left, _FAST_POLL_INTERVAL))
-        woken = wakeup.wait(min(left, _FALLBACK_POLL_INTERVAL, since / _BACKOFF_DIVISOR), self._file_watch.file)
+        woken = wakeup.wait(min(left, _FALLBACK_POLL_INTERVAL, since / divisor), self._file_watch.file)
         if self._file_watch.modified():
-            self._modified_at = time.monotonic()
+            self._active_at, self._uncommitted = time.monotonic(), True
         return woken
 
 
@@ -143,7 +184,7 @@ class MemoryWatch:
         self._commits = commits
         self._seen = commits.count
 
-    def wait(self, timeout: float, wakeup: Wakeup) -> bool:
+    def wait(self, timeout: float, wakeup: Wakeup, matters: Callable[[], bool] | None = None) -> bool:
         commits = self._commits
         commits.waiters.add(wakeup)  # before the check, so that no commit is missed
         try:
@@ -152,7 +193,7 @@ class MemoryWatch:
         finally:
             commits.waiters.discard(wakeup)
         seen, self._seen = self._seen, commits.count
-        return seen != self._seen
+        return seen != self._seen and (matters is None or matters())
 
     def close(self) -> None:
         pass

@@ -200,7 +200,7 @@ class SqliteDatabase:
         return frozenset(self._idle)
 
     def connect(self) -> Connection:
-        return DirectChannel(self.send, self._watch_commits())
+        return DirectChannel(self.send, self._engine.read, self._watch_commits())
 
     def watch(self) -> SqliteWatch:
         return SqliteWatch(self.read, self._watch_commits())

@@ -48,6 +48,7 @@ _FORK_TIMEOUT = 5.0
 """Seconds that a fork waits for another thread's transaction."""
 _CONFLICT_WAIT = 1.0
 """Seconds to wait for other processes to release the write-ahead log of a replaced file."""
+_FILE_CHECK_INTERVAL = 0.05
 _engines: dict[int, ref[FileEngine]] = {}
 """This process's engines. A dict can be copied atomically, which a `WeakSet` cannot."""
 
@@ -72,6 +73,7 @@ class FileEngine:
         self._openings = 0
         self._replacements = 0
         self._must_exist = False
+        self._check_files_at = 0.0
         self._durable_sync = "full"
         self._fork_locks: dict[int, list[threading.Lock]] = {}
         """The locks that each forking thread holds, by thread id."""
@@ -162,6 +164,13 @@ class FileEngine:
         """Return the path of an open file that was deleted or replaced, if there is one."""
         files = self._files
         return None if files is None else files.changed()
+
+    def _changed_lately(self) -> bool:
+        """Like `_changed`, but false if it was called just now. The check costs more than the rest of a poll for commits."""
+        if (now := time.monotonic()) < self._check_files_at:
+            return False
+        self._check_files_at = now + _FILE_CHECK_INTERVAL
+        return self._changed() is not None
 
     def _became_writable(self) -> bool:
         return self._opened_read_only and is_writable(self.path)
@@ -301,7 +310,7 @@ class FileEngine:
 
     def version(self) -> Version:
         """Return a value that changes with every commit of any process. Takes no file lock."""
-        if self._must_exist or self._opened_read_only or self._changed():
+        if self._must_exist or self._opened_read_only or self._changed_lately():
             self.ready(self._auto_migrate)
         with self._reading, self._errors:
             [commits] = self._require_open(self._reader).execute("pragma data_version").fetchone()

@@ -62,6 +62,15 @@ from json_each(:queues) as q
 where exists (select 1 from rota_jobs where queue = q.value and state = 'queued' and worker is null)
 limit 1
 
+-- name: outlook
+-- What an idle worker acts on: the first queue that has queued jobs, whether links are to be settled, when the next scheduled
+-- job is due, when the next waiting job expires, and the pauses.
+select (select min(queue) from rota_jobs where state = 'queued' and worker is null),
+       (select 1 from rota_links where stage in ('new', 'ended', 'abandoned') order by job limit 1),
+       (select min(due) from rota_jobs where state = 'scheduled'),
+       (select min(expires_at) from rota_jobs where expires_at is not null and worker is null),
+       (select group_concat(name || ' ' || coalesce(paused_until, '')) from rota_queues)
+
 -- name: merge_queues
 -- The rowids of the first queued jobs of these queues, as one JSON array. The ordered recursion is a k-way merge: it takes the
 -- first of the jobs found so far, and adds the next of that job's queue. It reads one job of every queue, and
