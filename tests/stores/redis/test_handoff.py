@@ -10,10 +10,11 @@ from typing import Any
 import pytest
 
 from rota._utils.wakeup import Wakeup
-from rota.model import ClaimRequest, State, Succeeded
+from rota.model import ClaimRequest, Completion, State, Succeeded
 from rota.stores import open_store
 from rota.stores.base import Store, WorkerChannel
-from rota.testing.contract.channel_helpers import SOON, next_result, notified, open_channel
+from rota.stores.redis.channel import RedisChannel
+from rota.testing.contract.channel_helpers import SOON, drain_notifications, next_result, notified, open_channel
 from rota.testing.contract.helpers import LEASE, NOW, finish, join, new, put, queued, row, state
 from support.redis_servers import RedisServer
 from support.stores import fresh_url
@@ -219,3 +220,51 @@ def test_nothing_is_left_of_offers(store: Store, redis_server: RedisServer) -> N
         store.leave(worker)
         with redis_server.client() as client:
             assert not list(client.scan_iter("*:offers"))
+
+
+def test_a_job_that_arrives_alone_takes_two_scripts(store: Store, redis_server: RedisServer) -> None:
+    worker = sleeper(store)
+    request = ClaimRequest(worker, ("default",), 5)
+    with open_channel(store) as line, redis_server.client() as client:
+        assert isinstance(line, RedisChannel)
+        assert not offer(line, worker)
+        queued(store)  # loads the script
+        assert offer(line, worker, within=SOON)
+        client.config_resetstat()
+        for _ in range(10):
+            [job] = next_result(line).claimed
+            line.post_idle([Completion(job.id, job.claim, Succeeded())], request)
+            assert next_result(line).counted == {job.id}
+            assert not offer(line, worker, within=0)
+            queued(store)
+            assert offer(line, worker, within=SOON)
+        calls = {name.removeprefix("cmdstat_"): each["calls"] for name, each in client.info("commandstats").items()}
+    assert 20 <= calls["evalsha"] <= 22  # on a slow machine, an offer is renewed
+    assert sum(calls.values()) <= 10 * 30
+
+
+def test_an_outcome_keeps_the_offer_that_stands(store: Store) -> None:
+    worker = sleeper(store)
+    with open_channel(store) as line:
+        assert isinstance(line, RedisChannel)
+        queued(store)
+        [job] = store.claim(ClaimRequest(worker, ("default",), 1))
+        drain_notifications(line)
+        assert not offer(line, worker)
+        line.post_idle([Completion(job.id, job.claim, Succeeded())], ClaimRequest(worker, ("default",), 6))
+        assert next_result(line).counted == {job.id}
+        assert [state(store, queued(store)) for _ in range(2)] == [State.RUNNING, State.QUEUED]
+
+
+def test_an_outcome_makes_no_offer_for_a_paused_queue(store: Store) -> None:
+    worker = sleeper(store)
+    with open_channel(store) as line:
+        assert isinstance(line, RedisChannel)
+        assert not offer(line, worker)
+        queued(store)
+        assert offer(line, worker, within=SOON)
+        [job] = next_result(line).claimed
+        store.pause("default")
+        line.post_idle([Completion(job.id, job.claim, Succeeded())], ClaimRequest(worker, ("default",), 5, skip_paused=True))
+        assert next_result(line).counted == {job.id}
+        assert state(store, queued(store)) is State.QUEUED

@@ -43,6 +43,20 @@ def test_what_a_script_names_is_made_before_it(name: str) -> None:
     assert unmade(script(name).text.decode()) == []
 
 
+def test_recording_successes_defines_few_functions() -> None:
+    """The server creates each of them on every call."""
+    first_stage = script("finish_and_claim").text.decode().partition("return done(")[0]
+    assert first_stage.count("local function") <= 35
+
+
+@pytest.mark.parametrize("name", [name for name in NAMES if "\n-- stage: " in (FOLDER / f"{name}.lua").read_text()])
+def test_a_script_with_stages_defines_each_name_once(name: str) -> None:
+    """A later stage's prelude would otherwise see the script's own variable."""
+    lines = re.findall(r"^local (?:function )?([\w, ]+)", script(name).text.decode(), re.MULTILINE)
+    names = re.findall(r"\w+", " ".join(lines))
+    assert sorted(names) == sorted(set(names))
+
+
 def test_a_name_that_is_made_nowhere_is_found() -> None:
     assert unmade("local known = 1\nreturn known + UNKNOWN + unknown(known)") == ["UNKNOWN", "unknown"]
 
