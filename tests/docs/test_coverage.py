@@ -28,12 +28,12 @@ GUIDES = "\n".join(path.read_text("utf-8") for path in PAGES if path.name != "CH
 
 
 def options(*functions: Callable[..., object]) -> list[str]:
-    """The named options of these functions."""
+    """The public named options of these functions."""
     return [
         f"{function.__qualname__} {parameter.name}"
         for function in functions
         for parameter in inspect.signature(function).parameters.values()
-        if parameter.kind is parameter.KEYWORD_ONLY
+        if parameter.kind is parameter.KEYWORD_ONLY and not parameter.name.startswith("_")
     ]
 
 
