@@ -17,7 +17,7 @@ from rota.errors import StoreError
 from rota.model import ClaimRequest, Completion, Failed, Failure, NewJob, State, Succeeded, Transition
 from rota.stores import open_store
 from rota.stores.base import Store
-from rota.stores.postgres import health
+from rota.stores.postgres import health, ranges
 from rota.stores.postgres.pool import PlanMode
 from rota.testing.contract.channel_helpers import notified
 from support.postgres_helpers import connection_of, database_of, job, worker
@@ -48,8 +48,11 @@ def test_a_lone_insert_is_one_round_trip(store: Store) -> None:
     assert round_trips(store, lambda: store.insert([job()])) == 1
 
 
-def test_a_claim_and_a_small_batch_are_one_round_trip(store: Store) -> None:
+def test_a_claim_and_a_small_batch_are_one_round_trip(store: Store, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(ranges, "_CHECK_INTERVAL", 3600)
+    monkeypatch.setattr(ranges, "_SURVEY_INTERVAL", (3600, 3600))
     me = worker(store)
+    store.queues()  # includes the periodic check for an old snapshot
     assert round_trips(store, lambda: store.insert([job() for _ in range(50)])) == 1
     assert round_trips(store, lambda: store.claim(ClaimRequest(me, ("q",), 10))) == 1
 

@@ -68,7 +68,13 @@ ONLY_POSTGRES = {
     "table_lock_holders",
     "health",
     "server_identity",
+    "horizon",
+    "survey",
 }
+
+
+def names(dialect: str) -> set[str]:
+    return {name.removesuffix(queries.IN_RANGES) for name in queries.load(dialect)}
 
 
 @pytest.mark.parametrize("file", sorted(file.relative_to(FOLDER).as_posix() for file in FOLDER.glob("*/*.sql")))
@@ -79,13 +85,13 @@ def test_every_query_has_a_sentence(file: str) -> None:
 
 
 def test_both_dialects_have_the_same_queries_but_for_those_that_one_alone_needs() -> None:
-    sqlite, postgres = set(queries.load("sqlite")), set(queries.load("postgres"))
+    sqlite, postgres = names("sqlite"), names("postgres")
     assert (sqlite - postgres, postgres - sqlite) == (ONLY_SQLITE, ONLY_POSTGRES)
 
 
 def test_no_query_is_unused() -> None:
     code = "".join(file.read_text() for folder in ("sql", "sqlite", "postgres") for file in (FOLDER / folder).rglob("*.py"))
-    known = set(queries.load("sqlite")) | set(queries.load("postgres"))
+    known = names("sqlite") | names("postgres")
     assert {name for name in known if f'"{name}"' not in code} == set()
 
 

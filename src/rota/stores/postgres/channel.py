@@ -13,6 +13,7 @@ from rota.stores.base.dialect import Call, Row
 from rota.stores.postgres.pipeline import STANDBY_SUFFIX, encode_calls
 from rota.stores.postgres.pool import Pool
 from rota.stores.postgres.queries import Queries, Query
+from rota.stores.postgres.ranges import Ranges
 
 log = logging.getLogger("rota")
 
@@ -30,7 +31,8 @@ class PostgresChannel:
     Notifications do not pass through a transaction pooler. Behind one, `wait` only sleeps.
     """
 
-    def __init__(self, pool: Pool, queries: Queries, wake_channel: str) -> None:
+    def __init__(self, pool: Pool, queries: Queries, wake_channel: str, ranges: Ranges) -> None:
+        self._ranges = ranges
         self._pool = pool
         self._queries = queries
         self._pipeline = pool.connect("generic")
@@ -56,8 +58,9 @@ class PostgresChannel:
                 raise
 
     def send(self, calls: Sequence[Call], durable: bool) -> None:
+        self._ranges.update_for(calls)
         with self._pool.errors:
-            self._pipeline.send(self._queries, calls, durable)
+            self._pipeline.send(self._queries, self._ranges.adapt(calls), durable)
 
     def poll(self) -> list[list[Row]] | None:
         with self._pool.errors:
@@ -67,9 +70,10 @@ class PostgresChannel:
 
     def wait(self, timeout: float, wakeup: Wakeup, on_notify: Sequence[Call]) -> bool:
         pipeline = self._pipeline
+        self._ranges.update_for(on_notify)
         with self._pool.errors:
             # Encoded before the wait, to cut the latency after it.
-            encoded = encode_calls(self._queries, on_notify, durable=False)
+            encoded = encode_calls(self._queries, self._ranges.adapt(on_notify), durable=False)
             self._update_standby()
             if not pipeline.notified:
                 if self._standby_until is not None and pipeline.idle:

@@ -21,6 +21,7 @@ from rota.stores.postgres.dialect import PostgresDialect
 from rota.stores.postgres.migrate import Migrator, schema_params
 from rota.stores.postgres.pool import PlanMode, Pool
 from rota.stores.postgres.queries import Queries
+from rota.stores.postgres.ranges import Ranges
 from rota.stores.postgres.session import Session, Transaction
 from rota.stores.postgres.stalled import idle_timeout_call, terminate_stalled
 from rota.stores.postgres.transfer_lock import TransferLocker, under_transfer_lock
@@ -76,6 +77,7 @@ class PostgresDatabase:
         self.schema_name = queries.schema
         self._wake_channel: str | None = None
         """The notification channel that only this store's worker channels listen to, once one does."""
+        self._ranges = Ranges(self.read)
 
     def open(self) -> None:
         self._opened.do(self._ensure_schema)
@@ -121,15 +123,17 @@ class PostgresDatabase:
 
     def read(self, query: str, params: Params) -> list[Row]:
         self.open()
+        self._ranges.update_for([(query, params)])
         with self._pool.session(self._queries, "custom" if query in _CUSTOM_PLAN_READS else "generic") as session:
-            return session.run(query, params)
+            return session.send(self._ranges.adapt([(query, params)]))[0]
 
     def send(self, calls: Sequence[Call], durable: bool = True) -> list[list[Row]]:
-        return self._run_with_retries(lambda session: session.send(calls, durable), plan_mode="generic")
+        self._ranges.update_for(calls)
+        return self._run_with_retries(lambda session: session.send(self._ranges.adapt(calls), durable), plan_mode="generic")
 
     def transaction(self, func: Callable[[Run], T], *, index_scans: bool = False) -> T:
         def attempt(session: Session) -> T:
-            tx = Transaction(session, durable=True)
+            tx = Transaction(session, self._ranges.adapt, durable=True)
             result = func(tx.run)
             tx.commit()
             return result
@@ -151,11 +155,12 @@ class PostgresDatabase:
 
     def fast_transaction(self, func: Callable[[Send, Send], T]) -> T:
         def attempt(session: Session) -> T:
-            tx = Transaction(session, durable=False)
+            tx = Transaction(session, self._ranges.adapt, durable=False)
             result = func(tx.send, tx.send_and_commit)
             tx.commit()
             return result
 
+        self._ranges.update()
         return self._run_with_retries(attempt, plan_mode="generic")
 
     def acquire_transfer_lock(self, lock: TransferLock) -> None:
@@ -203,7 +208,8 @@ class PostgresDatabase:
     def connect(self) -> Connection:
         self.open()
         name = self._wake_channel or f"{self._queries.channel}_{os.urandom(8).hex()}"
-        channel = PostgresChannel(self._pool, self._queries, name)
+        self._ranges.check_soon()
+        channel = PostgresChannel(self._pool, self._queries, name, self._ranges)
         self._wake_channel = name if channel.wakes_one else None
         return channel
 

@@ -53,18 +53,10 @@ with recursive freed as materialized (
         ) as j
         union all
         select j.id, j.priority, j.due, f.name, f.key, f.free, false, coalesce(not f.closed and f.tasks ? j.task, false)
-        from unnest(:queues) as q (name)
-        cross join lateral (
-            select id, task, priority, due, held_limit, held_key
-            from rota_jobs
-            where queue = q.name and state = 'queued' and worker is null and exists (select 1 from freed)
-            order by priority desc, due, id
-            limit :limit
-        ) as j
+        from ({queued_rivals}) as j
         left join lateral (
             select * from freed where j.held_limit is not null and name = j.held_limit and key = j.held_key offset 0
         ) as f on true
-        where q.name <> all({skipped_queues})
     ) as either
 ), chosen as materialized (
     select id
@@ -124,6 +116,19 @@ with recursive freed as materialized (
                    then ({wake_idle})::text end
 )
 select * from taken
+
+-- fragment: queued_rivals
+-- The first queued jobs of each queue, which a held job must not overtake.
+select j.*
+from unnest(:queues) as q (name)
+cross join lateral (
+    select id, task, priority, due, held_limit, held_key
+    from rota_jobs
+    where queue = q.name and state = 'queued' and worker is null and exists (select 1 from freed)
+    order by priority desc, due, id
+    limit :limit
+) as j
+where q.name <> all({skipped_queues})
 
 -- name: set_start_times
 -- Record reserved start times as the claim times of these jobs: the time by id.

@@ -5,31 +5,7 @@
 -- Defines `merged`: the first `limit` unlocked jobs of these queues, locked. `positions` has [priority, due, id] by
 -- queue, to resume from as in `claim`.
 heads as materialized (
-    select q.name as queue, head.*
-    from unnest(:queues) as q (name)
-    cross join lateral (select :positions -> q.name as last offset 0) as p
-    cross join lateral (
-        (select priority, due, id
-         from rota_jobs
-         where queue = q.name and state = 'queued' and worker is null and priority > coalesce((last ->> 0)::bigint, -4294967296)
-         order by priority desc, due, id
-         limit 1)
-        union all
-        (select priority, due, id
-         from rota_jobs
-         where last is not null and queue = q.name and state = 'queued' and worker is null
-           and priority = (last ->> 0)::bigint and (due, id) > ((last ->> 1)::bigint, (last ->> 2)::uuid)
-         order by due, id
-         limit 1)
-        union all
-        (select priority, due, id
-         from rota_jobs
-         where last is not null and queue = q.name and state = 'queued' and worker is null and priority < (last ->> 0)::bigint
-         order by priority desc, due, id
-         limit 1)
-        limit 1
-    ) as head
-    where q.name <> all({skipped_queues})
+    {queue_heads}
     order by head.priority desc, head.due, head.id
 ),
 -- Each round lists the first `wanted` jobs, of which earlier rounds listed `seen`. A round runs only if its rows are needed,
@@ -78,28 +54,7 @@ rounds (wanted, seen, ids, queues) as (
             from bound as b
             join leading_queues as h on (b.priority, h.due, h.id) <= (h.priority, b.due, b.id)
             cross join lateral (
-                -- The jobs from the head to the bound's due time, as three ranges of the index.
-                (select priority, due, id
-                 from rota_jobs
-                 where queue = h.queue and state = 'queued' and worker is null
-                   and priority = h.priority and (due, id) >= (h.due, h.id)
-                   and due <= case when h.priority = b.priority then b.due else 9223372036854775807 end
-                 order by due, id
-                 limit n.wanted)
-                union all
-                (select priority, due, id
-                 from rota_jobs
-                 where h.priority > b.priority and queue = h.queue and state = 'queued' and worker is null
-                   and priority < h.priority and priority > b.priority
-                 order by priority desc, due, id
-                 limit n.wanted)
-                union all
-                (select priority, due, id
-                 from rota_jobs
-                 where h.priority > b.priority and queue = h.queue and state = 'queued' and worker is null
-                   and priority = b.priority and due <= b.due
-                 order by due, id
-                 limit n.wanted)
+                {jobs_up_to_bound}
                 limit n.wanted
             ) as j
             order by j.priority desc, j.due, j.id
@@ -161,4 +116,56 @@ union all
  from rota_jobs
  where queue = h.queue and state = 'queued' and worker is null and priority < h.priority
  order by priority desc, due, id
+ limit n.wanted)
+
+-- fragment: queue_heads
+-- The first job of each queue.
+select q.name as queue, head.*
+from unnest(:queues) as q (name)
+cross join lateral (select :positions -> q.name as last offset 0) as p
+cross join lateral (
+    (select priority, due, id
+     from rota_jobs
+     where queue = q.name and state = 'queued' and worker is null and priority > coalesce((last ->> 0)::bigint, -4294967296)
+     order by priority desc, due, id
+     limit 1)
+    union all
+    (select priority, due, id
+     from rota_jobs
+     where last is not null and queue = q.name and state = 'queued' and worker is null
+       and priority = (last ->> 0)::bigint and (due, id) > ((last ->> 1)::bigint, (last ->> 2)::uuid)
+     order by due, id
+     limit 1)
+    union all
+    (select priority, due, id
+     from rota_jobs
+     where last is not null and queue = q.name and state = 'queued' and worker is null and priority < (last ->> 0)::bigint
+     order by priority desc, due, id
+     limit 1)
+    limit 1
+) as head
+where q.name <> all({skipped_queues})
+
+-- fragment: jobs_up_to_bound
+-- The jobs from the head to the bound's due time, as three ranges of the index.
+(select priority, due, id
+ from rota_jobs
+ where queue = h.queue and state = 'queued' and worker is null
+   and priority = h.priority and (due, id) >= (h.due, h.id)
+   and due <= case when h.priority = b.priority then b.due else 9223372036854775807 end
+ order by due, id
+ limit n.wanted)
+union all
+(select priority, due, id
+ from rota_jobs
+ where h.priority > b.priority and queue = h.queue and state = 'queued' and worker is null
+   and priority < h.priority and priority > b.priority
+ order by priority desc, due, id
+ limit n.wanted)
+union all
+(select priority, due, id
+ from rota_jobs
+ where h.priority > b.priority and queue = h.queue and state = 'queued' and worker is null
+   and priority = b.priority and due <= b.due
+ order by due, id
  limit n.wanted)

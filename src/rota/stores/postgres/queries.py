@@ -13,7 +13,7 @@ from rota.stores.sql import queries
 
 _TABLE = re.compile(
     r"\brota_(?:jobs|history|attempts|workers|tasks|rooms|places|tallies|slots|limits|queues|schedules|metrics|"
-    r"links|end_links|finished_counts|count_finished|check_worker|migrations|watches|notify_watchers|enqueue)\b"
+    r"links|end_links|finished_counts|count_finished|check_worker|migrations|watches|notify_watchers|enqueue|mark_changed)\b"
 )
 _PARAMETER = re.compile(r"(?:\bin )?(?<!:):([a-z_]+)")
 _UUID = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}").fullmatch
@@ -28,7 +28,7 @@ _TYPES = {
     **dict.fromkeys(("job_id", "before"), "uuid"),
     **dict.fromkeys(("names", "queues", "states", "workers"), "text[]"),
     **dict.fromkeys(("entries", "ranges"), "jsonb"),
-    **dict.fromkeys(("position", "expires", "expires_at", "max_due", "max_bytes"), "bigint"),
+    **dict.fromkeys(("position", "expires", "expires_at", "max_due", "max_bytes", "first_due", "first_expiry"), "bigint"),
     **dict.fromkeys(("count", "records_starts", "at_most_once"), "boolean"),
     "listener": "bigint",
     "rowids": "text[]",

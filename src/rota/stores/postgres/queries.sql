@@ -161,19 +161,23 @@ select pg_notify(:channel, '')
 from rota_workers as w
 where id = :worker
   and exists (select 1 from rota_workers where asleep)
-  and case when w.queues is null
-           then (select true from rota_jobs where state = 'queued' and worker is null order by queue limit 1)
-           else (select true
-                 from jsonb_array_elements_text(w.queues::jsonb) as q (name)
-                 cross join lateral (
-                     select 1
-                     from rota_jobs
-                     where queue = q.name and state = 'queued' and worker is null
-                     order by priority desc, due, id
-                     limit 1
-                 ) as first
-                 limit 1)
-      end
+  and {worker_has_jobs}
+
+-- fragment: worker_has_jobs
+-- Whether jobs wait in the queues of the worker `w`.
+case when w.queues is null
+     then (select true from rota_jobs where state = 'queued' and worker is null order by queue limit 1)
+     else (select true
+           from jsonb_array_elements_text(w.queues::jsonb) as q (name)
+           cross join lateral (
+               select 1
+               from rota_jobs
+               where queue = q.name and state = 'queued' and worker is null
+               order by priority desc, due, id
+               limit 1
+           ) as first
+           limit 1)
+end
 
 -- fragment: skipped_queues
 -- An array of the queues that are paused now, if the request skips them.
@@ -360,7 +364,7 @@ with promoted as (
     where id = any(array(
         select id
         from rota_jobs
-        where state = 'scheduled' and due <= :now
+        where {is_scheduled} and due <= :now
         order by due
         limit :limit
         for no key update skip locked
@@ -412,7 +416,7 @@ select id from gone
 
 -- name: lock_expired
 -- The waiting jobs whose expiry time has come, except those that another transaction is changing.
-select id from rota_jobs where expires_at <= :now and worker is null order by expires_at limit :limit for update skip locked
+select id from rota_jobs where {may_expire} and expires_at <= :now order by expires_at limit :limit for update skip locked
 
 -- name: lock_worker
 -- Keep a worker from claiming until the transaction ends.

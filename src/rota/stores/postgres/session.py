@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 
 import psycopg
@@ -72,11 +72,12 @@ class Transaction:
     """A transaction over several round trips. BEGIN is sent with the first and COMMIT with the last.
 
     If not `durable`, the commit does not wait for the disk. Postgres aborts the transaction if this process stalls inside it.
-    An uncommitted one is rolled back, because the pool closes its connection.
+    An uncommitted one is rolled back, because the pool closes its connection. `adapt` may replace the calls.
     """
 
-    def __init__(self, session: Session, durable: bool) -> None:
+    def __init__(self, session: Session, adapt: Callable[[Sequence[Call]], Sequence[Call]], durable: bool) -> None:
         self._session = session
+        self._adapt = adapt
         self._settings = idle_timeout_call(durable)
         self._begun = False
 
@@ -84,6 +85,7 @@ class Transaction:
         return self.send([(query, params)])[0]
 
     def send(self, calls: Sequence[Call]) -> list[list[Row]]:
+        calls = self._adapt(calls)
         if self._begun:
             return self._session.send(calls)
         self._begun = True

@@ -25,7 +25,7 @@ _COMPATIBILITY = re.compile(r"-- Older processes (?P<effect>go on|end)(?:: (?P<r
 
 _CREATE_TABLE = re.compile(r"create (?:unlogged )?table (\w+)")
 _CREATE_INDEX = re.compile(r"create (?:unique )?index \w+\s+on (\w+)")
-_CREATE_TRIGGER = re.compile(r"create trigger \w+ after [\w, ]+? on (\w+)")
+_CREATE_TRIGGER = re.compile(r"create trigger \w+ (?:before|after) [\w, ]+? on (\w+)")
 _FUNCTION = re.compile(r"create (?:or replace )?function |revoke execute on function |select set_config\(|do \$\w+\$")
 _ADD_COLUMN = re.compile(r"alter table (\w+)\s+add column (?!.*\bcheck\b)")
 _SET_OPTIONS = re.compile(r"alter table (\w+) set \(")

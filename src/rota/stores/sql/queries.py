@@ -15,6 +15,9 @@ from typing import get_args, get_type_hints
 
 from rota.model import NEVER, JobRow, NewJob
 
+IN_RANGES = "_in_ranges"
+"""Ends the name of a query's second form on Postgres, in which fragments with this ending replace those without it."""
+
 _NAMED = re.compile(r"^-- (name|fragment): (\w+)\n", re.MULTILINE)
 _INCLUDE = re.compile(r"\{([\w.]+)\}")
 _COMMENT = re.compile(r"^\s*--.*\n", re.MULTILINE)
@@ -30,10 +33,15 @@ def load(dialect: str) -> Mapping[str, str]:
     sections = [section for file in files for section in _sections(file.read_text("utf-8"))]
     fragments = {name: text for kind, name, text in sections if kind == "fragment"} | _field_fragments(dialect)
 
-    def expand(text: str) -> str:
-        return _INCLUDE.sub(lambda found: expand(fragments[found[1]]), text)
+    def expand(text: str, suffix: str) -> str:
+        return _INCLUDE.sub(lambda found: expand(fragments.get(found[1] + suffix) or fragments[found[1]], suffix), text)
 
-    return {name: expand(text).replace(":never", str(NEVER)) for kind, name, text in sections if kind == "name"}
+    written = {name: text for kind, name, text in sections if kind == "name"}
+    texts = {name: expand(text, IN_RANGES if name.endswith(IN_RANGES) else "") for name, text in written.items()}
+    if dialect == "postgres":
+        forms = {name + IN_RANGES: form for name, text in written.items() if (form := expand(text, IN_RANGES)) != texts[name]}
+        texts = forms | texts
+    return {name: text.replace(":never", str(NEVER)) for name, text in texts.items()}
 
 
 @cache

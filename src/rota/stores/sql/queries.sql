@@ -144,11 +144,21 @@ update rota_jobs
 set state = 'queued', worker = null, claimed_at = null, excused = excused + :excuse, reason = :reason
 where id in :ids
 
+-- fragment: is_scheduled
+state = 'scheduled'
+
+-- fragment: may_expire
+expires_at is not null and worker is null
+
+-- fragment: first_due
+select min(due) from rota_jobs where {is_scheduled} and due < :never
+
+-- fragment: first_expiry
+select min(expires_at) from rota_jobs where {may_expire}
+
 -- name: next_due
 -- When the next scheduled job is due, when the next waiting job expires, and whether links are to be settled.
-select (select min(due) from rota_jobs where state = 'scheduled' and due < :never),
-       (select min(expires_at) from rota_jobs where expires_at is not null and worker is null),
-       :now,
+select ({first_due}), ({first_expiry}), :now,
        (select 1 from rota_links where stage in ('new', 'ended', 'abandoned') order by job limit 1)
 
 -- name: lock_expired

@@ -37,7 +37,7 @@ _encode = msgspec.json.Encoder().encode
 _options = attrgetter(*(name for name in NewJob.__struct_fields__ if name not in {"id", "args"}))
 COMPLETION_QUERIES = frozenset({"succeed", "fail", "drop", "put_back"})
 """The queries that record outcomes."""
-_MERGE_FROM = 8
+MERGE_FROM = 8
 """The number of queues from which merging them costs less than reading a full batch from each."""
 _NO_MAX_BYTES = 2**62
 _ABOVE_MAX_PRIORITY = 2**32
@@ -76,15 +76,15 @@ def job_params(job: NewJob, now: Micros | None) -> Params:
 
 def claim_call(request: ClaimRequest, now: Micros | None, scans_dead_rows: bool) -> Call:
     """Return the claim query. If claims scan dead rows, it resumes after the last claimed job when that is known."""
-    params = {"worker": request.worker, "limit": request.limit, "now": now} | claim_bounds(request)
     queues = list(dict.fromkeys(request.queues))
+    params = {"worker": request.worker, "queues": queues, "limit": request.limit, "now": now} | claim_bounds(request)
     if request.skip_tasks:
-        return "claim_skipping", params | {"queues": queues, "skip": as_json(request.skip_tasks)}
+        return "claim_skipping", params | {"skip": as_json(request.skip_tasks)}
     if not scans_dead_rows:
-        return "claim", params | {"queues": queues}
-    if len(queues) >= _MERGE_FROM:
+        return "claim", params
+    if len(queues) >= MERGE_FROM:
         positions = {queue: (last.priority, last.due, last.id) for queue, last in request.behind.items()}
-        return "claim_merged", params | {"queues": queues, "positions": as_json(positions)}
+        return "claim_merged", params | {"positions": as_json(positions)}
     return "claim", params | {"positions": as_json([_position(queue, request.behind.get(queue)) for queue in queues])}
 
 
@@ -94,7 +94,7 @@ def candidates_call(request: ClaimRequest, limit: int, now: Micros | None) -> Ca
     params = {"queues": queues, "limit": limit, "now": now} | claim_bounds(request)
     if request.skip_tasks:
         return "candidates_skipping", params | {"skip": as_json(request.skip_tasks)}
-    return ("candidates_merged", params | {"positions": None}) if len(queues) >= _MERGE_FROM else ("candidates", params)
+    return ("candidates_merged", params | {"positions": None}) if len(queues) >= MERGE_FROM else ("candidates", params)
 
 
 def has_queued_call(request: ClaimRequest) -> Call:

@@ -1,0 +1,19 @@
+-- Older processes go on.
+
+-- The transaction that inserted the job, or that last gave it a new position among the waiting jobs. It lets a worker find the
+-- jobs that are new since a snapshot, however late they were committed. A claim does not change it.
+alter table rota_jobs add column changed_by xid8;
+
+-- Set separately, so that the existing rows are not rewritten.
+alter table rota_jobs alter column changed_by set default pg_current_xact_id();
+
+create index rota_jobs_changed on rota_jobs (changed_by) where changed_by is not null;
+
+-- A trigger also covers the writes of older processes.
+create function rota_mark_changed() returns trigger language plpgsql as $mark$ begin
+    new.changed_by := pg_catalog.pg_current_xact_id();
+    return new;
+end $mark$;
+
+create trigger rota_job_changed before update of state, queue, priority, due, expires_at on rota_jobs
+for each row when (new.worker is null) execute function rota_mark_changed();

@@ -1,0 +1,149 @@
+"""Keeps the dead index entries of finished jobs out of a worker's queries while some client holds an old snapshot.
+
+Postgres cannot remove those entries meanwhile, so a query from the start of an index reads them all. Instead, a *survey*
+records the ranges of the indexes that have waiting jobs, and its own snapshot. Every job carries the id of the transaction that
+gave it its position. So a waiting job is either within the ranges or has an id that the snapshot did not see, and the queries
+of `ranges.sql` read only those two sets. That holds for a survey of any age, and needs no notification.
+"""
+
+from __future__ import annotations
+
+import math
+import threading
+from collections.abc import Callable, Sequence
+from itertools import groupby
+from time import monotonic
+from typing import NamedTuple, cast
+
+import msgspec
+
+from rota._utils.clock import Micros
+from rota.stores.base.dialect import Call, Params, Row
+from rota.stores.sql.queries import IN_RANGES
+from rota.stores.sql.rows import MERGE_FROM, as_json
+
+_CHECK_INTERVAL = 2.0
+"""Seconds between checks for an old snapshot."""
+_MAX_LINGER = 90.0
+"""The most seconds for which ranges outlast the snapshot. The dead entries stay until autovacuum comes."""
+_SURVEY_INTERVAL = (0.1, 1.0)
+"""The bounds of the seconds between surveys. Within them, surveys take a tenth of the time."""
+_FULL_SURVEY_INTERVAL = 60.0
+"""The least seconds between surveys of the whole indexes, which find jobs that were written with triggers disabled."""
+_FULL_SURVEY_SHARE = 0.002
+"""The most time that those may take."""
+_MAX_RANGES = 2_000
+"""With more ranges than this, sending them would cost about as much as it saves."""
+_RANGES_PER_PRIORITY = 4
+
+_CLAIMS = {f"{query}{kind}": query for query in ("claim", "candidates") for kind in ("", "_merged", "_skipping")}
+_ADAPTED = frozenset({*_CLAIMS, "hand_over", "queues", "pass_on_wakeup", "next_due", "promote", "lock_expired"})
+
+
+class Range(NamedTuple):
+    queue: str
+    priority: int
+    due: Micros
+    id: str
+    last_due: Micros
+
+
+class _Survey(NamedTuple):
+    params: Params
+    queues: frozenset[str]
+    stale_at: float
+
+
+class Ranges:
+    """The latest survey of a store, if it needs one. Thread-safe. `read` runs a query on a connection of the pool."""
+
+    def __init__(self, read: Callable[[str, Params], list[Row]]) -> None:
+        self._read = read
+        self._lock = threading.Lock()
+        self._survey: _Survey | None = None
+        self._check_at = self._full_survey_at = self._needed_until = 0.0
+        self._held_since = math.inf
+        self._mark: str | None = None
+        self._server: str | None = None
+
+    def update_for(self, calls: Sequence[Call]) -> None:
+        """Call `update` if `adapt` may change one of these calls."""
+        if not _ADAPTED.isdisjoint(query for query, _ in calls):
+            self.update()
+
+    def update(self) -> None:
+        """Check for an old snapshot and renew the survey, if it is time to. The caller must hold no connection of the pool."""
+        if not self._lock.acquire(blocking=False):
+            return
+        try:
+            now = monotonic()
+            if now >= self._check_at:
+                self._check(now)
+            if now >= self._needed_until:
+                self._drop()
+            elif now >= self._full_survey_at:
+                self._renew("survey", {"limit": _MAX_RANGES + 1})
+                self._full_survey_at = now + max(_FULL_SURVEY_INTERVAL, (monotonic() - now) / _FULL_SURVEY_SHARE)
+            elif self._survey is not None and now >= self._survey.stale_at:
+                self._renew("survey" + IN_RANGES, self._survey.params)
+        finally:
+            self._lock.release()
+
+    def check_soon(self) -> None:
+        """Make the next `update` check whether the server is still the same."""
+        self._check_at = 0.0
+
+    def adapt(self, calls: Sequence[Call]) -> Sequence[Call]:
+        """Replace the queries that look for waiting jobs with their equivalents within the ranges, if there are any."""
+        survey = self._survey
+        if survey is None:
+            return calls
+        return [_adapt(query, params, survey) if query in _ADAPTED else (query, params) for query, params in calls]
+
+    def _check(self, now: float) -> None:
+        [(held, self._mark, server)] = self._read("horizon", {"mark": self._mark})
+        if server != self._server:  # a crash undoes the latest claims, and their transaction ids are used again
+            self._server = server
+            self._drop()
+        self._check_at = now + _CHECK_INTERVAL
+        self._held_since = min(self._held_since, now) if held else math.inf
+        if held:
+            self._needed_until = max(self._needed_until, self._check_at + min(now - self._held_since, _MAX_LINGER))
+
+    def _drop(self) -> None:
+        self._survey, self._full_survey_at = None, 0.0
+
+    def _renew(self, query: str, params: Params) -> None:
+        began = monotonic()
+        [(snapshot, first_due, first_expiry, found)] = self._read(query, params)
+        ranges = coalesce(msgspec.json.decode(found, type=list[Range]))
+        if len(ranges) > _MAX_RANGES:
+            self._survey = None
+            return
+        now, (least, most) = monotonic(), _SURVEY_INTERVAL
+        self._survey = _Survey(
+            {"snapshot": snapshot, "first_due": first_due, "first_expiry": first_expiry, "ranges": as_json(ranges)},
+            frozenset(each.queue for each in ranges),
+            now + min(max(least, 10 * (now - began)), most),
+        )
+
+
+def coalesce(ranges: Sequence[Range]) -> list[Range]:
+    """Join ranges that do not overlap until each priority of a queue has only a few. The widest gaps remain."""
+    joined: list[Range] = []
+    for _, group in groupby(sorted(ranges), lambda each: (each.queue, each.priority)):
+        band = list(group)
+        gaps = sorted((band[at - 1].last_due - band[at].due, at) for at in range(1, len(band)))
+        starts = [0, *sorted(at for _, at in gaps[: _RANGES_PER_PRIORITY - 1])]
+        for start, end in zip(starts, [*starts[1:], len(band)], strict=True):
+            joined.append(band[start]._replace(last_due=band[end - 1].last_due))
+    return joined
+
+
+def _adapt(query: str, params: Params, survey: _Survey) -> Call:
+    if query in _CLAIMS:
+        # Only the queues that have jobs make a claim dearer here, so only they decide whether to merge.
+        busy = survey.queues.intersection(cast("Sequence[str]", params["queues"]))
+        if len(busy) < MERGE_FROM or not query.endswith("_merged"):
+            query = _CLAIMS[query]
+    return query + IN_RANGES, {"skip": None, **params, **survey.params}

@@ -1,0 +1,221 @@
+-- Postgres's queries for finding waiting jobs without reading dead index entries. `ranges.py` explains them.
+--
+-- `snapshot` is that of the last survey. `ranges`, `first_due` and `first_expiry` are what it found. A range is
+-- [queue, priority, due, id, last due]: the entries of one priority from a due time and id up to a last due time.
+
+-- name: horizon
+-- Whether a transaction, a standby or a replication slot has kept dead rows since the transaction id `mark`, or for very many
+-- transactions. Then the next mark, and a value that changes when the server is restarted or replaced, or recovers from a crash.
+select coalesce(greatest(
+           max(greatest(age(backend_xmin), age(backend_xid)))
+               filter (where usesysid is not null and (datname is null or datname = current_database())),
+           (select max(age(xmin)) from pg_replication_slots)
+       ) > least(age(:mark::xid8::xid), 10000), false),
+       pg_snapshot_xmax(pg_current_snapshot())::text,
+       concat(extract(epoch from pg_postmaster_start_time()), ' ', min(pid) filter (where usesysid is null and datid is null))
+from pg_stat_activity
+
+-- name: survey
+-- The statement's snapshot, the first due time of a scheduled job, the first expiry time, and the ranges of queued jobs, each
+-- narrowed to its first and last job. A job counts although a claim has locked it, because that claim may be rolled back.
+select pg_current_snapshot()::text, ({first_due}), ({first_expiry}), (
+    select coalesce(json_agg(json_build_array(r.queue, r.priority, head.due, head.id, tail.due)), '[]')::text
+    from ({ranges}) as r
+    cross join lateral (select due, id from rota_jobs where {in_range} order by due, id limit 1) as head
+    cross join lateral (
+        select due
+        from rota_jobs
+        where queue = r.queue and state = 'queued' and worker is null and priority = r.priority
+          and due >= head.due and due <= r.last
+        order by due desc
+        limit 1
+    ) as tail
+)
+
+-- fragment: ranges
+-- A range for each priority of a queue that has jobs, up to `limit` ranges. They are found with a skip scan of the index.
+with recursive hop as (
+    (select queue, priority, due, id from rota_jobs where state = 'queued' and worker is null order by 1, 2 desc, 3, 4 limit 1)
+    union all
+    select next.*
+    from hop
+    cross join lateral (
+        (select queue, priority, due, id
+         from rota_jobs
+         where state = 'queued' and worker is null and queue = hop.queue and priority < hop.priority
+         order by 2 desc, 3, 4
+         limit 1)
+        union all
+        (select queue, priority, due, id
+         from rota_jobs
+         where state = 'queued' and worker is null and queue > hop.queue
+         order by 1, 2 desc, 3, 4
+         limit 1)
+        limit 1
+    ) as next
+)
+select *, 9223372036854775807 as last from hop limit :limit
+
+-- fragment: ranges_in_ranges
+-- The surveyed ranges and those of the jobs that are new since, without overlaps. New jobs are grouped by the order of
+-- magnitude of their age, so that an old job and a recent one do not span the dead entries between them.
+select queue, priority, greatest(due, covered + 1) as due, case when due <= covered then {no_id} else id end as id, last
+from (
+    select *, max(last) over (
+        partition by queue, priority order by due, id rows between unbounded preceding and 1 preceding
+    ) as covered
+    from (
+        select r ->> 0 as queue, (r ->> 1)::integer as priority, (r ->> 2)::bigint as due, (r ->> 3)::uuid as id,
+               (r ->> 4)::bigint as last
+        from jsonb_array_elements(:ranges) as r
+        union all
+        select queue, priority, min(due), min(id::text collate "C")::uuid, max(due)
+        from {changed_jobs}
+        where state = 'queued'
+        group by queue, priority, length((due - (select (date_part('epoch', now()) * 1000000)::bigint))::text)
+    ) as either
+) as ordered
+where covered is null or last > covered
+
+-- fragment: no_id
+'00000000-0000-0000-0000-000000000000'::uuid
+
+-- fragment: changed_jobs
+-- The waiting jobs whose transactions the survey did not see: later ones, those that were open, and this one. The bounds are
+-- hidden from the planner, whose statistics on this column are always out of date.
+(
+    select queue, priority, due, id, state, expires_at
+    from rota_jobs
+    where changed_by >= (select pg_snapshot_xmax(:snapshot::pg_snapshot))
+      and changed_by < (select pg_snapshot_xmax(pg_current_snapshot())) and worker is null
+    union all
+    select j.*
+    from (
+        select xid from pg_snapshot_xip(:snapshot::pg_snapshot) as xid where pg_visible_in_snapshot(xid, pg_current_snapshot())
+        union all
+        select pg_current_xact_id_if_assigned()
+    ) as late
+    cross join lateral (
+        select queue, priority, due, id, state, expires_at
+        from rota_jobs
+        where changed_by >= late.xid and changed_by <= late.xid and worker is null
+        offset 0
+    ) as j
+    offset 0
+) as changed
+
+-- fragment: in_range
+-- Whether a job is queued in the range `r`.
+queue = r.queue and state = 'queued' and worker is null and priority = r.priority and (due, id) >= (r.due, r.id) and due <= r.last
+
+-- fragment: queues_with_ranges
+-- The requested queues that have ranges and are not skipped, each with its ranges in claim order and the tasks to leave out.
+select queue, jsonb_agg(jsonb_build_array(priority, due, id, last) order by priority desc, due) as ranges,
+       array(select jsonb_array_elements_text((:skip)::jsonb -> queue)) as tasks
+from ({ranges}) as r
+where queue in :queues and queue <> all({skipped_queues})
+group by queue
+
+-- fragment: each_range
+-- The ranges of the queue `q`.
+(
+    select q.queue, (r ->> 0)::integer as priority, (r ->> 1)::bigint as due, (r ->> 2)::uuid as id, (r ->> 3)::bigint as last
+    from jsonb_array_elements(q.ranges) as r
+    offset 0
+) as r
+
+-- fragment: first_in_ranges_locked
+-- The first queued jobs, locked, with the columns of `candidates`.
+select first.*
+from ({queues_with_ranges}) as q
+cross join lateral (
+    select j.*
+    from {each_range}
+    cross join lateral (
+        select {candidate_columns}
+        from rota_jobs
+        where {in_range} and task <> all(q.tasks)
+        order by due, id
+        limit :limit
+        for update skip locked
+    ) as j
+    limit :limit
+) as first
+order by first.priority desc, first.due, first.id
+limit :limit
+
+-- name: claim_in_ranges
+-- Like `claim` and `claim_skipping`.
+update rota_jobs set {set_claimed}
+where id = any(array(
+    with listed as (
+        select id, octet_length(args) as size
+        from ({first_in_ranges_locked}) as jobs
+        where (select true from rota_workers where id = :worker for key share)
+    )
+    {ids_within_max_bytes}
+))
+and (select case when :durable then '' else set_config('synchronous_commit', 'off', true) end) is not null
+returning {claimed_columns}
+
+-- name: candidates_in_ranges
+-- Like `candidates` and `candidates_skipping`.
+with listed as ({first_in_ranges_locked})
+{candidates_within_max_bytes}
+
+-- fragment: queue_heads_in_ranges
+select q.queue, q.ranges, head.*
+from ({queues_with_ranges}) as q
+cross join lateral (
+    select j.*
+    from {each_range}
+    cross join lateral (select priority, due, id from rota_jobs where {in_range} order by due, id limit 1) as j
+    limit 1
+) as head
+
+-- fragment: jobs_from_head_in_ranges
+select j.*
+from (select h.queue, h.ranges) as q
+cross join lateral {each_range}
+cross join lateral (select priority, due, id from rota_jobs where {in_range} order by due, id limit n.wanted) as j
+
+-- fragment: jobs_up_to_bound_in_ranges
+select j.*
+from (select h.queue, h.ranges) as q
+cross join lateral {each_range}
+cross join lateral (
+    select priority, due, id
+    from rota_jobs
+    where r.priority >= b.priority and {in_range} and due <= case when r.priority = b.priority then b.due else r.last end
+    order by due, id
+    limit n.wanted
+) as j
+
+-- fragment: queued_rivals_in_ranges
+select first.*
+from ({queues_with_ranges}) as q
+cross join lateral (
+    select j.*
+    from {each_range}
+    cross join lateral (
+        select id, task, priority, due, held_limit, held_key from rota_jobs where {in_range} order by due, id limit :limit
+    ) as j
+    limit :limit
+) as first
+where exists (select 1 from freed)
+
+-- fragment: range_has_job
+(select true from rota_jobs where {in_range} order by due, id limit 1)
+
+-- name: queues_in_ranges
+-- The queues that have jobs to claim.
+select distinct queue from ({ranges}) as r where {range_has_job}
+
+-- fragment: worker_has_jobs_in_ranges
+(select true from ({ranges}) as r where (w.queues is null or w.queues::jsonb ? r.queue) and {range_has_job} limit 1)
+
+-- fragment: is_scheduled_in_ranges
+state = 'scheduled' and due >= (select least(:first_due, min(due)) from {changed_jobs} where state = 'scheduled')
+
+-- fragment: may_expire_in_ranges
+expires_at >= (select least(:first_expiry, min(expires_at)) from {changed_jobs}) and worker is null

@@ -1,0 +1,263 @@
+"""While a client holds a snapshot, the search for waiting jobs reads no dead index entries, and misses no job."""
+
+from __future__ import annotations
+
+import random
+import threading
+from collections.abc import Iterator
+from contextlib import ExitStack, closing, contextmanager
+from typing import Any
+
+import psycopg
+import pytest
+
+from rota import Rota
+from rota._utils.clock import SECOND
+from rota.model import ClaimRequest
+from rota.stores import open_store
+from rota.stores.postgres import ranges
+from rota.stores.postgres.pool import PlanMode
+from rota.stores.postgres.ranges import Range, coalesce
+from rota.stores.sql.rows import MERGE_FROM
+from rota.testing.contract.helpers import join, new
+from support.postgres_servers import PostgresServer
+from support.query_plans import HOT_ON_POSTGRES
+from support.workers import eventually, working
+
+QUEUES = tuple(f"q{n}" for n in range(MERGE_FROM + 1))
+NOW = "(extract(epoch from clock_timestamp()) * 1000000)::bigint"
+
+
+class Rig:
+    """A store whose dead rows a client keeps, and a connection that writes as a process that knows nothing of ranges."""
+
+    def __init__(self, server: PostgresServer, url: str, stack: ExitStack) -> None:
+        self._server, self.url, self._stack = server, url, stack
+        self.store: Any = stack.enter_context(closing(open_store(url)))
+        self.worker = join(self.store)
+        self.database = self.store._database
+        self.other = self.connect(autocommit=True)
+        self.holder = self.connect()
+        self.holder.execute("set transaction isolation level repeatable read; select 1")
+
+    def connect(self, autocommit: bool = False) -> psycopg.Connection[Any]:
+        connection = self._stack.enter_context(closing(self._server.connect()))
+        connection.execute("select set_config('search_path', %s, false)", (self.database._queries.quoted,))
+        connection.autocommit = autocommit
+        return connection
+
+    def add(self, queue: str = "q0", priority: int = 0, due: str = NOW, state: str = "queued", on: Any = None) -> str:
+        statement = f"""
+            insert into rota_jobs (id, task, queue, args, priority, due, state, max_attempts, created_at)
+            values (gen_random_uuid(), 't', %s, '{{}}', %s, {due}, %s, 5, 0) returning id::text"""
+        return str((on or self.other).execute(statement, (queue, priority, state)).fetchall()[0][0])
+
+    def churn(self, jobs: int) -> None:
+        """Leave dead entries in three priorities of every queue, and among the scheduled and the expiring jobs."""
+        self.other.execute(f"""
+            insert into rota_jobs (id, task, queue, args, priority, due, state, max_attempts, created_at, expires_at)
+            select gen_random_uuid(), 't', 'q' || n / 12 % {len(QUEUES)}, '[]', n % 3 - 1, {NOW} - 60000000,
+                   case when n % 4 = 0 then 'scheduled' else 'queued' end, 5, 0, {NOW}
+            from generate_series(1, {jobs}) as n;
+            delete from rota_jobs where task = 't'""")
+
+    def survey(self) -> bool:
+        """Let the store check for a snapshot and renew its survey now, and return whether it has one."""
+        self.other.execute("select pg_current_xact_id()")
+        found = self.database._ranges
+        found.check_soon()
+        if found._survey is not None:
+            found._survey = found._survey._replace(stale_at=0)
+        found.update()
+        return found._survey is not None
+
+    def claim(self, limit: int = 100) -> list[str]:
+        return [job.id for job in self.store.claim(ClaimRequest(self.worker, QUEUES, limit))]
+
+    def buffers(self, query: str, mode: PlanMode) -> int:
+        """Return how many pages of the jobs and their indexes a query reads. Its changes are rolled back."""
+        table = self.database._queries.table("rota_jobs")
+        fetched = f"""
+            select pg_stat_get_xact_blocks_fetched('{table}'::regclass) + sum(pg_stat_get_xact_blocks_fetched(indexrelid))
+            from pg_index where indrelid = '{table}'::regclass"""
+        params = {**PARAMS[query], "worker": self.worker, "queues": QUEUES, "limit": 2}
+        calls = self.database._ranges.adapt([(query, params)])
+        with self.database._pool.session(self.database._queries, mode) as session:
+            session.driver().execute("begin")
+            [(before,)] = session.driver().execute(fetched)
+            session.send(calls)
+            [(after,)] = session.driver().execute(fetched)
+            session.driver().execute("rollback")
+        return int(after - before)
+
+
+PARAMS = {
+    **{
+        query: HOT_ON_POSTGRES[query]
+        for query in ("claim", "claim_merged", "candidates", "candidates_merged", "hand_over", "queues", "next_due", "promote")
+    },
+    "claim_skipping": {**HOT_ON_POSTGRES["claim"], "skip": '{"q0":["other"]}'},
+    "lock_expired": {"now": None},
+    "pass_on_wakeup": {},
+}
+
+
+@contextmanager
+def pinned(server: PostgresServer) -> Iterator[Rig]:
+    with ExitStack() as stack, pytest.MonkeyPatch.context() as patch:
+        patch.setattr(ranges, "_SURVEY_INTERVAL", (3600, 3600))
+        patch.setattr(ranges, "_FULL_SURVEY_INTERVAL", 3600)
+        patch.setattr(ranges, "_CHECK_INTERVAL", 3600)
+        rig = Rig(server, stack.enter_context(server.schema()), stack)
+        rig.churn(100)
+        eventually(rig.survey)
+        yield rig
+
+
+@pytest.fixture
+def rig(postgres_server: PostgresServer) -> Iterator[Rig]:
+    with pinned(postgres_server) as rig:
+        yield rig
+
+
+@pytest.mark.parametrize("server", ["postgres_server", pytest.param("stock_postgres_server", marks=pytest.mark.slow)])
+@pytest.mark.parametrize("backlogs", [1, len(QUEUES)])
+def test_dead_entries_add_no_reads(request: pytest.FixtureRequest, server: str, backlogs: int) -> None:
+    """Each queue with a backlog has an old job before the dead entries and new jobs after them."""
+    with pinned(request.getfixturevalue(server)) as rig:
+        rig.store.rest(rig.worker, True)
+        rig.other.execute("insert into rota_rooms (name, key, look_at) values ('mail', '', 0)")
+        rig.churn(10_000)
+        rig.survey()
+        for queue in QUEUES[:backlogs]:
+            rig.add(queue, 1, due="0")
+            rig.add(queue, 1)
+        rig.survey()
+        rig.add(priority=-1)
+        rig.add(state="scheduled")
+        reads = {(query, mode): rig.buffers(query, mode) for query in PARAMS for mode in ("generic", "custom")}
+        assert {query: pages for query, pages in reads.items() if pages > 80 + 10 * backlogs} == {}
+        rig.database._ranges._drop()
+        assert min(rig.buffers(query, "generic") for query in ("claim", "promote")) > 300  # the entries are still there
+
+
+def test_a_job_that_is_committed_late_is_found(rig: Rig) -> None:
+    caller = rig.connect()
+    late = rig.add(due="0", on=caller)
+    for _ in range(2):
+        on_time = rig.add()
+        rig.survey()
+        assert rig.claim() == [on_time]
+    caller.commit()
+    assert rig.claim() == [late]
+
+
+def test_new_priorities_and_queues_are_found_in_order(rig: Rig) -> None:
+    surveyed = rig.add()
+    rig.survey()
+    lower, higher, earlier = rig.add(priority=-7), rig.add("q1", priority=7), rig.add(due="0")
+    rig.add("new")
+    assert sorted(rig.store.queues()) == ["new", "q0", "q1"]
+    assert [rig.claim(1) for _ in range(5)] == [[higher], [earlier], [surveyed], [lower], []]
+
+
+def test_a_claim_that_is_rolled_back_hides_no_job(rig: Rig) -> None:
+    job, rival = rig.add(), rig.connect()
+    rival.execute("update rota_jobs set worker = 'rival'")
+    rig.survey()
+    assert rig.claim() == []
+    rival.rollback()
+    assert rig.claim() == [job]
+
+
+def test_scheduled_and_expiring_jobs_that_are_committed_late_are_found(rig: Rig) -> None:
+    rig.store.insert([new(delay=3600 * SECOND, expires=SECOND)])
+    caller = rig.connect()
+    due = rig.add(due="0", state="scheduled", on=caller)
+    caller.execute("update rota_jobs set expires_at = 1 where id = %s", (rig.add(on=caller),))
+    rig.survey()
+    assert rig.store.promote(10).next_in > 3000 * SECOND
+    caller.commit()
+    promoted = rig.store.promote(10)
+    assert (promoted.count, promoted.expired, rig.claim()) == (1, 1, [due])
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_claims_take_the_first_jobs_whatever_other_processes_change(rig: Rig, seed: int) -> None:
+    """The changes are those of releases, rescues, promotions, limits and edits, and send no notification."""
+    chance, caller = random.Random(seed), rig.connect()
+    changes = ["state = 'queued', worker = null", "state = 'held'", "priority = priority + 1", "due = due / 2", "queue = 'q2'"]
+    first = "select id::text from rota_jobs where state = 'queued' and worker is null order by priority desc, due, id limit %s"
+    for _ in range(60):
+        for _ in range(chance.randrange(6)):
+            due = chance.choice(["5", "7", str(chance.randrange(10**15)), NOW])
+            rig.add(chance.choice(QUEUES), chance.randrange(2), due, on=chance.choice([None, caller]))
+        rig.other.execute(
+            f"update rota_jobs set {chance.choice(changes)} where get_byte(uuid_send(id), 0) % 7 = {chance.randrange(7)}"
+        )
+        for step in chance.sample([caller.commit, rig.survey, rig.survey], chance.randrange(3)):
+            step()
+        limit = chance.randrange(1, 4)
+        expected = [id for (id,) in rig.other.execute(first, (limit,))]
+        assert rig.claim(limit) == expected
+
+
+def test_a_store_with_too_many_ranges_does_without(rig: Rig, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(ranges, "_MAX_RANGES", 2)
+    jobs = [rig.add(priority=-n) for n in range(5)]
+    assert not rig.survey()
+    rig.database._ranges._drop()
+    assert not rig.survey()
+    assert rig.claim() == jobs
+
+
+def test_the_ranges_end_with_the_snapshot(rig: Rig, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(ranges, "_CHECK_INTERVAL", 0.01)
+    found = rig.database._ranges = ranges.Ranges(rig.database.read)
+    eventually(rig.survey)
+    rig.holder.rollback()
+    eventually(lambda: not rig.survey())
+    assert found.adapt([("queues", {})]) == [("queues", {})]
+
+
+@pytest.mark.parametrize("pooler", [False, True])
+def test_a_worker_finds_a_late_job_without_a_notification(rig: Rig, pooler: bool, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(ranges, "_CHECK_INTERVAL", 0.05)
+    caller, ran, surveyed = rig.connect(), threading.Event(), threading.Event()
+    rig.add("unheard of", due="0", on=caller)
+    renew = ranges.Ranges._renew
+    monkeypatch.setattr(ranges.Ranges, "_renew", lambda *args: (renew(*args), surveyed.set()))
+    with Rota(f"{rig.url}&pooler={pooler}") as app:
+        app.task(name="t")(lambda: ran.set())
+        with working(app, poll=0.05):
+            eventually(lambda: rig.other.execute("select pg_current_xact_id()") and surveyed.is_set())
+            caller.commit()
+            assert ran.wait(30)
+
+
+@pytest.mark.slow
+def test_a_job_whose_claim_a_crash_undid_is_found() -> None:
+    with closing(PostgresServer(wal_writer_delay="10s")) as server:
+        server.start()
+        with pinned(server) as rig:
+            job = rig.add()
+            assert rig.claim() == [job]
+            rig.survey()
+            server.restart("immediate")
+            rig.other = rig.connect(autocommit=True)
+            # In case the claim reached the disk. Like the crash, this leaves no trace in the job's transaction id.
+            rig.other.execute("update rota_jobs set worker = null")
+            rig.survey()
+            assert rig.claim() == [job]
+
+
+def test_ranges_are_joined_across_the_narrowest_gaps() -> None:
+    found = [Range("q", 0, due, "id", due + 1) for due in (0, 10, 1000, 1010, 2000, 3000)]
+    other = Range("q", 1, 5, "id", 5)
+    assert [(each.due, each.last_due) for each in coalesce([other, *reversed(found)])] == [
+        (0, 11),
+        (1000, 1011),
+        (2000, 2001),
+        (3000, 3001),
+        (5, 5),
+    ]
