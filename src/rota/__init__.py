@@ -16,6 +16,7 @@ PYTEST_DONT_REWRITE: Rota ships a pytest plugin. Without this marker, pytest war
 from rota import _compat
 from rota._utils.version import __version__
 from rota.app import Rota
+from rota.app.blueprint import Blueprint
 from rota.codec import register_type
 from rota.errors import (
     ArgumentsError,
@@ -55,6 +56,7 @@ from rota.tasks.task import BoundTask, Task
 __all__ = [
     "Abandon",
     "ArgumentsError",
+    "Blueprint",
     "BoundTask",
     "ConfigError",
     "Cron",

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import sys
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterable, Iterator, Sequence
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from contextvars import ContextVar
@@ -24,6 +25,7 @@ from rota.admin.queues import Queue, pause, queues, resume
 from rota.admin.schedules import Schedule, scheduled_job, schedules
 from rota.app.async_methods import async_variant
 from rota.app.client import Client
+from rota.app.includes import Packages, after_imports
 from rota.app.together import Together
 from rota.codec.values import brief, describe_type
 from rota.errors import ConfigError, JobNotFound, NotSupported
@@ -54,20 +56,23 @@ from rota.stores.base import Store
 from rota.stores.lazy import LazyStore
 from rota.stores.transactions import check_known
 from rota.stores.transactions.scope import ConnectionScope
+from rota.tasks.current_job import CurrentJob
 from rota.tasks.decorators import is_coroutine_function
 from rota.tasks.events import Event
-from rota.tasks.hooks import AroundHook, EnqueueHook, FailureHook, Hooks, StartHook, SuccessHook, When
+from rota.tasks.hooks import AroundHook, EnqueueHook, FailureHook, Hook, Hooks, StartHook, SuccessHook, When
 from rota.tasks.job import Job, not_found
 from rota.tasks.limits import LimitRegistry, declared_limits
 from rota.tasks.named_task import NamedTask
 from rota.tasks.names import is_second_import, name_conflict, name_of
+from rota.tasks.origin import current_origin
 from rota.tasks.propagation import ContextPropagator
 from rota.tasks.resources import Resource
 from rota.tasks.runtime import Runtime
-from rota.tasks.schedules import ScheduleRegistry
+from rota.tasks.schedules import Entry, ScheduleRegistry
 from rota.tasks.task import Task, TaskDecorator, check_function, declarations
 
 if TYPE_CHECKING:  # imported on first use, to keep a worker process small
+    from rota.app.blueprint import Blueprint
     from rota.worker.embedded.asgi import Lifespan
     from rota.worker.embedded.worker import EmbeddedWorker, EmbeddedWorkerOptions
 
@@ -104,6 +109,13 @@ class Rota:
     >>> app.close()
     """
 
+    tasks: dict[str, Task[..., Any, Any]] = after_imports()
+    """The declared tasks by name."""
+    limit_registry: LimitRegistry | None = after_imports()
+    """The registry of concurrency and rate limits; `None` while no task has a limit."""
+    schedule_registry: ScheduleRegistry | None = after_imports()
+    """The registry of schedules; `None` while no task has a schedule."""
+
     def __init__(
         self,
         url: str | None = None,
@@ -129,14 +141,13 @@ class Rota:
         self.eager = eager
         self.propagator = ContextPropagator(context) if context else None
         """Propagates context variables to jobs; `None` if the app declares none."""
-        self.tasks: dict[str, Task[..., Any, Any]] = {}
-        """The declared tasks by name."""
+        self._packages = Packages()
+        self.tasks = {}
+        self.limit_registry = self.schedule_registry = None
         self.hooks = Hooks()
         self.runtime = Runtime()
-        self.limit_registry: LimitRegistry | None = None
-        """The registry of concurrency and rate limits; `None` while no task has a limit."""
-        self.schedule_registry: ScheduleRegistry | None = None
-        """The registry of schedules; `None` while no task has a schedule."""
+        self.including_modules: list[str] = []
+        """The modules whose import calls `include`. An isolated process that has no other way to the app imports them."""
         self.lazy_store = LazyStore(url, store_options)
         """The app's store, opened on first use."""
         self._client = Client(self)
@@ -286,19 +297,52 @@ class Rota:
 
     adeclare = async_variant(declare)
 
+    def include(self, tasks: Blueprint | str, /) -> None:
+        """Add the tasks, schedules, hooks and resources of a `Blueprint`, or of a package that is given by name.
+
+        If several apps include a blueprint, the latest receives its enqueues. Including it twice adds nothing.
+
+        `include("shop")` stands for the module `shop` and every module named `tasks` in it, at any depth, with the blueprints
+        whose tasks they declare. They are imported when a worker starts or `app.tasks` is read, so they may import the app.
+
+        Raises `ConfigError` if a task's name is taken.
+        """
+        from rota.app.blueprint import Blueprint, include_package  # it builds on this class
+
+        if isinstance(tasks, Blueprint):
+            tasks._include_in(self)
+        else:
+            self._packages.add(tasks)
+            include_package(self, tasks)
+        self.including_modules.append(current_origin().module)
+
     def _register(self, task: Task[..., Any, Any]) -> None:
-        if (first := self.tasks.get(task.name)) is not None:
-            if not is_second_import(first.function, task.function):
+        with self._packages.deferred():
+            first = self.tasks.get(task.name)
+            if first is not None and is_second_import(first.function, task.function):
+                task.second_import = True
+                return
+            if first is not None and not task.replaces(first):
                 raise name_conflict(task.name, first.function, task.function)
-            task.second_import = True
-            return
-        if task.isolated:
-            check_isolated(task)
-        if task.limits:
-            if self.limit_registry is None:
-                self.limit_registry = LimitRegistry()
-            self.limit_registry.add(task)
-        self.tasks[task.name] = task
+            if task.isolated:
+                check_isolated(task)
+            if task.limits or (first is not None and first.limits):
+                limits = self.limit_registry or LimitRegistry()
+                (limits.add if first is None else limits.replace)(task)
+                self.limit_registry = limits
+            self.tasks[task.name] = task
+
+    def _add_hook(self, hook: Hook) -> None:
+        self.hooks.append(hook)
+
+    def _add_schedule(self, entry: Entry) -> None:
+        with self._packages.deferred():
+            schedules = self.schedule_registry or ScheduleRegistry(self.hooks, self.max_payload)
+        schedules.append(entry)
+        self.schedule_registry = schedules
+
+    def _add_resource(self, resource: Resource[Any]) -> None:
+        self.runtime.add(resource)
 
     def together(self) -> Together:
         """Enqueue all jobs of a `with` or `async with` block atomically, when the block exits. If it raises, none is enqueued.
@@ -337,7 +381,7 @@ class Rota:
         {'release': '2.4'}
         >>> app.close()
         """
-        return self.hooks.add(When.ENQUEUE, function)
+        return self._client.add_hook(When.ENQUEUE, function)
 
     def on_start(self, function: StartHook) -> StartHook:
         """Register a hook that is called with the job before each attempt.
@@ -358,7 +402,7 @@ class Rota:
         attempt 1 with {'name': 'Ada'}
         >>> app.close()
         """
-        return self.hooks.add(When.START, function)
+        return self._client.add_hook(When.START, function)
 
     def around(self, function: AroundHook) -> AroundHook:
         """Register a generator function, sync or async, as a hook that wraps each attempt.
@@ -386,7 +430,19 @@ class Rota:
         after
         >>> app.close()
         """
-        return self.hooks.add(When.AROUND, function)
+        return self._client.add_hook(When.AROUND, function)
+
+    def wrap_jobs(self, context: Callable[[], AbstractContextManager[object]], /) -> None:
+        """Run each attempt inside `with context():`, as an `around` hook. For Flask, pass the application's `app_context`."""
+        if not callable(context):
+            raise ConfigError(f"wrap_jobs({brief(context)}): pass the function that returns the context, without calling it")
+
+        def hook(job: CurrentJob) -> Iterator[None]:
+            with context():
+                yield
+
+        hook.__module__ = sys._getframe(1).f_globals.get("__name__", __name__)  # which an isolated process imports
+        self.around(hook)
 
     def on_success(self, function: SuccessHook) -> SuccessHook:
         """Register a hook that is called with the job and its result after a success has been recorded.
@@ -408,7 +464,7 @@ class Rota:
         add returned 3
         >>> app.close()
         """
-        return self.hooks.add(When.SUCCESS, function)
+        return self._client.add_hook(When.SUCCESS, function)
 
     def on_failure(self, function: FailureHook) -> FailureHook:
         """Register a hook that is called with the job and a `FailedAttempt` after a failed attempt has been recorded.
@@ -431,7 +487,7 @@ class Rota:
         charge failed permanently: the bank is unreachable
         >>> app.close()
         """
-        return self.hooks.add(When.FAILURE, function)
+        return self._client.add_hook(When.FAILURE, function)
 
     @overload
     def resource(self, function: Callable[[], AbstractAsyncContextManager[T]], /) -> Resource[T]: ...
@@ -465,7 +521,9 @@ class Rota:
         >>> app.close()
         unloading
         """
-        return self.runtime.add(function)
+        resource: Resource[Any] = Resource(function, self.runtime.value_of)
+        self._add_resource(resource)
+        return resource
 
     def run_one(self, queues: Sequence[str] | None = None, now: datetime | None = None) -> Event | None:
         """Claim one due job and run it in the caller. Return the resulting `Event`, or `None` if no job is due.

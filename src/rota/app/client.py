@@ -37,10 +37,11 @@ from rota.stores.transactions.scope import ConnectionScope
 from rota.tasks.app_protocol import App
 from rota.tasks.enqueue_hooks import HookedEnqueue
 from rota.tasks.enqueuer import Batch
+from rota.tasks.hooks import AnyHook, When, checked_hook
 from rota.tasks.job import Job, not_found, result_of
 from rota.tasks.parents import Parent
 from rota.tasks.runtime import run_lending_loop
-from rota.tasks.schedules import ScheduleRegistry
+from rota.tasks.schedules import Entry
 
 T = TypeVar("T")
 
@@ -134,10 +135,14 @@ class Client:
             return await run_lending_loop(lambda: self._enqueue_eagerly(jobs))
         return await self.batcher.run(lambda: self.insert_now(jobs, None), may_wait=may_wait)
 
-    def schedule(self, when: str | Cron, job: NewJob) -> None:
-        schedules = self.app.schedule_registry or ScheduleRegistry(self.hooks, self.max_payload)
-        schedules.add(when, job)
-        self.app.schedule_registry = schedules
+    def schedule(self, when: str | Cron, job: NewJob, *, repeated: bool = False) -> None:
+        """Declare a schedule. A `repeated` declaration is ignored if the app has it already."""
+        if not (repeated and (known := self.app.schedule_registry) is not None and known.has(job.task, when)):
+            self.app._add_schedule(Entry(when if isinstance(when, Cron) else Cron(when), job))
+
+    def add_hook(self, when: When, function: AnyHook, task: str | None = None) -> AnyHook:
+        self.app._add_hook(checked_hook(when, function, task))
+        return function
 
     def defaults(self, name: str, connection: object = None) -> Options:
         """Return a task's default options: from its declaration here, else from the store, else Rota's own."""

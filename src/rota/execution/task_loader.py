@@ -5,6 +5,7 @@ from __future__ import annotations
 import importlib
 import logging
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from typing import Any
 
 from msgspec import Struct
@@ -31,6 +32,8 @@ class TaskSource(Struct, frozen=True):
     eager: bool
     resources: Sequence[str] = ()
     """The modules that declare the app's resources."""
+    includers: Sequence[str] = ()
+    """The modules that include blueprints in the app."""
 
 
 def source_of(task: Task[..., Any, Any]) -> TaskSource:
@@ -39,7 +42,8 @@ def source_of(task: Task[..., Any, Any]) -> TaskSource:
     hooks = [hook.location for hook in task.hooks.before_hooks(task.name)]
     resources = [resource.module for resource in app.runtime.resources]
     store = app.lazy_store.export()
-    return TaskSource(task.__module__, task.__qualname__, task.name, hooks, app.lazy_store.loader, store, app.eager, resources)
+    loader, includers = app.lazy_store.loader, app.including_modules
+    return TaskSource(task.__module__, task.__qualname__, task.name, hooks, loader, store, app.eager, resources, includers)
 
 
 def load_task(source: TaskSource) -> Task[..., Any, Any]:
@@ -51,6 +55,9 @@ def load_task(source: TaskSource) -> Task[..., Any, Any]:
     task = _apps[0].tasks.get(source.name) if _apps else None
     if task is None:
         task = _find(source.module, source.qualname, source.name)
+        for module in source.includers:
+            with suppress(ImportError, ValueError):  # not a module, as a notebook; the blueprint then stands in for the app
+                importlib.import_module(module)
     for module in source.resources:
         importlib.import_module(module)
     app = task.client.app

@@ -123,7 +123,9 @@ class Mailer:
         idle: float | timedelta | str = 10.0,
         max_size: int = MAX_SIZE,
     ) -> None:
-        if name in app.tasks:
+        with app._packages.deferred():
+            is_taken = name in app.tasks
+        if is_taken:
             raise ConfigError(f"the app already has a task named {name}: give this mailer another name with Mailer(…, name=…)")
         self._app = app
         self._max_size = _positive("max_size", max_size)

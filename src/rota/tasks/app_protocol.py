@@ -9,20 +9,20 @@ from rota._utils.clock import Clock, Micros
 from rota.rules.settings import Settings
 from rota.stores.base import Store
 from rota.stores.lazy import LazyStore
-from rota.tasks.hooks import Hooks
+from rota.tasks.hooks import Hook, Hooks
 from rota.tasks.limits import LimitRegistry
 from rota.tasks.propagation import ContextPropagator
 from rota.tasks.runtime import Runtime
-from rota.tasks.schedules import ScheduleRegistry
+from rota.tasks.schedules import Entry, ScheduleRegistry
 from rota.tasks.task import Task
 
 
 class App(Protocol):
     """The part of `Rota` that the layers below it use."""
 
-    schedule_registry: ScheduleRegistry | None
     clock: Clock | None
     eager: bool
+    including_modules: list[str]
 
     @property
     def store(self) -> Store: ...
@@ -37,10 +37,14 @@ class App(Protocol):
     @property
     def limit_registry(self) -> LimitRegistry | None: ...
     @property
+    def schedule_registry(self) -> ScheduleRegistry | None: ...
+    @property
     def propagator(self) -> ContextPropagator | None: ...
     @property
     def hooks(self) -> Hooks: ...
     @property
     def runtime(self) -> Runtime: ...
+    def _add_hook(self, hook: Hook) -> None: ...
+    def _add_schedule(self, entry: Entry) -> None: ...
     def now(self) -> Micros | None: ...
     def close(self) -> None: ...

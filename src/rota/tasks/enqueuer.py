@@ -11,11 +11,10 @@ from rota.rules.cron import Cron
 from rota.rules.options import Options
 from rota.stores.base import WorkflowStore
 from rota.stores.lazy import LazyStore
-from rota.tasks.hooks import Hooks
+from rota.tasks.hooks import AnyHook, Hooks, When
 from rota.tasks.job import Job
 from rota.tasks.parents import Parent
 from rota.tasks.runtime import Runtime
-from rota.tasks.schedules import ScheduleRegistry
 from rota.tasks.steps import StepScope
 
 R = TypeVar("R")
@@ -27,13 +26,12 @@ class TaskApp(Protocol):
     """The settings of a task's app that the task reads, or that an isolated process copies from its worker."""
 
     eager: bool
+    including_modules: list[str]
 
     def now(self) -> Micros | None: ...
 
     @property
     def lazy_store(self) -> LazyStore: ...
-    @property
-    def schedule_registry(self) -> ScheduleRegistry | None: ...
     @property
     def runtime(self) -> Runtime: ...
 
@@ -51,7 +49,8 @@ class Enqueuer(Protocol):
     async def aenqueue_many(
         self, jobs: Iterable[NewJob], connection: object = None, batch: Batch | None = None
     ) -> list[Job[Any]]: ...
-    def schedule(self, when: str | Cron, job: NewJob) -> None: ...
+    def schedule(self, when: str | Cron, job: NewJob, *, repeated: bool = False) -> None: ...
+    def add_hook(self, when: When, function: AnyHook, task: str | None = None) -> AnyHook: ...
     def defaults(self, name: str, connection: object = None) -> Options: ...
     async def adefaults(self, name: str, connection: object = None) -> Options: ...
     async def in_thread(self, call: Callable[[], R]) -> R: ...

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import inspect
-from collections.abc import AsyncIterator, Callable, Iterator, Sequence
+from collections.abc import AsyncIterator, Callable, Container, Iterator, Sequence
 from enum import StrEnum
 from typing import Any, TypeVar
 
@@ -14,6 +14,7 @@ from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import Failure, Inserted
 from rota.tasks.current_job import CurrentJob
+from rota.tasks.origin import Origin, current_origin
 
 
 class FailedAttempt(Struct, frozen=True):
@@ -91,6 +92,17 @@ class Hook(Struct, frozen=True):
     function: Callable[..., Any]
     task: str | None
     """The task that the hook applies to, or `None` for all tasks."""
+    among: Container[str] | None = None
+    """The tasks of the hook's blueprint, if it has one."""
+    origin: Origin = field(default_factory=current_origin)
+
+    def applies_to(self, task: str) -> bool:
+        return self.task in (None, task) and (self.among is None or task in self.among)
+
+    def replaces(self, other: Hook) -> bool:
+        """Return whether this is the same hook, from code that was run again."""
+        same = (self.when, self.task, self.location) == (other.when, other.task, other.location)
+        return same and self.origin.reruns(other.origin) and not (self.origin.interactive and "<" in self.location[1])
 
     @property
     def location(self) -> tuple[str, str]:
@@ -117,15 +129,19 @@ class Hooks:
 
     def add(self, when: When, function: AnyHook, task: str | None = None) -> AnyHook:
         """Register the function and return it. Raises `ConfigError` if it cannot be called as this kind of hook."""
-        _check(when, function)
-        self._all.append(Hook(when, function, task))
-        if when is When.ENQUEUE:
+        self.append(checked_hook(when, function, task))
+        return function
+
+    def append(self, hook: Hook) -> None:
+        """Add a hook, or put it in the place of the one that it replaces."""
+        at = next((at for at, other in enumerate(self._all) if hook.replaces(other)), len(self._all))
+        self._all[at : at + 1] = [hook]
+        if hook.when is When.ENQUEUE:
             self.has_enqueue = True
-        elif when in BEFORE_HOOKS:
+        elif hook.when in BEFORE_HOOKS:
             self.has_before = True
         else:
             self.has_after = True
-        return function
 
     @property
     def has_failure(self) -> bool:
@@ -139,11 +155,17 @@ class Hooks:
 
     def of(self, when: When, task: str) -> list[Hook]:
         """Return the hooks of this kind that apply to the task."""
-        return [hook for hook in self._all if hook.when is when and hook.task in (None, task)]
+        return [hook for hook in self._all if hook.when is when and hook.applies_to(task)]
 
     def before_hooks(self, task: str) -> list[Hook]:
         """Return the task's `around` hooks, then its `on_start` hooks."""
         return [hook for when in BEFORE_HOOKS for hook in self.of(when, task)]
+
+
+def checked_hook(when: When, function: Callable[..., Any], task: str | None = None) -> Hook:
+    """Raises `ConfigError` if the function cannot be called as this kind of hook."""
+    _check(when, function)
+    return Hook(when, function, task)
 
 
 def _check(when: When, function: Any) -> None:

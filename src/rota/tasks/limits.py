@@ -73,6 +73,14 @@ class LimitRegistry:
             passed[only.name] = (only.size.most, (*tasks, task.name))
         self.handover = Handover(tuple(self._declared), passed)
 
+    def replace(self, task: Task[..., Any, Any]) -> None:
+        """Like `add`, for a task that is declared again, with other limits or none. An error changes nothing."""
+        fresh = LimitRegistry()
+        for each in ({name: limited.task for name, limited in self._tasks.items()} | {task.name: task}).values():
+            if each.limits:
+                fresh.add(each)
+        vars(self).update(vars(fresh), key_errors=self.key_errors)  # in place, because a running worker holds this object
+
     def sizes(self, overrides: Mapping[str, Size]) -> Mapping[str, Size]:
         cached = self._sizes
         if cached is None or cached[0] != overrides:

@@ -9,6 +9,7 @@ from typing import Any, Generic, TypeVar
 
 from rota.codec.values import brief
 from rota.errors import ConfigError
+from rota.tasks.origin import current_origin
 
 T = TypeVar("T")
 
@@ -34,7 +35,8 @@ class Resource(Generic[T]):
         self.is_sync_class = inspect.isclass(function) and not issubclass(function, AbstractAsyncContextManager)
         """Whether the hook is a class that needs no event loop. Its constructor may block."""
         self.overrides: list[T] = []
-        self._find = find
+        self.find = find
+        self.origin = current_origin()
         named: Any = getattr(function, "func", function)  # of a partial
         named = named if hasattr(named, "__qualname__") else type(named)
         self.module: str = "__main__" if named.__module__ == "__mp_main__" else named.__module__
@@ -43,7 +45,7 @@ class Resource(Generic[T]):
 
     def get(self) -> T:
         """Return the value that the hook provided. Raises `ResourceError` if the resource is not open in this process."""
-        return self.overrides[-1] if self.overrides else self._find(self)
+        return self.overrides[-1] if self.overrides else self.find(self)
 
     @contextmanager
     def override(self, value: T) -> Iterator[T]:

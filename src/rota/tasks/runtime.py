@@ -15,7 +15,7 @@ from rota._utils.loops import EventLoop, ThreadLoop, caller_loop, running_loop
 from rota._utils.threads import in_new_thread
 from rota.errors import ResourceError
 from rota.tasks.environment import Environment, current, waiting_loops
-from rota.tasks.resources import Resource, ResourceFunction
+from rota.tasks.resources import Resource
 
 T = TypeVar("T")
 
@@ -68,10 +68,14 @@ class Runtime:
         self._reset()
         self._fork = ForkGuard(self._reset)
 
-    def add(self, function: ResourceFunction[T]) -> Resource[T]:
-        resource = Resource(function, self._value_of)
+    def add(self, resource: Resource[Any]) -> None:
+        """Add a resource, or put it in the place of the same one from an earlier run of its code."""
+        resource.find = self.value_of
+        for at, other in enumerate(self.resources):
+            if other.name == resource.name and "<" not in other.name and resource.origin.reruns(other.origin):
+                self.resources[at] = resource
+                return
         self.resources.append(resource)
-        return resource
 
     def acquire(self, borrowed: EventLoop | None = None) -> Environment:
         """Return the environment for this loop of the program, or else for a loop in a thread. Pair it with `release`."""
@@ -171,7 +175,7 @@ class Runtime:
             atexit.register(self.close)
             return environment
 
-    def _value_of(self, resource: Resource[T]) -> T:
+    def value_of(self, resource: Resource[T]) -> T:
         environment = current.get()
         if environment is None or resource not in environment.values:
             # The caller is a request, a thread that a job started or another app's job.

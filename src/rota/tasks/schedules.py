@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import logging
 
-from msgspec import Struct
+from msgspec import Struct, field
 from msgspec.structs import replace
 
 from rota._utils.clock import SECOND, Micros, to_datetime
@@ -20,6 +20,7 @@ from rota.stores.base.extended import Locked
 from rota.stores.fallback import check_options
 from rota.tasks.enqueue_hooks import HookedEnqueue
 from rota.tasks.hooks import Hooks
+from rota.tasks.origin import Origin, current_origin
 
 log = logging.getLogger("rota")
 
@@ -29,6 +30,7 @@ class Entry(Struct, frozen=True):
 
     cron: Cron
     job: NewJob
+    origin: Origin = field(default_factory=current_origin)
 
 
 class ScheduleRegistry:
@@ -43,15 +45,19 @@ class ScheduleRegistry:
 
     def add(self, when: str | Cron, job: NewJob) -> None:
         """Register a schedule. Raises `ConfigError` for an invalid expression or a duplicate name."""
-        cron = when if isinstance(when, Cron) else Cron(when)
-        if (job.task, cron.name) in self.entries:
+        self.append(Entry(when if isinstance(when, Cron) else Cron(when), job))
+
+    def append(self, entry: Entry) -> None:
+        """Like `add`. Code that is run again replaces its schedule."""
+        cron, job = entry.cron, entry.job
+        if (first := self.entries.get((job.task, cron.name))) is not None and not entry.origin.reruns(first.origin):
             raise ConfigError(
                 f"{job.task} has two schedules named {cron.name!r}: give one another name, "
                 f'with Cron({cron.expression!r}, name="…")'
             )
         if problem := oversized_step(cron.expression):
             log.warning("schedule %s of %s: %s; list the times instead", cron.name, job.task, problem)
-        self.entries[job.task, cron.name] = Entry(cron, job)
+        self.entries[job.task, cron.name] = entry
 
     def has(self, task: str, when: str | Cron) -> bool:
         """Return whether the task has a schedule of this name."""

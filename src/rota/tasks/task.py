@@ -6,7 +6,7 @@ import inspect
 from abc import abstractmethod
 from collections.abc import Callable, Coroutine, Iterable, Iterator, Sequence
 from datetime import datetime, timedelta
-from typing import Any, Generic, Literal, ParamSpec, Protocol, TypeVar, overload
+from typing import Any, Generic, Literal, ParamSpec, Protocol, Self, TypeVar, overload
 
 from rota._utils.celery_hints import hint_attributes, hint_keywords
 from rota._utils.clock import Micros
@@ -25,7 +25,9 @@ from rota.tasks.decorators import as_called, entry_point
 from rota.tasks.enqueuer import Enqueuer
 from rota.tasks.hooks import AroundHook, EnqueueHook, FailureHook, StartHook, SuccessHook, When
 from rota.tasks.job import Job, of_task
+from rota.tasks.methods import Method, is_instance_of_owner, is_unbound_method, method_error
 from rota.tasks.names import named_function
+from rota.tasks.origin import current_origin
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -171,17 +173,17 @@ class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
             raise ConfigError(f"a periodic job cannot wait for other jobs: omit `after` and `sequence` for {task.name}")
         if options.expires_at is not None:
             raise ConfigError(f"every scheduled run of {task.name} would expire at the same time: pass a duration as expires")
-        schedule_registry = task.client.app.schedule_registry
-        if task.second_import and schedule_registry is not None and schedule_registry.has(task.name, when):
-            return
+        task.check_not_method(args)
         text = task.signature.encode(args, kwargs, task.client.max_payload)
-        task.client.schedule(when, new_job("", task.name, text, None, options))
+        task.declared_on.schedule(when, new_job("", task.name, text, None, options), repeated=task.second_import)
 
     def _new_jobs(self, calls: Iterable[Sequence[Any]]) -> Iterator[NewJob]:
         return each_call(calls, lambda args: self._new_job(args, {}))
 
     def _new_job(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> NewJob:
         task = self._task
+        if task.is_method:
+            task.check_not_method(args)
         try:
             text = task.signature.encode(args, kwargs, task.client.max_payload)
         except TypeError as error:
@@ -216,6 +218,9 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
     ) -> None:
         super().__init__(self, options)
         self.client = desk
+        self.declared_on = desk
+        """Receives its hooks and schedules. For a blueprint's task, `client` changes to that of the including app."""
+        self.origin = current_origin()
         self.hooks = desk.hooks
         self.function = function
         self.name = name
@@ -241,29 +246,54 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
         self.__module__ = getattr(named, "__module__", type(named).__module__)
         self.__qualname__ = getattr(named, "__qualname__", name)
         self.__wrapped__ = function
+        self.is_method = is_unbound_method(function)
+
+    def __set_name__(self, owner: type, name: str) -> None:
+        if self.is_method:
+            setattr(owner, name, Method(self))
+
+    def __reduce__(self) -> str:
+        """Pickle by name, like a function, so that a task can be passed to a process pool."""
+        return self.__qualname__
+
+    def __deepcopy__(self, memo: object) -> Self:
+        return self
+
+    def __copy__(self) -> Self:
+        return self
+
+    def replaces(self, other: Task[..., Any, Any]) -> bool:
+        """Return whether this declares the other task again, in a module that is reloaded or a cell that is run again."""
+        same_function = self.__qualname__ == other.__qualname__ and "<" not in self.__qualname__
+        return self.origin.reruns(other.origin) and (same_function or not self.origin.interactive)
+
+    def check_not_method(self, args: tuple[Any, ...]) -> None:
+        """Raise `ArgumentsError` if a job's first argument would become `self` or `cls`."""
+        if self.is_method and args and args[0] is not None and not is_instance_of_owner(args[0], self.function):
+            raise method_error(self.name)
 
     def __call__(self, /, *args: P.args, **kwargs: P.kwargs) -> C_co:
         return self.function(*args, **kwargs)
 
     def on_enqueue(self, function: EnqueueHook) -> EnqueueHook:
         """Register a hook that runs for each enqueue call of this task; see `Rota.on_enqueue`."""
-        return self.hooks.add(When.ENQUEUE, function, self.name)
+        return self.declared_on.add_hook(When.ENQUEUE, function, self.name)
 
     def on_start(self, function: StartHook) -> StartHook:
         """Register a hook that runs before each attempt of this task; see `Rota.on_start`."""
-        return self.hooks.add(When.START, function, self.name)
+        return self.declared_on.add_hook(When.START, function, self.name)
 
     def around(self, function: AroundHook) -> AroundHook:
         """Register a generator function that wraps each attempt of this task; see `Rota.around`."""
-        return self.hooks.add(When.AROUND, function, self.name)
+        return self.declared_on.add_hook(When.AROUND, function, self.name)
 
     def on_success(self, function: SuccessHook) -> SuccessHook:
         """Register a hook that runs after each success of this task; see `Rota.on_success`."""
-        return self.hooks.add(When.SUCCESS, function, self.name)
+        return self.declared_on.add_hook(When.SUCCESS, function, self.name)
 
     def on_failure(self, function: FailureHook) -> FailureHook:
         """Register a hook that runs after each failed attempt of this task; see `Rota.on_failure`."""
-        return self.hooks.add(When.FAILURE, function, self.name)
+        return self.declared_on.add_hook(When.FAILURE, function, self.name)
 
     def __repr__(self) -> str:
         return f"<Task {self.name}>"

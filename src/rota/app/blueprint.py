@@ -1,0 +1,141 @@
+"""`Blueprint`: tasks that are declared without an app, and included in one later."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+from weakref import WeakKeyDictionary, WeakSet
+
+from msgspec.structs import replace
+
+from rota.app.app import Rota
+from rota.app.includes import is_task_module
+from rota.errors import ConfigError
+from rota.stores.base import Store
+from rota.stores.lazy import LazyStore
+from rota.tasks.hooks import Hook
+from rota.tasks.resources import Resource
+from rota.tasks.schedules import Entry
+from rota.tasks.task import Task
+
+_blueprints: WeakSet[Blueprint] = WeakSet()
+_packages: WeakKeyDictionary[Rota, set[str]] = WeakKeyDictionary()
+"""The packages that each app includes by name, the latest app last."""
+
+
+class Blueprint:
+    """Collects tasks, their schedules, hooks and resources until an app includes them with `Rota.include`.
+
+    Its decorators are those of `Rota`, and its hooks apply only to its own tasks. A task can always be called directly.
+    Enqueueing it before it is included raises `ConfigError`.
+
+    >>> tasks = Blueprint()
+    >>> @tasks.task(queue="mail")
+    ... def greet(name: str) -> None:
+    ...     print("hello,", name)
+    >>> app = Rota("memory://")
+    >>> app.include(tasks)
+    >>> job = greet.enqueue("Ada")
+    >>> _ = app.drain()
+    hello, Ada
+    >>> app.close()
+    """
+
+    def __init__(self) -> None:
+        self._collector = collector = _Collector(self)
+        self.task = collector.task
+        self.on_enqueue = collector.on_enqueue
+        self.on_start = collector.on_start
+        self.around = collector.around
+        self.on_success = collector.on_success
+        self.on_failure = collector.on_failure
+        self.resource = collector.resource
+        self._declarations: list[Callable[[Rota], None]] = []
+        self._modules: set[str] = set()
+        """The modules that declare its tasks."""
+        self._apps: WeakKeyDictionary[Rota, int] = WeakKeyDictionary()
+        """How many of the declarations each app has, the latest app last."""
+        _blueprints.add(self)
+
+    def _include_in(self, app: Rota) -> None:
+        self._apps[app] = self._apps.pop(app, 0)
+        self._update(app)
+        for task in self._collector.tasks.values():
+            _bind(task, app)
+
+    def _declare(self, declaration: Callable[[Rota], None], module: str | None = None) -> None:
+        """Record a declaration, and repeat it in the apps that already include this blueprint or the declaring module."""
+        self._declarations.append(declaration)
+        for app in list(self._apps):
+            self._update(app)
+        if module is not None and module not in self._modules:
+            self._modules.add(module)
+            for app, packages in list(_packages.items()):
+                if app not in self._apps and any(is_task_module(module, package) for package in packages):
+                    self._include_in(app)
+
+    def _update(self, app: Rota) -> None:
+        for declaration in self._declarations[self._apps[app] :]:
+            declaration(app)
+            self._apps[app] += 1
+
+
+def include_package(app: Rota, package: str) -> None:
+    """Include the blueprints of a package's task modules: now for those that are imported, and later for the others."""
+    _packages[app] = _packages.pop(app, set()) | {package}
+    for blueprint in list(_blueprints):
+        if any(is_task_module(module, package) for module in blueprint._modules):
+            blueprint._include_in(app)
+
+
+def _bind(task: Task[..., Any, Any], app: Rota) -> None:
+    """Send the task's enqueues to this app. The app that had them keeps a copy, with which it runs its own jobs."""
+    previous = task.client.app
+    if isinstance(previous, Rota) and not isinstance(previous, _Collector):
+        with previous._packages.deferred():
+            if previous.tasks.get(task.name) is task:
+                kept = object.__new__(type(task))
+                vars(kept).update(vars(task), _task=kept)
+                previous.tasks[task.name] = kept
+    task.client, task.hooks = app._client, app.hooks
+    with app._packages.deferred():
+        app.tasks[task.name] = task
+
+
+class _Collector(Rota):
+    """An app without a store, which validates a blueprint's declarations and passes them on."""
+
+    def __init__(self, blueprint: Blueprint) -> None:
+        super().__init__("memory://")
+        self.lazy_store = _NoStore("memory://", {})
+        self._blueprint = blueprint
+
+    def _register(self, task: Task[..., Any, Any]) -> None:
+        def declare(app: Rota) -> None:
+            app._register(task)
+            if not task.second_import:
+                _bind(task, app)
+
+        super()._register(task)
+        self._blueprint._declare(declare, task.origin.module)
+
+    def _add_hook(self, hook: Hook) -> None:
+        super()._add_hook(hook)
+        self._blueprint._declare(lambda app: app._add_hook(replace(hook, among=self.tasks)))
+
+    def _add_schedule(self, entry: Entry) -> None:
+        super()._add_schedule(entry)
+        self._blueprint._declare(lambda app: app._add_schedule(entry))
+
+    def _add_resource(self, resource: Resource[Any]) -> None:
+        super()._add_resource(resource)
+        self._blueprint._declare(lambda app: app._add_resource(resource))
+
+
+class _NoStore(LazyStore):
+    """Refuses to open, except in an isolated process that has not loaded the app and is given its worker's store."""
+
+    def unopened(self) -> Store:
+        if self.url == "memory://":
+            raise ConfigError("this task belongs to a Blueprint that no app includes: call app.include(blueprint) first")
+        return super().unopened()

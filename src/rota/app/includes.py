@@ -1,0 +1,85 @@
+"""The packages that an app includes by name, which are imported when its declarations are first read."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
+from importlib import import_module
+from typing import TYPE_CHECKING, Any
+
+from rota.codec.values import brief
+from rota.errors import ConfigError
+
+if TYPE_CHECKING:
+    from importlib.resources.abc import Traversable
+
+
+class Packages:
+    """Thread-safe without a lock, which could deadlock with the import system's own."""
+
+    def __init__(self) -> None:
+        self.pending: tuple[str, ...] = ()
+        self._thread = threading.local()
+
+    def add(self, name: object) -> None:
+        if not isinstance(name, str) or not all(part.isidentifier() for part in name.split(".")):
+            raise ConfigError(f"include({brief(name)}): pass a Blueprint, or the import name of a package, such as 'shop'")
+        self.pending += (name,)
+
+    def load(self) -> None:
+        """Import the pending packages and their task modules. After an error, the next call tries again."""
+        if getattr(self._thread, "deferred", False):
+            return
+        from importlib.resources import files  # slow to import, and few apps need it
+
+        with self.deferred():
+            while self.pending:
+                name = self.pending[0]
+                if hasattr(package := import_module(name), "__path__"):
+                    for module in _task_modules(name, files(package)):
+                        import_module(module)
+                self.pending = tuple(other for other in self.pending if other != name)
+
+    @contextmanager
+    def deferred(self) -> Iterator[None]:
+        """Import nothing in this thread during the block. It declares something, so its module may be only half imported."""
+        before, self._thread.deferred = getattr(self._thread, "deferred", False), True
+        try:
+            yield
+        finally:
+            self._thread.deferred = before
+
+
+def after_imports() -> Any:
+    """Return an attribute for the app's class, which imports the pending packages before it is read."""
+    return _AfterImports()
+
+
+class _AfterImports:
+    def __set_name__(self, owner: type, name: str) -> None:
+        self._name = name
+
+    def __get__(self, app: Any, owner: type) -> Any:
+        if app is None:
+            return self
+        if app._packages.pending:
+            app._packages.load()
+        return app.__dict__[self._name]
+
+    def __set__(self, app: object, value: object) -> None:
+        app.__dict__[self._name] = value
+
+
+def is_task_module(module: str, package: str) -> bool:
+    """Return whether including the package covers this module: it is the package, or in a `tasks` module of it."""
+    return module == package or (module.startswith(f"{package}.") and "tasks" in module.split(".")[package.count(".") :])
+
+
+def _task_modules(package: str, folder: Traversable) -> Iterator[str]:
+    """Yield the modules and packages named `tasks` at any depth, without importing the others."""
+    for entry in sorted(folder.iterdir(), key=lambda entry: entry.name):
+        if entry.name == "tasks.py" or (entry.name == "tasks" and entry.joinpath("__init__.py").is_file()):
+            yield f"{package}.tasks"
+        if entry.name.isidentifier() and entry.name not in ("__pycache__", "node_modules") and entry.is_dir():
+            yield from _task_modules(f"{package}.{entry.name}", entry)
