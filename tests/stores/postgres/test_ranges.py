@@ -13,7 +13,7 @@ import pytest
 
 from rota import Rota
 from rota._utils.clock import SECOND
-from rota.model import ClaimRequest
+from rota.model import ClaimRequest, Dependency
 from rota.stores import open_store
 from rota.stores.postgres import ranges
 from rota.stores.postgres.pool import PlanMode
@@ -53,13 +53,16 @@ class Rig:
         return str((on or self.other).execute(statement, (queue, priority, state)).fetchall()[0][0])
 
     def churn(self, jobs: int) -> None:
-        """Leave dead entries in three priorities of every queue, and among the scheduled and the expiring jobs."""
+        """Leave dead entries in three priorities of every queue, and among scheduled jobs, expiring jobs and links."""
         self.other.execute(f"""
             insert into rota_jobs (id, task, queue, args, priority, due, state, max_attempts, created_at, expires_at)
             select gen_random_uuid(), 't', 'q' || n / 12 % {len(QUEUES)}, '[]', n % 3 - 1, {NOW} - 60000000,
                    case when n % 4 = 0 then 'scheduled' else 'queued' end, 5, 0, {NOW}
             from generate_series(1, {jobs}) as n;
-            delete from rota_jobs where task = 't'""")
+            delete from rota_jobs where task = 't';
+            insert into rota_links (job, name, n, is_strict, output, stage)
+            select gen_random_uuid(), '', 1, true, false, 'ended' from generate_series(1, {jobs});
+            delete from rota_links""")
 
     def survey(self) -> bool:
         """Let the store check for a snapshot and renew its survey now, and return whether it has one."""
@@ -75,11 +78,11 @@ class Rig:
         return [job.id for job in self.store.claim(ClaimRequest(self.worker, QUEUES, limit))]
 
     def buffers(self, query: str, mode: PlanMode) -> int:
-        """Return how many pages of the jobs and their indexes a query reads. Its changes are rolled back."""
-        table = self.database._queries.table("rota_jobs")
+        """Return how many pages of the jobs, the links and their indexes a query reads. Its changes are rolled back."""
+        [(tables,)] = self.other.execute("select array['rota_jobs'::regclass::oid, 'rota_links'::regclass::oid]::text")
         fetched = f"""
-            select pg_stat_get_xact_blocks_fetched('{table}'::regclass) + sum(pg_stat_get_xact_blocks_fetched(indexrelid))
-            from pg_index where indrelid = '{table}'::regclass"""
+            select sum(pg_stat_get_xact_blocks_fetched(oid)) from pg_class
+            where oid = any('{tables}') or oid in (select indexrelid from pg_index where indrelid = any('{tables}'))"""
         params = {**PARAMS[query], "worker": self.worker, "queues": QUEUES, "limit": 2}
         calls = self.database._ranges.adapt([(query, params)])
         with self.database._pool.session(self.database._queries, mode) as session:
@@ -99,6 +102,8 @@ PARAMS = {
     "claim_skipping": {**HOT_ON_POSTGRES["claim"], "skip": '{"q0":["other"]}'},
     "lock_expired": {"now": None},
     "pass_on_wakeup": {},
+    "links_pending": {},
+    "lock_pending_links": {},
 }
 
 
@@ -180,6 +185,22 @@ def test_scheduled_and_expiring_jobs_that_are_committed_late_are_found(rig: Rig)
     caller.commit()
     promoted = rig.store.promote(10)
     assert (promoted.count, promoted.expired, rig.claim()) == (1, 1, [due])
+
+
+@pytest.mark.parametrize("surveys_after", [0, 2])
+def test_the_follower_of_a_parent_that_ends_late_is_released(rig: Rig, surveys_after: int) -> None:
+    parent = new(queue="q0")
+    follower = new(queue="q0", after=(Dependency(parent.id, strict=False),))
+    rig.store.insert([parent, follower])
+    rig.store.promote(10)
+    caller = rig.connect()
+    caller.execute("delete from rota_jobs where id = %s", (parent.id,))
+    rig.survey()
+    assert rig.store.promote(10).settled == 0
+    caller.commit()
+    for _ in range(surveys_after):
+        rig.survey()
+    assert (rig.store.promote(10).settled, rig.claim()) == (1, [follower.id])
 
 
 @pytest.mark.parametrize("seed", range(3))

@@ -23,6 +23,7 @@ ONLY_SQLITE = {
     "files",
     "large_args",
     "merge_queues",
+    "outlook",
     "insert_one_no_returning",
     "insert_transfer_lock",
     "has_queued",

@@ -4,6 +4,7 @@ Postgres cannot remove those entries meanwhile, so a query from the start of an 
 records the ranges of the indexes that have waiting jobs, and its own snapshot. Every job carries the id of the transaction that
 gave it its position. So a waiting job is either within the ranges or has an id that the snapshot did not see, and the queries
 of `ranges.sql` read only those two sets. That holds for a survey of any age, and needs no notification.
+Links that have to be settled are found in the same way.
 """
 
 from __future__ import annotations
@@ -37,7 +38,12 @@ _MAX_RANGES = 2_000
 _RANGES_PER_PRIORITY = 4
 
 _CLAIMS = {f"{query}{kind}": query for query in ("claim", "candidates") for kind in ("", "_merged", "_skipping")}
-_ADAPTED = frozenset({*_CLAIMS, "hand_over", "queues", "pass_on_wakeup", "next_due", "promote", "lock_expired"})
+_ADAPTED = frozenset(
+    {*_CLAIMS, "hand_over", "queues", "pass_on_wakeup", "next_due", "promote", "lock_expired"}
+    | {"links_pending", "lock_pending_links"}
+)
+_SURVEYED = ("snapshot", "first_due", "first_expiry", "first_link")
+"""The first columns of a survey, which become parameters of the same names."""
 
 
 class Range(NamedTuple):
@@ -115,14 +121,14 @@ class Ranges:
 
     def _renew(self, query: str, params: Params) -> None:
         began = monotonic()
-        [(snapshot, first_due, first_expiry, found)] = self._read(query, params)
+        [(*surveyed, found)] = self._read(query, params)
         ranges = coalesce(msgspec.json.decode(found, type=list[Range]))
         if len(ranges) > _MAX_RANGES:
             self._survey = None
             return
         now, (least, most) = monotonic(), _SURVEY_INTERVAL
         self._survey = _Survey(
-            {"snapshot": snapshot, "first_due": first_due, "first_expiry": first_expiry, "ranges": as_json(ranges)},
+            dict(zip(_SURVEYED, surveyed, strict=True), ranges=as_json(ranges)),
             frozenset(each.queue for each in ranges),
             now + min(max(least, 10 * (now - began)), most),
         )

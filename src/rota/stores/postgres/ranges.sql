@@ -1,6 +1,6 @@
 -- Postgres's queries for finding waiting jobs without reading dead index entries. `ranges.py` explains them.
 --
--- `snapshot` is that of the last survey. `ranges`, `first_due` and `first_expiry` are what it found. A range is
+-- `snapshot` is that of the last survey. `ranges`, `first_due`, `first_expiry` and `first_link` are what it found. A range is
 -- [queue, priority, due, id, last due]: the entries of one priority from a due time and id up to a last due time.
 
 -- name: horizon
@@ -16,9 +16,11 @@ select coalesce(greatest(
 from pg_stat_activity
 
 -- name: survey
--- The statement's snapshot, the first due time of a scheduled job, the first expiry time, and the ranges of queued jobs, each
--- narrowed to its first and last job. A job counts although a claim has locked it, because that claim may be rolled back.
-select pg_current_snapshot()::text, ({first_due}), ({first_expiry}), (
+-- The statement's snapshot, the first due time of a scheduled job, the first expiry time, the first transaction of a pending
+-- link, and the ranges of queued jobs, each narrowed to its first and last job. A job counts although a claim has locked it,
+-- because that claim may be rolled back.
+select pg_current_snapshot()::text, ({first_due}), ({first_expiry}),
+       least(({first_link}), pg_snapshot_xmax(pg_current_snapshot()))::text, (
     select coalesce(json_agg(json_build_array(r.queue, r.priority, head.due, head.id, tail.due)), '[]')::text
     from ({ranges}) as r
     cross join lateral (select due, id from rota_jobs where {in_range} order by due, id limit 1) as head
@@ -91,7 +93,7 @@ where covered is null or last > covered
     union all
     select j.*
     from (
-        select xid from pg_snapshot_xip(:snapshot::pg_snapshot) as xid where pg_visible_in_snapshot(xid, pg_current_snapshot())
+        {ended_since}
         union all
         select pg_current_xact_id_if_assigned()
     ) as late
@@ -103,6 +105,10 @@ where covered is null or last > covered
     ) as j
     offset 0
 ) as changed
+
+-- fragment: ended_since
+-- The transactions that were open during the survey and have ended.
+select xid from pg_snapshot_xip(:snapshot::pg_snapshot) as xid where pg_visible_in_snapshot(xid, pg_current_snapshot())
 
 -- fragment: in_range
 -- Whether a job is queued in the range `r`.
@@ -219,3 +225,33 @@ state = 'scheduled' and due >= (select least(:first_due, min(due)) from {changed
 
 -- fragment: may_expire_in_ranges
 expires_at >= (select least(:first_expiry, min(expires_at)) from {changed_jobs}) and worker is null
+
+-- fragment: link_spans
+-- The spans of transaction ids that pending links can have, without overlaps.
+(
+    select xid as first, xid as last from ({ended_since}) as late where xid < :first_link::xid8
+    union all
+    select :first_link::xid8, '9223372036854775807'::xid8
+    offset 0
+) as span
+
+-- fragment: links_in_span
+rota_links
+where stage in ('new', 'ended', 'abandoned') and changed_by >= span.first and changed_by <= span.last
+order by changed_by
+
+-- fragment: first_link
+select changed_by from rota_links where changed_by is not null and stage in ('new', 'ended', 'abandoned') order by 1 limit 1
+
+-- fragment: first_link_in_ranges
+select l.changed_by from {link_spans} cross join lateral (select changed_by from {links_in_span} limit 1) as l order by 1 limit 1
+
+-- fragment: any_pending_link_in_ranges
+select 1 from {link_spans} cross join lateral (select 1 from {links_in_span} limit 1) as l limit 1
+
+-- name: lock_pending_links_in_ranges
+-- Like `lock_pending_links`, in the order in which they became pending.
+select l.*
+from {link_spans}
+cross join lateral (select {pending_link_columns} from {links_in_span} limit :limit for update skip locked) as l
+limit :limit

@@ -37,9 +37,12 @@ set parent = excluded.parent, stage = excluded.stage,
     reason = case when excluded.stage = 'ended' and excluded.outcome is null then l.reason else excluded.reason end,
     result = case when excluded.stage = 'ended' and excluded.outcome is null then l.result else excluded.result end
 
+-- fragment: pending_link_columns
+ctid::text, job, name, n, parent, is_strict, output, stage, outcome, reason
+
 -- name: lock_pending_links
 -- The links that `promote` has to settle, each with its row's address, except those that are being settled.
-select ctid::text, job, name, n, parent, is_strict, output, stage, outcome, reason
+select {pending_link_columns}
 from rota_links
 where stage in ('new', 'ended', 'abandoned')
 order by job

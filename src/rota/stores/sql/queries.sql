@@ -158,8 +158,7 @@ select min(expires_at) from rota_jobs where {may_expire}
 
 -- name: next_due
 -- When the next scheduled job is due, when the next waiting job expires, and whether links are to be settled.
-select ({first_due}), ({first_expiry}), :now,
-       (select 1 from rota_links where stage in ('new', 'ended', 'abandoned') order by job limit 1)
+select ({first_due}), ({first_expiry}), :now, ({any_pending_link})
 
 -- name: lock_expired
 -- The waiting jobs whose expiry time has come.

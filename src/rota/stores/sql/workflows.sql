@@ -11,6 +11,9 @@
 
 -- name: links_pending
 -- Whether `promote` has links to settle.
+{any_pending_link}
+
+-- fragment: any_pending_link
 select 1 from rota_links where stage in ('new', 'ended', 'abandoned') order by job limit 1
 
 -- fragment: link_columns

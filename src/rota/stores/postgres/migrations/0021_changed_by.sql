@@ -17,3 +17,14 @@ end $mark$;
 
 create trigger rota_job_changed before update of state, queue, priority, due, expires_at on rota_jobs
 for each row when (new.worker is null) execute function rota_mark_changed();
+
+-- The same for the links that have to be settled. The first default only fills the existing rows.
+alter table rota_links add column changed_by xid8 default '0';
+
+alter table rota_links alter column changed_by set default pg_current_xact_id();
+
+-- The first condition keeps the queries that do not name the column from choosing this index.
+create index rota_links_changed on rota_links (changed_by) where changed_by is not null and stage in ('new', 'ended', 'abandoned');
+
+create trigger rota_link_changed before update of stage on rota_links
+for each row when (new.stage in ('new', 'ended', 'abandoned')) execute function rota_mark_changed();
