@@ -50,7 +50,7 @@ def check(read: Callable[[str, Params], list[Row]], queries: Queries) -> StoreHe
     for pid, user, program, seconds in read("oldest_transaction", {"timeout": _LONG_TRANSACTION}):
         warnings[StoreWarning.LONG_TRANSACTION] = (
             f"a transaction of {user} ({program or 'unnamed'}, process {pid}) is open for {seconds // 60} minutes: "
-            "vacuum cannot clear finished jobs meanwhile, and claims become slower"
+            "vacuum cannot clear finished jobs meanwhile, so the tables grow and Rota becomes slower"
         )
     rows = read("encoding_and_grants", {"schema": queries.schema})
     warnings |= _encoding(database, rows[0][0]) | _grants(rows, queries)
