@@ -9,16 +9,18 @@ from typing import Any
 
 import pytest
 
+from rota import Rota
 from rota._utils.wakeup import Wakeup
 from rota.model import ClaimRequest, Completion, State, Succeeded
 from rota.stores import open_store
 from rota.stores.base import Store, WorkerChannel
 from rota.stores.redis.channel import RedisChannel
+from rota.stores.redis.client import Client
 from rota.testing.contract.channel_helpers import SOON, drain_notifications, next_result, notified, open_channel
 from rota.testing.contract.helpers import LEASE, NOW, finish, join, new, put, queued, row, state
 from support.redis_servers import RedisServer
 from support.stores import fresh_url
-from support.workers import eventually
+from support.workers import eventually, working
 
 AWHILE = 0.05
 """Seconds in which what is not to come would have come."""
@@ -241,6 +243,26 @@ def test_a_job_that_arrives_alone_takes_two_scripts(store: Store, redis_server: 
         calls = {name.removeprefix("cmdstat_"): each["calls"] for name, each in client.info("commandstats").items()}
     assert 20 <= calls["evalsha"] <= 22  # on a slow machine, an offer is renewed
     assert sum(calls.values()) <= 10 * 30
+
+
+def test_a_worker_offers_once_for_each_job(store: Store, redis_server: RedisServer, monkeypatch: pytest.MonkeyPatch) -> None:
+    scripts: list[str] = []
+    encode_call = Client.encode_call
+    monkeypatch.setattr(
+        Client, "encode_call", lambda self, name, *args, **kw: scripts.append(name) or encode_call(self, name, *args, **kw)
+    )
+    with Rota(store.url) as app, redis_server.client() as client:
+
+        def wait_for_offer() -> None:
+            eventually(lambda: list(client.scan_iter("*:offers")))
+
+        task = app.task(name="outlast_the_next_offer")(wait_for_offer)
+        with working(app):
+            for _ in range(20):
+                wait_for_offer()
+                job = task.enqueue()
+                eventually(lambda id=job.id: state(store, id) is State.SUCCEEDED)
+    assert scripts.count("offer") <= 30
 
 
 def test_an_outcome_keeps_the_offer_that_stands(store: Store) -> None:

@@ -20,11 +20,13 @@ _FALLBACK_POLL_INTERVAL = 0.25
 _FAST_POLL_PERIOD = 0.05
 """Seconds of fast polling after a write, because inotify reports it before it is committed."""
 _FAST_POLL_INTERVAL = 0.001
+_FIRST_POLL_INTERVAL = 0.0003
+"""Seconds between polls in the first millisecond after a write, in which a fast disk commits it."""
 _BACKOFF_DIVISOR = 8
-"""After that, the interval is an eighth of the time since the write, since a slow disk may delay the commit."""
+"""After the fast polls, the interval is an eighth of the time since the write, since a slow disk may delay the commit."""
 _BUSY_PERIOD = 0.008
 """Seconds of fast polling after a commit. Others usually follow, and inotify would wake the thread twice for each."""
-_QUIET_DIVISOR = 2
+_QUIET_DIVISOR = 1
 """After that, polls back off faster: they are only for a transaction that wrote just before the last commit was seen."""
 
 
@@ -155,6 +157,9 @@ class CommitWatch:
         if self._file_watch is None:
             return wakeup.wait(min(left, _POLL_INTERVAL))
         since = now - self._active_at
+        if self._uncommitted and since < _FAST_POLL_INTERVAL:
+            time.sleep(min(left, _FIRST_POLL_INTERVAL))  # `wait` rounds up to milliseconds
+            return wakeup.wait(0.0)
         period, divisor = (_FAST_POLL_PERIOD, _BACKOFF_DIVISOR) if self._uncommitted else (_BUSY_PERIOD, _QUIET_DIVISOR)
         if since < period:
             return wakeup.wait(min(left, _FAST_POLL_INTERVAL))
