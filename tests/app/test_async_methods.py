@@ -12,7 +12,20 @@ from rota import BoundTask, Job, NamedTask, Rota, Task
 HOOKS = {"around", "on_enqueue", "on_failure", "on_start", "on_success"}
 
 TOUCHES_NOTHING = {
-    Rota: {"task", "named", "now", "schema", "within", "together", "resource", "beside", "lifespan", *HOOKS},
+    Rota: {
+        "task",
+        "named",
+        "now",
+        "schema",
+        "within",
+        "together",
+        "resource",
+        "beside",
+        "lifespan",
+        "include",
+        "wrap_jobs",
+        *HOOKS,
+    },
     Job: set(),
     Task: {"using", "schedule", *HOOKS},
     BoundTask: {"using", "schedule"},

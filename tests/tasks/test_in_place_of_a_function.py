@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+import asyncio
 import copy
 import importlib
+import inspect
 import pickle
 import sys
+import typing
 from dataclasses import dataclass
 
 import pytest
+from asgiref.sync import async_to_sync, sync_to_async
 
 from rota import ArgumentsError, ConfigError, Rota
 
@@ -132,6 +136,22 @@ def test_an_instance_that_a_job_can_store_is_passed_explicitly():
         assert job.result() == 6
         with pytest.raises(ArgumentsError, match="is a method"):
             Order(1).total.enqueue(2)
+
+
+@module_app.task
+async def cube(n: int, *, negative: bool = False) -> int:
+    return n**3
+
+
+def test_inspect_sees_the_function():
+    assert (inspect.iscoroutinefunction(cube), inspect.iscoroutinefunction(square)) == (True, False)
+    assert inspect.getfullargspec(cube) == inspect.getfullargspec(cube.function)
+    assert typing.get_type_hints(square) == {"n": int, "return": int}
+    assert asyncio.run(async_to_sync_and_back(3)) == 27
+
+
+async def async_to_sync_and_back(n):
+    return await sync_to_async(async_to_sync(cube))(n)
 
 
 def test_a_task_is_pickled_and_copied_like_a_function():

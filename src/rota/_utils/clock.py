@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import sys
 import time
 from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
+from functools import partial
 
 from rota._utils.durations import parse_duration
 from rota._utils.text import safe_repr
@@ -28,6 +30,10 @@ MAX_TIMEOUT = 2_000_000
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _MICRO = timedelta(microseconds=1)
 _EARLIEST, _LATEST = ((limit.replace(tzinfo=UTC) - _EPOCH) // _MICRO for limit in (datetime.min, datetime.max))  # noqa: DTZ901
+
+
+monotonic: Callable[[], float] = partial(getattr(sys.modules.get("freezegun.api"), "real_monotonic", time.monotonic))
+"""`time.monotonic`, in a form that freezegun does not replace: a frozen clock would stop every timeout."""
 
 
 def machine_now() -> Micros:

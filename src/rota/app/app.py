@@ -322,7 +322,7 @@ class Rota:
             if first is not None and is_second_import(first.function, task.function):
                 task.second_import = True
                 return
-            if first is not None and not task.replaces(first):
+            if first is not None and not task._replaces(first):
                 raise name_conflict(task.name, first.function, task.function)
             if task.isolated:
                 check_isolated(task)

@@ -8,6 +8,7 @@ from typing import Any
 import msgspec
 
 from rota.codec.converters.pydantic import pydantic_converter
+from rota.codec.dates import unfaked
 from rota.codec.registry import registration_of
 from rota.codec.subclasses import as_builtin
 from rota.codec.values import brief, children, describe_type, is_model
@@ -20,11 +21,13 @@ def encode_json(value: object) -> bytes:
 
 
 def decode_hook(kind: type, value: object) -> object:
-    """Decode a type that msgspec does not support: a path, which is stored as a string, or `object`."""
+    """Decode a type that msgspec does not support: a path, which is stored as a string, `object` or a frozen date."""
     if kind is object:
         return value
     if isinstance(kind, type) and issubclass(kind, PurePath) and isinstance(value, str):
         return kind(value)
+    if (real := unfaked(kind)) is not kind:
+        return msgspec.convert(value, real)
     raise ValueError(f"{kind.__qualname__} cannot be decoded from JSON")
 
 

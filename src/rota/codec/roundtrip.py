@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import marshal
 from collections.abc import Mapping
-from datetime import date, datetime, time, timedelta
+from datetime import datetime, time, timedelta
 from decimal import Decimal
 from enum import Enum
 from math import isfinite
@@ -13,11 +13,12 @@ from uuid import UUID
 
 from msgspec import UnsetType
 
+from rota.codec.dates import Real
 from rota.codec.subclasses import as_builtin
 from rota.codec.values import brief, children, describe_type, fields_of, is_model
 from rota.errors import ArgumentsError
 
-EXACT_TYPES: frozenset[type] = frozenset({str, int, float, bool, type(None), bytes, date, timedelta, UUID, UnsetType})
+EXACT_TYPES: frozenset[type] = frozenset({str, int, float, bool, type(None), bytes, Real.date, timedelta, UUID, UnsetType})
 """Types whose equal values are interchangeable, and whose `==` runs no user code."""
 
 
@@ -157,7 +158,7 @@ def _compare(original: object, decoded: object, path: str) -> Loss | None:
         case Decimal():
             # Compare as text: NaN equals nothing, comparing a signalling NaN raises, and 1.0 differs from 1.00.
             same = str(original) == str(decoded)
-        case datetime():
+        case Real.datetime():
             same = _same_datetime(original, decoded)  # type: ignore[arg-type]
         case time():
             same = _same_time(original, decoded)  # type: ignore[arg-type]

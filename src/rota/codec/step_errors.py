@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import sys
 from contextlib import suppress
-from datetime import date, datetime
 from decimal import Decimal
 from enum import Enum
 from functools import reduce
@@ -19,12 +18,13 @@ from uuid import UUID
 import msgspec
 from msgspec import Struct
 
+from rota.codec.dates import Real
 from rota.codec.failures import MAX_MESSAGE_LENGTH, message_of
 from rota.codec.text import clean
 from rota.errors import StepFailed
 from rota.model.control import Abandon, Halt
 
-TYPES: dict[str, type] = {"uuid": UUID, "datetime": datetime, "date": date, "decimal": Decimal}
+TYPES: dict[str, type] = {"uuid": UUID, "datetime": Real.datetime, "date": Real.date, "decimal": Decimal}
 """The types that are stored without an annotation, by their tag."""
 _SCALARS: dict[str, type] = {**TYPES, "bytes": bytes}
 _SEQUENCES: dict[str, type] = {"list": list, "tuple": tuple, "set": set, "frozenset": frozenset}

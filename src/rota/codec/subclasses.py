@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Callable
-from datetime import date, datetime, time, timedelta
+from datetime import datetime, time, timedelta
 from decimal import Decimal
 from typing import Any
 from uuid import UUID
+
+from rota.codec.dates import Real
 
 
 def as_builtin(value: Any) -> object:
@@ -20,7 +22,7 @@ def as_builtin(value: Any) -> object:
         # `item` turns a datetime64 of nanoseconds into an int, so times are left out.
         return value.item() if value.dtype.kind in "biufUS" else value
     for base in type(value).__mro__[1:]:
-        if base in _COPY and type(value) not in (bool, datetime) and not hasattr(type(value), "_fields"):
+        if base in _COPY and type(value) not in (bool, Real.datetime) and not hasattr(type(value), "_fields"):
             return _COPY[base](value)
     return value
 
@@ -36,7 +38,7 @@ def builtin_base(cls: type) -> type | None:
 
 
 def _datetime(value: datetime) -> datetime:
-    copy = datetime.combine(datetime.date(value), datetime.timetz(value))
+    copy = Real.datetime.combine(Real.datetime.date(value), Real.datetime.timetz(value))
     return value if getattr(value, "nanosecond", 0) else copy  # a pandas Timestamp may be finer than a datetime
 
 
@@ -54,8 +56,8 @@ _COPY: dict[type, Callable[[Any], object]] = {
     tuple: tuple,
     set: set,
     frozenset: frozenset,
-    datetime: _datetime,
-    date: lambda value: date(value.year, value.month, value.day),
+    Real.datetime: _datetime,
+    Real.date: lambda value: Real.date(value.year, value.month, value.day),
     time: lambda value: time(value.hour, value.minute, value.second, value.microsecond, value.tzinfo, fold=value.fold),
     timedelta: _timedelta,
     Decimal: Decimal,

@@ -21,7 +21,8 @@ from rota._utils.clock import SECOND, Duration, Micros, machine_now, to_duration
 from rota._utils.loops import running_loop
 from rota._utils.threads import in_new_thread, sleep
 from rota.codec import Signature
-from rota.codec.json_values import check_size
+from rota.codec.dates import unfaked
+from rota.codec.json_values import check_size, encode_json
 from rota.codec.step_errors import TYPES, SavedError, decode_error, encode_error, restore_error, save_error
 from rota.codec.values import brief
 from rota.errors import ArgumentsError, ConfigError, JobFailed, StoreError, StoreUnavailable
@@ -305,8 +306,12 @@ class Steps:
         advice = "compute the calls in a step, so that every run has the same"
         if not keys:  # earlier releases saved only the number
             match = Match(list(range(len(values)))) if len(values) <= count else None
+        elif keys.pop(f"task {children.task}", None) is None:
+            match = None
         else:
-            match = None if keys.pop(f"task {children.task}", None) is None else match_calls(keys, values, machine_now())
+            match = match_calls(keys, values, machine_now())
+            if (match is None or match.changed) and children.equal(calls, each_link(self._reader(), self._job.id, name)):
+                match = Match(list(range(count)))
         # Without results, a call that has dropped out, perhaps because its job did its work, misleads nobody.
         if match is None or (len(values) < count and children.keeps_result is not False):
             self._fail(
@@ -534,9 +539,9 @@ class Steps:
             try:
                 text = codec.encode_result(value)
             except ArgumentsError:
-                if not (tag := next((tag for tag, kind in TYPES.items() if type(value) is kind), "")):
+                if not (tag := next((tag for tag, kind in TYPES.items() if unfaked(type(value)) is kind), "")):
                     raise
-                text = msgspec.json.encode(value).decode()
+                text = encode_json(value).decode()
             check_size(text.encode(), self._client.max_payload, "its value")
         except ArgumentsError as error:  # another attempt would repeat the function's effects and fail again
             problem = str(error).replace("annotate the parameter", "annotate the function's result")

@@ -10,6 +10,8 @@ from typing import Any
 
 import msgspec
 
+from rota.codec import Signature
+from rota.codec.registry import REGISTERED
 from rota.codec.values import brief, fields_of
 from rota.errors import ConfigError
 from rota.model import Inserted, Link, NewJob
@@ -34,6 +36,7 @@ class Children:
     new_jobs: Callable[[Iterable[Sequence[Any]]], Iterable[NewJob]]
     keeps_result: bool | None
     at_most_once: bool
+    signature: Signature | None = None
 
     @contextmanager
     def created(self, calls: Iterable[Sequence[Any]]) -> Iterator[tuple[list[NewJob], list[list[str]]]]:
@@ -50,6 +53,18 @@ class Children:
         """Return the arguments of each call as JSON that is the same in every process."""
         calls = _listed(calls)
         return _values(calls, self.new_jobs(calls))
+
+    def equal(self, calls: Iterable[Sequence[Any]], links: Iterable[Link]) -> bool:
+        """Return whether the stored jobs have these arguments once decoded. A registered type's JSON may differ each time."""
+        if not REGISTERED or self.signature is None:
+            return False
+        new, ids = list(self.new_jobs(calls)), [link.parent or "" for link in links]
+        stored = {row.id: row.args for row in self.client.rows(ids)}
+        decode = self.signature.by_name
+        try:
+            return all(decode(job.args) == decode(stored[id]) for job, id in zip(new, ids, strict=True))
+        except Exception:  # noqa: BLE001  # a job was pruned, the numbers differ, or a value's own code raised
+            return False
 
     def result(self, link: Link) -> Any:
         """Return the result of a job that succeeded."""
@@ -69,7 +84,13 @@ def children_of(task: object, client: Enqueuer) -> Children:
                 f"gather returns the results of {declared.name}, which keeps none: declare it with @app.task(keep_result=True)"
             )
         children = Children(
-            declared.client, declared.name, task._options, task._new_jobs, declared.keep_result, declared.at_most_once
+            declared.client,
+            declared.name,
+            task._options,
+            task._new_jobs,
+            declared.keep_result,
+            declared.at_most_once,
+            declared.signature,
         )
     elif isinstance(task, NamedTask):
         options, connection = task._options(), task._connection

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import math
-import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from datetime import datetime, timedelta
@@ -12,7 +11,7 @@ from typing import Any, Generic, Protocol, Self, TypeVar, cast
 import msgspec
 
 from rota._utils.celery_hints import hint_attributes
-from rota._utils.clock import SECOND, to_datetime, to_duration
+from rota._utils.clock import SECOND, monotonic, to_datetime, to_duration
 from rota._utils.ids import is_id
 from rota.codec.values import brief, describe_type
 from rota.errors import JobFailed, JobNotFound, MoveRefused, ResultNotKept, WaitTimeout
@@ -339,14 +338,14 @@ class Job(Generic[R_co]):
         The timeout starts now, and the iterator raises `WaitTimeout` at its end.
         """
         seconds = math.inf if timeout is None else to_duration(timeout, "timeout") / SECOND
-        end = time.monotonic() + seconds
+        end = monotonic() + seconds
         attempt = None if (caller := running_job()) is None else attempt_of(caller)
 
         def intervals() -> Iterator[tuple[float, bool]]:
             interval = 0.005
-            while (left := end - time.monotonic()) > 0:
+            while (left := end - monotonic()) > 0:
                 if attempt is not None and hasattr(attempt, "waited_at"):  # lets the worker warn about a deadlock
-                    attempt.waited_at = time.monotonic()
+                    attempt.waited_at = monotonic()
                 yield min(interval, left), interval < _EARLY_POLL
                 interval = min(interval * 1.5, 0.5)
             yield 0.0, True

@@ -5,6 +5,7 @@ from __future__ import annotations
 import inspect
 from abc import abstractmethod
 from collections.abc import Callable, Coroutine, Iterable, Iterator, Sequence
+from contextlib import suppress
 from datetime import datetime, timedelta
 from typing import Any, Generic, Literal, ParamSpec, Protocol, Self, TypeVar, overload
 
@@ -173,7 +174,7 @@ class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
             raise ConfigError(f"a periodic job cannot wait for other jobs: omit `after` and `sequence` for {task.name}")
         if options.expires_at is not None:
             raise ConfigError(f"every scheduled run of {task.name} would expire at the same time: pass a duration as expires")
-        task.check_not_method(args)
+        task._check_not_method(args)
         text = task.signature.encode(args, kwargs, task.client.max_payload)
         task.declared_on.schedule(when, new_job("", task.name, text, None, options), repeated=task.second_import)
 
@@ -183,7 +184,7 @@ class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
     def _new_job(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> NewJob:
         task = self._task
         if task.is_method:
-            task.check_not_method(args)
+            task._check_not_method(args)
         try:
             text = task.signature.encode(args, kwargs, task.client.max_payload)
         except TypeError as error:
@@ -246,6 +247,11 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
         self.__module__ = getattr(named, "__module__", type(named).__module__)
         self.__qualname__ = getattr(named, "__qualname__", name)
         self.__wrapped__ = function
+        # With these, `inspect` and the decorators that rely on it see the function's parameters, and whether it is async.
+        for attribute in ("__code__", "__defaults__", "__kwdefaults__") if inspect.isfunction(function) else ():
+            setattr(self, attribute, getattr(function, attribute))
+        with suppress(Exception):  # since Python 3.14, reading the annotations evaluates them
+            self.__annotations__ = function.__annotations__
         self.is_method = is_unbound_method(function)
 
     def __set_name__(self, owner: type, name: str) -> None:
@@ -262,12 +268,12 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
     def __copy__(self) -> Self:
         return self
 
-    def replaces(self, other: Task[..., Any, Any]) -> bool:
+    def _replaces(self, other: Task[..., Any, Any]) -> bool:
         """Return whether this declares the other task again, in a module that is reloaded or a cell that is run again."""
         same_function = self.__qualname__ == other.__qualname__ and "<" not in self.__qualname__
         return self.origin.reruns(other.origin) and (same_function or not self.origin.interactive)
 
-    def check_not_method(self, args: tuple[Any, ...]) -> None:
+    def _check_not_method(self, args: tuple[Any, ...]) -> None:
         """Raise `ArgumentsError` if a job's first argument would become `self` or `cls`."""
         if self.is_method and args and args[0] is not None and not is_instance_of_owner(args[0], self.function):
             raise method_error(self.name)

@@ -11,6 +11,7 @@ from typing import Annotated, Any, Final, Literal, NotRequired, Required, TypeVa
 import msgspec
 from msgspec.json import Decoder
 
+from rota.codec.dates import Real, unfaked
 from rota.codec.registry import REGISTERED
 
 
@@ -27,7 +28,7 @@ def is_native(kind: Any) -> bool:
         if cls in REGISTERED:
             return False
         if isinstance(part, msgspec.inspect.CustomType) and not (
-            cls is object or (isinstance(cls, type) and issubclass(cls, PurePath))
+            unfaked(cls) in (object, Real.date, Real.datetime) or (isinstance(cls, type) and issubclass(cls, PurePath))
         ):
             return False
     return True
@@ -63,7 +64,7 @@ def unwrap(kind: Any) -> Any:
         elif type(alias := origin or kind).__name__ == "TypeAliasType":
             kind = substitute(alias.__value__, dict(zip(alias.__type_params__, get_args(kind), strict=False)))
         else:
-            return type(None) if kind is None else kind
+            return type(None) if kind is None else unfaked(kind)
 
 
 def union_of(members: tuple[Any, ...]) -> Any:

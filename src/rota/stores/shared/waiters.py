@@ -5,10 +5,10 @@ from __future__ import annotations
 import logging
 import os
 import threading
-import time
 from collections.abc import Callable, Collection, Iterable
 from typing import Protocol
 
+from rota._utils.clock import monotonic
 from rota._utils.wakeup import Wakeup
 from rota.errors import RotaError
 from rota.stores.base.waiter import Waiter
@@ -77,7 +77,7 @@ class _Notifier:
         self._reliable_until = 0.0
 
     def add(self, id: str) -> Waiter:
-        waiter = Waiter(lambda: time.monotonic() < self._reliable_until, lambda: self._remove(id, waiter))
+        waiter = Waiter(lambda: monotonic() < self._reliable_until, lambda: self._remove(id, waiter))
         with self._lock:
             self._waiters.setdefault(id, set()).add(waiter)
             self._changed.add(id)
@@ -103,7 +103,7 @@ class _Notifier:
 
     def _remove(self, id: str, waiter: Waiter) -> None:
         with self._lock:
-            self._used_at = time.monotonic()
+            self._used_at = monotonic()
             self._waiters[id].discard(waiter)
             if not self._waiters[id]:
                 del self._waiters[id]
@@ -115,11 +115,11 @@ class _Notifier:
         retry_at = 0.0
         try:
             while self._is_needed():
-                if not self._waiters or time.monotonic() < retry_at:
+                if not self._waiters or monotonic() < retry_at:
                     self._take_changes()
                     wakeup.wait(_CHECK_INTERVAL)
                     continue
-                retry_at = time.monotonic() + _RETRY_DELAY
+                retry_at = monotonic() + _RETRY_DELAY
                 try:
                     self._watch(wakeup)
                 except (RotaError, OSError) as error:
@@ -135,20 +135,20 @@ class _Notifier:
             return self._thread is not None
 
     def _is_idle(self) -> bool:
-        return self._closed or (not self._waiters and time.monotonic() - self._used_at >= _IDLE_TIMEOUT)
+        return self._closed or (not self._waiters and monotonic() - self._used_at >= _IDLE_TIMEOUT)
 
     def _watch(self, wakeup: Wakeup) -> None:
         watch = self._open_watch()
         check_at = 0.0
         try:
             while not self._is_idle():
-                began = time.monotonic()
+                began = monotonic()
                 added, removed = self._take_changes(everything=began >= check_at)
                 if removed:
                     watch.remove(removed)
                 if added:
                     self._wake(watch.add(added))
-                now = time.monotonic()
+                now = monotonic()
                 if began >= check_at:
                     check_at = now + max(_CHECK_INTERVAL, _CHECK_FACTOR * (now - began))
                     self._reliable_until = check_at + _MAX_DELAY

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Collection
 
+from rota._utils.clock import monotonic
 from rota._utils.wakeup import Wakeup
 from rota.stores.sql.database import Run
 from rota.stores.sqlite.channel import Watch
@@ -31,14 +31,14 @@ class SqliteWatch:
         self._ids.difference_update(ids)
 
     def wait(self, timeout: float, wakeup: Wakeup) -> Collection[str]:
-        if (pause := self._paused_until - time.monotonic()) > 0:
+        if (pause := self._paused_until - monotonic()) > 0:
             wakeup.wait(min(pause, timeout))
             return ()
         if not self._commits.wait(timeout, wakeup):
             return ()
-        began = time.monotonic()
+        began = monotonic()
         if not (finished := self._finished(self._ids)):
-            now = time.monotonic()
+            now = monotonic()
             self._paused_until = now + max(_MIN_PAUSE, _PAUSE_FACTOR * (now - began))
         return finished
 

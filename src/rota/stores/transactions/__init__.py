@@ -124,7 +124,8 @@ def _system_name(system: str) -> str:
 
 def adapter_for(connection: object) -> ConnectionAdapter | AsyncConnectionAdapter:
     """Return the adapter for a connection of any supported driver. Raises `ConfigError` for anything else."""
-    for kind in type(connection).__mro__:
+    connection = _unwrapped(connection)
+    for kind in (*type(connection).__mro__, *connection.__class__.__mro__):  # a transparent proxy has its target's `__class__`
         target = _ADAPTERS.get((kind.__module__.partition(".")[0], kind.__name__))
         if target is not None:
             module, _, name = target.partition(":")
@@ -133,3 +134,13 @@ def adapter_for(connection: object) -> ConnectionAdapter | AsyncConnectionAdapte
             )
             return adapted
     raise ConfigError(f"connection={brief(connection)} is not a supported connection: Rota supports {_SUPPORTED}")
+
+
+def _unwrapped(connection: object) -> object:
+    """Return the connection behind the proxies of tracing libraries, so that every proxy of it shares its lock."""
+    while type(connection) is not connection.__class__:
+        inner = getattr(connection, "__wrapped__", None)
+        if inner is connection or not isinstance(inner, connection.__class__):
+            break
+        connection = inner
+    return connection
