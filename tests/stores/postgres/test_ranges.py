@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import random
 import threading
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, closing, contextmanager
 from typing import Any
 
@@ -77,13 +77,13 @@ class Rig:
     def claim(self, limit: int = 100) -> list[str]:
         return [job.id for job in self.store.claim(ClaimRequest(self.worker, QUEUES, limit))]
 
-    def buffers(self, query: str, mode: PlanMode) -> int:
-        """Return how many pages of the jobs, the links and their indexes a query reads. Its changes are rolled back."""
-        [(tables,)] = self.other.execute("select array['rota_jobs'::regclass::oid, 'rota_links'::regclass::oid]::text")
+    def buffers(self, query: str, mode: PlanMode, tables: Sequence[str] = ("rota_jobs", "rota_links")) -> int:
+        """Return how many pages of these tables and their indexes a query reads. Its changes are rolled back."""
+        [(oids,)] = self.other.execute("select %s::text[]::regclass[]::oid[]::text", (list(tables),))
         fetched = f"""
             select sum(pg_stat_get_xact_blocks_fetched(oid)) from pg_class
-            where oid = any('{tables}') or oid in (select indexrelid from pg_index where indrelid = any('{tables}'))"""
-        params = {**PARAMS[query], "worker": self.worker, "queues": QUEUES, "limit": 2}
+            where oid = any('{oids}') or oid in (select indexrelid from pg_index where indrelid = any('{oids}'))"""
+        params = {**(PARAMS.get(query) or HOT_ON_POSTGRES.get(query, {})), "worker": self.worker, "queues": QUEUES, "limit": 2}
         calls = self.database._ranges.adapt([(query, params)])
         with self.database._pool.session(self.database._queries, mode) as session:
             session.driver().execute("begin")
@@ -144,6 +144,13 @@ def test_dead_entries_add_no_reads(request: pytest.FixtureRequest, server: str, 
         assert {query: pages for query, pages in reads.items() if pages > 80 + 10 * backlogs} == {}
         rig.database._ranges._drop()
         assert min(rig.buffers(query, "generic") for query in ("claim", "promote")) > 300  # the entries are still there
+
+
+def test_old_heartbeats_add_no_reads_to_an_enqueue(rig: Rig) -> None:
+    rig.store.rest(rig.worker, True)
+    rig.other.execute("do $$ begin for n in 1..1000 loop update rota_workers set lease_until = n; end loop; end $$")
+    rig.store.beat(rig.worker, [])
+    assert max(rig.buffers(query, "generic", tables=["rota_workers"]) for query in ("insert_one", "insert", "notify")) < 20
 
 
 def test_a_job_that_is_committed_late_is_found(rig: Rig) -> None:

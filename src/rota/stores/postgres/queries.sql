@@ -5,8 +5,18 @@
 -- plans (see `PlanMode` in pool.py); searches, counts and pruning are planned on every execution. If many rows need the clock,
 -- it is read in a subquery, which is evaluated once.
 
+-- fragment: any_idle
+-- Workers with a lease come first: that index skips the versions of their rows that an old snapshot keeps.
+(
+    (select true from rota_workers
+     where asleep and lease_until > (select (date_part('epoch', statement_timestamp()) * 1000000)::bigint)
+     order by lease_until desc
+     limit 1) is not null
+    or exists (select 1 from rota_workers where asleep)
+)
+
 -- fragment: wake_idle
-select pg_notify(:channel, '') where exists (select 1 from rota_workers where asleep)
+select pg_notify(:channel, '') where {any_idle}
 
 -- fragment: each_job
 jsonb_array_elements(:jobs) as job
@@ -96,15 +106,21 @@ select id, '' from rota_jobs where key = :key and task = :task and worker is not
 -- name: insert_one
 -- Insert a job, unless its id or key is taken. Costs half as much as a batch of one. It wakes a random idle worker of the queue,
 -- and puts the others on standby (see `channel.py`). It wakes all idle workers if the job is scheduled, since each keeps its own
--- timer, or if one of them has no channel of its own.
+-- timer, or if one of them has no channel of its own. Workers whose lease has expired count only if there are no others.
 {insert_one}
 returning (
     select count(pg_notify(channel, ''))
     from (
+        with leased as materialized (
+            select wake_channel, lease_until, queues from rota_workers where asleep and lease_until > :now order by lease_until
+        )
         select count(*) as idle, count(wake_channel) as addressable,
                array_agg(wake_channel) filter (where lease_until > :now and (queues is null or queues::jsonb ? :queue)) as serving
-        from rota_workers
-        where asleep
+        from (
+            select * from leased
+            union all
+            select wake_channel, lease_until, queues from rota_workers where asleep and not exists (select 1 from leased)
+        ) as either
     ) as w
     cross join unnest(
         case when idle = 0 then null
@@ -160,7 +176,7 @@ where id = :worker and (asleep <> :asleep or wake_channel is distinct from :wake
 select pg_notify(:channel, '')
 from rota_workers as w
 where id = :worker
-  and exists (select 1 from rota_workers where asleep)
+  and {any_idle}
   and {worker_has_jobs}
 
 -- fragment: worker_has_jobs
@@ -372,7 +388,7 @@ with promoted as (
     returning 1
 )
 select (select count(*) from promoted),
-       (select pg_notify(:channel, '') where exists (select 1 from promoted) and exists (select 1 from rota_workers where asleep))
+       (select pg_notify(:channel, '') where exists (select 1 from promoted) and {any_idle})
 
 -- name: expired_workers
 -- The workers whose lease has expired, locked so that they can neither claim nor renew it during the rescue.
@@ -768,7 +784,7 @@ with opened as (
     returning look_at
 )
 select pg_notify(:channel, '')
-where exists (select 1 from opened where look_at is not null) and exists (select 1 from rota_workers where asleep)
+where exists (select 1 from opened where look_at is not null) and {any_idle}
 
 -- name: start_cooldown
 -- Block starts in these partitions for a duration: [name, key, duration].

@@ -28,3 +28,6 @@ create index rota_links_changed on rota_links (changed_by) where changed_by is n
 
 create trigger rota_link_changed before update of stage on rota_links
 for each row when (new.stage in ('new', 'ended', 'abandoned')) execute function rota_mark_changed();
+
+-- An old snapshot keeps a version of a worker's row for each heartbeat. This finds the idle workers among the recent ones.
+create index rota_workers_idle on rota_workers (lease_until) where asleep;
