@@ -5,7 +5,9 @@ from __future__ import annotations
 import io
 import json
 import logging
+import math
 import threading
+from datetime import date
 
 import pytest
 
@@ -86,6 +88,31 @@ def test_a_trace_is_reported() -> None:
         )
     assert "ValueError: it broke" in text_formatter(coloured=False)(made)
     assert "ValueError: it broke" in json.loads(json_line(made))["trace"]
+
+
+def test_json_keeps_any_extra_value() -> None:
+    class Unprintable:
+        def __repr__(self) -> str:
+            raise RuntimeError
+
+    loop: list[object] = []
+    loop.append(loop)
+    made = record("hello")
+    vars(made).update(level="mine", rota=1, loop=loop, day=date(2030, 1, 2), odd={(1, 2): math.inf, "\ud800": b"\xff"})
+    vars(made).update(broken=Unprintable())
+    line = json.loads(json_line(made))
+    assert (line["level"], "Unprintable object" in line["extra"].pop("broken")) == ("info", True)
+    assert line["extra"] == {
+        "level": "mine", "rota": 1, "loop": ["[[...]]"], "day": "2030-01-02", "odd": {"(1, 2)": "inf", "\\ud800": "b'\\xff'"},
+    }  # fmt: skip
+
+
+def test_a_record_that_cannot_be_formatted_is_reported_in_json() -> None:
+    stream = io.StringIO()
+    writer = BackgroundHandler(stream, json_line)
+    writer.handle(record("%d", "x"))
+    writer.stop()
+    assert "cannot format log record" in json.loads(stream.getvalue())["message"]
 
 
 def written(stream: io.TextIOBase, *records: logging.LogRecord) -> None:

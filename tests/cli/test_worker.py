@@ -82,10 +82,10 @@ def test_an_app_that_sets_up_logging_of_its_own_hides_no_line(folder: Path, url:
     with worker(folder, url, "--name", "front") as process:
         assert greeted.wait(60).status is State.SUCCEEDED
         lines = stopped(process)
-    assert any("worker front" in line for line in lines)  # Rota's lines are written by a thread, and so perhaps later
+    assert any("worker front" in line for line in lines)
     assert "shop says hello, Ada" in lines
-    assert any(f"ran shop.greet  [{greeted.id[-6:]}, " in line for line in lines)
-    assert lines[-1].endswith("stopped")
+    assert lines.count("shop says ran shop.greet") == 1
+    assert lines[-1] == "shop says stopped"
 
 
 def test_jobs_are_reported_in_json(folder: Path, url: str, app: Rota) -> None:

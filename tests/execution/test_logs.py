@@ -73,7 +73,7 @@ def test_records_of_an_isolated_task_function_are_logged_by_its_worker(kept: Kep
     assert (packed.name, packed.levelname, packed.getMessage(), vars(packed)["shelf"]) == (
         "shop.stock", "INFO", "order 7 is packed", 3,
     )  # fmt: skip
-    assert not hasattr(packed, "lock")
+    assert "lock object" in vars(packed)["lock"]
     assert "ValueError: the last one is gone" in logging.Formatter().format(missing)
     assert json.loads(json_line(missing))["trace"].endswith("ValueError: the last one is gone")
     assert text_formatter(coloured=False)(missing).endswith("ValueError: the last one is gone")

@@ -6,6 +6,7 @@ from collections.abc import Callable, Coroutine, Sequence
 from contextvars import copy_context
 from typing import Any, assert_never
 
+from rota._utils.contexts import own_copies
 from rota.errors import StoreError
 from rota.execution.attempt import Attempt
 from rota.execution.before_hooks import HookLoop, handle_hook_error
@@ -90,11 +91,12 @@ class AfterHooks:
     def _call_one(self, hook: Hook, job: CurrentJob, argument: object, context: str | None) -> None:
         enter(job)
         try:
-            if context is not None and self._restore is not None:
-                self._restore(context)
-            returned = hook.function(job, argument)
-            if isinstance(returned, Coroutine):
-                self._loop.run(returned, copy_context())
+            with own_copies():
+                if context is not None and self._restore is not None:
+                    self._restore(context)
+                returned = hook.function(job, argument)
+                if isinstance(returned, Coroutine):
+                    self._loop.run(returned, copy_context())
         except BaseException as error:  # noqa: BLE001  # logged or re-raised
             handle_hook_error(hook, job, error)
 

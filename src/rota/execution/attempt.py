@@ -5,6 +5,7 @@ from __future__ import annotations
 import logging
 import math
 import random
+import sys
 import threading
 import time
 from collections.abc import Callable
@@ -16,6 +17,8 @@ from msgspec import UNSET, Struct
 from msgspec.structs import replace
 
 from rota._utils.clock import SECOND, Micros, machine_now
+from rota._utils.contexts import mutable, own_copies
+from rota._utils.memory import clear_frames
 from rota._utils.threads import in_new_thread
 from rota.codec import failure_of
 from rota.codec.json_values import check_size
@@ -61,6 +64,7 @@ class Attempt:
     __slots__ = (
         "_steps",
         "cancel",
+        "caught",
         "deadline",
         "ended",
         "finished",
@@ -121,6 +125,8 @@ class Attempt:
         """Whether the task function may have been called. Set before the last check of `stop`, so a forced stop sees it."""
         self.raised: Raised | None = None
         """The failure, kept for the log and for hooks that need the exception object."""
+        self.caught: BaseException | None = None
+        """What the task raised, if `raised` holds that exception or a part of it."""
         self.remote_error: RemoteError | None = None
         """The exception that the task raised in its isolated process."""
         self.finishing = False
@@ -158,8 +164,12 @@ class Attempt:
             return
         error = self.exception_for(outcome.failure) if self.remote_error is None else rebuild_error(self.remote_error)
         log_failed_attempt(event, outcome.failure, error)
-        if self.raised is not None and not self.task.hooks.has_after:
-            self.raised = None  # its traceback refers to this attempt, and the cycle would keep the task's variables alive
+
+    def free_error(self) -> None:
+        """Free the variables of a task that raised. Call it when the log and the hooks have had the exception."""
+        caught, self.caught, self.raised = self.caught, None, None
+        if caught is not None:
+            clear_frames(caught)
 
     def start_clock(self) -> None:
         """Record that the task function starts now. Its timeout counts from here."""
@@ -286,7 +296,7 @@ def perform(attempt: Attempt) -> Outcome:
         value = copy_context().run(_call, attempt, args, kwargs)
         _check_returned(attempt, value)
     except BaseException as error:  # noqa: BLE001  # a task's SystemExit is an ordinary failure and must not stop the worker
-        return conclude(attempt, classify_error(attempt, error))
+        return _failed(attempt, error)
     return _succeeded(attempt, value)
 
 
@@ -304,16 +314,32 @@ async def aperform(attempt: Attempt) -> Outcome:
         args, kwargs = attempt.task.signature.decode_to_run(text)
         job = CurrentJob(attempt.job, attempt)
         enter(job)
-        if attempt.job.context is not None:
-            attempt.task.client.restore_context(attempt.job.context)
-        if attempt.task.hooks.has_before:
-            value = await _awrapped(attempt, job, args, kwargs)
-        else:
-            value = await (attempt.task.entry_point or attempt.task.function)(*args, **kwargs)
+        copies = own_copies() if mutable.get() else None
+        try:
+            if attempt.job.context is not None:
+                attempt.task.client.restore_context(attempt.job.context)
+            if attempt.task.hooks.has_before:
+                value = await _awrapped(attempt, job, args, kwargs)
+            else:
+                value = await (attempt.task.entry_point or attempt.task.function)(*args, **kwargs)
+        finally:
+            if copies is not None:
+                copies.__exit__(*sys.exc_info())
         _check_returned(attempt, value)
     except BaseException as error:  # noqa: BLE001  # as above; a cancellation arrives here too
-        return conclude(attempt, classify_error(attempt, error))
+        return _failed(attempt, error)
     return _succeeded(attempt, value)
+
+
+def _failed(attempt: Attempt, error: BaseException) -> Outcome:
+    """Return the outcome of a task that raised. Its variables are freed now, unless the log and hooks get the exception."""
+    end = classify_error(attempt, error)
+    outcome = conclude(attempt, end)
+    if isinstance(end, Raised) and attempt.raised is end and end.error.__traceback__ is not None:
+        attempt.caught = error
+    else:
+        clear_frames(error)
+    return outcome
 
 
 def classify_error(attempt: Attempt, error: BaseException) -> End:
@@ -429,11 +455,16 @@ def _stopped(reason: str) -> End:
 def _call(attempt: Attempt, args: tuple[Any, ...], kwargs: dict[str, Any]) -> object:
     job = CurrentJob(attempt.job, attempt)
     enter(job)
-    if attempt.job.context is not None:
-        attempt.task.client.restore_context(attempt.job.context)
-    if attempt.task.hooks.has_before:
-        return _wrapped(attempt, job, args, kwargs)
-    return (attempt.task.entry_point or attempt.task.function)(*args, **kwargs)
+    copies = own_copies() if mutable.get() else None  # no `with`, which would cost every job two calls
+    try:
+        if attempt.job.context is not None:
+            attempt.task.client.restore_context(attempt.job.context)
+        if attempt.task.hooks.has_before:
+            return _wrapped(attempt, job, args, kwargs)
+        return (attempt.task.entry_point or attempt.task.function)(*args, **kwargs)
+    finally:
+        if copies is not None:
+            copies.__exit__(*sys.exc_info())
 
 
 def _wrapped(attempt: Attempt, job: CurrentJob, args: tuple[Any, ...], kwargs: dict[str, Any]) -> object:

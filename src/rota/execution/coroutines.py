@@ -8,6 +8,7 @@ from contextvars import Context, copy_context
 from functools import partial
 
 from rota._utils.clock import SECOND
+from rota._utils.contexts import inherited
 from rota._utils.loops import running_loop
 from rota.execution.attempt import TIMED_OUT, Attempt, aperform, conclude, not_started
 from rota.model import Outcome
@@ -58,16 +59,16 @@ def _perform(attempt: Attempt, timed: bool, prepare: Callable[[], None] | None =
     environment = current.get()
     assert environment is not None
     try:
-        return environment.events.run(main(), _job_context())
+        return environment.events.run(main(), _job_context(attempt))
     except asyncio.CancelledError:  # the loop ended before the task started
         return conclude(attempt, not_started(attempt))
 
 
-def _job_context() -> Context:
-    """Return a copy of the caller's context, unless the caller is a coroutine: its variables may refer to its blocked loop."""
+def _job_context(attempt: Attempt) -> Context:
+    """Return a copy of the caller's context. If the caller is a coroutine, leave out what refers to its blocked loop."""
     if running_loop() is None:
         return copy_context()
-    context = Context()
+    context = inherited(attempt.task.client.app.propagator or ())
     context.run(current.set, current.get())
     context.run(waiting_loops.set, waiting_loops.get())
     return context

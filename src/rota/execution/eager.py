@@ -119,6 +119,7 @@ def _run(new: NewJob, task: Task[..., Any, Any], now: Micros) -> tuple[JobRow, l
     attempt.log_outcome(event, outcome)
     with AfterHooks(task.hooks, task.client.restore_context) as after:
         after.ended(attempt, Failed(outcome.failure) if isinstance(outcome, Again) else outcome)  # there are no retries
+    attempt.free_error()
     return _row(new, attempt, outcome, event, now), _attempts(attempt, outcome, event, now)
 
 

@@ -13,6 +13,7 @@ from typing import Any
 from msgspec.structs import replace
 
 from rota._utils.clock import SECOND, Micros
+from rota._utils.contexts import copy_without
 from rota._utils.ids import new_id
 from rota._utils.version import __version__
 from rota.execution import starts
@@ -192,6 +193,7 @@ def _run_next(config: InlineConfig, worker: str, after: AfterHooks, history: His
         raise KeyboardInterrupt
     if recorded:
         after.ended(attempt, end.outcome)
+    attempt.free_error()
     return event
 
 
@@ -236,7 +238,9 @@ def _run_job(config: InlineConfig, worker: str, job: Claimed) -> tuple[Attempt, 
     if not task.isolated:  # an isolated task is timed from when its process starts it
         attempt.started = time.monotonic_ns()
     try:
-        outcome = (config.perform or perform_inline)(attempt)
+        run, declared = config.perform or perform_inline, task.client.app.propagator
+        # As in a worker, a propagated variable comes only from the job.
+        outcome = run(attempt) if declared is None else copy_without(declared).run(run, attempt)
     except KeyboardInterrupt:
         outcome = INTERRUPTED
     attempt.stop_clock()

@@ -11,21 +11,23 @@ import errno
 import logging
 import os
 import signal
+import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
 
 from rota._utils.clock import SECOND
+from rota._utils.memory import resident
 from rota.codec import failure_of
 from rota.errors import ConfigError
 from rota.execution.attempt import Attempt, classify_error, conclude, not_started, timed_out
 from rota.execution.isolated_main import STOP, JobRequest, serve
-from rota.execution.log_relay import RecordData, log_forwarded, lowest_level
+from rota.execution.log_relay import LogSettings, RecordData, log_forwarded
 from rota.execution.process_tree import kill_tree
-from rota.execution.task_loader import source_of
+from rota.execution.task_loader import TaskSource, source_of
 from rota.model import Cancelled, Claimed, Outcome, Released
 from rota.model.jobs import EXPIRED
 from rota.model.starts import INTERRUPTED_PREFIX
@@ -61,6 +63,9 @@ class Child:
         self._pipe: Connection[Any, Any] | None = None
         self._owner = os.getpid()
         self._exiting = False
+        self._ready = False
+        """Whether the process is known to be waiting for a job."""
+        self._jobs = 0
 
     @property
     def started(self) -> bool:
@@ -95,6 +100,24 @@ class Child:
         except (EOFError, OSError) as error:
             return conclude(attempt, self._died(attempt, error))
 
+    def wait_until_ready(self, stopping: threading.Event) -> None:
+        """Wait until the started process can take a job. It is killed if `stopping` is set first."""
+        with suppress(EOFError, OSError):  # it has died; a job will start another and report why
+            while not self._check_ready() and not stopping.is_set():
+                pass
+        if not self._ready:
+            self.kill()
+
+    def exceeds(self, max_jobs: int | None, max_memory: int | None) -> str | None:
+        """Return which limit the process has reached with its jobs, in words, or `None`."""
+        if self._process is None or self._process.pid is None or not self._jobs:
+            return None
+        if max_jobs is not None and self._jobs >= max_jobs:
+            return f"it has finished {self._jobs} jobs"
+        if max_memory is not None and (size := resident(self._process.pid) or 0) > max_memory:
+            return f"it uses {size // 1_000_000} MB of memory"
+        return None
+
     def kill(self) -> None:
         """Immediately kill the process and the processes that its tasks started."""
         self._kill_tree()
@@ -113,6 +136,9 @@ class Child:
         It is killed at `deadline`, a `time.monotonic` value that defaults to `EXIT_TIMEOUT` from now.
         """
         if self._process is None or self._pipe is None:
+            return
+        if not self._jobs and not self._ready:  # it may still be importing, and has nothing to flush
+            self.kill()
             return
         deadline = time.monotonic() + EXIT_TIMEOUT if deadline is None else deadline
         self.request_exit()
@@ -151,12 +177,13 @@ class Child:
             self._process.join()
             self._process.close()
         self._pipe = self._process = None
-        self._exiting = False
+        self._exiting = self._ready = False
+        self._jobs = 0
 
     def _start_or_release(self, attempt: Attempt) -> Released | None:
         """Start the process if needed. If the system is out of resources, release the job: it is not at fault."""
         try:
-            self._start()
+            self.start()
         except OSError as error:
             if error.errno not in _OUT_OF_RESOURCES:
                 raise
@@ -166,8 +193,8 @@ class Child:
             return Released("no process could be started for it", SECOND)
         return None
 
-    def _start(self) -> None:
-        """Start the process if needed. It may not be ready yet on return; see `_send`."""
+    def start(self, preload: Sequence[TaskSource] = ()) -> None:
+        """Start the process if needed, and have it load these tasks. It may not be ready yet on return; see `_send`."""
         if self._process is not None and not self._process.is_alive():
             self._discard()
         if self._pipe is not None:
@@ -177,7 +204,7 @@ class Child:
         context = multiprocessing.get_context("spawn")
         parent_end, child_end = context.Pipe()
         start_method = multiprocessing.get_start_method(allow_none=True)
-        process = context.Process(target=serve, args=(child_end, start_method), name="rota-isolated", daemon=True)
+        process = context.Process(target=serve, args=(child_end, start_method, preload), name="rota-isolated", daemon=True)
         try:
             process.start()
         finally:
@@ -193,11 +220,23 @@ class Child:
         """
         assert self._pipe is not None
         while (end := _reason_to_kill(attempt, start_deadline)) is None:
-            if self._poll(_POLL_INTERVAL) and self._pipe.recv()[0] == "ready":
-                request: JobRequest = (source_of(attempt.task), _as_of_now(attempt), attempt.worker, lowest_level())
+            if self._check_ready():
+                request: JobRequest = (source_of(attempt.task), _as_of_now(attempt), attempt.worker, LogSettings.current())
+                self._ready = False
+                self._jobs += 1
                 self._pipe.send(request)
                 break
         return end
+
+    def _check_ready(self) -> bool:
+        """Return whether the process is waiting for a job. If that is not known, wait briefly for its next message."""
+        assert self._pipe is not None
+        if not self._ready and self._poll(_POLL_INTERVAL):
+            kind, _, payload = self._pipe.recv()
+            self._ready = kind == "ready"
+            if kind == "log":
+                _log(None, payload)
+        return self._ready
 
     def _poll(self, timeout: float) -> bool:
         """Return whether the process sent a message. Raises `EOFError` if it exited without one."""

@@ -6,11 +6,12 @@ import math
 import os
 import signal
 import threading
-from collections.abc import Callable
-from contextlib import ExitStack
+from collections.abc import Callable, Sequence
+from contextlib import ExitStack, suppress
 from types import FrameType
 from typing import TYPE_CHECKING, Any
 
+from rota._utils.contexts import inherited, mutable
 from rota._utils.fork import exit_forked_child
 from rota._utils.loops import caller_loop
 from rota._utils.signals import install_handler
@@ -18,7 +19,7 @@ from rota.codec import failure_of
 from rota.codec.remote_errors import describe_error
 from rota.execution.attempt import SHUTDOWN, Attempt, perform
 from rota.execution.coroutines import perform_on_loop
-from rota.execution.log_relay import Forwarder
+from rota.execution.log_relay import Forwarder, LogSettings
 from rota.execution.process_tree import lead_tree
 from rota.execution.task_loader import TaskSource, load_hooks, load_task
 from rota.model import Claimed, Succeeded
@@ -32,8 +33,8 @@ SendMessage = Callable[[str, str, object], None]
 """Sends a message to the worker: its kind, the job's id and a payload."""
 
 
-JobRequest = tuple[TaskSource, Claimed, str, int]
-"""What a process needs to run a job: the task's source, the job, the worker's id and the log level."""
+JobRequest = tuple[TaskSource, Claimed, str, LogSettings]
+"""What a process needs to run a job: the task's source, the job, the worker's id and its log settings."""
 
 STOP = "stop"
 """The message that asks the running job to begin no further step."""
@@ -73,8 +74,11 @@ class _ForwardingAttempt(Attempt):
             self._send("waiting", self.job.id, None)
 
 
-def serve(pipe: Connection[Any, Any], start_method: str | None) -> None:
-    """Run jobs until the worker sends `None`. `start_method` is the worker's default for `multiprocessing`."""
+def serve(pipe: Connection[Any, Any], start_method: str | None, preload: Sequence[TaskSource] = ()) -> None:
+    """Load the `preload` tasks, then run jobs until the worker sends `None`.
+
+    `start_method` is the worker's default for `multiprocessing`.
+    """
     import multiprocessing
     from multiprocessing.reduction import ForkingPickler
 
@@ -91,6 +95,9 @@ def serve(pipe: Connection[Any, Any], start_method: str | None) -> None:
             pipe.send_bytes(data)
 
     forwarder = Forwarder(lambda job, data: send("log", job, data))
+    for source in preload:
+        with suppress(BaseException):  # the task's first job loads it again, and reports the error
+            load_task(source)
     while True:
         try:
             send("ready", "", None)
@@ -100,8 +107,7 @@ def serve(pipe: Connection[Any, Any], start_method: str | None) -> None:
             break
         if request is None:
             break
-        with ExitStack() as stack:
-            _perform(request, pipe, send, forwarder, start_method, stack)
+        _perform(request, pipe, send, forwarder, start_method)
     for runtime in _runtimes:
         runtime.close()
     caller_loop.close()
@@ -120,20 +126,23 @@ def _perform(
     send: SendMessage,
     forwarder: Forwarder,
     start_method: str | None,
-    stack: ExitStack,
 ) -> None:
     import multiprocessing
 
-    source, job, worker, level = request
+    source, job, worker, log_settings = request
+    stack = ExitStack()
     try:
         task = load_task(source)
-        forwarder.set_job(job.id, level)
+        forwarder.set_job(job.id, log_settings)
         if source.hooks:
             load_hooks(task, source.hooks)
         if multiprocessing.get_start_method(allow_none=True) is None:
             multiprocessing.set_start_method(start_method, force=True)
         _runtimes.add(task.client.app.runtime)
-        stack.enter_context(task.client.app.runtime.inline())
+        context = inherited(task.client.app.propagator or ())
+        copied = context[mutable]
+        context.run(stack.enter_context, task.client.app.runtime.inline())
+        context.run(mutable.set, copied)  # as in a worker, not as in an inline run
     except BaseException as error:  # noqa: BLE001  # a module may raise anything, or exit
         send("raised", job.id, describe_error(error))
         send("load_failed", job.id, failure_of(error))
@@ -141,15 +150,16 @@ def _perform(
     send("started", job.id, None)
     pid = os.getpid()
     attempt = _ForwardingAttempt(job, task, worker, send, pipe)
-    outcome = perform_on_loop(attempt, timed=False) if task.is_coroutine else perform(attempt)
+    outcome = context.run(perform_on_loop, attempt, timed=False) if task.is_coroutine else context.run(perform, attempt)
     if os.getpid() != pid:
         exit_forked_child(job.task, job.id, isinstance(outcome, Succeeded))
     if attempt.wrapped:
         send("wrapped", job.id, None)
     if attempt.raised is not None:
         send("raised", job.id, describe_error(attempt.raised.error))
-        attempt.raised = None  # frees the task's variables
+        attempt.free_error()
     send("ended", job.id, outcome)
+    context.run(stack.close)
 
 
 def _ignore_signal(_number: int, _frame: FrameType | None) -> None:

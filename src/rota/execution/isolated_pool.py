@@ -2,39 +2,66 @@
 
 from __future__ import annotations
 
+import logging
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
+from contextlib import suppress
+from typing import Any
 
 from rota.execution import isolated
 from rota.execution.attempt import Attempt
 from rota.execution.isolated import Child
+from rota.execution.task_loader import TaskSource, source_of
 from rota.model import Outcome
+from rota.tasks.task import Task
+
+log = logging.getLogger("rota")
 
 
 class ChildPool:
-    """Starts a process only when all others are busy. Any thread may use it."""
+    """Starts a process when all others are busy, or ahead of its jobs with `prestart`. Any thread may use it."""
 
     def __init__(self) -> None:
+        self.max_jobs: int | None = None
+        """The number of jobs after which a process is replaced."""
+        self.max_memory: int | None = None
+        """The resident bytes above which a process is replaced after its job."""
         self._idle: dict[Child, set[str]] = {}
         """Each idle process and the tasks that it has run, most recently used last."""
+        self._busy = 0
+        self._minimum = 0
+        self._preload: list[TaskSource] = []
+        self._retiring: list[threading.Thread] = []
         self._lock = threading.Lock()
         self._closed = False
+
+    def prestart(self, count: int, tasks: Iterable[Task[..., Any, Any]], stopping: threading.Event) -> None:
+        """Keep `count` processes running, and wait until they have loaded the isolated tasks or `stopping` is set.
+
+        Call it before the first job.
+        """
+        self._preload = [source_of(task) for task in tasks if task.isolated]
+        self._minimum = count if self._preload else 0
+        with self._lock:
+            self._replenish()
+            children, self._idle = self._idle, {}
+            self._busy += len(children)
+        for child in children:
+            child.wait_until_ready(stopping)
+        for child in children:
+            self._put_back(child, set(), replace=False)
 
     def perform(self, attempt: Attempt, on_start: Callable[[Attempt], object] = Attempt.start_clock) -> Outcome:
         """Run the job in an idle or new process. See `Child.perform`."""
         child, tasks = self._take(attempt.task.name)
         try:
-            outcome = child.perform(attempt, on_start)
+            return child.perform(attempt, on_start)
         except BaseException:
             child.kill()
             raise
-        with self._lock:
-            if keep := child.started and not self._closed:
-                self._idle[child] = tasks | {attempt.task.name}
-        if not keep:
-            child.close()
-        return outcome
+        finally:
+            self._put_back(child, tasks | {attempt.task.name})
 
     def close(self) -> None:
         """Let the idle processes exit, all at once, and wait for them. A busy one exits after its job."""
@@ -46,11 +73,47 @@ class ChildPool:
             child.request_exit()
         for child in children:
             child.close(deadline)
+        for thread in self._retiring:
+            thread.join()
 
     def _take(self, task: str) -> tuple[Child, set[str]]:
         """Prefer a process that has run this task, because it has the task's imports and caches."""
         with self._lock:
+            self._busy += 1
             if not self._idle:
                 return Child(), set()
             child = max(reversed(self._idle), key=lambda each: task in self._idle[each])
             return child, self._idle.pop(child)
+
+    def _put_back(self, child: Child, tasks: set[str], *, replace: bool = True) -> None:
+        reason = child.exceeds(self.max_jobs, self.max_memory)
+        with self._lock:
+            self._busy -= 1
+            if child.started and not self._closed and reason is None:
+                self._idle[child] = tasks
+                return
+            retired = child.started and not self._closed and self._retire(child)
+            if replace:
+                self._replenish()
+        if retired:
+            log.info("replacing an isolated process: %s", reason)
+        else:
+            child.close()
+
+    def _retire(self, child: Child) -> bool:
+        """Close a process in a thread, so that its exit does not delay its job's outcome. Return false without a thread."""
+        thread = threading.Thread(target=child.close, name="rota-isolated-exit", daemon=True)
+        try:
+            thread.start()
+        except RuntimeError:
+            return False
+        self._retiring = [*(each for each in self._retiring if each.is_alive()), thread]
+        return True
+
+    def _replenish(self) -> None:
+        """Start the missing processes. They are used last, because they are still loading. The caller holds the lock."""
+        with suppress(OSError):  # the next job tries again, and reports the error
+            while not self._closed and len(self._idle) + self._busy < self._minimum:
+                child = Child()
+                child.start(self._preload)
+                self._idle = {child: set(), **self._idle}

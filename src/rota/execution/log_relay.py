@@ -6,13 +6,42 @@ import logging
 import os
 from collections.abc import Callable
 from contextvars import copy_context
+from typing import Any
 
+from msgspec import Struct
+
+from rota._utils.log_records import all_loggers, enable_own_loggers, extra_of, loggers_above
 from rota.tasks.current_job import CurrentJob, enter
 
-RecordData = dict[str, str | int | float | bool | None]
-"""A log record as plain values: its message, its traceback as `exc_text`, and the plain values of its `extra`."""
+process_setup: Callable[[], object] | None = None
+"""A picklable function that isolated processes call after loading the app. `rota worker` applies its flags with it."""
 
 _PLAIN = (str, int, float, bool, type(None))
+
+
+class LogSettings(Struct, frozen=True):
+    """The part of a worker's logging set-up that its isolated processes follow."""
+
+    levels: dict[str, int]
+    setup: Callable[[], object] | None
+
+    @classmethod
+    def current(cls) -> LogSettings:
+        levels = {logger.name: logger.level for logger in all_loggers() if logger.level or logger is logging.root}
+        return cls({name: int(level) for name, level in levels.items()}, process_setup)
+
+
+class RecordData(Struct, frozen=True):
+    """A log record, and what the isolated process has done with it, which the worker must not repeat."""
+
+    fields: dict[str, Any]
+    """Plain values: its message, its traceback as `exc_text`, and its `extra`."""
+    filtered: bool
+    """Whether its logger had filters."""
+    handled: list[str]
+    """The loggers whose handlers have received it."""
+    intercepted: bool
+    """Whether an integration such as Sentry's has seen it."""
 
 
 class Forwarder(logging.Handler):
@@ -22,52 +51,70 @@ class Forwarder(logging.Handler):
         super().__init__()
         self._send = send
         self._job = ""
+        self._levels: dict[str, int] | None = None
         self._process = os.getpid()
+        # As the last resort, it forwards what is logged on import and leaves `basicConfig` working.
+        self._last_resort, logging.lastResort = logging.lastResort, self
 
-    def set_job(self, job: str, level: int) -> None:
-        """Attribute further records to this job, and forward those of `level` and above.
+    def set_job(self, job: str, settings: LogSettings) -> None:
+        """Attribute further records to this job, and forward those that the worker's levels accept.
 
         If the app's code configured root handlers when it was imported, that configuration stays in effect.
         """
         self._job = job
         root = logging.getLogger()
-        if not root.handlers:
+        if all(isinstance(handler, logging.NullHandler) for handler in root.handlers):
             root.addHandler(self)
-        if self in root.handlers:
-            root.setLevel(level)
+        if self._levels is None:
+            enable_own_loggers()
+            if settings.setup is not None:
+                settings.setup()
+        if self in root.handlers and settings.levels != self._levels:
+            for name, level in (dict.fromkeys(self._levels or (), logging.NOTSET) | settings.levels).items():
+                logging.getLogger(name).setLevel(level)
+        self._levels = settings.levels
 
     def emit(self, record: logging.LogRecord) -> None:
         if os.getpid() == self._process:
             try:
-                self._send(self._job, _serialize(record))
+                self._send(self._job, self._serialize(record))
             except Exception:  # noqa: BLE001  # the arguments do not match the format string, or the worker is gone
                 self.handleError(record)
-        elif logging.lastResort is not None and record.levelno >= logging.lastResort.level:
-            logging.lastResort.handle(record)  # a process that the task forked must not write to the pipe
+        elif self._last_resort is not None and record.levelno >= self._last_resort.level:
+            self._last_resort.handle(record)  # a process that the task forked must not write to the pipe
 
+    def _serialize(self, record: logging.LogRecord) -> RecordData:
+        # Private attributes are a library's own objects, which its formatter would try to use.
+        fields = {name: value for name, value in extra_of(record).items() if not name.startswith("_")}
+        fields |= {name: value for name, value in vars(record).items() if type(value) in _PLAIN}
+        trace = logging.Formatter().formatException(record.exc_info) if record.exc_info else record.exc_text
+        fields |= {"msg": record.getMessage(), "exc_text": trace}
+        logger = logging.getLogger(record.name)
+        handled = [each.name for each in loggers_above(logger) if any(map(self._is_apps, each.handlers))]
+        original = getattr(logging.Logger.callHandlers, "__globals__", None) is vars(logging)
+        return RecordData(fields, bool(logger.filters), handled, not original)
 
-def lowest_level() -> int:
-    """Return the lowest level that any logger of this process accepts. Each logger still applies its own level."""
-    root = logging.getLogger()
-    others = [logger.level for logger in list(root.manager.loggerDict.values()) if isinstance(logger, logging.Logger)]
-    return min([root.level, *filter(None, others)])
+    def _is_apps(self, handler: logging.Handler) -> bool:
+        return handler is not self and not isinstance(handler, logging.NullHandler)
 
 
 def log_forwarded(data: RecordData, job: CurrentJob | None) -> None:
     """Log a forwarded record as a record of `job`, through this process's loggers and levels."""
-    record = logging.makeLogRecord(data)
-    logger = logging.getLogger(record.name)
-    if logger.isEnabledFor(record.levelno):
-        copy_context().run(_handle, logger, record, job)
+    if logging.getLogger(data.fields["name"]).isEnabledFor(data.fields["levelno"]):
+        copy_context().run(_handle, data, job)
 
 
-def _handle(logger: logging.Logger, record: logging.LogRecord, job: CurrentJob | None) -> None:
+def _handle(data: RecordData, job: CurrentJob | None) -> None:
     if job is not None:
         enter(job)
-    logger.handle(record)
-
-
-def _serialize(record: logging.LogRecord) -> RecordData:
-    data = {name: value for name, value in vars(record).items() if type(value) in _PLAIN}
-    trace = logging.Formatter().formatException(record.exc_info) if record.exc_info else record.exc_text
-    return data | {"msg": record.getMessage(), "exc_text": trace}
+    fields = data.fields
+    logger = logging.getLogger(fields["name"])
+    record = logger.makeRecord(logger.name, fields["levelno"], fields["pathname"], fields["lineno"], fields["msg"], (), None)
+    vars(record).update(fields)
+    if not (data.filtered or data.handled or data.intercepted):
+        logger.handle(record)
+    elif data.filtered or logger.filter(record):
+        for each in loggers_above(logger):
+            for handler in () if each.name in data.handled else each.handlers:
+                if record.levelno >= handler.level:
+                    handler.handle(record)

@@ -14,6 +14,7 @@ from rota.stores.lazy import LazyStore
 from rota.tasks.hooks import AnyHook, Hooks, When
 from rota.tasks.job import Job
 from rota.tasks.parents import Parent
+from rota.tasks.propagation import ContextPropagator
 from rota.tasks.runtime import Runtime
 from rota.tasks.steps import StepScope
 
@@ -34,6 +35,8 @@ class TaskApp(Protocol):
     def lazy_store(self) -> LazyStore: ...
     @property
     def runtime(self) -> Runtime: ...
+    @property
+    def propagator(self) -> ContextPropagator | None: ...
 
 
 class Enqueuer(Protocol):

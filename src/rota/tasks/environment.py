@@ -9,6 +9,7 @@ from collections.abc import Callable, Sequence
 from contextvars import Context, ContextVar
 from typing import TYPE_CHECKING, Any
 
+from rota._utils.contexts import inherited
 from rota._utils.loops import EventLoop, running_loop
 from rota.errors import ResourceError
 from rota.tasks.resources import Resource
@@ -53,12 +54,17 @@ class Environment:
         """The asyncio tasks of workers' jobs."""
         self.on_end: list[Callable[[], None]] = []
         """Called on the loop if its owner ends it while resources are open."""
-        self.context = Context()
-        """Copied for each job of a worker."""
-        self.context.run(self.select)
+        self.inherit(inherited())
         self._holders: list[ResourceHolder] = []
         self._opening = threading.Lock()
         self._closed = False
+
+    def inherit(self, context: Context) -> None:
+        """Give these variables of the program to the jobs and resources that start from now on."""
+        context = context.copy()
+        context.run(self.select)
+        self.context = context
+        """Copied for each job of a worker."""
 
     def select(self) -> None:
         """Make this the environment of the current context."""

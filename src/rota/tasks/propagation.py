@@ -37,6 +37,9 @@ class ContextPropagator:
                 raise ConfigError(f"the context variable {variable.name!r} has a lone surrogate in its name: rename it")
             self._variables[variable.name] = variable
 
+    def __contains__(self, variable: object) -> bool:
+        return isinstance(variable, ContextVar) and self._variables.get(variable.name) is variable
+
     def pack(self, args_size: int, limit: int) -> str | None:
         """Return the variables that are set as a JSON object, or `None` if none is set.
 

@@ -10,6 +10,7 @@ from contextvars import ContextVar
 from dataclasses import dataclass
 from typing import Any, TypeVar
 
+from rota._utils.contexts import find_mutable, mutable
 from rota._utils.fork import ForkGuard
 from rota._utils.loops import EventLoop, ThreadLoop, caller_loop, running_loop
 from rota._utils.threads import in_new_thread
@@ -108,11 +109,13 @@ class Runtime:
         temporary = environment is None
         environment = environment or Environment(ThreadLoop("rota-inline-loop"), self.resources)
         selected = current.set(environment)
+        copied = mutable.set(find_mutable())
         try:
             if self.resources:
                 environment.open()
             yield
         finally:
+            mutable.reset(copied)
             current.reset(selected)
             waiting_loops.reset(waiting)
             if temporary:

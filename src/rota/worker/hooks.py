@@ -77,10 +77,9 @@ class HookThread:
         """Start the thread ahead of the first outcome, which may arrive when an exiting interpreter starts no threads."""
         self._ensure_thread()
 
-    def ended(self, attempt: Attempt, completion: Completion) -> None:
-        """Queue the hooks for an attempt whose outcome was recorded."""
-        if has_after_hooks(self._app.hooks, attempt, completion.outcome):
-            self._put((attempt, completion))
+    def ended(self, attempt: Attempt, completion: Completion) -> bool:
+        """Queue the hooks for an attempt whose outcome was recorded. If this returns true, the thread frees its error."""
+        return has_after_hooks(self._app.hooks, attempt, completion.outcome) and self._put((attempt, completion))
 
     def lost(self, jobs: list[Lost] | Notice) -> None:
         """Queue the hooks for attempts whose worker died."""
@@ -100,14 +99,15 @@ class HookThread:
             queued = max(0, self._queue.qsize() - 1)
             log.error("the worker is stopping while a hook has not returned; hooks are skipped for %d outcomes", queued)
 
-    def _put(self, event: HookEvent) -> None:
+    def _put(self, event: HookEvent) -> bool:
         if self._queue.qsize() >= MAX_BACKLOG or not self._ensure_thread():
             if not self._dropped:
                 log.error("hooks do not return, or have no thread: skipping hooks for further outcomes")
             self._dropped += 1
-        else:
-            self._unfinished.append(None)
-            self._queue.put(event)
+            return False
+        self._unfinished.append(None)
+        self._queue.put(event)
+        return True
 
     def _ensure_thread(self) -> bool:
         with self._starting:
@@ -136,6 +136,7 @@ class HookThread:
                         after.lost(event.jobs, self._store.get, event.remaining(self._app.hooks))
                     else:
                         after.ended(event[0], event[1].outcome)
+                        event[0].free_error()
                 except Exception:
                     log.exception("the hooks of a job could not be called")
                 del event

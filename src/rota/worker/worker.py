@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any, Generic, TypeVar
 from msgspec import structs
 
 from rota._utils.clock import SECOND, to_duration
+from rota._utils.contexts import inherited
 from rota._utils.fork import load_fork_hooks
 from rota._utils.signals import install_handler, reset_sigterm_in_forks, stop_signals
 from rota._utils.text import safe_repr
@@ -77,6 +78,7 @@ class Worker(Generic[AppT]):
     - `shutdown_timeout`: how long a graceful shutdown waits for running jobs before it requeues them.
     - `name`: its display name. The default is the host name and process id.
     - `burst`: stop as soon as no job is running here and none is due.
+    - `prestart`: the number of processes for isolated tasks to start before the first job, and to keep running.
 
     Use `run` in a dedicated process, or `start` and `stop` to run the worker in the background.
 
@@ -95,12 +97,16 @@ class Worker(Generic[AppT]):
         shutdown_timeout: float | timedelta | str = 30.0,
         name: str | None = None,
         burst: bool = False,
+        prestart: int = 0,
     ) -> None:
         host_of(app).before_worker()
         self.app = app
         self.queues = check_queues(queues)
         if isinstance(concurrency, bool) or not isinstance(concurrency, int) or concurrency < 1:
             raise ConfigError(f"concurrency={safe_repr(concurrency)}: must be an integer of at least 1")
+        if isinstance(prestart, bool) or not isinstance(prestart, int) or prestart < 0:
+            raise ConfigError(f"prestart={safe_repr(prestart)}: must be an integer of at least 0")
+        self._prestart = min(prestart, concurrency)
         if self.queues == []:
             raise ConfigError("queues=[]: name the queues to serve, or leave it out to serve all")
         self.concurrency = concurrency = min(concurrency, MAX_INT32)
@@ -199,6 +205,7 @@ class Worker(Generic[AppT]):
         load_fork_hooks()
         if self._environment is None:
             self._environment, self._owns_environment = self.app.runtime.acquire(), True
+            self._environment.inherit(inherited(self.app.propagator or ()))
         self._threads.context = self._environment.context
         if not self._threads.submit(self._dispatch):
             self._release_environment()
@@ -210,6 +217,10 @@ class Worker(Generic[AppT]):
     def _use_environment(self, environment: Environment) -> None:
         """Run jobs in an environment that outlives this worker, so that a restart keeps the loop and the resources."""
         self._environment = environment
+
+    def _limit_isolated(self, max_jobs: int | None, max_memory: int | None) -> None:
+        """Replace an isolated process after this many jobs, or after a job that leaves it with more resident bytes."""
+        self._threads.children.max_jobs, self._threads.children.max_memory = max_jobs, max_memory
 
     def _release_environment(self) -> None:
         if self._owns_environment and self._environment is not None:
@@ -332,6 +343,8 @@ class Worker(Generic[AppT]):
         assert self._environment is not None
         if not self._environment.open(self._stopping):
             return None
+        if self._prestart:
+            self._threads.children.prestart(self._prestart, list(self.app.tasks.values()), self._stopping)
         if (joined := join_store(self.app, self._registration, self._stopping)) is None:
             return None
         store, channel, limit_changes = joined

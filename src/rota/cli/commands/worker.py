@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import os
 import sys
 import threading
@@ -9,11 +10,12 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 
 import click
+from click.core import ParameterSource
 
 from rota._utils.health import Health
 from rota.cli.loader.monkey_patching import refusing_late_patch
 from rota.cli.loader.options import app_options, app_spec, host_loader, load_app, prepare_worker
-from rota.cli.output.log_writer import log_to_stderr
+from rota.cli.output.log_setup import worker_logging
 from rota.cli.params import comma_separated, duration, memory_size
 from rota.cli.repeats import Repeatable
 from rota.cli.signals import unblock_signals
@@ -25,6 +27,8 @@ from rota.worker.supervisor import Supervisor, SupervisorConfig
 from rota.worker.supervisor.pipe import SupervisorPipe
 from rota.worker.supervisor.rolling_restart import MEASURABLE
 from rota.worker.supervisor.systemd import Announcer, Notifier
+
+log = logging.getLogger("rota")
 
 
 @click.command(short_help="Start a worker.")
@@ -67,9 +71,21 @@ from rota.worker.supervisor.systemd import Announcer, Notifier
         "process, no supervisor."
     ),
 )
-@click.option("--max-jobs", type=click.IntRange(min=1), metavar="N", help="Restart a worker process after about N jobs.")
 @click.option(
-    "--max-memory", type=memory_size, metavar="SIZE", help="Restart a worker process whose memory exceeds SIZE, such as 512MB."
+    "--prestart",
+    type=click.IntRange(min=0),
+    default=0,
+    metavar="N",
+    help="Start N processes for isolated tasks before taking jobs, and keep that many running. Default: start them on demand.",
+)
+@click.option(
+    "--max-jobs", type=click.IntRange(min=1), metavar="N", help="Restart a worker or isolated process after about N jobs."
+)
+@click.option(
+    "--max-memory",
+    type=memory_size,
+    metavar="SIZE",
+    help="Restart a worker or isolated process whose memory exceeds SIZE, such as 512MB.",
 )
 @click.option(
     "--wedged-after",
@@ -99,14 +115,14 @@ from rota.worker.supervisor.systemd import Announcer, Notifier
     type=click.Choice(["debug", "info", "warning", "error"], case_sensitive=False),
     default="info",
     show_default=True,
-    help="Minimum level to log.",
+    help="Minimum level to log. If the app configures logging, it applies only to Rota's lines.",
 )
 @click.option(
     "--log-format",
     type=click.Choice(["text", "json"], case_sensitive=False),
     default="text",
     show_default=True,
-    help="Plain text, or one JSON object per line.",
+    help="Plain text, or one JSON object per line. If given, it replaces the app's format on the console.",
 )
 @click.pass_context
 def worker(
@@ -119,6 +135,7 @@ def worker(
     shutdown_timeout: float,
     name: str | None,
     processes: int | None,
+    prestart: int,
     max_jobs: int | None,
     max_memory: int | None,
     wedged_after: float | None,
@@ -134,7 +151,7 @@ def worker(
 
     The first signal starts a graceful shutdown: the worker stops taking jobs and waits for the running ones. A second signal
     requeues them immediately, except that started at-most-once jobs fail. Requeued jobs do not use up an attempt. Logs go to
-    stderr.
+    stderr, unless the app configures logging.
 
     With --processes, --max-jobs, --max-memory, --wedged-after or --reload, this process becomes a supervisor that runs the
     workers as child processes. SIGHUP then starts a rolling restart, which loads new code.
@@ -156,9 +173,11 @@ def worker(
     supervised = any(option is not None for option in (processes, max_jobs, max_memory, wedged_after)) or reload
     if pipe is not None or not supervised:
         unblock_signals()  # a supervisor unblocks them once its handlers are installed
-    with log_to_stderr(log_level, log_format, None if pipe is None else pipe.label, keep=jobs_linger) as log:
+    level, line_format = _if_chosen(ctx, "log_level", log_level), _if_chosen(ctx, "log_format", log_format)
+    with worker_logging(level, line_format, None if pipe is None else pipe.label, keep=jobs_linger) as app_loaded:
         report_health = _serve_probes(ctx, health_host or "", health_port if pipe is None else None)
         if pipe is None and supervised:
+            app_loaded()  # Django has configured logging already
             ctx.exit(
                 supervise(
                     ctx,
@@ -177,7 +196,7 @@ def worker(
             )
         with refusing_late_patch():
             app = load_app(ctx)
-        log.disabled = False  # `logging.config` disables existing loggers if the app configures logging
+        app_loaded()
         prepare_worker(ctx, concurrency)
         if app.url.startswith("memory:"):
             log.warning("memory:// is private to this process: the worker will not see jobs enqueued by other processes")
@@ -191,10 +210,17 @@ def worker(
             shutdown_timeout=shutdown_timeout,
             name=name if pipe is None else pipe.name,
             burst=burst,
+            prestart=prestart,
         )
+        instance._limit_isolated(max_jobs, max_memory)
         report_health(instance.health)
         status = _run(instance, pipe)
     ctx.exit(status)
+
+
+def _if_chosen(ctx: click.Context, name: str, value: str) -> str | None:
+    """Return an option's value, or `None` if it is only the default."""
+    return None if ctx.get_parameter_source(name) is ParameterSource.DEFAULT else value
 
 
 def _serve_probes(ctx: click.Context, host: str, port: int | None) -> Callable[[Callable[[], Health]], None]:

@@ -12,6 +12,7 @@ from textwrap import indent
 import msgspec
 
 from rota._utils.clock import SECOND
+from rota._utils.log_records import extra_of
 from rota.codec.text import escape, json_visible, one_line, visible
 from rota.tasks.current_job import running_job
 from rota.tasks.events import Event, EventKind
@@ -55,6 +56,7 @@ def json_line(record: logging.LogRecord, process: str | None = None) -> str:
     if process is not None:
         fields |= {"process": process, "pid": os.getpid()}
     event = getattr(record, "rota", None)
+    extra = extra_of(record, "rota" if isinstance(event, Event) else None)
     if isinstance(event, Event):
         fields |= {
             "message": str(event),
@@ -68,7 +70,7 @@ def json_line(record: logging.LogRecord, process: str | None = None) -> str:
             "wait": None if event.wait is None else event.wait / SECOND,
             "reason": event.reason,
         }
-        if (error_type := getattr(record, "error_type", None)) is not None:
+        if (error_type := extra.pop("error_type", None)) is not None:
             fields |= {"error_type": error_type, "trace": _trace(record) or None}
     else:
         fields |= {"message": record.getMessage(), "logger": record.name}
@@ -76,6 +78,10 @@ def json_line(record: logging.LogRecord, process: str | None = None) -> str:
             fields |= {"id": job.id, "task": job.task, "queue": job.queue, "attempt": job.attempt, "worker": job.worker}
         if trace := _trace(record):
             fields["trace"] = trace
+    if record.stack_info:
+        fields["stack"] = record.stack_info
+    if extra:
+        fields["extra"] = extra  # nested, so that no name clashes with a field above
     return json_visible(_encode(fields))
 
 
@@ -102,7 +108,7 @@ def _text(record: logging.LogRecord) -> str:
         message = f"{record.levelname.lower()}: {message}"
     if (job := running_job()) is not None:
         message = f"{message}  [{job.id[-6:]}]"
-    trace = _trace(record)
+    trace = "\n".join(filter(None, (_trace(record), record.stack_info)))
     return visible(f"{message}\n{trace}").rstrip() if trace else message
 
 

@@ -6,22 +6,16 @@ stream never blocks a job. When the buffer is full, lines are dropped and counte
 
 from __future__ import annotations
 
-import io
 import logging
-import os
-import sys
 import threading
 import time
 from collections import deque
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import suppress
 from typing import TextIO
 
-import click
-
 from rota._utils.fork import around_fork, in_child
-from rota.cli.output.log_format import LineFormatter, json_formatter, text_formatter
-from rota.codec.text import visible
+from rota._utils.text import safe_repr
+from rota.cli.output.log_format import LineFormatter
 
 _BATCH_DELAY = 0.02
 """Seconds between writes, during which lines accumulate."""
@@ -29,37 +23,6 @@ _MAX_PENDING = 50_000
 """Maximum number of buffered lines."""
 _FLUSH_TIMEOUT = 2.0
 """Seconds to wait at shutdown for buffered lines to be written."""
-
-
-@contextmanager
-def log_to_stderr(
-    level: str, log_format: str, process: str | None = None, keep: Callable[[], bool] = lambda: False
-) -> Iterator[logging.Logger]:
-    """Write Rota's log to stderr within the block. Other loggers are included unless the app has configured logging.
-
-    `process` labels this process's lines when several processes share the stream. If `keep` returns true at the end of the
-    block, later lines are written too.
-    """
-    log = logging.getLogger("rota")
-    stream = sys.stderr or io.StringIO()  # stderr is None if it was closed at startup
-    handler = BackgroundHandler(
-        stream, json_formatter(process) if log_format == "json" else text_formatter(_use_colour(stream), process)
-    )
-    log.setLevel(level.upper())
-    log.addHandler(handler)
-    log.propagate = False
-    root = logging.getLogger()
-    if not root.handlers:
-        root.addHandler(handler)
-        root.setLevel(level.upper())
-    try:
-        yield log
-    finally:
-        if not keep():
-            log.removeHandler(handler)
-            root.removeHandler(handler)
-            log.propagate = True
-        handler.stop()
 
 
 class BackgroundHandler(logging.Handler):
@@ -87,7 +50,7 @@ class BackgroundHandler(logging.Handler):
         try:
             line = self._format_line(record)
         except Exception as error:  # noqa: BLE001  # the record's arguments do not match its format string
-            line = f"{record.name}: cannot format log record ({type(error).__name__}): {visible(repr(record.msg))}"
+            line = self._notice(f"{record.name}: cannot format log record ({type(error).__name__}): {safe_repr(record.msg)}")
         if not self._has_thread:  # after a fork or `stop`
             self._write([line])
             return
@@ -133,9 +96,12 @@ class BackgroundHandler(logging.Handler):
     def _drain(self) -> list[str]:
         lines = [self._lines.popleft() for _ in range(len(self._lines))]
         if self._dropped:
-            lines.append(f"({self._dropped} log lines were dropped: the stream was too slow)")
+            lines.append(self._notice(f"{self._dropped} log lines were dropped: the stream was too slow"))
             self._dropped = 0
         return lines
+
+    def _notice(self, message: str) -> str:
+        return self._format_line(logging.LogRecord("rota", logging.WARNING, __file__, 0, message, (), None))
 
     def _write(self, lines: list[str]) -> None:
         text = "\n".join([*lines, ""])
@@ -146,11 +112,3 @@ class BackgroundHandler(logging.Handler):
             self._write([line.encode("ascii", "backslashreplace").decode() for line in lines])
         except (OSError, ValueError):
             pass  # the stream is closed; jobs keep running
-
-
-def _use_colour(stream: TextIO) -> bool:
-    if (ctx := click.get_current_context(silent=True)) is not None and ctx.color is not None:
-        return ctx.color
-    if os.environ.get("NO_COLOR"):
-        return False
-    return stream.isatty() and os.environ.get("TERM") != "dumb"

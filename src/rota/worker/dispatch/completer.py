@@ -152,13 +152,14 @@ class Completer:
                     completion.id,
                     attempt.job.task,
                 )
+                attempt.free_error()
                 continue
-            if hooked:
-                self._hooks.ended(attempt, completion)
             if not quiet or not isinstance(
                 completion.outcome, Succeeded
             ):  # building an event costs more than the rest of a small job
                 attempt.log_outcome(events.ended(attempt.job, completion), completion.outcome)
+            if not (hooked and self._hooks.ended(attempt, completion)) and attempt.raised is not None:
+                attempt.free_error()
 
     def _written_before(self, outcomes: list[EndedAttempt], counted: frozenset[str]) -> frozenset[str]:
         """Return the ids of jobs whose outcome was written by an earlier request that lost its reply."""

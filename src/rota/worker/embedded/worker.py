@@ -12,12 +12,14 @@ import sys
 import threading
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
+from contextvars import Context
 from datetime import timedelta
 from functools import partial
 from types import FrameType
 from typing import Any, Generic, Protocol, Self, TypedDict
 
 from rota._utils.clock import SECOND, to_duration
+from rota._utils.contexts import inherited
 from rota._utils.fork import in_child
 from rota._utils.loops import EventLoop, running_loop
 from rota._utils.threads import without_asyncio
@@ -49,6 +51,7 @@ class EmbeddedWorkerOptions(TypedDict, total=False):
     shutdown_timeout: float | timedelta | str
     name: str | None
     own_loop: bool
+    prestart: int
 
 
 class EmbeddedWorker(Generic[AppT]):
@@ -62,6 +65,7 @@ class EmbeddedWorker(Generic[AppT]):
     - `shutdown_timeout`: how long a stop waits for running jobs. Unfinished jobs are requeued without using an attempt.
     - `name`: its display name. The default is the host name and process id.
     - `own_loop`: run async tasks on a loop in a background thread. By default, `async with` and `astart` use the caller's.
+    - `prestart`: the number of processes for isolated tasks to start before the first job, and to keep running.
 
     Starting waits for the app's resources, and raises `ResourceError` if one fails. It does not wait for the store: an
     unavailable store is retried and missing tables are created.
@@ -95,6 +99,7 @@ class EmbeddedWorker(Generic[AppT]):
         shutdown_timeout: float | timedelta | str = 5.0,
         name: str | None = None,
         own_loop: bool = False,
+        prestart: int = 0,
     ) -> None:
         check_flag("own_loop", own_loop)
         self.app = app
@@ -112,6 +117,7 @@ class EmbeddedWorker(Generic[AppT]):
             poll_minimum=poll_minimum,
             shutdown_timeout=shutdown_timeout,
             name=name,
+            prestart=prestart,
         )
         self._shutdown_timeout = to_duration(shutdown_timeout, "shutdown_timeout") / SECOND
         self._console = ConsoleReporter()
@@ -128,7 +134,7 @@ class EmbeddedWorker(Generic[AppT]):
         A forked child has no worker and may start its own. Raises `ConfigError` if the worker is already running in this
         process, or if an option, a task or the URL is invalid.
         """
-        self._begin()
+        self._begin(self._inherited())
         self._install_sigterm()
 
     def stop(self) -> None:
@@ -155,7 +161,9 @@ class EmbeddedWorker(Generic[AppT]):
     async def astart(self) -> None:
         """Async variant of `start`. Async tasks then run on the caller's event loop, unless `own_loop` is set."""
         loop = None if self._own_loop else running_loop()
-        await run_in_thread(partial(self._begin, None if loop is None else EventLoop(loop)), self._release_now)
+        await run_in_thread(
+            partial(self._begin, self._inherited(), None if loop is None else EventLoop(loop)), self._release_now
+        )
         self._install_sigterm()
 
     async def astop(self) -> None:
@@ -178,10 +186,11 @@ class EmbeddedWorker(Generic[AppT]):
 
     def wsgi(self, application: WSGI) -> WSGI:
         """Wrap a WSGI application so that each server process starts a worker on its first request."""
+        context = self._inherited()  # now, because the first request's variables are not for jobs
 
         def serve(environ: dict[str, Any], start_response: Callable[..., Any], /) -> Iterable[bytes]:
             if self._restarter is None:
-                self._begin_once()
+                self._begin_once(context)
                 self._install_sigterm()
             return application(environ, start_response)
 
@@ -204,23 +213,27 @@ class EmbeddedWorker(Generic[AppT]):
                 self._pid,
             )
 
-    def _begin(self, borrowed: EventLoop | None = None) -> None:
+    def _inherited(self) -> Context:
+        return inherited(self.app.propagator or ())
+
+    def _begin(self, context: Context, borrowed: EventLoop | None = None) -> None:
         with self._lock:
             if self._restarter is not None:
                 raise ConfigError("this worker is already running: create another with app.beside()")
-            self._start_restarter(borrowed, wait=True)
+            self._start_restarter(context, borrowed, wait=True)
 
-    def _begin_once(self) -> None:
+    def _begin_once(self, context: Context) -> None:
         """Start the worker unless another thread already has. No request waits for resources or fails with them."""
         with self._lock:
             if self._restarter is None:
-                self._start_restarter(None, wait=False)
+                self._start_restarter(context, None, wait=False)
 
-    def _start_restarter(self, borrowed: EventLoop | None, *, wait: bool) -> None:
+    def _start_restarter(self, context: Context, borrowed: EventLoop | None, *, wait: bool) -> None:
         if self.app.eager and (borrowed is None or self._environment is not None):
             return
         self._abort.clear()
         environment = self._environment = self.app.runtime.acquire(borrowed)
+        environment.inherit(context)
         environment.serves_requests |= self._serves_requests
         environment.on_end.append(self._loop_ends)
         try:

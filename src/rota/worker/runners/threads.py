@@ -34,7 +34,7 @@ class Threads:
         """One entry per thread that is waiting for work or about to. A semaphore would add ten calls to a single job."""
         self._threads: list[threading.Thread] = []
         self._starting = threading.Lock()
-        self._children = ChildPool()
+        self.children = ChildPool()
         self.context = Context()
         """Each thread runs in a copy of it."""
 
@@ -60,7 +60,7 @@ class Threads:
             threads = list(self._threads)
         for _ in threads:
             self._inbox.put(None)
-        self._children.close()
+        self.children.close()
 
     def join(self, timeout: float) -> None:
         """Wait at most `timeout` seconds for the threads to end."""
@@ -123,7 +123,7 @@ class Threads:
                     return refusal
                 self._slots.check_recorded(attempt, since)
             if attempt.task.isolated and attempt.start_error is None:
-                return self._children.perform(attempt, self._slots.start_timer)
+                return self.children.perform(attempt, self._slots.start_timer)
             self._slots.start_timer(attempt)
             return perform(attempt)
         except Exception as error:  # noqa: BLE001  # an escaping error would leak the slot and the job
