@@ -101,10 +101,12 @@ class _ChosenFormat(logging.Formatter):
 
 def _is_unprinted(own: logging.Handler, format_chosen: bool, record: logging.LogRecord) -> bool:
     """Return whether Rota's handler must write this record, because the app's configuration does not cover it."""
+    if record.name == "rota" and not log.handlers and logging.root.handlers == [own]:  # the line of every job, by default
+        return True
     insist = format_chosen and _is_own(record)
     if not insist and _configured(own):
         return False
-    for logger in loggers_above(logging.root.manager.getLogger(record.name) if record.name != "root" else logging.root):
+    for logger in loggers_above(logging.getLogger(record.name)):
         for handler in logger.handlers:
             if handler is not own and (_prints(handler) or (not insist and hasattr(handler, "queue"))):
                 return False
@@ -113,8 +115,7 @@ def _is_unprinted(own: logging.Handler, format_chosen: bool, record: logging.Log
 
 def _configured(own: logging.Handler) -> bool:
     """Return whether the app has given the root logger a handler."""
-    handlers = logging.root.handlers
-    return handlers != [own] and any(each is not own and not isinstance(each, logging.NullHandler) for each in handlers)
+    return any(each is not own and not isinstance(each, logging.NullHandler) for each in logging.root.handlers)
 
 
 def _prints(handler: logging.Handler) -> bool:
