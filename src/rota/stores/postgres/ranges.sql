@@ -20,7 +20,7 @@ from pg_stat_activity
 -- link, and the ranges of queued jobs, each narrowed to its first and last job. A job counts although a claim has locked it,
 -- because that claim may be rolled back.
 select pg_current_snapshot()::text, ({first_due}), ({first_expiry}),
-       least(({first_link}), pg_snapshot_xmax(pg_current_snapshot()))::text, (
+       least(({first_link}), {next_xid})::text, (
     select coalesce(json_agg(json_build_array(r.queue, r.priority, head.due, head.id, tail.due)), '[]')::text
     from ({ranges}) as r
     cross join lateral (select due, id from rota_jobs where {in_range} order by due, id limit 1) as head
@@ -79,6 +79,9 @@ from (
 ) as ordered
 where covered is null or last > covered
 
+-- fragment: next_xid
+pg_snapshot_xmax(pg_current_snapshot())::text::bigint
+
 -- fragment: no_id
 '00000000-0000-0000-0000-000000000000'::uuid
 
@@ -88,14 +91,14 @@ where covered is null or last > covered
 (
     select queue, priority, due, id, state, expires_at
     from rota_jobs
-    where changed_by >= (select pg_snapshot_xmax(:snapshot::pg_snapshot))
-      and changed_by < (select pg_snapshot_xmax(pg_current_snapshot())) and worker is null
+    where changed_by >= (select pg_snapshot_xmax(:snapshot::pg_snapshot)::text::bigint)
+      and changed_by < (select {next_xid}) and worker is null
     union all
     select j.*
     from (
         {ended_since}
         union all
-        select pg_current_xact_id_if_assigned()
+        select pg_current_xact_id_if_assigned()::text::bigint
     ) as late
     cross join lateral (
         select queue, priority, due, id, state, expires_at
@@ -108,7 +111,9 @@ where covered is null or last > covered
 
 -- fragment: ended_since
 -- The transactions that were open during the survey and have ended.
-select xid from pg_snapshot_xip(:snapshot::pg_snapshot) as xid where pg_visible_in_snapshot(xid, pg_current_snapshot())
+select open::text::bigint as xid
+from pg_snapshot_xip(:snapshot::pg_snapshot) as open
+where pg_visible_in_snapshot(open, pg_current_snapshot())
 
 -- fragment: in_range
 -- Whether a job is queued in the range `r`.
@@ -229,9 +234,9 @@ expires_at >= (select least(:first_expiry, min(expires_at)) from {changed_jobs})
 -- fragment: link_spans
 -- The spans of transaction ids that pending links can have, without overlaps.
 (
-    select xid as first, xid as last from ({ended_since}) as late where xid < :first_link::xid8
+    select xid as first, xid as last from ({ended_since}) as late where xid < :first_link::bigint
     union all
-    select :first_link::xid8, '9223372036854775807'::xid8
+    select :first_link::bigint, 9223372036854775807
     offset 0
 ) as span
 

@@ -64,7 +64,15 @@ create function rota_enqueue(
         end if;
     end loop;
     -- A worker's own channel starts with the name of the one that all workers listen to.
-    perform pg_notify(left(wake_channel, 13), '') from ROTA_WORKERS where asleep and wake_channel is not null limit 1;
+    -- Workers with a lease come first: that index skips the versions of their rows that an old snapshot keeps.
+    perform pg_notify(left(wake_channel, 13), '')
+    from (
+        (select wake_channel from ROTA_WORKERS
+         where asleep and wake_channel is not null and lease_until > created order by lease_until desc limit 1)
+        union all
+        select wake_channel from ROTA_WORKERS where asleep and wake_channel is not null
+        limit 1
+    ) as idle;
     return job.id;
 end $enqueue$;
 
@@ -73,5 +81,6 @@ select set_config('rota.jobs_table', pg_typeof(null::rota_jobs)::text, false);
 do $search_path$ declare
     schema constant text := (select relnamespace::regnamespace from pg_class where oid = current_setting('rota.jobs_table')::regclass);
     begin
-    execute 'alter function ' || schema || '.ROTA_ENQUEUE set search_path = pg_catalog, ' || schema || ', pg_temp';
+    execute 'alter function ' || schema || '.ROTA_ENQUEUE set search_path = pg_catalog, ' || schema || ', pg_temp'
+        || ' set enable_seqscan = off set enable_bitmapscan = off set jit = off';
 end $search_path$;
