@@ -14,6 +14,7 @@
     ├── MoveRefused            the job's state does not allow the operation
     ├── LeaseLost              the attempt no longer owns the job
     ├── StepFailed             a step raised an error whose class a replay cannot find
+    ├── SoftTimeout            raised inside a task that has run for its soft timeout
     ├── WaitTimeout            the job did not finish in time
     └── ResultError            the result is not available
         ├── JobFailed          the job failed or was cancelled
@@ -86,6 +87,10 @@ class LeaseLost(RotaError):
 
 class StepFailed(RotaError):
     """A replay raises this for the saved error of a step if the error's own class is not imported."""
+
+
+class SoftTimeout(RotaError):
+    """Raised inside a task that has run for its `soft_timeout`. Catch it to clean up before the process is killed."""
 
 
 class WaitTimeout(RotaError, TimeoutError):

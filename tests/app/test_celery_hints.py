@@ -62,7 +62,7 @@ def test_every_option_of_a_declaration_is_explained_at_once(shop: Any) -> None:
         "max_retries": "max_attempts=4",
         "autoretry_for": "retry={",
         "time_limit": "isolated=True",
-        "soft_time_limit": "should_stop",
+        "soft_time_limit": "soft_timeout=",
         "rate_limit": "rate=",
         "acks_late": "omit it",
         "ignore_result": "keep_result=True",

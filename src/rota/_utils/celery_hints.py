@@ -31,7 +31,7 @@ _HINTS: dict[Place, dict[str, str]] = {
         "max_retries": "use max_attempts=, which includes the first run (3 retries are max_attempts=4)",
         "autoretry_for": "every exception is retried by default; to retry only some, use retry={OSError: 180, Exception: None}",
         "time_limit": "use timeout= with isolated=True",
-        "soft_time_limit": "use timeout=, and check current_job().should_stop in a sync task",
+        "soft_time_limit": "use soft_timeout= with isolated=True",
         "rate_limit": "use rate=, which applies to all workers together",
         "acks_late": "omit it, because a job is acknowledged after it has run; for acks_late=False, use at_most_once=True",
         "ignore_result": "omit it, because a result is stored only with keep_result=True",

@@ -47,6 +47,7 @@ from rota.rules.options import (
     check_name,
     check_priority,
     check_queues,
+    check_timeout,
     edit_of,
 )
 from rota.rules.retry import DEFAULT
@@ -69,6 +70,7 @@ from rota.tasks.propagation import ContextPropagator
 from rota.tasks.resources import Resource
 from rota.tasks.runtime import Runtime
 from rota.tasks.schedules import Entry, ScheduleRegistry
+from rota.tasks.soft_timeout import check_soft_timeout
 from rota.tasks.task import Task, TaskDecorator, check_function, declarations
 
 if TYPE_CHECKING:  # imported on first use, to keep a worker process small
@@ -174,6 +176,7 @@ class Rota:
         rate: RateOption | None = None,
         expires: float | timedelta | str | None = None,
         at_most_once: bool = False,
+        soft_timeout: float | timedelta | str | None = None,
     ) -> TaskDecorator: ...
     @hint_keywords("declaration")
     def task(
@@ -193,6 +196,7 @@ class Rota:
         rate: RateOption | None = None,
         expires: float | timedelta | str | None = None,
         at_most_once: bool = False,
+        soft_timeout: float | timedelta | str | None = None,
     ) -> Any:
         """Declare a function as a task, with `@app.task` or `@app.task(queue="mail")`.
 
@@ -203,6 +207,7 @@ class Rota:
         - `at_most_once`: never start a job again unless it asks for that or is retried manually. A job that raises, times out
           or is interrupted by a crash or a shutdown fails.
         - `timeout`: the maximum duration of an attempt, in seconds.
+        - `soft_timeout`: raise `SoftTimeout` inside an isolated sync task after this long, so that it can clean up.
         - `expires`: how long a job may wait once it is due. If it has not started by then, it is cancelled.
         - `keep_result`: store the return value for `job.result()`.
         - `isolated`: run jobs in a separate process, which is killed on timeout or cancellation.
@@ -227,9 +232,7 @@ class Rota:
                     "where another attempt is safe"
                 )
             policy = never
-        time_limit = None if timeout is None else to_duration(timeout, "timeout")
-        if time_limit == 0:
-            raise ConfigError(f"timeout={timeout!r}: a job could never run; omit the timeout for no limit")
+        time_limit = None if timeout is None else check_timeout("timeout", timeout)
         if name is not None:
             check_name("task", name)
         check_flag("keep_result", keep_result)
@@ -238,6 +241,9 @@ class Rota:
         def declare(function: Callable[..., Any]) -> Task[..., Any, Any]:
             check_function(function)
             task_name = check_name("task", name_of(function) if name is None else name)
+            is_coroutine, soft_limit = is_coroutine_function(function), None
+            if soft_timeout is not None:
+                soft_limit = check_soft_timeout(soft_timeout, time_limit, isolated=isolated, is_coroutine=is_coroutine)
             task: Task[..., Any, Any] = Task(
                 self._client,
                 function,
@@ -247,9 +253,10 @@ class Rota:
                 timeout=time_limit,
                 keep_result=keep_result,
                 isolated=isolated,
-                is_coroutine=is_coroutine_function(function),
+                is_coroutine=is_coroutine,
                 limits=_limits(task_name, function, concurrency, rate),
                 at_most_once=at_most_once,
+                soft_timeout=soft_limit,
             )
             self._register(task)
             return task

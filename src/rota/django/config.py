@@ -11,7 +11,17 @@ from django.utils.module_loading import import_string
 from rota.errors import ConfigError
 from rota.tasks.propagation import ContextPropagator
 
-TASK_OPTIONS = ("concurrency", "rate", "max_attempts", "retry", "timeout", "isolated", "expires", "at_most_once")
+TASK_OPTIONS = (
+    "concurrency",
+    "rate",
+    "max_attempts",
+    "retry",
+    "timeout",
+    "isolated",
+    "expires",
+    "at_most_once",
+    "soft_timeout",
+)
 APP_OPTIONS = ("keep_succeeded", "keep_failed", "keep_cancelled", "max_payload", "history")
 DASHBOARD_OPTIONS = ("trusted_origins", "redact", "title", "links", "refresh", "max_wait", "max_pause", "ignore")
 SCHEDULE_OPTIONS = ("task", "cron", "args", "kwargs", "zone", "catch_up", "queue_name", "priority", "key")

@@ -30,6 +30,7 @@ class RotaTask(Task):  # type: ignore[misc]
     job_options: Mapping[str, Any] = field(default_factory=dict)
     """Rota's options from `using`."""
     at_most_once: Any = UNSET
+    soft_timeout: Any = UNSET
 
     def using(
         self,
@@ -47,6 +48,7 @@ class RotaTask(Task):  # type: ignore[misc]
         after: Parents | None = None,
         when: Literal["succeeded", "ended"] | None = None,
         sequence: str | None = None,
+        timeout: float | timedelta | str | None = None,
     ) -> Self:
         """Return this task with other options for its jobs. From `key` on, see `Task.using`; `after` takes results."""
         given = {name: value for name, value in locals().items() if name in CALL_OPTIONS and name != "priority"}

@@ -32,6 +32,7 @@ from rota.execution.steps import Steps
 from rota.model import SUCCEEDED, Again, Cancelled, Claimed, Completion, Failed, Failure, Outcome, Permits, Succeeded
 from rota.model.control import Abandon, Halt, Snooze, Suspend, find_job_control
 from rota.model.jobs import EXPIRED
+from rota.rules.options import timeout_in
 from rota.rules.outcomes import End, Interrupted, Raised, Stopped, decide
 from rota.tasks.current_job import CurrentJob, enter
 from rota.tasks.events import Event, log_event, log_failed_attempt
@@ -153,6 +154,11 @@ class Attempt:
         """How long the task function has run so far, or ran in total."""
         return 0 if self.started is None else ((self.ended or time.monotonic_ns()) - self.started) // 1000
 
+    @property
+    def timeout(self) -> Micros | None:
+        """How long the task function may run: the job's own timeout, or else its task's."""
+        return timeout_in(self.job.context) or self.task.timeout
+
     def exception_for(self, failure: Failure) -> BaseException | None:
         """Return the exception behind this failure, if it was raised in this process and kept."""
         return self.raised.error if self.raised is not None and self.raised.failure.type == failure.type else None
@@ -174,8 +180,8 @@ class Attempt:
     def start_clock(self) -> None:
         """Record that the task function starts now. Its timeout counts from here."""
         self.started = time.monotonic_ns()
-        if self.task.timeout is not None:
-            self.deadline = time.monotonic() + self.task.timeout / SECOND
+        if (timeout := self.timeout) is not None:
+            self.deadline = time.monotonic() + timeout / SECOND
 
     def may_run(self) -> bool:
         """Return whether the attempt has no stop request. If it has none, its task function counts as called."""
@@ -379,7 +385,7 @@ def not_started(attempt: Attempt) -> End:
 
 def timed_out(attempt: Attempt) -> Raised:
     """Return the end of an attempt that exceeded its timeout."""
-    limit = (attempt.task.timeout or 0) / SECOND
+    limit = (attempt.timeout or 0) / SECOND
     error = TimeoutError(f"timed out after {limit:g} s")
     return Raised(error, failure_of(error))
 

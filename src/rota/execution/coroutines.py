@@ -47,7 +47,7 @@ def _perform(attempt: Attempt, timed: bool, prepare: Callable[[], None] | None =
         if prepare is not None:
             prepare()
         attempt.cancel = task.cancel
-        limit = attempt.task.timeout if timed else None
+        limit = attempt.timeout if timed else None
         timer = None if limit is None else loop.call_later(limit / SECOND, attempt.interrupt, TIMED_OUT)
         try:
             return await aperform(attempt)

@@ -82,7 +82,7 @@ class Child:
             return conclude(attempt, not_started(attempt))
         if not attempt.begin():
             return Cancelled(EXPIRED)
-        start_deadline = time.monotonic() + _start_limit(attempt.task)
+        start_deadline = time.monotonic() + _start_limit(attempt)
         try:
             if (released := self._start_or_release(attempt)) is not None:
                 return released
@@ -328,7 +328,7 @@ def _reason_to_kill(attempt: Attempt, start_deadline: float) -> End | None:
     if attempt.started is None and now >= start_deadline:
         error = TimeoutError(
             f"timed out before it started: its process did not start and import {attempt.task.__module__} "
-            f"within {_start_limit(attempt.task):g} s"
+            f"within {_start_limit(attempt):g} s"
         )
         return Raised(error, failure_of(error))
     if attempt.interrupted:
@@ -345,9 +345,9 @@ def _as_of_now(attempt: Attempt) -> Claimed:
     return replace(attempt.job, expires_in=round((attempt.start_by - time.monotonic()) * SECOND))
 
 
-def _start_limit(task: Task[..., Any, Any]) -> float:
+def _start_limit(attempt: Attempt) -> float:
     """Return how many seconds a process may take before it starts this task's function."""
-    return max(START_TIMEOUT, (task.timeout or 0) / SECOND)
+    return max(START_TIMEOUT, (attempt.timeout or 0) / SECOND)
 
 
 def _log(attempt: Attempt | None, data: RecordData) -> None:

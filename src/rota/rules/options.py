@@ -8,7 +8,7 @@ from datetime import datetime, timedelta
 from typing import Any, Protocol
 from uuid import UUID
 
-from msgspec import Struct, structs
+from msgspec import MsgspecError, Struct, field, json, structs
 
 from rota._utils.clock import SECOND, Duration, Micros, to_duration, to_timestamp
 from rota._utils.ids import is_id
@@ -19,6 +19,8 @@ from rota.model import Dependency, Edit, NewJob
 NAME_LIMIT = 200
 MAX_INT32 = 2_147_483_647
 """The largest priority and number of attempts that every store can hold."""
+TIMEOUT_NAME = "rota.timeout"
+"""The member of a job's context that holds its own timeout, in seconds. Workers of earlier versions ignore it."""
 
 _LATEST_EXPIRY: Micros = 2**53
 """The latest time that every store holds exactly, in the year 2255."""
@@ -60,6 +62,12 @@ class Options(Struct, frozen=True, kw_only=True):
     strict: bool = True
     """Whether the jobs in `after` must succeed."""
     sequence: str | None = None
+    timeout: Micros | None = None
+    """Replaces the task's timeout."""
+
+
+class _Context(Struct):
+    timeout: float | None = field(default=None, name=TIMEOUT_NAME)
 
 
 class HasId(Protocol):
@@ -121,6 +129,8 @@ def _fields(name: str, value: Any) -> dict[str, Any]:
             return {"expires": check_expires(value), "expires_at": None}
         case "replace":
             return {name: check_flag(name, value)}
+        case "timeout":
+            return {name: check_timeout(name, value)}
         case "max_delay":
             return {name: to_duration(value, name)}
         case _:
@@ -175,8 +185,29 @@ def check_expires(expires: Duration) -> Micros:
     return span
 
 
+def check_timeout(name: str, timeout: Duration) -> Micros:
+    """Validate and return how long an attempt may run."""
+    if not (span := to_duration(timeout, name)):
+        raise ConfigError(f"{name}={timeout!r}: a job could never run; omit the {name} for no limit")
+    return span
+
+
+def timeout_in(context: str | None) -> Micros | None:
+    """Return the timeout that a job was enqueued with: `None` if it has none, or if it cannot be read."""
+    if context is None or TIMEOUT_NAME not in context:
+        return None
+    try:
+        seconds = json.decode(context, type=_Context).timeout
+        return None if seconds is None else check_timeout("timeout", seconds)
+    except (MsgspecError, ValueError, RecursionError):
+        return None
+
+
 def new_job(id: str, task: str, args: str, context: str | None, options: Options) -> NewJob:
     """Return the job to insert for one call with these options."""
+    if options.timeout is not None:
+        member = f'"{TIMEOUT_NAME}":{options.timeout / SECOND}'
+        context = f"{{{member}}}" if context is None else f"{context[:-1]},{member}}}"
     expires_at = options.expires_at
     if options.expires is not None and options.run_at is not None and options.run_at + options.expires > _LATEST_EXPIRY:
         expires_at = _LATEST_EXPIRY

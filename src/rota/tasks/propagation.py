@@ -13,6 +13,7 @@ from rota.codec.json_values import check_size, encode_json, encoding_error
 from rota.codec.roundtrip import find_loss, has_subclass
 from rota.codec.values import brief
 from rota.errors import ArgumentsError, ConfigError
+from rota.rules.options import TIMEOUT_NAME
 from rota.tasks.metadata import RESERVED_NAME
 
 _UNSET = object()
@@ -33,6 +34,8 @@ class ContextPropagator:
                 raise ConfigError(f"two context variables are named {variable.name}: give one of them another name")
             if variable.name == RESERVED_NAME:
                 raise ConfigError(f"the context variable name {RESERVED_NAME} is reserved for job metadata: rename it")
+            if variable.name == TIMEOUT_NAME:
+                raise ConfigError(f"the context variable name {TIMEOUT_NAME} is reserved for a job's timeout: rename it")
             if not _is_utf8(variable.name):
                 raise ConfigError(f"the context variable {variable.name!r} has a lone surrogate in its name: rename it")
             self._variables[variable.name] = variable

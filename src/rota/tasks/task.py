@@ -29,6 +29,7 @@ from rota.tasks.job import Job, of_task
 from rota.tasks.methods import Method, is_instance_of_owner, is_unbound_method, method_error
 from rota.tasks.names import named_function
 from rota.tasks.origin import current_origin
+from rota.tasks.soft_timeout import with_soft_timeout
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -59,6 +60,7 @@ class Configurable(Generic[U_co]):
         after: Parents | None = None,
         when: Literal["succeeded", "ended"] | None = None,
         sequence: str | None = None,
+        timeout: float | timedelta | str | None = None,
     ) -> U_co:
         """Return this task with different options for the jobs that it enqueues. Omitted options keep their values.
 
@@ -77,6 +79,8 @@ class Configurable(Generic[U_co]):
         `after` is a job, or a list of jobs or ids, that must succeed first. If one does not, this job is cancelled. With
         `when="ended"`, it runs however they end. Jobs with the same `sequence`, of any task, run one after another in the order
         in which they were enqueued, also through retries.
+
+        `timeout` replaces the task's timeout for each attempt of the job.
 
         `connection` is your own connection to the store's database. The job joins the transaction that is open on it, and
         exists only if that commits. It may be a psycopg, asyncpg, sqlite3, aiosqlite or Django connection, or a SQLAlchemy
@@ -216,6 +220,7 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
         is_coroutine: bool,
         limits: tuple[Declared, ...] = (),
         at_most_once: bool = False,
+        soft_timeout: Micros | None = None,
     ) -> None:
         super().__init__(self, options)
         self.client = desk
@@ -228,6 +233,7 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
         self.options = options
         self.policy = policy
         self.timeout = timeout
+        self.soft_timeout = soft_timeout
         self.keep_result = keep_result
         self.isolated = isolated
         self.at_most_once = at_most_once
@@ -247,6 +253,8 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
         self.__module__ = getattr(named, "__module__", type(named).__module__)
         self.__qualname__ = getattr(named, "__qualname__", name)
         self.__wrapped__ = function
+        if soft_timeout is not None:
+            self.entry_point = with_soft_timeout(self.entry_point or function, soft_timeout)
         # With these, `inspect` and the decorators that rely on it see the function's parameters, and whether it is async.
         for attribute in ("__code__", "__defaults__", "__kwdefaults__") if inspect.isfunction(function) else ():
             setattr(self, attribute, getattr(function, attribute))

@@ -19,7 +19,7 @@ from rota.codec.pending import slots_of, split_payload
 from rota.codec.values import brief
 from rota.errors import ArgumentsError, ConfigError
 from rota.model import Dependency, JobRow, State
-from rota.rules.options import Options, apply, explicit_options
+from rota.rules.options import Options, apply, explicit_options, timeout_in
 from rota.tasks.calls import job_with_outputs
 from rota.tasks.named_task import NamedTask
 from rota.tasks.outputs import Output
@@ -144,7 +144,7 @@ class Expected:
         match self._stored_as(name):
             case "expires_at":
                 return _timestamp(self.options.expires_at)
-            case "expires" | "max_delay":
+            case "expires" | "max_delay" | "timeout":
                 return _seconds(getattr(self.options, name))
             case "delay":
                 return self.options.delay / SECOND
@@ -192,6 +192,8 @@ def _enqueued_option(name: str, row: JobRow) -> tuple[bool, object]:
             return True, _timestamp(row.expires_at)
         case "replace":
             return True, row.replaced is not None
+        case "timeout":
+            return True, _seconds(timeout_in(row.context))
         case "max_delay":
             return True, _seconds(row.max_due, row.created_at)
         case "delay":

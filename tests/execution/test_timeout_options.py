@@ -1,0 +1,98 @@
+"""A task's soft timeout, and the timeout of a single job."""
+
+import asyncio
+import logging
+import signal
+import time
+from contextvars import ContextVar
+
+import pytest
+
+from rota import ConfigError, Rota, SoftTimeout, current_job
+from rota._utils.alarm import raising_after
+from support.workers import working
+
+app = Rota("memory://")
+
+
+@app.task(isolated=True, soft_timeout=0.05, timeout=60, keep_result=True, max_attempts=1)
+def sleep(seconds: float, then: str) -> str:
+    try:
+        time.sleep(seconds)
+    except SoftTimeout:
+        if then == "raise":
+            raise
+        if then == "hang":
+            time.sleep(600)
+        return "cleaned up"
+    return "slept"
+
+
+def test_an_isolated_task_may_catch_its_soft_timeout_until_it_is_killed():
+    with app, working(app, concurrency=1):
+        caught, raised = sleep.enqueue(600, "return"), sleep.enqueue(600, "raise")
+        hung = sleep.using(timeout=0.3).enqueue(600, "hang")
+        assert caught.wait(60).result() == "cleaned up"
+        assert "soft timeout after 0.05 s" in raised.wait(60).reason
+        assert "timed out after 0.3 s" in hung.wait(60).reason
+
+
+def test_an_alarm_ends_with_its_block():
+    before = signal.getsignal(signal.SIGUSR1)
+    with raising_after(600, KeyError):
+        pass
+    assert signal.getsignal(signal.SIGUSR1) == before
+
+
+def test_a_log_handler_cannot_swallow_an_alarm():
+    class Slow(logging.Handler):
+        def emit(self, record):
+            try:
+                time.sleep(0.1)
+            except Exception:
+                return
+
+    logger = logging.Logger("slow")
+    logger.addHandler(Slow())
+    with pytest.raises(KeyError), raising_after(0.02, KeyError):
+        logger.error("line")
+        time.sleep(30)
+
+
+async def coroutine() -> None: ...
+
+
+@pytest.mark.parametrize(
+    ("function", "options", "message"),
+    [
+        (time.time, {"soft_timeout": 1}, "add isolated=True"),
+        (time.time, {"soft_timeout": 0, "isolated": True}, "could never run"),
+        (time.time, {"soft_timeout": 2, "timeout": 2, "isolated": True}, "shorter than timeout"),
+        (coroutine, {"soft_timeout": 1, "isolated": True}, "asyncio.timeout"),
+    ],
+)
+def test_a_soft_timeout_that_cannot_work_is_refused(memory, function, options, message):
+    with pytest.raises(ConfigError, match=message):
+        memory.task(name="task", **options)(function)
+
+
+def test_a_jobs_timeout_replaces_its_tasks_and_leaves_its_context_intact(store_url):
+    tenant = ContextVar("tenant")
+    with Rota(store_url, context=[tenant]) as app:
+        app.on_enqueue(lambda call: call.metadata.update(release="2"))
+
+        @app.task(timeout=0.01, max_attempts=1, keep_result=True)
+        async def wait(seconds: float) -> str:
+            await asyncio.sleep(seconds)
+            return tenant.get() + current_job().metadata["release"]
+
+        tenant.set("a")
+        longer, shorter = wait.using(timeout=60).enqueue(0.05), app.named(wait.name).using(timeout="5ms").enqueue(600)
+        with working(app):
+            assert longer.wait(60).result() == "a2"
+            assert "timed out after 0.005 s" in shorter.wait(60).reason
+
+
+def test_a_job_cannot_have_a_timeout_of_zero(memory):
+    with pytest.raises(ConfigError, match="timeout=0"):
+        memory.named("task").using(timeout=0)
