@@ -43,6 +43,7 @@ from rota.errors import (
 from rota.model import State, Transition, Waiting
 from rota.model.control import Abandon, Retry, Snooze
 from rota.rules.cron import Cron
+from rota.rules.intervals import Every
 from rota.rules.limits import Limit
 from rota.tasks.current_job import CurrentJob, current_job
 from rota.tasks.events import Event, EventKind
@@ -66,6 +67,7 @@ __all__ = [
     "EnqueueCall",
     "Event",
     "EventKind",
+    "Every",
     "FailedAttempt",
     "Job",
     "JobFailed",

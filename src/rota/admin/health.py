@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from rota._utils.clock import Micros
 from rota.admin.counts import all_counts, unfinished_counts
+from rota.admin.schedules import stored_samples
 from rota.admin.stalls import stalled_workers
 from rota.model import Count, Filter, State, StoreWarning, WorkerRow
 from rota.rules.health import Problem, ProblemKind, due_counts, expired_workers, problems, since_resume
@@ -16,6 +17,8 @@ from rota.stores.base import Store
 from rota.stores.fallback import extended
 from rota.stores.shared.resumes import resume_times
 
+_MAX_DUE = 20
+"""The most stored schedules that are examined for being overdue."""
 _MAX_COUNTED = 500
 """The most running jobs that are counted for each worker whose lease has expired."""
 
@@ -94,6 +97,9 @@ def check(
         declared,
         health.names,
         locked=locked,
+        stored=[]
+        if ProblemKind.SCHEDULE in ignore
+        else [*extended(store).due_schedules(_MAX_DUE, 0, now).due, *stored_samples(store)],
         stalls=[] if lock is not None or ProblemKind.STALLED in ignore else stalled_workers(store, counts, workers, current),
     )
     return [problem for problem in found if problem.name not in ignore]

@@ -91,7 +91,7 @@ def schedule_record(schedule: Schedule) -> Record:
         "cron": schedule.cron,
         "zone": schedule.zone,
         "status": schedule.status,
-        "next_at": iso_timestamp(schedule.next_at),
+        "next_at": iso_timestamp(schedule.upcoming[0] if schedule.upcoming else None),
         "upcoming": [iso_timestamp(each) for each in schedule.upcoming],
         "last_at": iso_timestamp(schedule.last_at),
         "missed": schedule.missed,

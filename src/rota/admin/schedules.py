@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from contextlib import suppress
 from itertools import islice
 from typing import Literal
@@ -9,18 +10,25 @@ from typing import Literal
 from msgspec import Struct
 from msgspec.structs import replace
 
-from rota._utils.clock import Micros
-from rota._utils.ids import new_id
+from rota._utils.clock import Micros, machine_now
 from rota.codec.values import brief
 from rota.errors import ConfigError
-from rota.model import NewJob, ScheduleRow
-from rota.rules.cron import Cron, run_times
-from rota.rules.schedules import differs, new_schedule, overdue
+from rota.model import NEVER, NewJob, ScheduleKey, ScheduleRow, StoredSchedule
+from rota.rules.options import check_name
+from rota.rules.schedules import Timing, differs, last_runs, new_schedule, overdue, run_times
 from rota.stores.base import Store
+from rota.stores.fallback import extended
 from rota.tasks.schedules import ScheduleRegistry
+from rota.tasks.stored_schedules import scheduled_job
 
-Status = Literal["active", "new", "changed", "overdue"]
+Status = Literal["active", "new", "changed", "overdue", "paused"]
 _UPCOMING = 5
+_SAMPLE = 100
+_PAGE = 500
+_MAX_KEYS = 10_000
+_MAX_NAMED = 10
+_LAST_NAME = "\U0010ffff" * 201
+"""Sorts after every name."""
 
 
 class Schedule(Struct, frozen=True):
@@ -39,62 +47,171 @@ class Schedule(Struct, frozen=True):
     task: str
     name: str
     cron: str
-    """The active cron expression or, for a new schedule, the declared one."""
+    """The active expression or, for a new schedule, the declared one. That of an `Every` starts with `@every`."""
     zone: str
     status: Status
     """One of these:
 
     - `new`: no worker has registered it yet.
+    - `paused`: no run is enqueued until it is resumed.
     - `overdue`: a scheduled run is at least a minute late.
     - `changed`: this app declares a different expression or time zone from the active one.
     - `active`: none of the above.
     """
     upcoming: list[Micros]
-    """The next five run times."""
+    """The next five run times, or none while it is paused."""
     last_at: Micros | None
     """The last scheduled run that was enqueued."""
     missed: int
     """The number of scheduled runs missed because no worker was running."""
+    stored: bool = False
+    """Whether it was saved at run time. Otherwise code declares it."""
+    job: NewJob | None = None
+    """The arguments and options of its jobs; `None` if another app declares it."""
+    catch_up: Micros | None = None
+    runs: list[tuple[Micros, str]] = []
+    """The time and job id of up to five last runs, latest first. A job is missing if it was pruned, or skipped for its key."""
 
     @property
     def next_at(self) -> Micros:
-        """The next run time."""
-        return self.upcoming[0]
+        """The next run time. While it is paused, that is in the year 9999."""
+        return self.upcoming[0] if self.upcoming else NEVER
 
 
-def schedules(store: Store, registry: ScheduleRegistry | None, now: Micros | None) -> list[Schedule]:
-    """Return all schedules, ordered by task and name. Read-only."""
+class Selection(Struct, frozen=True):
+    """Which schedules to list; see `Rota.schedules`."""
+
+    task: str | None = None
+    name: str | None = None
+    search: str | None = None
+    after: ScheduleKey | None = None
+    limit: int | None = None
+
+    def __post_init__(self) -> None:
+        if self.name is not None:
+            check_name("name", self.name)
+        if self.search is not None and not isinstance(self.search, str):
+            raise ConfigError(f"search={brief(self.search)}: pass a part of a task's or a schedule's name")
+        if self.limit is not None and (type(self.limit) is not int or self.limit < 0):
+            raise ConfigError(f"limit={brief(self.limit)}: pass the most schedules to return, or None for all")
+        if self.after is not None:
+            if not isinstance(self.after, tuple) or len(self.after) != 2:
+                raise ConfigError(f"after={brief(self.after)}: pass the task and the name of the last schedule, as a tuple")
+            check_name("task", self.after[0])
+            check_name("name", self.after[1])
+
+    def matches(self, key: ScheduleKey) -> bool:
+        task, name = key
+        if self.task not in (None, task) or self.name not in (None, name) or (self.after is not None and key <= self.after):
+            return False
+        return not self.search or self.search.casefold() in f"{task}\0{name}".casefold()
+
+
+def schedules(
+    store: Store, registry: ScheduleRegistry | None, now: Micros | None, wanted: Selection | None = None
+) -> list[Schedule]:
+    """Return schedules, ordered by task and name. Read-only. Under one name, a schedule that this app declares comes first."""
+    wanted = wanted or Selection()
     present, rows = store.schedules(now)
-    unseen = {} if registry is None else {key: entry.cron for key, entry in registry.entries.items()}
-    found = [_from_row(row, _status(row, unseen.pop((row.task, row.name), None), present)) for row in rows]
-    found += [_from_row(new_schedule(task, cron, "", present), "new") for (task, _), cron in unseen.items()]
-    return sorted(found, key=lambda each: (each.task, each.name))
-
-
-def scheduled_job(registry: ScheduleRegistry | None, task: str, name: str | None) -> NewJob:
-    """Return a new job of a declared schedule, due now. Raises `ConfigError` unless exactly one schedule matches."""
     entries = {} if registry is None else registry.entries
-    names = sorted(each for of_task, each in entries if of_task == task)
-    if not names:
+    found = {(row.task, row.name): row for row in rows}
+    stored = {each.key: each for each in extended(store).stored_schedules(list(islice(_keys(store, wanted), wanted.limit)))}
+    listed = []
+    for key in sorted(filter(wanted.matches, {*entries, *found, *stored}))[: wanted.limit]:
+        entry, row = entries.get(key), found.get(key)
+        if entry is None and key in stored:
+            saved = stored[key]
+            listed.append(_listed(saved.state, _status(saved.state, None, present), saved.job, saved.catch_up, is_stored=True))
+        elif entry is None:
+            listed.append(_listed(found[key], _status(found[key], None, present), None, None))
+        else:
+            status = "new" if row is None else _status(row, entry.cron, present)
+            listed.append(_listed(row or new_schedule(key[0], entry.cron, "", present), status, entry.job, entry.cron.catch_up))
+    return listed
+
+
+def all_stored(store: Store) -> Iterator[list[StoredSchedule]]:
+    """Yield all stored schedules, in pages."""
+    keys = _keys(store, Selection())
+    while page := list(islice(keys, _PAGE)):
+        yield extended(store).stored_schedules(page)
+
+
+def stored_samples(store: Store) -> list[StoredSchedule]:
+    """Return, of the first stored schedules of each task, one that is not paused for each queue."""
+    samples: dict[tuple[str, str], StoredSchedule] = {}
+    after = ("", "")
+    while keys := extended(store).schedule_keys(_SAMPLE, after):
+        for each in extended(store).stored_schedules(keys):
+            if not each.state.paused:
+                samples.setdefault((each.job.task, each.job.queue), each)
+        after = keys[-1] if keys[0][0] != keys[-1][0] else (keys[-1][0], _LAST_NAME)
+    return list(samples.values())
+
+
+def extra_run(
+    store: Store | None, registry: ScheduleRegistry | None, task: str, name: str | None, now: Micros | None
+) -> NewJob:
+    """Return a new job of a declared or stored schedule, due now. Raises `ConfigError` unless exactly one schedule matches."""
+    entries = {} if registry is None else registry.entries
+    jobs = {each: entry.job for (of_task, each), entry in entries.items() if of_task == task}
+    if store is not None and name not in jobs:
+        keys = list(islice(_keys(store, Selection(task)), _MAX_NAMED)) + (
+            [] if name is None else [(task, check_name("name", name))]
+        )
+        jobs = {each.state.name: each.job for each in extended(store).stored_schedules(keys)} | jobs
+    if not jobs:
         tasks = ", ".join(sorted({of_task for of_task, _ in entries}))
         hint = f"the tasks with a schedule are {tasks}" if tasks else "use the app that declares it, which has its arguments"
-        raise ConfigError(f"this app declares no schedule for task {brief(task)}: {hint}")
-    listed = ", ".join(map(repr, names))
-    if name is None and len(names) > 1:
+        raise ConfigError(f"this app declares no schedule for task {brief(task)}, and none is stored: {hint}")
+    listed = ", ".join(map(repr, sorted(jobs))) + (", …" if len(jobs) >= _MAX_NAMED else "")
+    if name is None and len(jobs) > 1:
         raise ConfigError(f"task {task} has several schedules: pass one of the names {listed}")
-    if name is not None and name not in names:
+    if name is not None and name not in jobs:
         raise ConfigError(f"task {task} has no schedule named {brief(name)}: its schedules are {listed}")
-    return replace(entries[task, names[0] if name is None else name].job, id=new_id())
+    name = next(iter(jobs)) if name is None else name
+    return replace(scheduled_job(jobs[name], name, machine_now() if now is None else now), run_at=None)
 
 
-def _status(row: ScheduleRow, declared: Cron | None, now: Micros) -> Status:
+def _keys(store: Store, wanted: Selection) -> Iterator[ScheduleKey]:
+    """Yield the keys of the stored schedules that are wanted, in order. With a task and a name, the key may not exist."""
+    if wanted.task is not None and wanted.name is not None:
+        yield from filter(wanted.matches, [(wanted.task, wanted.name)])
+        return
+    after = max(wanted.after or ("", ""), (wanted.task or "", ""))
+    size = _SAMPLE
+    while keys := extended(store).schedule_keys(size, after):
+        yield from filter(wanted.matches, keys)
+        if len(keys) < size or wanted.task not in (None, keys[-1][0]):
+            return
+        after, size = keys[-1], min(size * 10, _MAX_KEYS)
+
+
+def _status(row: ScheduleRow, declared: Timing | None, now: Micros) -> Status:
+    if row.paused:
+        return "paused"
     if overdue(row, now):
         return "overdue"
     return "changed" if declared is not None and differs(declared, row) else "active"
 
 
-def _from_row(row: ScheduleRow, status: Status) -> Schedule:
-    upcoming = [row.next_at]
+def _listed(
+    row: ScheduleRow, status: Status, job: NewJob | None, catch_up: Micros | None, *, is_stored: bool = False
+) -> Schedule:
+    upcoming = [] if row.paused else [row.next_at]
     with suppress(ConfigError):  # this process may lack a time zone that the workers have
-        upcoming += islice(run_times(row.cron, row.zone, row.next_at), _UPCOMING - 1)
-    return Schedule(row.task, row.name, row.cron, row.zone, status, upcoming, row.last_at, row.missed)
+        upcoming += islice(run_times(row, row.next_at), _UPCOMING - 1) if upcoming else ()
+    return Schedule(
+        row.task,
+        row.name,
+        row.cron,
+        row.zone,
+        status,
+        upcoming,
+        row.last_at,
+        row.missed,
+        is_stored,
+        job,
+        catch_up,
+        last_runs(row),
+    )

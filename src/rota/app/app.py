@@ -22,10 +22,11 @@ from rota.admin.history import GroupBy, Series, Step, Summary, Total, series, su
 from rota.admin.jobs import ProgressCallback, Where
 from rota.admin.limits import list_limits, set_size
 from rota.admin.queues import Queue, pause, queues, resume
-from rota.admin.schedules import Schedule, scheduled_job, schedules
+from rota.admin.schedules import Schedule, Selection, extra_run, schedules
 from rota.app.async_methods import async_variant
 from rota.app.client import Client
 from rota.app.includes import Packages, after_imports
+from rota.app.schedules import ScheduleEdit, task_name
 from rota.app.together import Together
 from rota.codec.values import brief, describe_type
 from rota.errors import ConfigError, JobNotFound, NotSupported
@@ -34,6 +35,7 @@ from rota.execution.host import Host
 from rota.execution.inline import InlineConfig
 from rota.execution.isolated import check_isolated
 from rota.model import Changed, Migration, State, Transition, WorkerRow
+from rota.rules import schedule_changes
 from rota.rules.explain import Explanation
 from rota.rules.health import Problem, ignored_names
 from rota.rules.limit_status import LimitStatus
@@ -71,6 +73,7 @@ from rota.tasks.resources import Resource
 from rota.tasks.runtime import Runtime
 from rota.tasks.schedules import Entry, ScheduleRegistry
 from rota.tasks.soft_timeout import check_soft_timeout
+from rota.tasks.stored_schedules import StoredSchedules
 from rota.tasks.task import Task, TaskDecorator, check_function, declarations
 
 if TYPE_CHECKING:  # imported on first use, to keep a worker process small
@@ -81,6 +84,7 @@ if TYPE_CHECKING:  # imported on first use, to keep a worker process small
 P = ParamSpec("P")
 R = TypeVar("R")
 T = TypeVar("T")
+TaskOrName = Task[..., Any, Any] | NamedTask | str
 
 
 class Rota:
@@ -580,6 +584,7 @@ class Rota:
             self.schedule_registry,
             self.settings.history,
             unknown_task_remedy=self._host.unknown_task_remedy,
+            stored_schedules=StoredSchedules(self.hooks, self.max_payload),
         )
 
     def beside(self, **options: Unpack[EmbeddedWorkerOptions]) -> EmbeddedWorker[Self]:
@@ -711,22 +716,74 @@ class Rota:
 
     alimits = async_variant(limits)
 
-    def schedules(self) -> list[Schedule]:
-        """List the schedules by task and name, each with its next run, its last run and the number of missed runs.
+    def schedules(
+        self,
+        task: TaskOrName | None = None,
+        *,
+        name: str | None = None,
+        search: str | None = None,
+        after: tuple[str, str] | None = None,
+        limit: int | None = None,
+    ) -> list[Schedule]:
+        """List the declared and the stored schedules by task and name, each with its status and its next and last runs.
 
-        Includes schedules of other apps on the same store, and schedules of this app that no worker has registered yet.
+        Includes schedules of other apps on the same store, and schedules of this app that no worker has registered yet. `task`
+        and `name` select exactly, and `search` finds a part of either, in any case. For pages, pass a `limit`, and the task and
+        name of the last schedule as `after`.
         """
-        return schedules(self.store, self.schedule_registry, self.now())
+        wanted = Selection(None if task is None else task_name(task), name, search, after, limit)
+        return schedules(self.store, self.schedule_registry, self.now(), wanted)
 
     aschedules = async_variant(schedules)
 
-    def run_schedule(self, task: str, name: str | None = None) -> Job[Any]:
+    def pause_schedule(self, task: TaskOrName, name: str = "default", *, connection: UserConnection | None = None) -> bool:
+        """Pause a declared or stored schedule, and return whether it was running. No run is enqueued once this returns.
+
+        Jobs that are already enqueued stay. With a `connection`, or inside `within`, the change is part of your transaction.
+        Raises `ConfigError` if there is no such schedule.
+        """
+        return ScheduleEdit.named(self._client, schedule_changes.pause, task, name, connection).apply()
+
+    async def apause_schedule(
+        self, task: TaskOrName, name: str = "default", *, connection: UserConnection | None = None
+    ) -> bool:
+        """Async version of `pause_schedule`."""
+        return await ScheduleEdit.named(self._client, schedule_changes.pause, task, name, connection).aapply()
+
+    def resume_schedule(self, task: TaskOrName, name: str = "default", *, connection: UserConnection | None = None) -> bool:
+        """Resume a schedule with its next run from now, and return whether it was paused.
+
+        The runs during the pause are not enqueued. Otherwise like `pause_schedule`.
+        """
+        return ScheduleEdit.named(self._client, schedule_changes.resume, task, name, connection).apply()
+
+    async def aresume_schedule(
+        self, task: TaskOrName, name: str = "default", *, connection: UserConnection | None = None
+    ) -> bool:
+        """Async version of `resume_schedule`."""
+        return await ScheduleEdit.named(self._client, schedule_changes.resume, task, name, connection).aapply()
+
+    def delete_schedule(self, task: TaskOrName, name: str = "default", *, connection: UserConnection | None = None) -> bool:
+        """Delete a stored schedule, and return whether it existed. No run is enqueued once this returns.
+
+        Raises `ConfigError` if code declares it. Otherwise like `pause_schedule`.
+        """
+        return ScheduleEdit.named(self._client, schedule_changes.delete, task, name, connection).apply()
+
+    async def adelete_schedule(
+        self, task: TaskOrName, name: str = "default", *, connection: UserConnection | None = None
+    ) -> bool:
+        """Async version of `delete_schedule`."""
+        return await ScheduleEdit.named(self._client, schedule_changes.delete, task, name, connection).aapply()
+
+    def run_schedule(self, task: TaskOrName, name: str | None = None) -> Job[Any]:
         """Enqueue a periodic job now, with its schedule's arguments and options. The schedule's next run does not change.
 
         `name` may be omitted if the task has one schedule. If an unfinished job has the schedule's unique key, that job is
-        returned instead. Raises `ConfigError` if this app does not declare the schedule.
+        returned instead. Raises `ConfigError` unless the schedule is stored or this app declares it.
         """
-        return self._client.enqueue([scheduled_job(self.schedule_registry, task, name)])[0]
+        store = None if self.eager else self.store
+        return self._client.enqueue([extra_run(store, self.schedule_registry, task_name(task), name, self.now())])[0]
 
     arun_schedule = async_variant(run_schedule)
 

@@ -16,15 +16,17 @@ from rota.admin.followers import retry_with_followers, warn_of_stranded
 from rota.admin.jobs import change, edit
 from rota.app.batcher import AsyncBatcher
 from rota.app.defaults import TaskDefaults
+from rota.app.schedules import ScheduleEdit
 from rota.app.step_scope import StepScope
 from rota.app.together import Together, parents_together
 from rota.errors import ArgumentsError, ConfigError, JobNotFound, NotSupported, ResultError
 from rota.execution.eager import run_eagerly
 from rota.execution.eager_workflows import EagerWorkflows
 from rota.model import AttemptRow, Changed, Completion, Edit, Inserted, JobRow, Link, NewJob, State, Transition, Waiting
-from rota.rules.cron import Cron
 from rota.rules.explain import Explanation
 from rota.rules.options import Options
+from rota.rules.schedules import Timing, timing_of
+from rota.rules.suggestions import did_you_mean
 from rota.stores.base import Store, WorkflowStore
 from rota.stores.base.waiter import Waiter
 from rota.stores.fallback import check_options, checked_jobs, extended, implements
@@ -41,7 +43,7 @@ from rota.tasks.hooks import AnyHook, When, checked_hook
 from rota.tasks.job import Job, not_found, result_of
 from rota.tasks.parents import Parent
 from rota.tasks.runtime import run_lending_loop
-from rota.tasks.schedules import Entry
+from rota.tasks.schedules import Entry, warn_of_oversized_step
 
 T = TypeVar("T")
 
@@ -135,10 +137,37 @@ class Client:
             return await run_lending_loop(lambda: self._enqueue_eagerly(jobs))
         return await self.batcher.run(lambda: self.insert_now(jobs, None), may_wait=may_wait)
 
-    def schedule(self, when: str | Cron, job: NewJob, *, repeated: bool = False) -> None:
+    def schedule(self, when: str | Timing, job: NewJob, *, repeated: bool = False) -> None:
         """Declare a schedule. A `repeated` declaration is ignored if the app has it already."""
         if not (repeated and (known := self.app.schedule_registry) is not None and known.has(job.task, when)):
-            self.app._add_schedule(Entry(when if isinstance(when, Cron) else Cron(when), job))
+            self.app._add_schedule(Entry(timing_of(when), job))
+
+    def save_schedule(self, timing: Timing, job: NewJob, connection: object) -> None:
+        warn_of_oversized_step(job.task, timing)
+        ScheduleEdit.save(self, timing, job, connection).apply()
+
+    async def asave_schedule(self, timing: Timing, job: NewJob, connection: object) -> None:
+        warn_of_oversized_step(job.task, timing)
+        await ScheduleEdit.save(self, timing, job, connection).aapply()
+
+    def declared_schedule(self, task: str, name: str) -> Timing | None:
+        """Return the schedule that this app's code declares under this name."""
+        entry = None if (registry := self.app.schedule_registry) is None else registry.entries.get((task, name))
+        return None if entry is None else entry.cron
+
+    def schedule_connection(self, connection: object) -> object:
+        """Return the connection whose transaction a change to a schedule joins, if any."""
+        return self._connection_or_scope(connection)
+
+    def check_task(self, job: NewJob) -> None:
+        """Raise unless the task is declared here, and then takes these arguments, or was declared by a worker."""
+        if (task := self.app.tasks.get(job.task)) is not None:
+            task.signature.by_name(job.args)
+        elif not self._defaults.is_known(job.task):
+            raise ConfigError(
+                f"no task is named {job.task}: import its module, or start a worker that has it"
+                f"{did_you_mean(job.task, self.app.tasks)}"
+            )
 
     def add_hook(self, when: When, function: AnyHook, task: str | None = None) -> AnyHook:
         self.app._add_hook(checked_hook(when, function, task))

@@ -56,6 +56,10 @@ class TaskDefaults:
                         return self._remember(name, next(iter(rows), None))
         return self._remember(name, await self._in_thread(lambda: store.declared(name)))
 
+    def is_known(self, name: str) -> bool:
+        """Return whether the last `get` found the task in the store."""
+        return name in self._cache
+
     def clear(self) -> None:
         self._cache.clear()
 

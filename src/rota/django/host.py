@@ -70,7 +70,9 @@ def run_in_test(config: inline.InlineConfig) -> Iterator[Event]:
         if event is None:
             return
         yield event
-        config = replace(config, schedules=None)  # a schedule that is faster than its jobs would never let this end
+        config = replace(
+            config, schedules=None, stored_schedules=None
+        )  # a schedule that is faster than its jobs would never let this end
 
 
 def _open_transactions() -> list[Any]:

@@ -39,7 +39,7 @@ def drain(alias: str = "default", *, queues: Sequence[str] | None = None, now: d
     app = _app_under_test("drain", alias)
     if isinstance(now, datetime) and timezone.is_naive(now):
         now = timezone.make_aware(now, timezone.get_default_timezone())
-    return list(run_in_test(replace(app._inline_config(queues, now), schedules=None)))
+    return list(run_in_test(replace(app._inline_config(queues, now), schedules=None, stored_schedules=None)))
 
 
 async def adrain(alias: str = "default", *, queues: Sequence[str] | None = None, now: datetime | None = None) -> list[Event]:

@@ -51,6 +51,7 @@ from rota.tasks.hooks import Hooks
 from rota.tasks.limits import LimitRegistry
 from rota.tasks.runtime import Runtime, caller_left
 from rota.tasks.schedules import ScheduleRegistry
+from rota.tasks.stored_schedules import StoredSchedules
 from rota.tasks.task import Task
 
 Tasks = Mapping[str, Task[..., Any, Any]]
@@ -96,6 +97,7 @@ class InlineConfig:
     """Whether to record history."""
     perform: Callable[[Attempt], Outcome] | None = None
     """Runs each attempt in place of `perform_inline`."""
+    stored_schedules: StoredSchedules | None = None
     unknown_task_remedy: str = ""
 
 
@@ -160,6 +162,9 @@ def _registered_worker(config: InlineConfig) -> Iterator[str]:
             requeue_held(config.store, worker.id, config.clocks.due())
         # Only once: a schedule that is faster than its jobs would keep a drain running forever.
         while config.schedules is not None and config.schedules.step(config.store, worker.id, config.clocks.now()) == 0:
+            pass
+        declared = () if config.schedules is None else config.schedules.entries
+        while (stored := config.stored_schedules) and stored.step(extended(config.store), declared, config.clocks.now()) == 0:
             pass
         yield worker.id
     finally:

@@ -17,7 +17,11 @@ from rota.model.queries import UnfinishedCount
 from rota.rules.health import Problem
 from rota.rules.schedules import overdue
 from rota.stores.base import Feature, supports
+from rota.stores.fallback import extended
 from rota.stores.shared.resumes import resume_times
+
+_MAX_DUE = 1_000
+"""The most stored schedules that are counted as due."""
 
 
 class Snapshot(Struct, frozen=True, kw_only=True):
@@ -57,7 +61,7 @@ def read_snapshot(app: Rota) -> Snapshot:
         paused={pause.queue for pause in active_pauses(pauses, now)},
         resumed=dict(resume_times(store, pauses, now)),
         workers=workers,
-        schedules=schedules,
+        schedules=[row for row in schedules if not row.paused],
         due_schedules=_due_schedules(app, schedules, now),
         held_by_limit=_held_by_limit(app),
         problems=health.check(store, None, app.now(), declared=entries, counts=counts),
@@ -82,7 +86,7 @@ def _due_schedules(app: Rota, schedules: Sequence[ScheduleRow], now: Micros) -> 
         if key not in entries and row.next_at <= now:
             defaults = app.store.declared(row.task)
             due["default" if defaults is None else defaults.queue] += 1
-    return due
+    return due + Counter(each.job.queue for each in extended(app.store).due_schedules(_MAX_DUE, 0, now).due)
 
 
 def _held_by_limit(app: Rota) -> Counter[str] | None:

@@ -22,6 +22,7 @@ from rota.model.history import Activity, Depth, HistoryRange, HistoryRow
 from rota.model.jobs import AttemptRow, Inserted, JobRow, NewJob, Progress, ScheduleRow, TaskRow
 from rota.model.limits import Adopted, FastClaim, Handover, LimitRow, LimitState, Permits, Reserved, Tally
 from rota.model.outcomes import SUCCEEDED, Again, Cancelled, Cooldown, Failed, Failure, Outcome, Released, Snoozed, Succeeded
+from rota.model.schedules import DueSchedules, ScheduleChange, ScheduledRun, ScheduleKey, ScheduleRecords, StoredSchedule
 from rota.model.starts import Start, StartResult
 from rota.model.states import FINAL, TRANSITIONS, UNFINISHED, State, Transition
 from rota.model.workers import (
@@ -61,6 +62,7 @@ __all__ = [
     "Count",
     "Dependency",
     "Depth",
+    "DueSchedules",
     "Edit",
     "ExportedJob",
     "Failed",
@@ -94,7 +96,11 @@ __all__ = [
     "RepairProgress",
     "Report",
     "Reserved",
+    "ScheduleChange",
+    "ScheduleKey",
+    "ScheduleRecords",
     "ScheduleRow",
+    "ScheduledRun",
     "Settled",
     "Snoozed",
     "Start",
@@ -102,6 +108,7 @@ __all__ = [
     "State",
     "StoreHealth",
     "StoreWarning",
+    "StoredSchedule",
     "Succeeded",
     "Tally",
     "TaskRow",

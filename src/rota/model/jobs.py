@@ -70,12 +70,12 @@ class TaskRow(Struct, frozen=True):
 
 
 class ScheduleRow(Struct, frozen=True):
-    """The stored state of a schedule, identified by task and name. The jobs to enqueue are defined in the workers' code."""
+    """The stored state of a schedule, by task and name. Its job is in the workers' code, or in a `StoredSchedule`."""
 
     task: str
     name: str
     cron: str
-    """The active cron expression."""
+    """The active cron expression, or that of an `Every`."""
     zone: str
     worker: str
     """The worker that activated this expression and time zone."""
@@ -89,6 +89,12 @@ class ScheduleRow(Struct, frozen=True):
     """The last scheduled run that was enqueued."""
     missed: int = 0
     """The number of scheduled runs missed because no worker was running."""
+    runs: str = ""
+    """The times and job ids of the last runs, in the form of `rota.rules.schedules.with_run`. A custom store may drop it."""
+
+    @property
+    def paused(self) -> bool:
+        return self.next_at == NEVER
 
 
 class Progress(Struct, frozen=True):

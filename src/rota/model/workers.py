@@ -237,6 +237,8 @@ class Promoted(Struct, frozen=True):
     """The number of waiting jobs that were cancelled because they expired."""
     settled: int = 0
     """The number of links between jobs that were handled. The jobs that this queued are in `count`."""
+    schedule_in: Micros | None = None
+    """The time until the next run of a stored schedule, if there is one. Runs that are over a minute late are ignored."""
 
     @property
     def more(self) -> bool:

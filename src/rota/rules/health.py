@@ -12,7 +12,7 @@ from msgspec.structs import replace
 from rota._utils.clock import SECOND, Micros
 from rota.codec.values import brief
 from rota.errors import ConfigError
-from rota.model import FINAL, Count, PauseRow, ScheduleRow, State, StoreWarning, TransferLock, WorkerRow
+from rota.model import FINAL, Count, PauseRow, ScheduleRow, State, StoredSchedule, StoreWarning, TransferLock, WorkerRow
 from rota.rules.schedules import overdue
 from rota.rules.stalls import Stall
 
@@ -98,12 +98,13 @@ def problems(
     names: Mapping[str, StoreWarning] | None = None,
     locked: Mapping[tuple[str, str], Sequence[Micros]] | None = None,
     stalls: Sequence[Stall] = (),
+    stored: Sequence[StoredSchedule] = (),
 ) -> list[Problem]:
     """Return all problems, the most serious kind first.
 
     `running` has the number of jobs of each worker whose lease has expired. `declared` lists the schedules in the code, by task
     and name. `names` maps the text of each warning to its name. `locked` has the due times of the jobs that open
-    transactions have locked, by queue and task.
+    transactions have locked, by queue and task. `stored` has the stored schedules that are due first, and some of every task.
 
     Jobs waiting in a paused queue are not a problem. Under a transfer lock (`seal`), its consequences are not reported.
     """
@@ -123,6 +124,7 @@ def problems(
     # A job with an unknown task is released repeatedly with backoff, so between claims it is scheduled.
     found += _unknown_tasks([count for count in counts if count.state in _DUE or count.state is State.SCHEDULED], live)
     found += _overdue_schedules(schedules, declared, live, now)
+    found += _unserved_schedules(stored, live, now)
     if max_wait is not None:
         found += _long_waits(waiting, max_wait, now, locked or {})
     if max_pause is not None:
@@ -243,6 +245,29 @@ def _overdue_schedules(
         names += [f"{name} of {task} (new)" for task, name in sorted(declared) if (task, name) not in rows]
     text = f"no worker is running these schedules: {_join_names(names)}; start a worker that declares them, or see its log"
     return [Problem(ProblemKind.SCHEDULE, text)] if names else []
+
+
+def _unserved_schedules(stored: Sequence[StoredSchedule], live: Sequence[WorkerRow], now: Micros) -> list[Problem]:
+    """Report the stored schedules whose jobs no live worker can run, and those that are overdue although one could."""
+    unserved: dict[tuple[str, str], str] = {}
+    late: dict[tuple[str, str], str] = {}
+    for each in stored:
+        task, queue = each.job.task, each.job.queue
+        if not any(task in worker.tasks and (worker.queues is None or queue in worker.queues) for worker in live):
+            unserved.setdefault((task, queue), f"{each.state.name} of {task} (queue {queue})")
+        elif overdue(each.state, now):
+            late[each.key] = f"{each.state.name} of {task} (due {(now - each.state.next_at) / SECOND:.0f} s ago)"
+    texts = []
+    if unserved:
+        texts.append(
+            f"no live worker can run the jobs of stored schedules such as {_join_names(list(unserved.values()))}: "
+            "start a worker that has the task and serves the queue, or delete the schedules"
+        )
+    if late:
+        texts.append(
+            f"stored schedules are overdue: {_join_names(list(late.values()))}; upgrade the workers, or see their logs"
+        )
+    return [Problem(ProblemKind.SCHEDULE, text) for text in texts]
 
 
 def _mixed_versions(live: Sequence[WorkerRow], now: Micros) -> list[Problem]:

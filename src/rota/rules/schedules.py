@@ -1,17 +1,28 @@
-"""How a schedule advances: which cron expression is active, which run is enqueued, and which runs are missed."""
+"""How a schedule advances: which expression is active, which run is enqueued, and which runs are missed.
+
+A paused schedule is one whose next run is `NEVER`. So a pause is a swap like any other, and workers of all versions obey it.
+"""
 
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections.abc import Container
+from collections.abc import Container, Iterator
+from datetime import timedelta, tzinfo
+from functools import lru_cache
 from itertools import islice, takewhile
 
 from msgspec import Struct
 from msgspec.structs import replace
 
 from rota._utils.clock import SECOND, Micros
-from rota.model import ScheduleRow
-from rota.rules.cron import Cron, run_times
+from rota.codec.values import brief
+from rota.errors import ConfigError
+from rota.model import NEVER, ScheduleRow
+from rota.rules import cron as cron_rules
+from rota.rules.cron import Cron
+from rota.rules.intervals import Every, parse_every
+
+Timing = Cron | Every
 
 GRACE: Micros = 60 * SECOND
 """A schedule that is less than this far behind enqueues every run. A longer lag means that no worker was running."""
@@ -21,6 +32,9 @@ _MAX_CLOCK_SKEW: Micros = 3 * 3_600 * SECOND
 """A clock that is set back by more than this is treated as corrected, as in Debian's cron, and the schedule restarts."""
 _MAX_MISSED_COUNTED = 10_000
 """The most missed runs that are counted in one step."""
+_KEPT_RUNS = 5
+
+_every = lru_cache(256)(parse_every)
 
 
 class Advance(Struct, frozen=True):
@@ -30,33 +44,85 @@ class Advance(Struct, frozen=True):
     run_at: Micros | None = None
 
 
-def advance(task: str, cron: Cron, row: ScheduleRow | None, worker: str, alive: Container[str], now: Micros) -> Advance | None:
+def timing_of(
+    when: str | Timing, *, zone: str | tzinfo = "UTC", name: str = "default", catch_up: float | timedelta | str = 3600.0
+) -> Timing:
+    """Return a schedule as it is, or read one from a cron expression or from `@every 90min`. Raises `ConfigError`."""
+    if isinstance(when, Cron | Every):
+        return when
+    if isinstance(when, timedelta | int | float):
+        raise ConfigError(f"{brief(when)} is no schedule: pass a cron expression, a Cron, or Every({brief(when)})")
+    return parse_every(when, name=name, catch_up=catch_up) or Cron(when, zone=zone, name=name, catch_up=catch_up)
+
+
+def advance(
+    task: str, cron: Timing, row: ScheduleRow | None, worker: str, alive: Container[str], now: Micros
+) -> Advance | None:
     """Return the next step for a worker that declares this schedule and read this row, or `None` if nothing is due.
 
     An expression stays active for all workers while the worker that activated it is in `alive`, so that old and new code do not
     alternate. A new expression takes effect from now, once the old one has no runs due.
     """
-    if row is None or row.settled_at > now + _MAX_CLOCK_SKEW:
+    if row is None or (row.settled_at > now + _MAX_CLOCK_SKEW and not row.paused):
         return Advance(new_schedule(task, cron, worker, now))
     if row.next_at > now and differs(cron, row) and row.worker not in alive:
-        since = max(row.settled_at, now)
-        return Advance(replace(new_schedule(task, cron, worker, since), last_at=row.last_at, missed=row.missed))
-    if row.next_at > now:
-        return None
+        return Advance(retimed(row, cron, worker, now))
+    return None if row.next_at > now else advance_due(row, cron.catch_up, now)
+
+
+def advance_due(row: ScheduleRow, catch_up: Micros, now: Micros) -> Advance:
+    """Return the next step of a schedule that is due."""
     run_at = _latest_run(row, now) if overdue(row, now) else row.next_at
-    advanced, missed = _advanced_to(row, cron, run_at), row.missed + _runs_before(row, run_at)
-    if now - run_at > max(cron.catch_up, GRACE):
+    advanced, missed = _advanced_to(row, catch_up, run_at), row.missed + _runs_before(row, run_at)
+    if now - run_at > max(catch_up, GRACE):
         return Advance(replace(advanced, missed=missed + 1))
     return Advance(replace(advanced, missed=missed, last_at=run_at), run_at)
 
 
-def new_schedule(task: str, cron: Cron, worker: str, now: Micros) -> ScheduleRow:
+def new_schedule(task: str, cron: Timing, worker: str, now: Micros) -> ScheduleRow:
     """Return a schedule that starts now, with no earlier runs due."""
     row = ScheduleRow(task, cron.name, cron.expression, cron.zone, worker, settled_at=now, next_at=now, keep_until=now)
-    return _advanced_to(row, cron, now)
+    return _advanced_to(row, cron.catch_up, now)
 
 
-def differs(cron: Cron, row: ScheduleRow) -> bool:
+def retimed(row: ScheduleRow, cron: Timing, worker: str, now: Micros) -> ScheduleRow:
+    """Return the schedule with another expression, which counts from now. It keeps its past runs and its pause."""
+    fresh = new_schedule(row.task, cron, worker, max(row.settled_at, now))
+    fresh = replace(fresh, last_at=row.last_at, missed=row.missed, runs=row.runs)
+    return paused(fresh) if row.paused else fresh
+
+
+def paused(row: ScheduleRow) -> ScheduleRow:
+    return replace(row, next_at=NEVER, keep_until=NEVER)
+
+
+def resumed(row: ScheduleRow, catch_up: Micros, now: Micros) -> ScheduleRow:
+    """Return the schedule with its first run after now. The runs during the pause are neither enqueued nor missed."""
+    if not row.paused:
+        return row
+    until = max(row.settled_at, now)
+    if (every := _every(row.cron)) is not None and every.start is None:  # `settled_at` anchors its runs
+        until -= (until - row.settled_at) % every.interval
+    return _advanced_to(row, catch_up, until)
+
+
+def with_run(row: ScheduleRow, run_at: Micros, job: str) -> ScheduleRow:
+    """Return the schedule with this job as that of its latest run."""
+    return replace(row, runs=" ".join([f"{run_at}:{job}", *row.runs.split()][:_KEPT_RUNS]))
+
+
+def last_runs(row: ScheduleRow) -> list[tuple[Micros, str]]:
+    """Return the time and the job id of the last runs, latest first."""
+    return [(int(at), job) for at, _, job in (run.partition(":") for run in row.runs.split())]
+
+
+def run_times(row: ScheduleRow, after: Micros) -> Iterator[Micros]:
+    """Yield a schedule's run times after `after`. Raises `ConfigError` if this process cannot read its expression or zone."""
+    every = _every(row.cron)
+    return cron_rules.run_times(row.cron, row.zone, after) if every is None else every.run_times(row.settled_at, after)
+
+
+def differs(cron: Timing, row: ScheduleRow) -> bool:
     """Return whether the active expression or time zone differs from the declared one."""
     return (cron.expression, cron.zone) != (row.cron, row.zone)
 
@@ -66,22 +132,26 @@ def overdue(row: ScheduleRow, now: Micros) -> bool:
     return now - row.next_at >= GRACE
 
 
-def _advanced_to(row: ScheduleRow, cron: Cron, until: Micros) -> ScheduleRow:
+def _advanced_to(row: ScheduleRow, catch_up: Micros, until: Micros) -> ScheduleRow:
     next_at = _next_run(row, until)
-    return replace(row, settled_at=until, next_at=next_at, keep_until=next_at + max(cron.catch_up, _MIN_RETENTION))
+    return replace(row, settled_at=until, next_at=next_at, keep_until=next_at + max(catch_up, _MIN_RETENTION))
 
 
 def _latest_run(row: ScheduleRow, now: Micros) -> Micros:
     """Return the latest run that is due. Uses binary search, because there may be millions."""
+    if _next_run(row, row.next_at) > now:
+        return row.next_at
     seconds = range(row.next_at, now + 1, SECOND)
     return seconds[bisect_right(seconds, now, key=lambda second: _next_run(row, second))]
 
 
 def _runs_before(row: ScheduleRow, run_at: Micros) -> int:
     """Count the due runs before `run_at`."""
-    due = islice(run_times(row.cron, row.zone, row.next_at - 1), _MAX_MISSED_COUNTED)
+    if run_at == row.next_at:
+        return 0
+    due = islice(run_times(row, row.next_at - 1), _MAX_MISSED_COUNTED)
     return sum(1 for _ in takewhile(lambda each: each < run_at, due))
 
 
 def _next_run(row: ScheduleRow, after: Micros) -> Micros:
-    return next(run_times(row.cron, row.zone, after))
+    return next(run_times(row, after))

@@ -7,7 +7,18 @@ from typing import Any, cast
 
 from rota._utils.clock import Micros
 from rota.errors import NotSupported
-from rota.model import FINAL, Completion, Count, NewJob, Settled, State
+from rota.model import (
+    FINAL,
+    Completion,
+    Count,
+    DueSchedules,
+    NewJob,
+    ScheduleChange,
+    ScheduleKey,
+    ScheduleRecords,
+    Settled,
+    State,
+)
 from rota.model.queries import MAX_ERROR_LENGTH, FailedJob, UnfinishedCount
 from rota.stores.base import ExtendedStore, Feature, Store, supports
 from rota.stores.base.waiter import Waiter
@@ -17,6 +28,7 @@ _FEATURE_OF = {method: feature for feature in reversed(Feature) for method in fe
 
 _EMPTY: dict[str, type] = {
     **dict.fromkeys(("links", "steps", "followers", "unsettled_counts", "locked_jobs", "rooms"), list),
+    **dict.fromkeys(("schedule_keys", "stored_schedules"), list),
     **dict.fromkeys(("kept_outcome", "full_disk", "sealed", "require", "retire"), type(None)),
     "waiting": dict,
     "waiter": Waiter,
@@ -133,6 +145,22 @@ class _Replacements:
             )
             for row in rows
         ]
+
+    def due_schedules(self, limit: int, skip: int = 0, now: Micros | None = None) -> DueSchedules:
+        return DueSchedules(now or 0, [], None)
+
+    def change_schedule(self, key: ScheduleKey, change: ScheduleChange, now: Micros | None = None) -> bool:
+        """Declared schedules can be paused and resumed."""
+        while True:
+            at, rows = self._store.schedules(now)
+            before = next((row for row in rows if (row.task, row.name) == key), None)
+            after = change(ScheduleRecords(before, None), at)
+            if after.stored is not None:
+                raise NotSupported(f"the store {self._store.url} cannot save schedules: use SQLite, Postgres or Redis")
+            if after.declared is None or after.declared == before:
+                return False
+            if self._store.put_schedules([(before, after.declared)])[0]:
+                return True
 
     def followed(self, ids: Sequence[str]) -> list[str]:
         return list(ids)

@@ -13,7 +13,7 @@ from rota._utils.clock import Micros, to_datetime
 from rota.codec import clean
 from rota.errors import LeaseLost
 from rota.model import Claimed, Progress
-from rota.tasks.metadata import metadata_of
+from rota.tasks.metadata import metadata_of, schedule_of
 from rota.tasks.steps import StepMethods, StepRunner
 
 _MAX_PROGRESS = 1e300
@@ -104,6 +104,11 @@ class CurrentJob(StepMethods):
     def run_at(self) -> datetime:
         """When this attempt was due, by the store's clock."""
         return to_datetime(self._claimed.due)
+
+    @property
+    def scheduled_at(self) -> datetime | None:
+        """For a periodic job, the time of its scheduled run, which is the same in every attempt. Otherwise `None`."""
+        return None if (run := schedule_of(self._claimed.context)) is None else to_datetime(run[1])
 
     @property
     def started_at(self) -> datetime:

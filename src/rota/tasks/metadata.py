@@ -1,6 +1,6 @@
-"""Job metadata: strings that `on_enqueue` hooks attach to a job.
+"""Job metadata: strings that `on_enqueue` hooks attach to a job, and the scheduled run that it belongs to.
 
-They are stored in the job's context under a reserved name. Workers ignore context names that they do not know, so workers of
+They are stored in the job's context under reserved names. Workers ignore context names that they do not know, so workers of
 earlier versions run such jobs unchanged.
 """
 
@@ -8,13 +8,16 @@ from __future__ import annotations
 
 import msgspec
 
+from rota._utils.clock import Micros
 from rota.codec.values import brief
 
 RESERVED_NAME = "rota.metadata"
+SCHEDULE_NAME = "rota.schedule"
 
 
 class _Context(msgspec.Struct):
     metadata: dict[str, str] = msgspec.field(default_factory=dict, name=RESERVED_NAME)
+    schedule: tuple[str, Micros] | None = msgspec.field(default=None, name=SCHEDULE_NAME)
 
 
 _decoder = msgspec.json.Decoder(_Context)
@@ -30,15 +33,30 @@ def encode_metadata(metadata: dict[str, str]) -> str | None:
 
 def with_metadata(context: str | None, metadata: str) -> str:
     """Add encoded metadata to an encoded context, which is `None` or a JSON object with at least one member."""
-    member = f'"{RESERVED_NAME}":{metadata}'
-    return f"{{{member}}}" if context is None else f"{context[:-1]},{member}}}"
+    return _with_member(context, RESERVED_NAME, metadata)
+
+
+def with_schedule(context: str | None, name: str, run_at: Micros) -> str:
+    """Add the schedule's name and the time of its run to an encoded context."""
+    return _with_member(context, SCHEDULE_NAME, msgspec.json.encode((name, run_at)).decode())
 
 
 def metadata_of(context: str | None) -> dict[str, str]:
     """Return the metadata in a stored context: empty if there is none, or if it cannot be read."""
-    if context is None:
-        return {}
+    return _read(context).metadata
+
+
+def schedule_of(context: str | None) -> tuple[str, Micros] | None:
+    """Return the schedule's name and the time of its run, if this is the context of a periodic job."""
+    return _read(context).schedule
+
+
+def _with_member(context: str | None, name: str, value: str) -> str:
+    return f'{{"{name}":{value}}}' if context is None else f'{context[:-1]},"{name}":{value}}}'
+
+
+def _read(context: str | None) -> _Context:
     try:
-        return _decoder.decode(context).metadata
+        return _Context() if context is None else _decoder.decode(context)
     except (msgspec.MsgspecError, ValueError, RecursionError):
-        return {}
+        return _Context()

@@ -11,11 +11,14 @@ from rota._utils.ids import new_id
 from rota.codec import encode_untyped
 from rota.errors import ArgumentsError
 from rota.model import NewJob
+from rota.rules.cron import Cron
+from rota.rules.intervals import Every
 from rota.rules.options import Options, UserConnection, apply, check_name, new_job
+from rota.rules.schedules import timing_of
 from rota.tasks.calls import job_with_outputs
 from rota.tasks.enqueuer import Enqueuer
 from rota.tasks.job import Job, of_task
-from rota.tasks.task import Configurable, each_call
+from rota.tasks.task import Configurable, check_schedule_options, each_call
 
 
 @hint_attributes("task")
@@ -58,6 +61,22 @@ class NamedTask(Configurable["NamedTask"]):
         options = await self._aoptions()
         jobs = await self._client.aenqueue_many(self._new_jobs(calls, options), self._connection, (self.name, options))
         return of_task(self.name, jobs)
+
+    def save_schedule(self, when: str | Cron | Every, /, *args: Any, **kwargs: Any) -> None:
+        """Store a schedule; see `BoundTask.save_schedule`. This app or a worker must have declared the task."""
+        self._client.save_schedule(timing_of(when), self._template(args, kwargs, self._options()), self._connection)
+
+    async def asave_schedule(self, when: str | Cron | Every, /, *args: Any, **kwargs: Any) -> None:
+        await self._client.asave_schedule(
+            timing_of(when), self._template(args, kwargs, await self._aoptions()), self._connection
+        )
+
+    def _template(self, args: tuple[Any, ...], kwargs: dict[str, Any], options: Options) -> NewJob:
+        check_schedule_options(self.name, options, {name for given in self._changes for name in given})
+        text = encode_untyped(args, kwargs, self._client.max_payload)
+        job = new_job("", self.name, text, self._client.capture_context(text), options)
+        self._client.check_task(job)
+        return job
 
     def _new_jobs(self, calls: Iterable[Sequence[Any]], options: Options) -> Iterator[NewJob]:
         return each_call(calls, lambda args: self._new_job(args, {}, options))

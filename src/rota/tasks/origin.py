@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import inspect
-from types import CodeType
+from types import CodeType, FrameType
 
 from msgspec import Struct
+
+from rota.tasks.current_job import running_job
 
 
 class Origin(Struct, frozen=True, eq=False):
@@ -30,3 +32,12 @@ def current_origin() -> Origin:
     names = frame.f_globals
     module = "__main__" if names.get("__name__") == "__mp_main__" else str(names.get("__name__"))
     return Origin(module, frame.f_code, interactive=names.get("__file__") is None)
+
+
+def is_run_time(caller: FrameType, store_is_open: bool) -> bool:
+    """Return whether a declaration comes from a job or a request, and not from code that every worker runs as it starts."""
+    if str(caller.f_globals.get("__name__")).startswith("rota."):
+        return False
+    if running_job() is not None:
+        return True
+    return caller.f_code.co_name != "<module>" and (store_is_open or current_origin().code is None)

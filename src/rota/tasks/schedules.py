@@ -5,15 +5,13 @@ from __future__ import annotations
 import logging
 
 from msgspec import Struct, field
-from msgspec.structs import replace
 
 from rota._utils.clock import SECOND, Micros, to_datetime
-from rota._utils.ids import new_id
 from rota.errors import ConfigError
 from rota.model import NewJob, ScheduleRow
 from rota.rules.cron import Cron
 from rota.rules.cron_syntax import oversized_step
-from rota.rules.schedules import Advance, advance, differs
+from rota.rules.schedules import Advance, Timing, advance, differs, timing_of, with_run
 from rota.rules.settings import MAX_PAYLOAD
 from rota.stores.base import Store
 from rota.stores.base.extended import Locked
@@ -21,14 +19,17 @@ from rota.stores.fallback import check_options
 from rota.tasks.enqueue_hooks import HookedEnqueue
 from rota.tasks.hooks import Hooks
 from rota.tasks.origin import Origin, current_origin
+from rota.tasks.stored_schedules import scheduled_job
 
 log = logging.getLogger("rota")
+_PAUSED_POLL = 5 * SECOND
+"""The time between checks of whether a paused schedule was resumed."""
 
 
 class Entry(Struct, frozen=True):
     """A declared schedule. Each scheduled run gives `job` a new id and due time."""
 
-    cron: Cron
+    cron: Timing
     job: NewJob
     origin: Origin = field(default_factory=current_origin)
 
@@ -42,26 +43,27 @@ class ScheduleRegistry:
         self._warned: set[tuple[str, str, str]] = set()
         self.entries: dict[tuple[str, str], Entry] = {}
         """The schedules by task and name."""
+        self.changes = 0
 
-    def add(self, when: str | Cron, job: NewJob) -> None:
+    def add(self, when: str | Timing, job: NewJob) -> None:
         """Register a schedule. Raises `ConfigError` for an invalid expression or a duplicate name."""
-        self.append(Entry(when if isinstance(when, Cron) else Cron(when), job))
+        self.append(Entry(timing_of(when), job))
 
     def append(self, entry: Entry) -> None:
         """Like `add`. Code that is run again replaces its schedule."""
         cron, job = entry.cron, entry.job
         if (first := self.entries.get((job.task, cron.name))) is not None and not entry.origin.reruns(first.origin):
+            example = f"Cron({cron.expression!r}, " if isinstance(cron, Cron) else "Every(…, "
             raise ConfigError(
-                f"{job.task} has two schedules named {cron.name!r}: give one another name, "
-                f'with Cron({cron.expression!r}, name="…")'
+                f'{job.task} has two schedules named {cron.name!r}: give one another name, with {example}name="…")'
             )
-        if problem := oversized_step(cron.expression):
-            log.warning("schedule %s of %s: %s; list the times instead", cron.name, job.task, problem)
+        warn_of_oversized_step(job.task, cron)
+        self.changes += 1
         self.entries[job.task, cron.name] = entry
 
-    def has(self, task: str, when: str | Cron) -> bool:
+    def has(self, task: str, when: str | Timing) -> bool:
         """Return whether the task has a schedule of this name."""
-        return (task, (when if isinstance(when, Cron) else Cron(when)).name) in self.entries
+        return (task, timing_of(when).name) in self.entries
 
     def step(self, store: Store, worker: str, now: Micros | None) -> Micros | None:
         """Advance each due schedule by one step. Return the time until the next is due, or zero to be called again now.
@@ -84,7 +86,7 @@ class ScheduleRegistry:
                 continue
             if step is None:
                 assert row is not None
-                waits.append(row.next_at - store_now)
+                waits.append(_PAUSED_POLL if row.paused else row.next_at - store_now)
                 continue
             waits.append(0)
             if row is None or step.run_at is None:
@@ -93,7 +95,7 @@ class ScheduleRegistry:
                 try:
                     self._enqueue_run(store, entry.job, row, step, now)
                 except Locked:
-                    log.debug("schedule %s of %s waits for an open transaction that holds its key", row.name, row.task)
+                    log.debug("schedule %s of %s waits for an open transaction that holds it or its key", row.name, row.task)
                     waits[-1] = SECOND
         for (before, after), done in zip(changes, store.put_schedules(changes) if changes else [], strict=True):
             if done:
@@ -101,15 +103,22 @@ class ScheduleRegistry:
         return min(waits, default=None)
 
     def _enqueue_run(self, store: Store, job: NewJob, row: ScheduleRow, step: Advance, now: Micros | None) -> None:
+        assert step.run_at is not None
+        job = scheduled_job(job, row.name, step.run_at)
         check_options(store, job)
         with HookedEnqueue(self._hooks, self._max_payload, job.task, job, schedule=row.name) as hooked:
-            inserted = store.fire(row, step.row, hooked.stamp(replace(job, id=new_id(), run_at=step.run_at)), now)
+            inserted = store.fire(row, with_run(step.row, step.run_at, job.id), hooked.stamp(job), now)
             if inserted is None:
                 return
             hooked.stored([inserted])
         _log_change(row, step.row)
         if inserted.existed:
             log.info("schedule %s of %s enqueues no job: unfinished job %s has its unique key", row.name, row.task, inserted.id)
+
+
+def warn_of_oversized_step(task: str, timing: Timing) -> None:
+    if isinstance(timing, Cron) and (problem := oversized_step(timing.expression)):
+        log.warning("schedule %s of %s: %s; list the times instead, or use Every", timing.name, task, problem)
 
 
 def _log_change(before: ScheduleRow | None, after: ScheduleRow) -> None:

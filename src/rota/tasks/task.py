@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import inspect
+import logging
+import sys
 from abc import abstractmethod
-from collections.abc import Callable, Coroutine, Iterable, Iterator, Sequence
+from collections.abc import Callable, Coroutine, Iterable, Iterator, Sequence, Set
 from contextlib import suppress
 from datetime import datetime, timedelta
 from typing import Any, Generic, Literal, ParamSpec, Protocol, Self, TypeVar, overload
@@ -17,9 +19,11 @@ from rota.codec.values import brief
 from rota.errors import ArgumentsError, ConfigError
 from rota.model import NewJob, TaskRow
 from rota.rules.cron import Cron
+from rota.rules.intervals import Every
 from rota.rules.limits import Declared
 from rota.rules.options import Options, Parents, UserConnection, apply, explicit_options, new_job
 from rota.rules.retry import RetryPolicy
+from rota.rules.schedules import timing_of
 from rota.stores.transactions import check_known
 from rota.tasks.calls import job_with_outputs
 from rota.tasks.decorators import as_called, entry_point
@@ -28,8 +32,10 @@ from rota.tasks.hooks import AroundHook, EnqueueHook, FailureHook, StartHook, Su
 from rota.tasks.job import Job, of_task
 from rota.tasks.methods import Method, is_instance_of_owner, is_unbound_method, method_error
 from rota.tasks.names import named_function
-from rota.tasks.origin import current_origin
+from rota.tasks.origin import current_origin, is_run_time
 from rota.tasks.soft_timeout import with_soft_timeout
+
+log = logging.getLogger("rota")
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -154,8 +160,8 @@ class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
         name, client = self._task.name, self._task.client
         return of_task(name, await client.aenqueue_many(self._new_jobs(calls), self._connection, (name, self._options)))
 
-    def schedule(self, when: str | Cron, /, *args: P.args, **kwargs: P.kwargs) -> None:
-        """Declare a periodic job with these arguments. `when` is a cron expression, in UTC, or a `Cron`.
+    def schedule(self, when: str | Cron | Every, /, *args: P.args, **kwargs: P.kwargs) -> None:
+        """Declare a periodic job with these arguments. `when` is a cron expression, in UTC, a `Cron` or an `Every`.
 
         Call it where the task is declared; it does not access the store. The workers that load this code enqueue one job per
         scheduled run, however many workers there are. Options from `using` apply to each job. With a `key`, a run is skipped
@@ -171,16 +177,48 @@ class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
         >>> report.schedule("0 3 * * *", "world")
         >>> report.using(priority=5).schedule(Cron("0 9 * * mon", zone="Asia/Tokyo", name="japan"), "Japan")
         """
-        task, options = self._task, self._options
-        if self._connection is not None or self._given & {"delay", "run_at"}:
-            raise ConfigError(f"workers enqueue {task.name} on its schedule: omit delay, run_at and connection")
-        if self._given & {"after", "sequence"}:
-            raise ConfigError(f"a periodic job cannot wait for other jobs: omit `after` and `sequence` for {task.name}")
-        if options.expires_at is not None:
-            raise ConfigError(f"every scheduled run of {task.name} would expire at the same time: pass a duration as expires")
+        task = self._task
+        if self._connection is not None:
+            raise ConfigError(f"workers enqueue {task.name} on its schedule: omit connection, or use save_schedule")
+        task.declared_on.schedule(when, self._template(args, kwargs, with_context=False), repeated=task.second_import)
+        if is_run_time(sys._getframe(1), task.client.app.lazy_store.is_open):
+            log.warning(
+                "a schedule of %s is declared at run time, so only this process knows it, until it exits: use save_schedule",
+                task.name,
+            )
+
+    def save_schedule(self, when: str | Cron | Every, /, *args: P.args, **kwargs: P.kwargs) -> None:
+        """Store a schedule with these arguments and options, or replace this task's stored schedule of the same name.
+
+        Any worker enqueues its runs, until `Rota.delete_schedule`. Saving the same timing keeps the next run, and a new one
+        counts from now. A paused schedule stays paused. With a `connection`, the change is part of your transaction.
+
+        Raises `ArgumentsError` like `enqueue`, and `ConfigError` for an invalid expression or a name that code declares.
+
+        >>> from rota import Cron, Rota
+        >>> app = Rota("memory://")
+        >>> @app.task
+        ... def digest(user_id: int) -> None: ...
+        >>> digest.save_schedule(Cron("0 8 * * *", zone="Asia/Tokyo", name="user-7"), 7)
+        >>> app.delete_schedule(digest, "user-7")
+        True
+        >>> app.close()
+        """
+        self._task.client.save_schedule(timing_of(when), self._template(args, kwargs, with_context=True), self._connection)
+
+    async def asave_schedule(self, when: str | Cron | Every, /, *args: P.args, **kwargs: P.kwargs) -> None:
+        """Async version of `save_schedule`."""
+        await self._task.client.asave_schedule(
+            timing_of(when), self._template(args, kwargs, with_context=True), self._connection
+        )
+
+    def _template(self, args: tuple[Any, ...], kwargs: dict[str, Any], *, with_context: bool) -> NewJob:
+        """Return the job of a schedule, without an id."""
+        task = self._task
+        check_schedule_options(task.name, self._options, self._given)
         task._check_not_method(args)
         text = task.signature.encode(args, kwargs, task.client.max_payload)
-        task.declared_on.schedule(when, new_job("", task.name, text, None, options), repeated=task.second_import)
+        return new_job("", task.name, text, task.client.capture_context(text) if with_context else None, self._options)
 
     def _new_jobs(self, calls: Iterable[Sequence[Any]]) -> Iterator[NewJob]:
         return each_call(calls, lambda args: self._new_job(args, {}))
@@ -335,6 +373,16 @@ def each_call(calls: Iterable[Sequence[Any]], new: Callable[[tuple[Any, ...]], N
             yield new(args)
         except ArgumentsError as error:
             raise type(error)(f"call {number}: {error}") from error.__cause__
+
+
+def check_schedule_options(task: str, options: Options, given: Set[str]) -> None:
+    """Raise `ConfigError` if one of the options that were `given` makes no sense for every run of a schedule."""
+    if given & {"delay", "run_at"}:
+        raise ConfigError(f"workers enqueue {task} on its schedule: omit delay and run_at")
+    if given & {"after", "sequence"}:
+        raise ConfigError(f"a periodic job cannot wait for other jobs: omit `after` and `sequence` for {task}")
+    if options.expires_at is not None:
+        raise ConfigError(f"every scheduled run of {task} would expire at the same time: pass a duration as expires")
 
 
 def declarations(tasks: Iterable[Task[..., Any, Any]]) -> list[TaskRow]:

@@ -8,6 +8,7 @@ from datetime import timedelta
 from rota._utils.clock import Micros, to_datetime, to_timestamp
 from rota.app import Rota
 from rota.errors import ConfigError, NotSupported
+from rota.stores.fallback import extended
 from rota.tasks.events import Event
 from rota.testing.clock import Clock, time_after
 
@@ -81,5 +82,6 @@ def _next_event_time(app: Rota) -> Micros | None:
         times += [status.opens_at for status in app.limits() if status.held]
     if app.schedule_registry is not None:
         _, rows = app.store.schedules(now)
-        times += [row.next_at for row in rows if (row.task, row.name) in app.schedule_registry.entries]
+        times += [row.next_at for row in rows if (row.task, row.name) in app.schedule_registry.entries and not row.paused]
+    times.append(extended(app.store).due_schedules(0, 0, now).next_at)
     return min((each for each in times if each is not None and each > now), default=None)

@@ -8,7 +8,7 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from rota._utils.clock import LONGEST, Clock
+from rota._utils.clock import LONGEST, SECOND, Clock
 from rota._utils.ids import new_id
 from rota.app import Rota
 from rota.app.client import Client
@@ -16,9 +16,10 @@ from rota.codec.values import brief, describe_type
 from rota.errors import ConfigError
 from rota.execution.inline import LEASE
 from rota.execution.limit_changes import requeue_held
-from rota.model import FINAL, Filter, LimitRow, State, Transition, WorkerRow
+from rota.model import FINAL, Filter, LimitRow, ScheduleRecords, State, Transition, WorkerRow
 from rota.rules.settings import Settings
 from rota.stores import Store, open_store
+from rota.stores.fallback import extended
 from rota.stores.lazy import LazyStore
 
 _BATCH_SIZE = 500
@@ -113,8 +114,11 @@ def empty_store(store: Store) -> None:
         store.resume(pause.queue)
     for name in store.overrides():
         store.set_limit(name, None)
+    while keys := extended(store).schedule_keys(_BATCH_SIZE):
+        for key in keys:
+            extended(store).change_schedule(key, lambda found, _: ScheduleRecords(found.declared, None))
     if schedules := store.schedules()[1]:
-        store.prune({}, _BATCH_SIZE, max(row.keep_until for row in schedules) + 1)
+        store.prune({}, _BATCH_SIZE, max(row.keep_until for row in schedules) + SECOND)
     before: list[LimitRow] = []
     while (partitions := store.rooms()) and partitions != before:
         before = partitions

@@ -3,20 +3,27 @@
 from __future__ import annotations
 
 import logging
+import math
 import threading
 from collections.abc import Callable
 
-from rota._utils.clock import SECOND, Micros
+from rota._utils.clock import SECOND, Micros, monotonic
 from rota.codec import kind_and_message
 from rota.errors import StoreUnavailable
 from rota.stores.base import Store
-from rota.tasks.schedules import ScheduleRegistry
+from rota.stores.fallback import extended
+from rota.tasks.app_protocol import App
+from rota.tasks.stored_schedules import StoredSchedules
 from rota.worker.backoff import FATAL_TRIES, Backoff
 from rota.worker.registration import Registration
 
 log = logging.getLogger("rota")
 _MAX_SLEEP = 30.0
 """Maximum seconds between checks: a cron expression or the store's clock may have changed."""
+_MIN_SLEEP = 0.05
+"""Seconds after a step in which a wake-up has to wait, so that many saves cause few steps."""
+_TOLERANCE = 0.05
+"""Seconds by which two estimates of one run's time may differ."""
 _STOP_TIMEOUT = 5.0
 """Seconds that a stop waits for a scheduled run that is being enqueued."""
 
@@ -26,20 +33,22 @@ class Scheduler:
 
     def __init__(
         self,
-        schedules: ScheduleRegistry,
+        app: App,
         store: Store,
         registration: Registration,
-        now: Callable[[], Micros | None],
         poll: float,
         fail: Callable[[str], None],
     ) -> None:
-        self._schedules = schedules
+        self._app = app
+        self._stored = StoredSchedules(app.hooks, app.max_payload)
         self._store = store
         self._registration = registration
-        self._now = now
         self._poll = poll
         self._fail = fail
         self._stopping = threading.Event()
+        self._wakeup = threading.Event()
+        self._wakes_at = 0.0
+        self._seen_changes = 0
         self._thread = threading.Thread(target=self._serve, name="rota-scheduler", daemon=True)
         self.caught_up = False
         """Whether it has enqueued the runs that were due when it started."""
@@ -47,8 +56,16 @@ class Scheduler:
     def start(self) -> None:
         self._thread.start()
 
+    def expect(self, run_in: Micros | None) -> None:
+        """Wake up if a stored schedule is due before the current sleep ends, or the code has declared another. Any thread."""
+        declared = self._app.schedule_registry
+        is_sooner = run_in is not None and monotonic() + run_in / SECOND < self._wakes_at - _TOLERANCE
+        if is_sooner or (declared is not None and declared.changes != self._seen_changes):
+            self._wakeup.set()
+
     def stop(self) -> None:
         self._stopping.set()
+        self._wakeup.set()
         if self._thread.is_alive():
             self._thread.join(_STOP_TIMEOUT)
 
@@ -61,6 +78,10 @@ class Scheduler:
     def _loop(self) -> None:
         backoff, errors = Backoff(self._stopping), 0
         while not self._stopping.is_set():
+            self._wakeup.clear()
+            self._wakes_at = math.inf  # a schedule that is saved during the step may be missed by it
+            if self._stopping.is_set():
+                break
             try:
                 wait = self._step()
             except StoreUnavailable as error:
@@ -75,11 +96,17 @@ class Scheduler:
                 errors = 0
                 self.caught_up = self.caught_up or wait > 0
                 backoff.reset()
-                self._stopping.wait(wait)
+                self._wakes_at = monotonic() + wait
+                self._stopping.wait(min(wait, _MIN_SLEEP))
+                self._wakeup.wait(self._wakes_at - monotonic())
 
     def _step(self) -> float:
         """Enqueue the runs that are due, and return the seconds to sleep."""
-        now = self._now()
+        now, declared = self._app.now(), self._app.schedule_registry
         longest = _MAX_SLEEP if now is None else self._poll  # a custom clock may be moved at any time
-        wait = self._schedules.step(self._store, self._registration.id, now)
-        return longest if wait is None else min(wait / SECOND, longest)
+        waits = []
+        if declared is not None:
+            self._seen_changes = declared.changes
+            waits.append(declared.step(self._store, self._registration.id, now))
+        waits.append(self._stored.step(extended(self._store), () if declared is None else declared.entries, now))
+        return min([longest, *(wait / SECOND for wait in waits if wait is not None)])

@@ -391,11 +391,9 @@ class Worker(Generic[AppT]):
             self._history = HistoryFlusher(dispatcher.history)
             self._history.start()
         log_startup(self.app, store, self._registration.row)
-        if self.app.schedule_registry is not None:
-            self._scheduler = Scheduler(
-                self.app.schedule_registry, store, self._registration, self.app.now, self._poll, dispatcher.fail
-            )
-            self._scheduler.start()
+        self._scheduler = Scheduler(self.app, store, self._registration, self._poll, dispatcher.fail)
+        promoter.on_schedule = self._scheduler.expect
+        self._scheduler.start()
         return dispatcher
 
     def _idle(self, dispatcher: Dispatcher) -> bool:

@@ -8,7 +8,7 @@ from rota.admin.transfer.endpoints import Endpoint
 from rota.errors import ConfigError, NotSupported, StoreError
 from rota.model import ExportedJob, Filter, TransferLock
 from rota.stores.base import Store
-from rota.stores.fallback import implements
+from rota.stores.fallback import extended, implements
 from rota.stores.shared.transfer_lock import abandoned_error, check_acquirable
 
 _SAMPLE_SIZE = 100
@@ -106,6 +106,8 @@ def _locked_target_reason(lock: TransferLock) -> str:
 
 def _check_features(source: Endpoint, target: Endpoint) -> None:
     """Raise if a job uses a feature that the target would drop. Reads the jobs only if the target lacks one."""
+    if not implements(target.store, "load_stored_schedules") and extended(source.store).schedule_keys(1):
+        raise NotSupported(f"{target.location} does not support stored schedules: move to another store, or delete them first")
     lacking = [each for method, each in _FEATURES.items() if not implements(target.store, method)]
     for page in source.pages() if lacking else ():
         for name, uses in lacking:

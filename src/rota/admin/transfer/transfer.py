@@ -9,12 +9,14 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from rota._utils.ids import new_id
+from rota.admin.schedules import all_stored
 from rota.admin.transfer.endpoints import Endpoint, open_endpoints, open_existing
 from rota.admin.transfer.history import copy_history
 from rota.admin.transfer.preflight import check, check_distinct, check_lock_held, check_no_new_jobs, check_pauses, source_lock
 from rota.admin.transfer.verify import Checksum, differences
 from rota.errors import RotaError, StoreError, StoreUnavailable
 from rota.model import ExportedJob, Filter, State, TransferLock
+from rota.stores.fallback import extended
 
 
 class Stage(Struct, frozen=True):
@@ -226,6 +228,10 @@ def _copy(source: Endpoint, target: Endpoint, lock: TransferLock, report: Progre
     if sent.schedules:
         check_lock_held(source, lock)
         target.store.load_schedules(lock.id, sent.schedules)
+    for schedules in all_stored(source.store):
+        check_lock_held(source, lock)
+        extended(target.store).load_stored_schedules(lock.id, schedules)
+        sent.add_stored(schedules)
     for page in source.pages():
         for exported in page:
             sent.add(exported)

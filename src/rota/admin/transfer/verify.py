@@ -3,17 +3,19 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from hashlib import blake2b
 from itertools import chain, zip_longest
 
 import msgspec
 from msgspec.structs import replace
 
+from rota.admin.schedules import all_stored
 from rota.admin.transfer.endpoints import Endpoint
 from rota.admin.transfer.history import history_differences
 from rota.errors import StoreError
-from rota.model import ExportedJob, ScheduleRow, State, TransferLock
+from rota.model import ExportedJob, ScheduleRow, State, StoredSchedule, TransferLock
+from rota.stores.fallback import extended
 
 _MAX_LISTED = 10
 """The most differing jobs that are listed."""
@@ -44,6 +46,10 @@ class Checksum:
         self._update(_encode(row))
         self.schedules.append(row)
 
+    def add_stored(self, schedules: Iterable[StoredSchedule]) -> None:
+        for schedule in schedules:
+            self._update(_encode(schedule))
+
     @property
     def digest(self) -> str:
         """The sum of the digests of all items, in hexadecimal."""
@@ -66,6 +72,12 @@ def differences(
     target_schedules = set(target.store.schedules()[1])  # the target may have more
     for row in target_schedules.intersection(sent.schedules):
         arrived.add_schedule(row)
+    lacking = []
+    for schedules in all_stored(source.store):
+        copies = extended(target.store).stored_schedules([each.key for each in schedules])
+        arrived.add_stored(copies)
+        lacking += [each.state for each in set(schedules).difference(copies)]
+    lacking += [row for row in sent.schedules if row not in target_schedules]
     found = [
         f"the source has {sent.states[state]} jobs that are {state}, and the target {arrived.states[state]}"
         for state in State
@@ -73,9 +85,7 @@ def differences(
     ]
     if (sent.digest, sent.attempts) != (arrived.digest, arrived.attempts):
         named = _job_differences(source, target)
-        named += [
-            f"the target lacks the schedule {row.name} of {row.task}" for row in sent.schedules if row not in target_schedules
-        ]
+        named += [f"the target lacks the schedule {row.name} of {row.task}" for row in lacking]
         found += named or ["the digests differ, but the jobs do not: something changed while they were read"]
     elif (expected := _counts(source)) != _counts(target):
         found.append(_count_mismatch(expected, sent))

@@ -12,6 +12,7 @@ from rota.errors import StoreUnavailable
 from rota.model import (
     Changed,
     Count,
+    DueSchedules,
     Filter,
     HistoryRange,
     HistoryRow,
@@ -20,9 +21,13 @@ from rota.model import (
     Link,
     NewJob,
     Reserved,
+    ScheduleChange,
+    ScheduledRun,
+    ScheduleKey,
     Start,
     StartResult,
     State,
+    StoredSchedule,
     Waiting,
 )
 from rota.model.queries import FailedJob, UnfinishedCount
@@ -274,6 +279,37 @@ class ExtendedStore(Store, HistoryStore, WorkflowStore, Protocol):
 
     def retry_fresh(self, ids: Sequence[str], now: Micros | None = None, only: Collection[State] = ()) -> list[Changed]:
         """Retry jobs like `change`. Those that are retried lose their steps, and their unfinished children are cancelled."""
+        ...
+
+    def change_schedule(self, key: ScheduleKey, change: ScheduleChange, now: Micros | None = None) -> bool:
+        """Atomically replace the records under a task and name with what `change` returns, and return whether they differ.
+
+        Durable on return, and wakes idle workers. An error of `change` changes nothing. It never deletes a declared schedule.
+        """
+        ...
+
+    def schedule_keys(self, limit: int, after: ScheduleKey = ("", "")) -> list[ScheduleKey]:
+        """Return up to `limit` tasks and names of stored schedules that follow `after`, in the order of their code points."""
+        ...
+
+    def stored_schedules(self, keys: Sequence[ScheduleKey]) -> list[StoredSchedule]:
+        """Return those of these stored schedules that exist, in any order."""
+        ...
+
+    def due_schedules(self, limit: int, skip: int = 0, now: Micros | None = None) -> DueSchedules:
+        """Return up to `limit` stored schedules that are due, after the first `skip`. The cost ignores those that are not."""
+        ...
+
+    def enqueue_runs(self, runs: Sequence[ScheduledRun], now: Micros | None = None) -> dict[ScheduleKey, Inserted | None]:
+        """Advance each stored schedule that still has the revision of `before`, atomically with the insert of its job.
+
+        Returns those that advanced, each with the result of its insert. One that another transaction has locked is left out.
+        Raises `Locked`, and changes nothing, if a transaction holds the unique key of a job.
+        """
+        ...
+
+    def load_stored_schedules(self, seal: str, schedules: Sequence[StoredSchedule]) -> None:
+        """Import stored schedules unchanged, like `load_schedules`."""
         ...
 
     def waiter(self, id: str) -> Waiter:

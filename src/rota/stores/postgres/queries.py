@@ -13,7 +13,7 @@ from rota.stores.sql import queries
 
 _TABLE = re.compile(
     r"\brota_(?:jobs|history|attempts|workers|tasks|rooms|places|tallies|slots|limits|queues|schedules|metrics|"
-    r"links|end_links|finished_counts|count_finished|check_worker|migrations|watches|notify_watchers|enqueue|mark_changed)\b"
+    r"links|end_links|finished_counts|count_finished|check_worker|migrations|watches|stored_schedules|notify_watchers|enqueue|mark_changed)\b"
 )
 _PARAMETER = re.compile(r"(?:\bin )?(?<!:):([a-z_]+)")
 _UUID = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}").fullmatch

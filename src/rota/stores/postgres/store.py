@@ -13,7 +13,18 @@ import psycopg
 from rota._utils.clock import MAX_TIMEOUT, Micros
 from rota._utils.text import parse_bool
 from rota.errors import ConfigError, StoreUnavailable
-from rota.model import Changed, Edit, Inserted, NewJob, ScheduleRow, State, Transition
+from rota.model import (
+    Changed,
+    Edit,
+    Inserted,
+    NewJob,
+    ScheduleChange,
+    ScheduledRun,
+    ScheduleKey,
+    ScheduleRow,
+    State,
+    Transition,
+)
 from rota.stores.base.extended import Locked, LockedJob, retry_delay
 from rota.stores.postgres.connection import LOGIN, Login
 from rota.stores.postgres.database import PostgresDatabase
@@ -126,10 +137,14 @@ class PostgresStore(SqlStore):
         return self._try(lambda store: store.insert(jobs, now), _NO_WAIT if again else _BRIEF)
 
     def fire(self, before: ScheduleRow, after: ScheduleRow, job: NewJob, now: Micros | None = None) -> Inserted | None:
-        """Raises `Locked` if a transaction holds the job's key or sequence, so that other schedules need not wait."""
-        if job.key is None and job.sequence is None:
-            return super().fire(before, after, job, now)
+        """Raises `Locked` if a transaction holds the schedule or the job's key, so that other schedules need not wait."""
         return self._try(lambda store: store.fire(before, after, job, now), _BRIEF)
+
+    def enqueue_runs(self, runs: Sequence[ScheduledRun], now: Micros | None = None) -> dict[ScheduleKey, Inserted | None]:
+        return self._try(lambda store: store.enqueue_runs(runs, now), _BRIEF)
+
+    def change_schedule(self, key: ScheduleKey, change: ScheduleChange, now: Micros | None = None) -> bool:
+        return self._patiently(lambda store: store.change_schedule(key, change, now))
 
     def change(
         self, move: Transition, ids: Sequence[str], now: Micros | None = None, only: Collection[State] = ()

@@ -20,6 +20,7 @@ from rota.model import (
     ClaimRequest,
     Completion,
     Count,
+    DueSchedules,
     Edit,
     ExportedJob,
     Filter,
@@ -42,11 +43,15 @@ from rota.model import (
     RepairProgress,
     Report,
     Reserved,
+    ScheduleChange,
+    ScheduledRun,
+    ScheduleKey,
     ScheduleRow,
     Settled,
     Start,
     StartResult,
     State,
+    StoredSchedule,
     StoreHealth,
     TaskRow,
     Throughput,
@@ -307,6 +312,24 @@ class RedisStore:
 
     def fire(self, before: ScheduleRow, after: ScheduleRow, job: NewJob, now: Micros | None = None) -> Inserted | None:
         return redis_schedules.enqueue_periodic(self._ready(), before, after, job, now)
+
+    def change_schedule(self, key: ScheduleKey, change: ScheduleChange, now: Micros | None = None) -> bool:
+        return redis_schedules.change(self._ready(), key, change, now)
+
+    def schedule_keys(self, limit: int, after: ScheduleKey = ("", "")) -> list[ScheduleKey]:
+        return redis_schedules.keys(self._ready(), limit, after)
+
+    def stored_schedules(self, keys: Sequence[ScheduleKey]) -> list[StoredSchedule]:
+        return redis_schedules.stored(self._ready(), keys)
+
+    def due_schedules(self, limit: int, skip: int = 0, now: Micros | None = None) -> DueSchedules:
+        return redis_schedules.due(self._ready(), limit, skip, now)
+
+    def enqueue_runs(self, runs: Sequence[ScheduledRun], now: Micros | None = None) -> dict[ScheduleKey, Inserted | None]:
+        return redis_schedules.enqueue_runs(self._ready(), runs, now)
+
+    def load_stored_schedules(self, seal: str, schedules: Sequence[StoredSchedule]) -> None:
+        redis_schedules.load_stored(self._ready(), seal, schedules)
 
     def queues(self) -> list[str]:
         client = self._ready()

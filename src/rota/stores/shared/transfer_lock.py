@@ -22,6 +22,7 @@ TABLES = (
     "rota_limits",
     "rota_queues",
     "rota_schedules",
+    "rota_stored_schedules",
     "rota_metrics",
 )
 """The locked tables: all except the migrations table and the permit counters, which only change with a claim."""

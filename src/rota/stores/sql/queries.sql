@@ -157,8 +157,8 @@ select min(due) from rota_jobs where {is_scheduled} and due < :never
 select min(expires_at) from rota_jobs where {may_expire}
 
 -- name: next_due
--- When the next scheduled job is due, when the next waiting job expires, and whether links are to be settled.
-select ({first_due}), ({first_expiry}), :now, ({any_pending_link})
+-- When the next scheduled job is due, when the next waiting job expires, whether links are to be settled, and the next stored run.
+select ({first_due}), ({first_expiry}), :now, ({any_pending_link}), ({next_stored_run})
 
 -- name: lock_expired
 -- The waiting jobs whose expiry time has come.
@@ -396,16 +396,19 @@ select name, paused_at, paused_until, paused_by from rota_queues order by name
 -- The queues that are paused now, and until when.
 select name, paused_until, :now from rota_queues where paused_until is null or paused_until > :now
 
+-- fragment: schedule_columns
+task, name, cron, zone, worker, settled_at, next_at, keep_until, last_at, missed, runs
+
 -- name: schedules
 -- Every schedule with the current time, or one row with the time and nulls if there is none.
-select :now, task, name, cron, zone, worker, settled_at, next_at, keep_until, last_at, missed
+select :now, {schedule_columns}
 from (select 1) as once
 left join rota_schedules on true
 
 -- name: add_schedule
 -- Add a schedule, unless it exists.
-insert into rota_schedules (task, name, cron, zone, worker, settled_at, next_at, keep_until, last_at, missed)
-values (:task, :name, :cron, :zone, :worker, :settled_at, :next_at, :keep_until, :last_at, :missed)
+insert into rota_schedules ({schedule_columns})
+values (:task, :name, :cron, :zone, :worker, :settled_at, :next_at, :keep_until, :last_at, :missed, :runs)
 on conflict do nothing
 returning 1
 
@@ -413,7 +416,7 @@ returning 1
 -- Update a schedule if it is unchanged since it was read.
 update rota_schedules
 set cron = :cron, zone = :zone, worker = :worker, settled_at = :settled_at, next_at = :next_at, keep_until = :keep_until,
-    last_at = :last_at, missed = :missed
+    last_at = :last_at, missed = :missed, runs = :runs
 where task = :task and name = :name and cron = :read_cron and zone = :read_zone and next_at = :read_next_at
 returning 1
 

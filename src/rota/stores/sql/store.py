@@ -19,6 +19,7 @@ from rota.model import (
     ClaimRequest,
     Completion,
     Count,
+    DueSchedules,
     Edit,
     ExportedJob,
     Filter,
@@ -41,11 +42,15 @@ from rota.model import (
     Reaped,
     Report,
     Reserved,
+    ScheduleChange,
+    ScheduledRun,
+    ScheduleKey,
     ScheduleRow,
     Settled,
     Start,
     StartResult,
     State,
+    StoredSchedule,
     StoreHealth,
     TaskRow,
     Throughput,
@@ -279,19 +284,20 @@ class SqlStore:
 
     def promote(self, limit: int, now: Micros | None = None) -> Promoted:
         count = expired = settled = 0
-        due, expiry, current_time, pending = self._database.read("next_due", {"now": now})[0]
+        due, expiry, current_time, pending, run = self._database.read("next_due", {"now": now})[0]
         if expiry is not None and expiry <= current_time:
             expired = self.cancel_expired(limit, now)
-            due, expiry, current_time, pending = self._database.read("next_due", {"now": now})[0]
+            due, expiry, current_time, pending, run = self._database.read("next_due", {"now": now})[0]
         if pending:
             settled, count = settle(self._database, now)
-            due, expiry, current_time, pending = self._database.read("next_due", {"now": now})[0]
+            due, expiry, current_time, pending, run = self._database.read("next_due", {"now": now})[0]
         if due is not None and due <= current_time and count < limit:
             [[[promoted, *_]]] = self._database.send([("promote", {"limit": limit - count, "now": now})])
             count += promoted
-            due, expiry, current_time, pending = self._database.read("next_due", {"now": now})[0]
+            due, expiry, current_time, pending, run = self._database.read("next_due", {"now": now})[0]
         waits = [max(0, at - current_time) for at in (due, expiry) if at is not None]
-        return Promoted(count, 0 if pending else min(waits, default=None), expired, settled)
+        run_in = None if run is None else max(0, run - current_time)
+        return Promoted(count, 0 if pending else min(waits, default=None), expired, settled, run_in)
 
     def schedules(self, now: Micros | None = None) -> tuple[Micros, list[ScheduleRow]]:
         return sql_schedules.schedules(self._database, now)
@@ -301,6 +307,24 @@ class SqlStore:
 
     def fire(self, before: ScheduleRow, after: ScheduleRow, job: NewJob, now: Micros | None = None) -> Inserted | None:
         return sql_schedules.fire(self._database, before, after, job, now)
+
+    def change_schedule(self, key: ScheduleKey, change: ScheduleChange, now: Micros | None = None) -> bool:
+        return sql_schedules.change(self._database, key, change, now)
+
+    def schedule_keys(self, limit: int, after: ScheduleKey = ("", "")) -> list[ScheduleKey]:
+        return sql_schedules.keys(self._database, limit, after)
+
+    def stored_schedules(self, keys: Sequence[ScheduleKey]) -> list[StoredSchedule]:
+        return sql_schedules.stored(self._database, keys)
+
+    def due_schedules(self, limit: int, skip: int = 0, now: Micros | None = None) -> DueSchedules:
+        return sql_schedules.due(self._database, limit, skip, now)
+
+    def enqueue_runs(self, runs: Sequence[ScheduledRun], now: Micros | None = None) -> dict[ScheduleKey, Inserted | None]:
+        return sql_schedules.enqueue_runs(self._database, runs, now)
+
+    def load_stored_schedules(self, seal: str, schedules: Sequence[StoredSchedule]) -> None:
+        sql_schedules.load_stored(self._database, seal, schedules)
 
     def queues(self) -> list[str]:
         return [name for (name,) in self._database.read("queues", {})]

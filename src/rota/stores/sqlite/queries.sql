@@ -64,12 +64,13 @@ limit 1
 
 -- name: outlook
 -- What an idle worker acts on: the first queue that has queued jobs, whether links are to be settled, when the next scheduled
--- job is due, when the next waiting job expires, and the pauses.
+-- job is due, when the next waiting job expires, the pauses, and the next run of a stored schedule.
 select (select min(queue) from rota_jobs where state = 'queued' and worker is null),
        (select 1 from rota_links where stage in ('new', 'ended', 'abandoned') order by job limit 1),
        (select min(due) from rota_jobs where state = 'scheduled'),
        (select min(expires_at) from rota_jobs where expires_at is not null and worker is null),
-       (select group_concat(name || ' ' || coalesce(paused_until, '')) from rota_queues)
+       (select group_concat(name || ' ' || coalesce(paused_until, '')) from rota_queues),
+       (select min(next_at) from rota_stored_schedules)
 
 -- name: merge_queues
 -- The rowids of the first queued jobs of these queues, as one JSON array. The ordered recursion is a k-way merge: it takes the

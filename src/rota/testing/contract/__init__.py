@@ -49,7 +49,7 @@ from rota.testing.contract.pausing import Pausing
 from rota.testing.contract.pruning import Pruning
 from rota.testing.contract.queries import BoundedCounts, JobsOfLimits, Scanning
 from rota.testing.contract.races import Races
-from rota.testing.contract.schedules import Schedules
+from rota.testing.contract.schedules import Schedules, StoredSchedules
 from rota.testing.contract.search import Searching
 from rota.testing.contract.sequences import Sequences
 from rota.testing.contract.starts import Starts
@@ -95,6 +95,7 @@ class StoreContract(
     Pausing,
     RollingDeploys,
     Schedules,
+    StoredSchedules,
     Pruning,
     Extremes,
     BoundedCounts,

@@ -26,6 +26,8 @@ class Promoter:
         self._poll = poll
         self._was_asked = False
         self.due_at = 0.0
+        self.on_schedule: Callable[[Micros | None], object] = lambda run_in: None
+        """Called with the time until the next run of a stored schedule, which the store reports at no extra cost."""
         self.releasing = False
         """Whether this worker has finished a job that others wait for, and `promote` has not dealt with all of them."""
         self.in_chain = False
@@ -48,6 +50,7 @@ class Promoter:
         if now < self.due_at:
             return False
         promoted = self._store.promote(_BATCH, self._now())
+        self.on_schedule(promoted.schedule_in)
         self.releasing = self.releasing and promoted.more
         if promoted.expired:
             log.warning("jobs expired before they started and were cancelled: %d", promoted.expired)

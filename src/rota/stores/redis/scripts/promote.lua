@@ -34,4 +34,6 @@ flush()
 local function score(found) return tonumber(found[2]) or math.huge end
 local next_at = math.min(score(scheduled_by(2 ^ 63, 1, 'WITHSCORES')), score(call('ZRANGE', EXPIRING, 0, 0, 'WITHSCORES')))
 if (settled > 0 or has_link_work) and call('EXISTS', LINK_WORK) == 1 then next_at = now end
-return done(record(promoted, next_at < math.huge and math.max(0, next_at - now) or nil, expired, settled))
+local run_at = next_stored_run(now - 60000000)
+local next_in, run_in = next_at < math.huge and math.max(0, next_at - now) or nil, run_at and math.max(0, run_at - now)
+return done(record(promoted, next_in, expired, settled, run_in))

@@ -20,3 +20,32 @@ local function prune_schedules()
     if schedule.keep_until < now then call('HDEL', SCHEDULES, schedule_field(schedule)) end
   end
 end
+
+-- Stored schedules, by the same field: each as its revision and its JSON, all in lexicographic order, and by their next run
+-- unless they are paused.
+local STORED, STORED_INDEX, STORED_DUE = base .. ':stored_schedules', base .. ':schedule_index', base .. ':schedule_due'
+
+local REVISION_LENGTH = 16
+
+-- Whether a stored schedule has this revision, or with nil does not exist.
+local function has_revision(field, revision)
+  local found = call('HGET', STORED, field)
+  return (found and found:sub(1, REVISION_LENGTH) or nil) == revision
+end
+
+-- Write a stored schedule, or delete it if `text` is nil.
+local function put_stored(field, text, next_at)
+  if text then
+    call('HSET', STORED, field, text)
+    call('ZADD', STORED_INDEX, 0, field)
+  else
+    call('HDEL', STORED, field)
+    call('ZREM', STORED_INDEX, field)
+  end
+  if next_at then call('ZADD', STORED_DUE, next_at, field) else call('ZREM', STORED_DUE, field) end
+end
+
+-- Return the earliest run of a stored schedule after this time, if there is one.
+local function next_stored_run(after)
+  return tonumber(call('ZRANGEBYSCORE', STORED_DUE, string.format('(%.0f', after), '+inf', 'LIMIT', 0, 1, 'WITHSCORES')[2])
+end

@@ -1,0 +1,100 @@
+"""Saves, pauses, resumes and deletes schedules, in the caller's transaction if there is one."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial
+from typing import TYPE_CHECKING
+
+from rota._utils.clock import Micros
+from rota.app.together import Together
+from rota.errors import ConfigError, NotSupported
+from rota.model import NewJob, ScheduleChange, ScheduleRecords
+from rota.rules import schedule_changes
+from rota.rules.options import check_name
+from rota.rules.schedules import Timing
+from rota.stores.fallback import extended
+from rota.stores.sql.schedules import change_steps
+from rota.stores.transactions import WrongDatabase, arun_steps, async_adapter, check_known, run_steps, sync_adapter
+from rota.stores.transactions.locks import aconnection_lock, connection_lock
+
+if TYPE_CHECKING:
+    from rota.app.client import Client
+
+Rule = Callable[[Timing | None, ScheduleRecords, Micros], ScheduleRecords]
+"""A `ScheduleChange` that is also given the schedule that this app declares under the name, if any."""
+
+
+class ScheduleEdit:
+    """One change to one schedule. Both methods return whether it changed anything."""
+
+    def __init__(self, client: Client, method: str, task: str, name: str, rule: Rule, connection: object) -> None:
+        if client.app.eager:
+            raise NotSupported(f"eager mode runs no schedules, so {method} would do nothing: use an app without eager=True")
+        if Together.of(client) is not None:
+            raise NotSupported(f"{method} cannot be part of app.together(): call it after the block, or use app.within()")
+        if connection is not None:
+            check_known(connection)
+        self._client = client
+        self._method = method
+        self._key = (task, name)
+        self._connection = client.schedule_connection(connection)
+        self._change: ScheduleChange = partial(rule, client.declared_schedule(task, name))
+
+    @classmethod
+    def save(cls, client: Client, timing: Timing, job: NewJob, connection: object) -> ScheduleEdit:
+        return cls(client, "save_schedule", job.task, timing.name, partial(schedule_changes.save, timing, job), connection)
+
+    @classmethod
+    def named(
+        cls, client: Client, rule: Callable[..., ScheduleRecords], task: object, name: str, connection: object
+    ) -> ScheduleEdit:
+        """Return the edit of `schedule_changes.pause`, `resume` or `delete`."""
+        key = task_name(task), check_name("name", name)
+        return cls(client, f"{rule.__name__}_schedule", *key, partial(rule, *key), connection)
+
+    def apply(self) -> bool:
+        app = self._client.app
+        if self._connection is None:
+            return self._apply_alone()
+        adapter = sync_adapter(self._connection, self._method)
+        try:
+            with connection_lock(adapter.native):
+                return run_steps(
+                    app.lazy_store.open_for_transaction(), adapter, change_steps(self._key, self._change, app.now())
+                )
+        except (WrongDatabase, NotSupported):
+            after_commit: Callable[[Callable[[], object]], None] | None = getattr(adapter, "after_commit", None)
+            if after_commit is None:
+                raise
+        # A Django transaction in another database. The trial reports bad input while it can still roll back.
+        changes: list[bool] = []
+
+        def trial(found: ScheduleRecords, now: Micros) -> ScheduleRecords:
+            changes.append(self._change(found, now) != found)
+            return found
+
+        extended(app.store).change_schedule(self._key, trial, app.now())
+        after_commit(self._apply_alone)
+        return changes[-1]
+
+    async def aapply(self) -> bool:
+        client = self._client
+        if self._connection is None:
+            return await client.in_thread(self._apply_alone, may_wait=True)
+        adapter = async_adapter(self._connection, self._method)
+        store = await client.in_thread(client.app.lazy_store.open_for_transaction)
+        async with aconnection_lock(adapter.native):
+            return await arun_steps(store, adapter, change_steps(self._key, self._change, client.app.now()))
+
+    def _apply_alone(self) -> bool:
+        app = self._client.app
+        return extended(app.store).change_schedule(self._key, self._change, app.now())
+
+
+def task_name(task: object) -> str:
+    """Return the name of a task, which may be given by its name, or be one of Django's."""
+    name = task if isinstance(task, str) else getattr(task, "module_path", None) or getattr(task, "name", None)
+    if not isinstance(name, str):
+        raise ConfigError(f"{task!r} is not a task: pass the task, without `using`, or its name")
+    return check_name("task", name)

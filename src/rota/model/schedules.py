@@ -1,0 +1,56 @@
+"""Records of the schedules that are saved at run time."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from msgspec import Struct
+
+from rota._utils.clock import Micros
+from rota.model.jobs import NewJob, ScheduleRow
+
+ScheduleKey = tuple[str, str]
+"""A schedule's task and name."""
+
+
+class StoredSchedule(Struct, frozen=True):
+    """A schedule that the store holds whole, so that any worker can enqueue its runs. It is never pruned."""
+
+    state: ScheduleRow
+    job: NewJob
+    """Each run gives it an id and a due time."""
+    catch_up: Micros
+    revision: str = ""
+    """The store gives it a new value at every write, and a swap compares it."""
+
+    @property
+    def key(self) -> ScheduleKey:
+        return self.state.task, self.state.name
+
+
+class ScheduleRecords(Struct, frozen=True):
+    """What a store has under one task and name: the state of a schedule that code declares, and a stored schedule."""
+
+    declared: ScheduleRow | None
+    stored: StoredSchedule | None
+
+
+ScheduleChange = Callable[[ScheduleRecords, Micros], ScheduleRecords]
+"""Returns the new records, given the current ones and the time. It may be called more than once."""
+
+
+class DueSchedules(Struct, frozen=True):
+    """A page of the stored schedules that are due, earliest first."""
+
+    now: Micros
+    due: list[StoredSchedule]
+    next_at: Micros | None
+    """The earliest run after `now`, of any stored schedule."""
+
+
+class ScheduledRun(Struct, frozen=True):
+    """A step of a stored schedule: its new state, and the job to insert with it, unless the run was missed."""
+
+    before: StoredSchedule
+    after: ScheduleRow
+    job: NewJob | None

@@ -1,0 +1,25 @@
+-- Postgres's queries for stored schedules.
+
+-- name: stored_schedules
+-- The stored schedules with these keys: [task, name].
+select s.data
+from jsonb_array_elements(:entries) as entry
+cross join lateral (select data from rota_stored_schedules where task = entry ->> 0 and name = entry ->> 1 offset 0) as s
+
+-- name: swap_stored_schedules
+-- Update the schedules that still have their revision, and return the new ones: [task, name, revision, next run, new revision,
+-- data]. It skips those that are locked, which a caller's transaction may keep for long.
+update rota_stored_schedules as s
+set next_at = (found.entry ->> 3)::bigint, revision = found.entry ->> 4, data = found.entry ->> 5
+from (
+    select entry
+    from jsonb_array_elements(:entries) as entry
+    cross join lateral (
+        select from rota_stored_schedules
+        where task = entry ->> 0 and name = entry ->> 1 and revision = entry ->> 2
+        for update skip locked
+    ) as locked
+    offset 0
+) as found
+where s.task = found.entry ->> 0 and s.name = found.entry ->> 1 and s.revision = found.entry ->> 2
+returning s.revision
