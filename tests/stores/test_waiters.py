@@ -99,9 +99,8 @@ def test_a_deleted_job_ends_the_wait(app):
             waiting.result(30)
 
 
+@pytest.mark.parametrize("store_url", ["postgres", "redis"], indirect=True)
 def test_a_wait_outlasts_closing_the_app(store_url):
-    if store_url.startswith("memory"):
-        pytest.skip("closing it loses its jobs")
     with Rota(store_url) as app, Rota(store_url) as other, ThreadPoolExecutor() as pool:
         job = app.send("later")
         with watched(app, job):

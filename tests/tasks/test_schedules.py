@@ -58,7 +58,7 @@ def test_the_job_of_a_scheduled_run_is_what_an_enqueue_makes(clocked: Rota, cloc
     drain_through(clocked, hours=1, queues=["other"])
     [fired] = [job.row for job in clocked.jobs()]
     clocked.delete(fired.id)
-    assert fired == replace(bound.enqueue("north" * 500).row, id=fired.id)
+    assert fired == replace(bound.enqueue("north" * 500).row, id=fired.id, context=fired.context)
 
 
 @pytest.mark.parametrize(("key", "jobs"), [(None, ["01:00", "02:00", "03:00"]), ("k", ["01:00"])])

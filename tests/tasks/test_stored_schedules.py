@@ -90,7 +90,7 @@ def test_a_declared_schedule_stays_paused_through_a_deploy_that_changes_it(store
 def test_a_deleted_schedule_enqueues_nothing(clocked, clock):
     poll, runs = recorder(clocked)
     poll.save_schedule(Every("1min"))
-    clock.advance(minutes=1)
+    clock.move(minutes=1)
     assert (clocked.delete_schedule(poll), clocked.delete_schedule(poll)) == (True, False)
     drain_through(clocked, hours=1)
     assert (runs, clocked.schedules()) == ([], [])
@@ -100,7 +100,7 @@ def test_after_downtime_only_the_latest_run_is_enqueued_and_the_interval_does_no
     poll, runs = recorder(clocked)
     poll.save_schedule(Every("45min"), 1)
     poll.save_schedule(Every("45min", name="strict", catch_up="1min"), 2)
-    clock.advance(minutes=200)
+    clock.move(minutes=200)
     drain_through(clocked, minutes=30)
     assert sorted(runs) == [(180, 1), (225, 1), (225, 2)]
     assert [each.missed for each in clocked.schedules()] == [3, 4]
@@ -226,7 +226,7 @@ def test_more_due_schedules_than_a_batch_are_all_enqueued_past_one_that_cannot_b
         )
     for feed in range(5):
         poll.save_schedule(Every("2min", name=f"{feed}"), feed)
-    clock.advance(minutes=2)
+    clock.move(minutes=2)
     clocked.drain()
     assert sorted(runs) == [(2, feed) for feed in range(5)]
     assert "is left to other workers" in caplog.text
@@ -271,7 +271,7 @@ def test_check_reports_a_stored_schedule_that_no_worker_can_run(store_url):
 
 def test_due_schedules_count_as_demand(clocked, clock):
     recorder(clocked)[0].using(queue="feeds").save_schedule(Every("1h"))
-    clock.advance(hours=1)
+    clock.move(hours=1)
     assert 'rota_queue_demand{queue="feeds"} 1.0' in str(exposition(clocked))
 
 

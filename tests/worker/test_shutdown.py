@@ -62,7 +62,7 @@ def test_no_thread_is_left_after_a_stop(app: Rota) -> None:
     before = set(threading.enumerate())
     with working(app):
         for job in [*plain.enqueue_many([()] * 20), *coroutine.enqueue_many([()] * 20)]:
-            job.wait(PATIENCE)
+            eventually(lambda job=job: job.refresh().status.final)  # `wait` has a thread of its own
     assert not [thread for thread in set(threading.enumerate()) - before if thread.is_alive()]
 
 

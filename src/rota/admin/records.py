@@ -6,7 +6,7 @@ The keys are a stable interface. Timestamps are ISO 8601 in UTC, and durations a
 from __future__ import annotations
 
 import json
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 from msgspec.structs import asdict
@@ -17,7 +17,7 @@ from rota.admin.queues import Queue
 from rota.admin.schedules import Schedule
 from rota.admin.waits import SavedStep
 from rota.codec.pending import readable_payload
-from rota.model import AttemptRow, Changed, JobRow, Migration, TransferLock, Waiting, WorkerRow
+from rota.model import AttemptRow, Changed, JobRow, Migration, State, TransferLock, Waiting, WorkerRow
 from rota.model.workflows import NEVER
 from rota.rules.explain import Explanation
 from rota.rules.health import Problem
@@ -84,7 +84,9 @@ def attempt_record(row: AttemptRow) -> Record:
     }
 
 
-def schedule_record(schedule: Schedule) -> Record:
+def schedule_record(schedule: Schedule, states: Mapping[str, State] | None = None) -> Record:
+    """`states` has those of the jobs of its last runs."""
+    job = schedule.job
     return {
         "task": schedule.task,
         "name": schedule.name,
@@ -95,6 +97,12 @@ def schedule_record(schedule: Schedule) -> Record:
         "upcoming": [iso_timestamp(each) for each in schedule.upcoming],
         "last_at": iso_timestamp(schedule.last_at),
         "missed": schedule.missed,
+        "stored": schedule.stored,
+        "args": None if job is None else json.loads(job.args),
+        "queue": None if job is None else job.queue,
+        "priority": None if job is None else job.priority,
+        "key": None if job is None else job.key,
+        "runs": [{"at": iso_timestamp(at), "job": id, "state": (states or {}).get(id)} for at, id in schedule.runs],
     }
 
 

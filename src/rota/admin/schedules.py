@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from itertools import islice
 from typing import Literal
@@ -10,12 +10,13 @@ from typing import Literal
 from msgspec import Struct
 from msgspec.structs import replace
 
-from rota._utils.clock import Micros, machine_now
+from rota._utils.clock import Micros, machine_now, to_datetime
 from rota.codec.values import brief
 from rota.errors import ConfigError
-from rota.model import NEVER, NewJob, ScheduleKey, ScheduleRow, StoredSchedule
+from rota.model import NEVER, NewJob, ScheduleKey, ScheduleRow, State, StoredSchedule
 from rota.rules.options import check_name
 from rota.rules.schedules import Timing, differs, last_runs, new_schedule, overdue, run_times
+from rota.rules.times import load_zone
 from rota.stores.base import Store
 from rota.stores.fallback import extended
 from rota.tasks.schedules import ScheduleRegistry
@@ -120,14 +121,44 @@ def schedules(
     for key in sorted(filter(wanted.matches, {*entries, *found, *stored}))[: wanted.limit]:
         entry, row = entries.get(key), found.get(key)
         if entry is None and key in stored:
-            saved = stored[key]
-            listed.append(_listed(saved.state, _status(saved.state, None, present), saved.job, saved.catch_up, is_stored=True))
+            listed.append(listed_stored(stored[key], present))
         elif entry is None:
             listed.append(_listed(found[key], _status(found[key], None, present), None, None))
         else:
             status = "new" if row is None else _status(row, entry.cron, present)
             listed.append(_listed(row or new_schedule(key[0], entry.cron, "", present), status, entry.job, entry.cron.catch_up))
     return listed
+
+
+def listed_stored(stored: StoredSchedule, now: Micros) -> Schedule:
+    return _listed(stored.state, _status(stored.state, None, now), stored.job, stored.catch_up, is_stored=True)
+
+
+def timing_text(schedule: Schedule) -> str:
+    """Return the expression, with its time zone unless it is an interval."""
+    return schedule.cron if schedule.cron.startswith("@every") else f"{schedule.cron} in {schedule.zone}"
+
+
+def local_time(at: Micros, zone: str) -> str:
+    """Return a run's time in its schedule's zone, or in UTC if this process lacks that."""
+    moment = to_datetime(at)
+    with suppress(ConfigError, OverflowError):
+        moment = moment.astimezone(load_zone(zone))
+    return f"{moment:%a} {moment.isoformat(' ', 'seconds')}"
+
+
+def run_states(store: Store, listed: Iterable[Schedule]) -> dict[str, State]:
+    """Return the state of each job of the schedules' last runs that is still stored, by id."""
+    ids = [id for schedule in listed for _, id in schedule.runs]
+    return {row.id: row.state for at in range(0, len(ids), _PAGE) for row in store.get(ids[at : at + _PAGE])}
+
+
+def _next_runs(row: ScheduleRow) -> list[Micros]:
+    """Return a schedule's next five run times, or none while it is paused."""
+    upcoming = [] if row.paused else [row.next_at]
+    with suppress(ConfigError):  # this process may lack a time zone that the workers have
+        upcoming += islice(run_times(row, row.next_at), _UPCOMING - 1) if upcoming else ()
+    return upcoming
 
 
 def all_stored(store: Store) -> Iterator[list[StoredSchedule]]:
@@ -198,16 +229,13 @@ def _status(row: ScheduleRow, declared: Timing | None, now: Micros) -> Status:
 def _listed(
     row: ScheduleRow, status: Status, job: NewJob | None, catch_up: Micros | None, *, is_stored: bool = False
 ) -> Schedule:
-    upcoming = [] if row.paused else [row.next_at]
-    with suppress(ConfigError):  # this process may lack a time zone that the workers have
-        upcoming += islice(run_times(row, row.next_at), _UPCOMING - 1) if upcoming else ()
     return Schedule(
         row.task,
         row.name,
         row.cron,
         row.zone,
         status,
-        upcoming,
+        _next_runs(row),
         row.last_at,
         row.missed,
         is_stored,

@@ -8,10 +8,12 @@ from typing import TYPE_CHECKING
 
 from rota._utils.clock import Micros
 from rota.app.together import Together
+from rota.codec.json_values import check_size
 from rota.errors import ConfigError, NotSupported
 from rota.model import NewJob, ScheduleChange, ScheduleRecords
 from rota.rules import schedule_changes
-from rota.rules.options import check_name
+from rota.rules.options import check_name, new_job
+from rota.rules.schedule_changes import ScheduleForm
 from rota.rules.schedules import Timing
 from rota.stores.fallback import extended
 from rota.stores.sql.schedules import change_steps
@@ -38,6 +40,7 @@ class ScheduleEdit:
         self._client = client
         self._method = method
         self._key = (task, name)
+        self._would_change = False
         self._connection = client.schedule_connection(connection)
         self._change: ScheduleChange = partial(rule, client.declared_schedule(task, name))
 
@@ -53,6 +56,30 @@ class ScheduleEdit:
         key = task_name(task), check_name("name", name)
         return cls(client, f"{rule.__name__}_schedule", *key, partial(rule, *key), connection)
 
+    @classmethod
+    def from_form(cls, client: Client, task: str, name: str, form: ScheduleForm, *, new: bool) -> ScheduleEdit:
+        """Return the edit that adds a schedule, or changes some fields of one. Validates the task and the arguments."""
+        key = check_name("task", task), check_name("name", name)
+        job = form.job(new_job("", task, "{}", None, client.defaults(task)))
+        if new or form.args is not None:
+            check_size(job.args.encode(), client.max_payload, "the payload of this schedule")
+            client.check_task(job)
+        if new:
+            return cls(client, "save_schedule", *key, partial(schedule_changes.add, form.timing(name), job), None)
+        return cls(client, "save_schedule", *key, partial(schedule_changes.edit, *key, form), None)
+
+    def preview(self) -> ScheduleRecords:
+        """Return the records as `apply` would leave them, or raise its error. Changes nothing."""
+        results = []
+
+        def trial(found: ScheduleRecords, now: Micros) -> ScheduleRecords:
+            results.append(self._change(found, now))
+            self._would_change = results[-1] != found
+            return found
+
+        extended(self._client.app.store).change_schedule(self._key, trial, self._client.app.now())
+        return results[-1]
+
     def apply(self) -> bool:
         app = self._client.app
         if self._connection is None:
@@ -67,16 +94,10 @@ class ScheduleEdit:
             after_commit: Callable[[Callable[[], object]], None] | None = getattr(adapter, "after_commit", None)
             if after_commit is None:
                 raise
-        # A Django transaction in another database. The trial reports bad input while it can still roll back.
-        changes: list[bool] = []
-
-        def trial(found: ScheduleRecords, now: Micros) -> ScheduleRecords:
-            changes.append(self._change(found, now) != found)
-            return found
-
-        extended(app.store).change_schedule(self._key, trial, app.now())
+        # A Django transaction in another database. The preview reports bad input while it can still roll back.
+        self.preview()
         after_commit(self._apply_alone)
-        return changes[-1]
+        return self._would_change
 
     async def aapply(self) -> bool:
         client = self._client

@@ -12,7 +12,7 @@ from rota.admin import Explanation
 from rota.app import Rota
 from rota.codec.pending import readable_payload
 from rota.errors import ConfigError
-from rota.model import JobRow
+from rota.model import JobRow, NewJob
 
 SECRET_WORDS = (
     *("password", "passwd", "passphrase", "pwd", "secret", "token", "credential", "authorization", "cookie"),
@@ -46,7 +46,7 @@ class Redactor:
         """Decode stored JSON and redact it."""
         return self._redact(_decode(text), 0)
 
-    def arguments(self, job: JobRow) -> Any:
+    def arguments(self, job: JobRow | NewJob) -> Any:
         """Return a job's redacted arguments. Positional ones are judged by their parameter, if the app has the task."""
         found = self.payload(readable_payload(job.args))
         if job.task in self._app.tasks and isinstance(found, dict) and isinstance(unnamed := found.get("*"), list):

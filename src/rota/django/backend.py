@@ -7,6 +7,7 @@ from datetime import datetime, timedelta
 from typing import Any
 
 from django.apps import apps
+from django.conf import settings
 from django.utils import timezone
 
 from rota._utils.ids import is_id
@@ -20,6 +21,7 @@ from rota.django.results import new_result, stored_result
 from rota.django.task import RotaTask, unvalidated_copy
 from rota.django.transactions import find_job, open_transaction
 from rota.errors import ConfigError
+from rota.rules.schedules import Timing, timing_of
 
 
 class RotaBackend(BaseTaskBackend):  # type: ignore[misc]
@@ -82,6 +84,18 @@ class RotaBackend(BaseTaskBackend):  # type: ignore[misc]
         for signal in signals("task_enqueued"):
             signal.send(type(self), task_result=result)
         return result
+
+    def save_schedule(self, task: Any, when: str | Timing, args: Sequence[Any], kwargs: Mapping[str, Any]) -> None:
+        """Store a schedule; see `RotaTask.save_schedule`."""
+        self.validate_task(task)
+        config, timing = self._state.config, timing_of(when, zone=settings.TIME_ZONE or "UTC")
+        if config.schedules.get(timing.name, {}).get("task") == task.module_path:
+            raise ConfigError(f"{config.where('schedules', timing.name)} declares this schedule: use another name")
+        plain_args, plain_kwargs = json_value([args, kwargs])
+        declared = self._state.executor(task.module_path).rota_task
+        declared.signature.by_name(declared.signature.encode(tuple(plain_args), plain_kwargs, self.app.max_payload))
+        options = {"queue": task.queue_name, "priority": int(task.priority), **_due(task.run_after), **task.job_options}
+        declared.using(connection=open_transaction(config), **options).save_schedule(timing, *plain_args, **plain_kwargs)
 
     def get_result(self, result_id: str) -> Any:
         """Return a job's result. Raises `TaskResultDoesNotExist` if there is no such job, or it has been pruned."""

@@ -16,7 +16,8 @@ from rota.django.aliases import Alias, declare, declared_tasks, get_alias
 from rota.django.config import Config
 from rota.django.framework import is_task
 from rota.errors import ConfigError
-from rota.rules.cron import Cron
+from rota.rules.intervals import Every
+from rota.rules.schedules import Timing, timing_of
 from rota.tasks.task import Task
 
 _MAIL_BACKEND = "rota.mail.django.EmailBackend"
@@ -107,13 +108,22 @@ def add_schedule(config: Config, name: str, task: Task[..., Any, Any]) -> None:
     try:
         if not isinstance(args, list | tuple) or not isinstance(kwargs, Mapping):
             raise ConfigError("'args' must be a list and 'kwargs' a dict")
-        options = {"catch_up": entry["catch_up"]} if "catch_up" in entry else {}
-        cron = Cron(entry.get("cron", ""), zone=entry.get("zone") or settings.TIME_ZONE or "UTC", name=name, **options)
         bound = task.using(queue=entry.get("queue_name"), priority=entry.get("priority"), key=entry.get("key"))
         task.signature.by_name(task.signature.encode(tuple(args), kwargs, task.client.max_payload))
-        bound.schedule(cron, *args, **kwargs)
+        bound.schedule(_timing(name, entry), *args, **kwargs)
     except (ConfigError, TypeError, ValueError) as error:
         raise ConfigError(f"{config.where('schedules', name)} is invalid: {error}") from None
+
+
+def _timing(name: str, entry: Mapping[str, Any]) -> Timing:
+    options = {"catch_up": entry["catch_up"]} if "catch_up" in entry else {}
+    if "every" in entry:
+        if "cron" in entry or "zone" in entry:
+            raise ConfigError("'every' is elapsed time: omit 'cron' and 'zone'")
+        return Every(entry["every"], start=entry.get("start"), name=name, **options)
+    if "start" in entry:
+        raise ConfigError("'start' is the first run of 'every': set both, or omit it")
+    return timing_of(entry.get("cron", ""), zone=entry.get("zone") or settings.TIME_ZONE or "UTC", name=name, **options)
 
 
 def _scheduled_task(alias: Alias, name: str, entry: Mapping[str, Any]) -> Task[..., Any, Any]:

@@ -8,10 +8,14 @@ from dataclasses import dataclass, field, fields
 from datetime import datetime, timedelta
 from typing import Any, Literal, Self
 
+from asgiref.sync import sync_to_async
 from msgspec import UNSET
 
 from rota.django.config import TASK_OPTIONS
 from rota.django.framework import Task
+from rota.errors import NotSupported
+from rota.rules.cron import Cron
+from rota.rules.intervals import Every
 from rota.rules.options import Options, Parents, apply
 from rota.tasks.task import CALL_OPTIONS
 
@@ -58,6 +62,20 @@ class RotaTask(Task):  # type: ignore[misc]
         apply(Options(), job_options)  # validate now, not at enqueue time
         changes = _given(priority=priority, queue_name=queue_name, run_after=run_after, backend=backend)
         return dataclasses.replace(self, job_options=job_options, **changes)
+
+    def save_schedule(self, when: str | Cron | Every, /, *args: Any, **kwargs: Any) -> None:
+        """Store a schedule for this task, in the open transaction if there is one; see `Task.save_schedule`.
+
+        A plain cron expression is in `TIME_ZONE`. Pause, resume and delete the schedule with the methods of `rota.django.app`.
+        """
+        backend = self.get_backend()
+        if not hasattr(backend, "save_schedule"):
+            raise NotSupported(f"the backend {self.backend!r} runs no schedules: use rota.django.RotaBackend")
+        backend.save_schedule(self, when, args, kwargs)
+
+    async def asave_schedule(self, when: str | Cron | Every, /, *args: Any, **kwargs: Any) -> None:
+        """Async version of `save_schedule`."""
+        await sync_to_async(self.save_schedule)(when, *args, **kwargs)
 
 
 def declared_options(task: Any) -> dict[str, Any]:

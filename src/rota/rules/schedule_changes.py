@@ -2,13 +2,59 @@
 
 from __future__ import annotations
 
+from datetime import timedelta
+
+from msgspec import Struct
 from msgspec.structs import replace
 
-from rota._utils.clock import Micros
+from rota._utils.clock import SECOND, Micros
 from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import NewJob, ScheduleRecords, StoredSchedule
-from rota.rules.schedules import Timing, differs, new_schedule, overdue, paused, resumed, retimed
+from rota.rules.options import check_attempts, check_name, check_priority
+from rota.rules.schedules import Timing, differs, new_schedule, overdue, paused, resumed, retimed, timing_of
+from rota.rules.times import zone_name
+
+
+class ScheduleForm(Struct, frozen=True, kw_only=True):
+    """What an operator enters for a stored schedule. `None` keeps a value, or selects its default."""
+
+    when: str | None = None
+    """A cron expression, or `@every` and an interval."""
+    zone: str | None = None
+    catch_up: float | timedelta | str | None = None
+    args: str | None = None
+    """The encoded arguments."""
+    queue: str | None = None
+    priority: int | None = None
+    max_attempts: int | None = None
+    key: str | None = None
+    """An empty string removes the key."""
+
+    def timing(self, name: str, old: StoredSchedule | None = None) -> Timing:
+        when = self.when if self.when is not None or old is None else old.state.cron
+        catch_up = self.catch_up if self.catch_up is not None else 3600 if old is None else old.catch_up / SECOND
+        timing = timing_of(
+            when or "", zone=self.zone or ("UTC" if old is None else old.state.zone), name=name, catch_up=catch_up
+        )
+        if self.zone and zone_name(self.zone) != timing.zone:
+            raise ConfigError(
+                f"an interval is elapsed time, so it has no time zone: omit {self.zone}, or use a cron expression"
+            )
+        return timing
+
+    def job(self, old: NewJob) -> NewJob:
+        key = old.key if self.key is None else check_name("key", self.key) if self.key else None
+        return replace(
+            old,
+            args=old.args if self.args is None else self.args,
+            queue=old.queue if self.queue is None else check_name("queue", self.queue),
+            priority=old.priority if self.priority is None else check_priority(self.priority),
+            max_attempts=old.max_attempts if self.max_attempts is None else check_attempts(self.max_attempts),
+            key=key,
+            key_waiting=old.key_waiting and key is not None,
+            replace=old.replace and key is not None,
+        )
 
 
 def save(timing: Timing, job: NewJob, declared: Timing | None, found: ScheduleRecords, now: Micros) -> ScheduleRecords:
@@ -18,6 +64,23 @@ def save(timing: Timing, job: NewJob, declared: Timing | None, found: ScheduleRe
         return replace(found, stored=StoredSchedule(new_schedule(job.task, timing, "", now), job, timing.catch_up))
     state = retimed(old.state, timing, "", now) if differs(timing, old.state) else old.state
     return replace(found, stored=replace(old, state=state, job=job, catch_up=timing.catch_up))
+
+
+def add(timing: Timing, job: NewJob, declared: Timing | None, found: ScheduleRecords, now: Micros) -> ScheduleRecords:
+    """Like `save`, but never replace a schedule."""
+    if found.stored is not None:
+        raise ConfigError(f"task {job.task} already has a schedule named {brief(timing.name)}: edit it, or use another name")
+    return save(timing, job, declared, found, now)
+
+
+def edit(
+    task: str, name: str, form: ScheduleForm, declared: Timing | None, found: ScheduleRecords, now: Micros
+) -> ScheduleRecords:
+    """Change the given fields of a stored schedule, and keep the others."""
+    _check_not_declared("edited", task, name, declared, found, now)
+    if (old := found.stored) is None:
+        raise ConfigError(f"task {task} has no stored schedule named {brief(name)}: list the schedules with `rota schedules`")
+    return save(form.timing(name, old), form.job(old.job), declared, found, now)
 
 
 def delete(task: str, name: str, declared: Timing | None, found: ScheduleRecords, now: Micros) -> ScheduleRecords:

@@ -69,7 +69,7 @@ def test_an_open_transaction_delays_only_the_schedules_that_it_has_locked(reques
             task.save_schedule(Every("1h", name="edited"), "new arguments")
             task.using(key="keyed").enqueue("own")
             app.pause_schedule(task, "in code")
-        clock.advance(hours=1)
+        clock.move(hours=1)
         app.drain()
         assert ran == ["free"]
         own.commit()

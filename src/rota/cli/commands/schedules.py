@@ -1,17 +1,30 @@
-"""`rota schedules`: lists periodic jobs, and runs one now."""
+"""`rota schedules`: lists, adds, changes, pauses and runs the schedules of periodic jobs."""
 
 from __future__ import annotations
+
+import shlex
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any, TypeVar
 
 import click
 
 from rota._utils.clock import Micros
 from rota.admin.records import job_record, schedule_record
-from rota.admin.schedules import Schedule
-from rota.cli.loader.options import app_options, app_or_url_options, current_time, open_app, open_existing_app
+from rota.admin.schedules import Schedule, listed_stored, local_time, run_states, timing_text
+from rota.app import Rota
+from rota.app.schedules import ScheduleEdit
+from rota.cli.commands.send import as_declared, parse_call
+from rota.cli.loader.options import app_or_url_options, current_time, open_app, open_existing_app
 from rota.cli.output.console import echo
 from rota.cli.output.humanize import elapsed
 from rota.cli.output.json import write_json
 from rota.cli.output.tables import Cell, Column, name_column, write_table
+from rota.cli.params import duration, timestamp
+from rota.codec import encode_untyped
+from rota.errors import ConfigError
+from rota.model import State
+from rota.rules.intervals import Every
+from rota.rules.schedule_changes import ScheduleForm
 
 _COLUMNS = (
     name_column("task"),
@@ -21,50 +34,195 @@ _COLUMNS = (
     Column("status"),
     Column("next", right=True),
     Column("last", right=True, drop=2),
+    Column("outcome", drop=2),
     Column("missed", right=True, drop=3),
 )
-_COLOURS = {"active": "green", "new": "cyan", "changed": "yellow", "overdue": "red"}
+_COLOURS = {"active": "green", "new": "cyan", "changed": "yellow", "overdue": "red", "paused": "yellow"}
 
 
-@click.group(invoke_without_command=True, short_help="List periodic jobs, or run one now.", subcommand_metavar="[COMMAND]")
-@click.option("--json", "as_json", is_flag=True, help="Print JSON, with each schedule's next five runs.")
+_TABLE_LIMIT = 100
+C = TypeVar("C", bound=Callable[..., Any])
+
+
+@click.group(invoke_without_command=True, short_help="List, add, change and pause schedules.", subcommand_metavar="[COMMAND]")
+@click.option("--task", help="Only the schedules of this task.")
+@click.option("--search", metavar="TEXT", help="Only schedules whose task or name contains this text.")
+@click.option("--limit", type=click.IntRange(min=1), help=f"Maximum to list. Default: {_TABLE_LIMIT}, or all with --json.")
+@click.option("--after", nargs=2, metavar="TASK NAME", help="List the schedules that follow this one.")
+@click.option("--json", "as_json", is_flag=True, help="Print JSON, with each schedule's next and last five runs.")
 @app_or_url_options
 @click.pass_context
-def schedules(ctx: click.Context, as_json: bool) -> None:
-    """List the schedules of periodic jobs: next run, last run and number of missed runs.
+def schedules(
+    ctx: click.Context, task: str | None, search: str | None, limit: int | None, after: tuple[str, str] | None, as_json: bool
+) -> None:
+    """List the schedules of periodic jobs: next run, last run and how it ended, and number of missed runs.
 
-    A schedule is overdue if no worker that declares it is running. With --app, schedules that no worker has registered yet are
-    listed too.
+    A schedule is overdue if no worker that can enqueue it is running. With --app, schedules that no worker has registered yet
+    are listed too.
 
     \b
     Examples:
       rota schedules --app shop.tasks:app
       rota schedules --url sqlite:///jobs.db --json | jq '.schedules[] | {task, upcoming}'
-      rota schedules run shop.tasks.report --app shop.tasks:app
+      rota schedules --search user-7
     """
     if ctx.invoked_subcommand is not None:
         return
     app = open_existing_app(ctx)
-    found = app.schedules()
+    limit = limit or (None if as_json else _TABLE_LIMIT)
+    found = app.schedules(task, search=search, after=after, limit=limit and limit + 1)
+    page, states = found[:limit], run_states(app.store, found[:limit])
+    following = [page[-1].task, page[-1].name] if len(found) > len(page) else None
     if as_json:
-        write_json({"schedules": [schedule_record(each) for each in found]})
-    elif found:
+        write_json({"schedules": [schedule_record(each, states) for each in page], "after": following})
+    elif page:
         now = current_time(app)
-        write_table(_COLUMNS, [_cells(each, now) for each in found])
+        write_table(_COLUMNS, [_cells(each, states, now) for each in page])
+        if following:
+            echo(f"there are more: add --after {shlex.join(following)}", err=True)
     else:
         echo("no schedules")
+
+
+def _named(command: C) -> C:
+    """Add the arguments that select a schedule, and the options of every subcommand."""
+    decorators = (
+        click.argument("task"),
+        click.argument("name", default="default"),
+        click.option("--json", "as_json", is_flag=True, help="Print JSON."),
+        app_or_url_options,
+        click.pass_context,
+    )
+    return _decorated(command, decorators)
+
+
+def _fields(command: C) -> C:
+    """Add the arguments and options of a stored schedule."""
+    decorators = (
+        click.argument("task"),
+        click.argument("name"),
+        click.argument("args", nargs=-1),
+        click.option("--cron", metavar="EXPRESSION", help="When it runs, such as '0 8 * * mon-fri'."),
+        click.option("--zone", help="The time zone of --cron, such as Europe/Berlin. Default: UTC."),
+        click.option("--every", metavar="DURATION", help="Run at this interval instead, such as 90min."),
+        click.option(
+            "--start", type=timestamp, metavar="TIMESTAMP", help="The first run of --every. Default: after one interval."
+        ),
+        click.option("--catch-up", type=duration, help="How late a missed run may still be enqueued. Default: 1h."),
+        click.option("--json-args", metavar="JSON", help="Positional arguments as one JSON list, instead of ARGS."),
+        click.option("--kwargs", metavar="JSON", help="Keyword arguments as a JSON object."),
+        click.option("--queue", help="Queue for its jobs. Default: the task's queue."),
+        click.option("--priority", type=int, help="Higher runs first. Default: the task's priority."),
+        click.option("--max-attempts", type=click.IntRange(min=1), help="Maximum attempts of each job. Default: the task's."),
+        click.option("--key", help="Unique key: skip a run while an unfinished job of the task has it. '' removes it."),
+        click.option("--dry-run", is_flag=True, help="Show the next runs, and store nothing."),
+        click.option("--json", "as_json", is_flag=True, help="Print JSON."),
+        app_or_url_options,
+        click.pass_context,
+    )
+    return _decorated(command, decorators)
+
+
+def _decorated(command: C, decorators: Sequence[Callable[[Any], Any]]) -> C:
+    for decorate in reversed(decorators):
+        command = decorate(command)
+    return command
+
+
+@schedules.command("show", short_help="Show a schedule's next and last runs.")
+@_named
+def show(ctx: click.Context, task: str, name: str, as_json: bool) -> None:
+    """Show the schedule NAME of TASK: its arguments, its next five runs, and the jobs of its last five.
+
+    \b
+    Examples:
+      rota schedules show shop.tasks.digest user-7
+    """
+    app = open_existing_app(ctx)
+    _show(ctx, app, _find(app, task, name), as_json)
+
+
+@schedules.command("add", short_help="Store a new schedule.")
+@_fields
+def add(ctx: click.Context, /, **given: Any) -> None:
+    """Store a schedule NAME for TASK, and show its next runs. ARGS are read as by `rota send`.
+
+    The task must be in --app, which also validates the arguments, or be known from a worker.
+
+    \b
+    Examples:
+      rota schedules add shop.tasks.digest user-7 7 --cron '0 8 * * *' --zone Asia/Tokyo
+      rota schedules add shop.tasks.poll feed-3 --every 90min --kwargs '{"feed_id": 3}'
+    """
+    if given["cron"] is None and given["every"] is None:
+        raise click.UsageError("a schedule needs a time: pass --cron or --every")
+    _save(ctx, new=True, **given)
+
+
+@schedules.command("edit", short_help="Change a stored schedule.")
+@_fields
+def edit(ctx: click.Context, /, **given: Any) -> None:
+    """Change the stored schedule NAME of TASK, and show its next runs. What is not given stays as it is.
+
+    ARGS, --json-args and --kwargs together replace all arguments. A new time counts from now.
+
+    \b
+    Examples:
+      rota schedules edit shop.tasks.digest user-7 --cron '30 7 * * *'
+    """
+    _save(ctx, new=False, **given)
+
+
+@schedules.command("pause", short_help="Pause a schedule.")
+@_named
+def pause(ctx: click.Context, task: str, name: str, as_json: bool) -> None:
+    """Pause the declared or stored schedule NAME of TASK. Jobs that are already enqueued stay.
+
+    \b
+    Examples:
+      rota schedules pause shop.tasks.report
+    """
+    changed = open_existing_app(ctx).pause_schedule(task, name)
+    _report(ctx, task, name, changed, "is paused" if changed else "was already paused", as_json)
+
+
+@schedules.command("resume", short_help="Resume a paused schedule.")
+@_named
+def resume(ctx: click.Context, task: str, name: str, as_json: bool) -> None:
+    """Resume the schedule NAME of TASK with its next run from now.
+
+    \b
+    Examples:
+      rota schedules resume shop.tasks.report
+    """
+    changed = open_existing_app(ctx).resume_schedule(task, name)
+    _report(ctx, task, name, changed, "is resumed" if changed else "was not paused", as_json)
+
+
+@schedules.command("delete", short_help="Delete a stored schedule.")
+@_named
+def delete(ctx: click.Context, task: str, name: str, as_json: bool) -> None:
+    """Delete the stored schedule NAME of TASK. Jobs that are already enqueued stay.
+
+    \b
+    Examples:
+      rota schedules delete shop.tasks.digest user-7
+    """
+    if not open_existing_app(ctx).delete_schedule(task, name):
+        raise _not_found(task, name)
+    _report(ctx, task, name, True, "is deleted", as_json)
 
 
 @schedules.command("run", short_help="Enqueue a periodic job now.")
 @click.argument("task")
 @click.argument("name", required=False)
 @click.option("--json", "as_json", is_flag=True, help="Print JSON.")
-@app_options
+@app_or_url_options
 @click.pass_context
 def run(ctx: click.Context, task: str, name: str | None, as_json: bool) -> None:
     """Enqueue the periodic job of TASK now and print its id. The schedule's next run does not change.
 
-    NAME selects a schedule if the task has several. The job's arguments are declared in the code, so this needs --app.
+    NAME selects a schedule if the task has several. One that is declared in code needs --app.
 
     \b
     Examples:
@@ -77,21 +235,82 @@ def run(ctx: click.Context, task: str, name: str | None, as_json: bool) -> None:
     job = app.run_schedule(task, name)
     if job.existed:
         echo(f"rota: an unfinished job of {task} has the schedule's unique key, so none was added", err=True)
-    if as_json or (ctx.parent is not None and ctx.parent.params["as_json"]):
+    if _wants_json(ctx, as_json):
         write_json(job_record(job.row) | {"existed": job.existed})
     else:
         echo(job.id)
 
 
-def _cells(schedule: Schedule, now: Micros) -> dict[str, Cell | str]:
+def _save(ctx: click.Context, /, *, new: bool, task: str, name: str, dry_run: bool, as_json: bool, **given: Any) -> None:
+    args, json_args, kwargs, cron, every, start = map(given.pop, ("args", "json_args", "kwargs", "cron", "every", "start"))
+    if cron is not None and every is not None:
+        raise click.UsageError("--cron and --every cannot be combined: pass only one")
+    if start is not None and every is None:
+        raise click.UsageError("--start is the first run of --every: pass both")
+    positional, named = parse_call(args, json_args, kwargs)
+    app = open_app(ctx) if new else open_existing_app(ctx)
+    if app.url.startswith("memory:"):
+        raise click.UsageError("a schedule in memory:// would be lost when this command exits: use a persistent store")
+    if args or json_args is not None or kwargs is not None:
+        given["args"] = encode_untyped(tuple(as_declared(app, task, args, positional)), named, app.max_payload)
+    form = ScheduleForm(when=cron if every is None else Every(every, start=start).expression, **given)
+    change = ScheduleEdit.from_form(app._client, task, name, form, new=new)
+    if dry_run:
+        stored = change.preview().stored
+        assert stored is not None
+        _show(ctx, app, listed_stored(stored, current_time(app)), as_json)
+    else:
+        change.apply()
+        _show(ctx, app, _find(app, task, name), as_json)
+
+
+def _find(app: Rota, task: str, name: str) -> Schedule:
+    for found in app.schedules(task, name=name):
+        return found
+    raise _not_found(task, name)
+
+
+def _not_found(task: str, name: str) -> ConfigError:
+    return ConfigError(f"task {task} has no schedule named {name!r}: list the schedules with `rota schedules`")
+
+
+def _show(ctx: click.Context, app: Rota, schedule: Schedule, as_json: bool) -> None:
+    states = run_states(app.store, [schedule])
+    if _wants_json(ctx, as_json):
+        write_json(schedule_record(schedule, states))
+        return
+    source = "stored" if schedule.stored else "declared in code"
+    echo(f"schedule {schedule.name} of {schedule.task}: {timing_text(schedule)}; {schedule.status}, {source}")
+    if (job := schedule.job) is not None:
+        echo(f"arguments {job.args}, queue {job.queue}, priority {job.priority}" + (f", key {job.key}" if job.key else ""))
+    for at in schedule.upcoming:
+        echo(f"  next {local_time(at, schedule.zone)}")
+    for at, id in schedule.runs:
+        echo(f"  last {local_time(at, schedule.zone)}  {id}  {states.get(id, 'skipped or pruned')}")
+
+
+def _report(ctx: click.Context, task: str, name: str, changed: bool, text: str, as_json: bool) -> None:
+    if _wants_json(ctx, as_json):
+        write_json({"task": task, "name": name, "changed": changed})
+    else:
+        echo(f"schedule {name} of {task} {text}")
+
+
+def _wants_json(ctx: click.Context, as_json: bool) -> bool:
+    return as_json or (ctx.parent is not None and ctx.parent.params["as_json"])
+
+
+def _cells(schedule: Schedule, states: Mapping[str, State], now: Micros) -> dict[str, Cell | str]:
+    outcome = states.get(schedule.runs[0][1]) if schedule.runs else None
     return {
         "task": Cell(schedule.task, bold=True),
         "name": schedule.name,
         "cron": schedule.cron,
         "zone": schedule.zone,
         "status": Cell(schedule.status, _COLOURS[schedule.status]),
-        "next": _relative_time(schedule.next_at, now),
+        "next": _relative_time(schedule.next_at, now) if schedule.upcoming else "-",
         "last": "-" if schedule.last_at is None else _relative_time(schedule.last_at, now),
+        "outcome": Cell(outcome, "red") if outcome is State.FAILED else outcome or "-",
         "missed": Cell(str(schedule.missed), "red") if schedule.missed else "-",
     }
 

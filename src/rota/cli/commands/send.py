@@ -69,21 +69,12 @@ def send(
       rota send shop.tasks.build --kwargs '{"tenant": 7}' --queue reports --key tenant:7
       rota send shop.tasks.move -- -5
     """
-    if args and json_args is not None:
-        raise click.UsageError("ARGS and --json-args cannot be combined: pass only one")
-    positional = (
-        [_json_or_text(arg) for arg in args] if json_args is None else _parse_json("--json-args", json_args, list, "a list")
-    )
-    named = {} if kwargs is None else _parse_json("--kwargs", kwargs, dict, "an object")
+    positional, named = parse_call(args, json_args, kwargs)
     options["after"] = options["after"] or None
     app = open_app(ctx)
     if app.url.startswith("memory:"):
         raise click.UsageError("a job in memory:// would be lost when this command exits: use a persistent store")
-    if args and name in app.tasks:
-        signature = app.tasks[name].signature
-        _warn_named_arguments(signature, args)
-        positional = [_as_annotated(signature, index, arg, positional[index]) for index, arg in enumerate(args)]
-    job = _enqueue(app, name, positional, named, options)
+    job = _enqueue(app, name, as_declared(app, name, args, positional), named, options)
     if job.existed:
         effect = "it was replaced" if options["replace"] else "none was added"
         echo(f"rota: an unfinished job of {name} has the key {options['key']!r}, so {effect}", err=True)
@@ -91,6 +82,25 @@ def send(
         write_json(job_record(job.row) | {"existed": job.existed})
     else:
         echo(job.id)
+
+
+def parse_call(args: tuple[str, ...], json_args: str | None, kwargs: str | None) -> tuple[list[Any], dict[str, Any]]:
+    """Return the positional and keyword arguments that a command line gives."""
+    if args and json_args is not None:
+        raise click.UsageError("ARGS and --json-args cannot be combined: pass only one")
+    positional = (
+        [_json_or_text(arg) for arg in args] if json_args is None else _parse_json("--json-args", json_args, list, "a list")
+    )
+    return positional, {} if kwargs is None else _parse_json("--kwargs", kwargs, dict, "an object")
+
+
+def as_declared(app: Rota, name: str, args: tuple[str, ...], parsed: list[Any]) -> list[Any]:
+    """Return the `parsed` arguments as the task's parameters take them, if its code is loaded."""
+    if not args or name not in app.tasks:
+        return parsed
+    signature = app.tasks[name].signature
+    _warn_named_arguments(signature, args)
+    return [_as_annotated(signature, index, arg, parsed[index]) for index, arg in enumerate(args)]
 
 
 def _enqueue(app: Rota, name: str, args: list[Any], kwargs: dict[str, Any], options: dict[str, Any]) -> Job[Any]:

@@ -1,15 +1,97 @@
-"""Periodic jobs."""
+"""Periodic jobs: their schedules, and the forms that change them."""
 
 from __future__ import annotations
 
+import json
+from collections.abc import Mapping
+
+import msgspec
 from werkzeug.wrappers import Response
 
+from rota._utils.clock import SECOND
+from rota.admin.schedules import Schedule, listed_stored, local_time, run_states
+from rota.app.schedules import ScheduleEdit
+from rota.dashboard import forms
 from rota.dashboard.page import Page
+from rota.dashboard.urls import local_url
+from rota.errors import ArgumentsError, ConfigError
+from rota.rules.schedule_changes import ScheduleForm
+
+_PAGE_SIZE = 50
 
 
 def index(page: Page) -> Response:
-    declared = () if page.app.schedule_registry is None else page.app.schedule_registry.entries
-    return page.render("schedules.html", schedules=page.app.schedules(), declared=declared)
+    values = page.request.args
+    after = (values["after_task"], values.get("after_name", "")) if values.get("after_task") else None
+    found = page.app.schedules(search=values.get("q", "").strip(), after=after, limit=_PAGE_SIZE + 1)
+    listed = found[:_PAGE_SIZE]
+    return page.render(
+        "schedules.html", schedules=listed, states=run_states(page.store, listed), after=after, more=len(found) > _PAGE_SIZE
+    )
+
+
+def show(page: Page) -> Response:
+    if (schedule := _find(page, page.request.args)) is None:
+        return _missing(page)
+    return page.render("schedule.html", schedule=schedule, states=run_states(page.store, [schedule]), local_time=local_time)
+
+
+def form(page: Page) -> Response:
+    """Show the form for a new schedule or, given a task and a name, for a stored one."""
+    if not page.can_change:
+        return page.error(403, "Not allowed", "Only operators can change schedules.")
+    if "name" not in page.request.args:
+        return _render_form(page, {"new": "1", "name": "default", "task": page.request.args.get("task", "")})
+    if (schedule := _find(page, page.request.args)) is None or not schedule.stored or (job := schedule.job) is None:
+        return _missing(page)
+    # The form never holds a secret or its placeholder: without arguments, the stored ones stay.
+    is_public = page.site.redactor.arguments(job) == json.loads(job.args)
+    values = {
+        "task": schedule.task,
+        "name": schedule.name,
+        "when": schedule.cron,
+        "zone": "" if schedule.cron.startswith("@every") else schedule.zone,
+        "catch_up": f"{(schedule.catch_up or 0) / SECOND:.12g}s",
+        "args": job.args if is_public else "",
+        "queue": job.queue,
+        "priority": str(job.priority),
+        "key": job.key or "",
+    }
+    return _render_form(page, values)
+
+
+def save(page: Page) -> Response:
+    """Add or edit a schedule, or with `preview` show its next runs."""
+    values = page.request.form
+    new = "new" in values
+    task, name = (values[field].strip() if new else values[field] for field in ("task", "name"))
+    try:
+        change = ScheduleEdit.from_form(page.app._client, task, name, _form_of(values), new=new)
+        if "preview" in values and (stored := change.preview().stored) is not None:
+            return _render_form(page, values, preview=listed_stored(stored, page.now))
+        change.apply()
+    except (ConfigError, ArgumentsError) as error:
+        return _render_form(page, values, problem=str(error))
+    return _done(page, "add" if new else "edit", "added" if new else "edited", task, name)
+
+
+def pause(page: Page) -> Response:
+    task, name = page.request.form["task"], page.request.form["name"]
+    page.app.pause_schedule(task, name)
+    return _done(page, "pause", "paused", task, name)
+
+
+def resume(page: Page) -> Response:
+    task, name = page.request.form["task"], page.request.form["name"]
+    page.app.resume_schedule(task, name)
+    return _done(page, "resume", "resumed", task, name)
+
+
+def delete(page: Page) -> Response:
+    task, name = page.request.form["task"], page.request.form["name"]
+    if not page.app.delete_schedule(task, name):
+        return page.redirect("schedules", f"Task {task!r} has no stored schedule {name!r}.", succeeded=False)
+    return _done(page, "delete", "deleted", task, name, "schedules")
 
 
 def run(page: Page) -> Response:
@@ -19,3 +101,60 @@ def run(page: Page) -> Response:
         return page.redirect(f"jobs/{job.id}", "Nothing was enqueued: this job has the schedule's unique key.", succeeded=False)
     page.audit("run", f"ran schedule {name!r} of task {task!r} as job {job.id}")
     return page.redirect(f"jobs/{job.id}", f"Enqueued {task}.")
+
+
+def _find(page: Page, values: Mapping[str, str]) -> Schedule | None:
+    return next(iter(page.app.schedules(values.get("task", ""), name=values.get("name", ""))), None)
+
+
+def _missing(page: Page) -> Response:
+    return page.error(404, "No such schedule", "It was deleted, or it is declared in code and cannot be edited here.")
+
+
+def _done(page: Page, action: str, verb: str, task: str, name: str, target: str | None = None) -> Response:
+    text = f"{verb} schedule {name!r} of task {task!r}"
+    page.audit(action, text)
+    return page.redirect(target or local_url("schedules/show", task=task, name=name), f"{text[0].upper()}{text[1:]}.")
+
+
+def _render_form(
+    page: Page, values: Mapping[str, str], problem: str | None = None, preview: Schedule | None = None
+) -> Response:
+    tasks = sorted({*page.app.tasks, *(task for worker in page.workers for task in worker.tasks)})
+    return page.render(
+        "schedule_form.html",
+        live=False,
+        status=200 if problem is None else 400,
+        fields=values,
+        tasks=tasks,
+        problem=problem,
+        preview=preview,
+        local_time=local_time,
+    )
+
+
+def _form_of(values: Mapping[str, str]) -> ScheduleForm:
+    when, zone, catch_up, args, queue = (
+        values.get(field, "").strip() for field in ("when", "zone", "catch_up", "args", "queue")
+    )
+    return ScheduleForm(
+        when=when,
+        zone=zone or "UTC",
+        catch_up=catch_up or None,
+        args=_arguments(args) if args else None,
+        queue=queue or None,
+        priority=forms.integer(values, "priority"),
+        key=values.get("key", "").strip(),
+    )
+
+
+def _arguments(text: str) -> str:
+    """Return the payload for a JSON object or list. Numbers keep their digits."""
+    try:
+        found = msgspec.json.decode(text, type=dict[str, msgspec.Raw] | list[msgspec.Raw])
+    except (msgspec.MsgspecError, ValueError, RecursionError) as error:
+        raise ConfigError(
+            f'the arguments are invalid ({error}): enter a JSON object such as {{"user_id": 7}}, or a list'
+        ) from None
+    payload = msgspec.json.encode({"*": found} if isinstance(found, list) else found)
+    return msgspec.json.format(payload, indent=-1).decode()
