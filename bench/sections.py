@@ -193,6 +193,18 @@ SECTIONS = (
         unit="Multiple of the jobs run per second",
     ),
     Section(
+        "Stored schedules",
+        "One worker beside daily schedules. Its CPU time is a share of one core, over half a minute in which none is due.\n"
+        "Then 10,000 of the 100,000 are due in the same second, and the time runs until their last job has finished.",
+        "schedules",
+        rota_only=(
+            Figure("CPU, 10 idle schedules", "schedules few", "{:.2f} %"),
+            Figure("CPU, 100,000 idle schedules", "schedules many", "{:.2f} %"),
+            Figure("Enqueueing and running 10,000", "schedules due", "{:.1f} s"),
+        ),
+        unit="Worker",
+    ),
+    Section(
         "Measured costs",
         "The server's own CPU time and bytes for a job with one integer argument, from its enqueue to its completion.\n"
         "*One at a time* is 200 `enqueue` calls per second to eight workers, so every job is claimed and completed alone.\n"

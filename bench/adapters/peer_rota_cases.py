@@ -6,13 +6,14 @@ import asyncio
 import os
 import time
 from collections.abc import Callable
+from datetime import UTC, datetime
 from functools import partial
 from typing import Any
 
 import script
 import tally
 
-from rota import Limit, Rota
+from rota import Cron, Limit, Rota
 
 JOBS_PER_KEY = 10
 
@@ -90,3 +91,10 @@ def await_workers(workers: int) -> None:
 
 def purge() -> None:
     app.purge(succeeded=0)
+
+
+def save_schedules(count: int, first: int, start: int) -> None:
+    """Store daily schedules whose first run is at this Unix time."""
+    at = datetime.fromtimestamp(start, UTC)
+    for number in range(first, first + count):
+        task.save_schedule(Cron(f"{at.second} {at.minute} {at.hour} * * *", name=f"user-{number}"), number)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import sys
 from datetime import UTC, datetime
 from pathlib import Path
 
@@ -16,15 +17,20 @@ from .conftest import Call
 
 @pytest.mark.parametrize("url", ["sqlite"], indirect=True)
 def test_schedules_are_listed_without_their_code(url: str, call: Call) -> None:
-    assert (call("schedules"), call.json("schedules")) == ("no schedules\n", {"schedules": []})
+    assert (call("schedules"), call.json("schedules")) == ("no schedules\n", {"schedules": [], "after": None})
     with Rota(url, clock=Clock(datetime(2020, 1, 1, tzinfo=UTC))) as app:
         app.task(name="report")(lambda: None).schedule(Cron("0 3 * * *", zone="Europe/Berlin", name="nightly"))
         drain_through(app, days=1)
-    assert re.search(r"report +nightly +0 3 \* \* \* +Europe/Berlin +overdue .* ago .* ago +-", call("schedules"))
+    assert re.search(
+        r"report +nightly +0 3 \* \* \* +Europe/Berlin +overdue .* ago .* ago +(succeeded|-) +-", call("schedules")
+    )
     [told] = call.json("schedules")["schedules"]
     moments = [datetime.fromisoformat(each) for each in (told.pop("last_at"), told.pop("next_at"), *told.pop("upcoming"))]
     assert moments == [datetime(2020, 1, day, 2, tzinfo=UTC) for day in (1, 2, 2, 3, 4, 5, 6)]
+    assert [run["at"][:10] for run in told.pop("runs")] == ["2020-01-01"]
     assert told == {
+        **dict.fromkeys(("args", "queue", "priority", "key")),
+        "stored": False,
         "task": "report",
         "name": "nightly",
         "cron": "0 3 * * *",
@@ -41,3 +47,71 @@ def test_a_schedule_is_run_now(call: Call, tmp_path: Path) -> None:
     target = ("--app", "periodic_tasks:app", "--app-dir", str(tmp_path))
     id = call("schedules", "run", "tidy", *target).strip()
     assert [(job["id"], job["task"]) for job in call.json("jobs")["jobs"]] == [(id, "tidy")]
+
+
+@pytest.fixture
+def digest(url: str, tmp_path: Path) -> tuple[str, ...]:
+    """The options for an app with a task that takes arguments."""
+    code = "from rota import Rota\napp = Rota()\n@app.task(name='digest')\ndef digest(user: int, code: str = ''): ...\n"
+    (tmp_path / "digest_tasks.py").write_text(code)
+    sys.modules.pop("digest_tasks", None)  # its app has the URL of an earlier test
+    return "--app", "digest_tasks:app", "--app-dir", str(tmp_path)
+
+
+@pytest.mark.parametrize("url", ["sqlite"], indirect=True)
+def test_a_schedule_is_added_edited_paused_and_deleted(call: Call, digest: tuple[str, ...]) -> None:
+    def edited(*options: str) -> tuple[object, ...]:
+        found = call.json("schedules", "edit", "digest", "user-7", *options, *digest)
+        return tuple(found[name] for name in ("cron", "zone", "args", "queue", "key"))
+
+    timing = ("--cron", "0 8 * * *", "--zone", "Asia/Tokyo", "--queue", "mail", "--key", "k")
+    assert call("schedules", "add", "digest", "user-7", "7", "42", *timing, "--dry-run", *digest).count("08:00:00+09:00") == 5
+    assert call("schedules") == "no schedules\n"
+    call("schedules", "add", "digest", "user-7", "7", "42", *timing, *digest)
+    assert edited("--cron", "30 7 * * *") == ("30 7 * * *", "Asia/Tokyo", {"*": [7, "42"]}, "mail", "k")
+    assert edited("--every", "90m", "--kwargs", '{"user": 8}', "--key", "") == (
+        "@every 1h30min",
+        "UTC",
+        {"user": 8},
+        "mail",
+        None,
+    )
+    assert [call.json("schedules", verb, "digest", "user-7")["changed"] for verb in ("resume", "pause")] == [False, True]
+    assert call.json("schedules", "show", "digest", "user-7")["next_at"] is None
+    assert re.search(r"user-7 +@every 1h30min +UTC +paused +-", call("schedules"))
+    assert call.json("schedules", "run", "digest")["queue"] == "mail"
+    assert "is deleted" in call("schedules", "delete", "digest", "user-7")
+    assert call.result("schedules", "delete", "digest", "user-7").exit_code != 0
+
+
+@pytest.mark.parametrize("url", ["sqlite"], indirect=True)
+def test_bad_input_changes_no_schedule(call: Call, digest: tuple[str, ...]) -> None:
+    call("schedules", "add", "digest", "taken", "7", "--every", "1h", *digest)
+    before = call.json("schedules")
+    for arguments, message in [
+        ("add digest new 7", "pass --cron or --every"),
+        ("add digest new 7 --every 1h --cron @daily", "cannot be combined"),
+        ("add digest new 7 --every 1h --zone Asia/Tokyo", "no time zone"),
+        ("add digest new 7 --cron @daily --zone Nowhere", "time zone"),
+        ("add digest new 7 --cron @often", "cron expression"),
+        ("add digest new 7 --every 0", "whole number of seconds"),
+        ("add digest new seven --every 1h", "user"),
+        ("add digest new --every 1h", "user"),
+        ("add digets new 7 --every 1h", "did you mean digest"),
+        ("add digest taken 7 --every 2h", "already has a schedule"),
+        ("edit digest taken seven", "user"),
+        ("edit digest other --every 2h", "no stored schedule"),
+        ("pause digest other", "no schedule named"),
+    ]:
+        result = call.result("schedules", *arguments.split(), *digest)
+        assert (result.exit_code != 0, message in " ".join(result.output.split())) == (True, True), (arguments, result.output)
+    assert call.json("schedules") == before
+
+
+@pytest.mark.parametrize("url", ["sqlite"], indirect=True)
+def test_schedules_are_searched_and_paged(call: Call, digest: tuple[str, ...]) -> None:
+    for name in ("user-1", "user-2", "other"):
+        call("schedules", "add", "digest", name, "7", "--every", "1h", *digest)
+    first = call.json("schedules", "--search", "user", "--limit", "1")
+    rest = call.json("schedules", "--search", "user", "--after", *first["after"])
+    assert ([each["name"] for each in first["schedules"] + rest["schedules"]], rest["after"]) == (["user-1", "user-2"], None)

@@ -14,7 +14,7 @@ from werkzeug.middleware.dispatcher import DispatcherMiddleware
 
 from dashboard.shop import PAGES, Shop
 from guestbook.browser.visits import Visits, accessible
-from rota import Rota, outputs
+from rota import Every, Rota, outputs
 from rota.cli.demo.sample_history import write_sample_history
 from rota.dashboard import Access, Dashboard
 from rota.dashboard.server import serving
@@ -76,6 +76,8 @@ def test_full_pages_are_accessible(visits: Visits, shop: Shop, screen: str) -> N
     page = visits.page(viewport=SCREENS[screen])
     jobs = (shop.succeeded, shop.failed[0], shop.running, shop.held, shop.scheduled)
     further = ("/limits?name=exports", "/jobs/change?action=edit&scope=all", f"/jobs/change?action=retry&id={jobs[0].id}")
+    shop.app.named("greet").save_schedule(Every("1h", name="W" * 200), "Ada")
+    further += ("/schedules/edit", *(f"/schedules/{view}?task=greet&name={'W' * 200}" for view in ("show", "edit")))
     with served(shop.app, refresh=3_600) as url:
         for path in (*PAGES, *further, *(f"/jobs/{job.id}" for job in jobs)):
             page.goto(url + path)
@@ -165,6 +167,19 @@ def test_actions_on_queues_limits_and_schedules(visits: Visits, shop: Shop, url:
     page.get_by_role("button", name="Run now").click()
     reports(page, "Enqueued greet")
     assert len(shop.app.jobs(task="greet")) == 5
+    click(page, "Schedules", "link")
+    click(page, "Add schedule", "link")
+    for label, value in (("Task", "greet"), ("Name", "hourly"), ("interval", "@every 1h"), ("Arguments", '["Ada"]')):
+        page.get_by_label(label).first.fill(value)
+    click(page, "Preview")
+    expect(page.locator("#next-runs tr")).to_have_count(5)
+    click(page, "Save schedule")
+    reports(page, "Added schedule")
+    page.get_by_role("button", name="Pause").click()
+    reports(page, "Paused schedule")
+    click(page, "Delete")
+    click(page, "Delete schedule")
+    reports(page, "Deleted schedule")
 
 
 def test_refresh_keeps_the_selection_the_scroll_position_and_typed_text(page: Page, shop: Shop, url: str) -> None:

@@ -22,6 +22,7 @@ def test_store_in_the_projects_database(shared_url: str, tmp_path: Path) -> None
     project = Project(tmp_path, database_of(shared_url), databases={"other": sqlite(tmp_path, "other.db")}, **MAIL)
     own = ["renamed_database"] if shared_url.startswith("sqlite") else ["postgres_urls", "drain_keeps_the_callers_transaction"]
     common = ["transactions", "results", "failures", "signals", "options", "times", "plain_tasks_and_mail", "connections"]
+    own.append("stored_schedules")
     output = project.scenario(
         *common, "first_attempt_reads_nothing", "unknown_task", "commands", "dependencies", "steps_follow_the_transaction", *own
     )
@@ -41,6 +42,7 @@ def test_another_store_gets_jobs_on_commit(store_url: str, tmp_path: Path) -> No
         "drain_keeps_the_callers_transaction",
         "dependencies",
         "steps_follow_the_transaction",
+        "stored_schedules",
     )
     assert "Rota's tables" not in output
 
@@ -72,7 +74,10 @@ def test_app_option_uses_an_existing_app(tmp_path: Path) -> None:
 def test_worker_runs_every_kind_of_task(shared_url: str, tmp_path: Path) -> None:
     options = {
         "imports": ["shop.unlisted"],
-        "schedules": {"often": {"task": "shop.tasks.type_of", "cron": "* * * * * *", "args": [1]}},
+        "schedules": {
+            "often": {"task": "shop.tasks.type_of", "cron": "* * * * * *", "args": [1]},
+            "rare": {"task": "shop.tasks.echo", "every": "30d"},
+        },
         "worker": {"name": "named-in-settings"},
     }
     project = Project(tmp_path, database_of(shared_url), options, **MAIL)

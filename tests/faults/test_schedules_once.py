@@ -2,11 +2,16 @@
 
 from __future__ import annotations
 
+import random
+import time
+from collections import defaultdict
+
 import pytest
 from fleet import Fleet, ended
 
-from rota import Rota
-from rota._utils.clock import SECOND
+from rota import Every, Rota
+from rota._utils.clock import SECOND, to_datetime
+from rota.tasks.metadata import schedule_of
 from support.workers import eventually, grown
 
 pytestmark = pytest.mark.timeout(300)
@@ -31,3 +36,50 @@ def test_each_second_of_the_stores_clock_has_one_job(app: Rota, fleet: Fleet) ->
     assert moments == list(range(moments[0], schedule.next_at, SECOND))
     assert all(began < row.due <= row.created_at <= app.store.vitals().now for row in rows)
     assert (schedule.last_at, schedule.missed) == (moments[-1], 0)
+
+
+def test_saves_pauses_deletes_and_kills_give_one_job_for_each_run(app: Rota, fleet: Fleet) -> None:
+    def now() -> int:
+        return app.store.vitals().now
+
+    def runs() -> dict[str, list[tuple[int, int]]]:
+        found = defaultdict(list)
+        for job in app.jobs(limit=100_000):
+            name, at = schedule_of(job.row.context)
+            found[name].append((at, job.row.created_at))
+        return found
+
+    workers = [fleet.worker() for _ in range(3)]
+    eventually(lambda: len(app.workers()) == 3)
+    dice, start, quick = random.Random(), to_datetime(now()), app.named("quick")
+    steady, changing = [f"steady {n}" for n in range(10)], [f"changing {n}" for n in range(10)]
+    for name in steady + changing:
+        quick.save_schedule(Every(1, start=start, name=name))
+    stopped: dict[str, int] = {}
+    gaps = []
+    for turn in range(300):
+        time.sleep(0.02)
+        quick.using(priority=turn).save_schedule(Every(1, start=start, name=dice.choice(steady)))
+        if (name := dice.choice(changing)) in stopped:
+            gaps.append((name, stopped.pop(name), now()))
+            quick.save_schedule(Every(1, start=start, name=name))
+            app.resume_schedule(quick, name)
+        else:
+            assert dice.choice([app.pause_schedule, app.delete_schedule])(quick, name)
+            stopped[name] = now()
+        if turn % 75 == 50:
+            workers.pop(0).kill()
+            workers.append(fleet.worker())
+    eventually(lambda: all(len(runs()[name]) >= 5 for name in steady))
+    for worker in workers:
+        worker.kill()
+
+    found = runs()
+    for name, each in found.items():
+        assert len({at for at, _ in each}) == len(each), name
+    for schedule in app.schedules(search="steady"):
+        times = sorted(at for at, _ in found[schedule.name])
+        assert times == list(range(times[0], schedule.next_at, SECOND))
+    for name, since, until in [*gaps, *((name, since, now()) for name, since in stopped.items())]:
+        assert not [run for run in found[name] if since < run[1] < until]
+        assert not [at for at, _ in found[name] if since < at < until]

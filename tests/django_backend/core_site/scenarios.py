@@ -27,7 +27,7 @@ from django.utils import timezone
 from shop import api, tasks
 from shop.models import Order
 
-from rota import Rota, StoreError, Transition
+from rota import Every, Rota, StoreError, Transition
 from rota.django import RotaBackend, exceptions, get_app, load_app
 from rota.django.database import database_url
 
@@ -366,7 +366,9 @@ def with_a_worker():
     assert finished(tasks.too_slow.enqueue()).errors[0].exception_class is TimeoutError
     assert tasks.plain.enqueue(uuid4()).wait(90).result() == ["UUID", "lamp"]
     assert app.send("shop.tasks.echo", 1, a=2).wait(90).result() == [[1], {"a": 2}]
-    [schedule] = app.store.schedules()[1]
+    [interval, schedule] = app.store.schedules()[1]
+    assert interval.cron == "@every 30d"
+    assert "declares this schedule" in raises(ValueError, tasks.echo.save_schedule, Every("1h", name="rare"))
     assert (schedule.name, schedule.zone) == ("often", "Asia/Tokyo")
 
 
@@ -397,6 +399,25 @@ def steps_follow_the_transaction():
     assert (Order.objects.count(), len(app.jobs(task="shop.tasks.echo"))) == (1, 1)
     # A step that writes nothing is saved at once, unless the transaction has the store's only write lock.
     assert len(tasks.charges) == (2 if app.store.url.startswith("sqlite") else 1)
+
+
+def stored_schedules():
+    with suppress(ZeroDivisionError), transaction.atomic():
+        tasks.echo.save_schedule(Every("1h", name="lost"))
+        raise ZeroDivisionError
+    with transaction.atomic():
+        tasks.echo.using(queue_name="mail", key="k").save_schedule("0 8 * * *", 1, b=2)
+    [saved] = app.schedules()
+    assert (saved.zone, saved.job.queue, saved.job.key) == (timezone.get_default_timezone_name(), "mail", "k")
+    assert drained(tasks.echo.get_result(app.run_schedule(tasks.echo).id)).return_value == [[1], {"b": 2}]
+    raises(TypeError, tasks.type_of.save_schedule, "@daily", 1, 2, 3)
+    assert "omit delay" in raises(ValueError, tasks.echo.using(run_after=timedelta(hours=1)).save_schedule, "@daily")
+    with suppress(ZeroDivisionError), transaction.atomic():
+        assert app.pause_schedule(tasks.echo)
+        raise ZeroDivisionError
+    assert app.schedules() == [saved]
+    asyncio.run(tasks.echo.asave_schedule(Every("1h")))
+    assert (app.schedules()[0].cron, app.delete_schedule(tasks.echo), app.schedules()) == ("@every 1h", True, [])
 
 
 def migrate():

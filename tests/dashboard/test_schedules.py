@@ -1,0 +1,104 @@
+"""The pages and forms of schedules."""
+
+from __future__ import annotations
+
+import logging
+from datetime import UTC, datetime
+
+import pytest
+
+from dashboard.shop import client_of, elements, post, text
+from rota import Cron, Every, Rota
+from rota.dashboard import Access
+from rota.testing import Clock, drain_through
+
+NAME = "<img src=x onerror=alert(1)> & 7"
+NEW = {"new": "1", "task": "digest", "name": NAME, "when": "0 8 * * *", "zone": "Asia/Tokyo", "args": '{"user": 7}'}
+KEY = {"task": "digest", "name": NAME}
+
+
+@pytest.fixture
+def app():
+    with Rota("memory://", clock=Clock(datetime(2030, 1, 1, tzinfo=UTC))) as app:
+
+        @app.task(name="digest", max_attempts=1)
+        def digest(user: int, token: str = "") -> None:
+            assert user > 0
+
+        yield app
+
+
+def fields(page):
+    return {each["name"]: each.get("value", "") for tag, each in elements(page) if tag == "input" and "name" in each}
+
+
+def test_a_schedule_is_previewed_added_paused_resumed_and_deleted(app, caplog):
+    caplog.set_level(logging.INFO, "rota.dashboard")
+    client = client_of(app)
+    pages = [post(client, "/schedules/edit", NEW | {"preview": "1"})]
+    assert ("Wed 2030-01-02 08:00:00+09:00" in text(pages[0]), app.schedules()) == (True, [])
+    pages += [post(client, "/schedules/edit", NEW), post(client, "/schedules/pause", KEY), client.get("/schedules")]
+    assert [(each.name, each.zone, each.status) for each in app.schedules()] == [(NAME, "Asia/Tokyo", "paused")]
+    pages += [post(client, "/schedules/resume", KEY), post(client, "/schedules/delete", KEY)]
+    assert (app.schedules(), client.get("/schedules/show", query_string=KEY).status_code) == ([], 404)
+    assert [each.dashboard_action for each in caplog.records] == ["add", "pause", "resume", "delete"]
+    assert not [each for page in pages for _, each in elements(page) if "onerror" in each]
+
+
+@pytest.mark.parametrize(
+    ("wrong", "message"),
+    [
+        ({"when": "often"}, "cron expression"),
+        ({"when": "@every 1h"}, "no time zone"),
+        ({"zone": "Nowhere"}, "time zone"),
+        ({"args": "{user"}, "arguments are invalid"),
+        ({"args": '{"user": "x"}'}, "expected `int`"),
+        ({"task": "digets"}, "did you mean digest"),
+        ({"priority": "high"}, "whole number"),
+        ({"name": ""}, "1 to 200"),
+    ],
+)
+def test_invalid_input_keeps_the_form_and_stores_nothing(app, wrong, message):
+    page = post(client_of(app), "/schedules/edit", NEW | wrong)
+    assert (page.status_code, message in text(page), app.schedules()) == (400, True, [])
+    assert fields(page).items() >= (NEW | wrong).items()
+
+
+def test_an_edit_neither_shows_nor_overwrites_a_secret(app):
+    app.tasks["digest"].using(expires=60).save_schedule(Every("1h", name=NAME), 7, "hunter2")
+    client, [before] = client_of(app), app.schedules()
+    form = client.get("/schedules/edit", query_string=KEY)
+    shown = post(client, "/schedules/edit", fields(form) | {"priority": "3"})
+    [after] = app.schedules()
+    assert "hunter2" not in form.text + shown.text
+    assert (after.job.args, after.job.expires, after.job.priority) == (before.job.args, before.job.expires, 3)
+    assert (after.upcoming, after.catch_up) == (before.upcoming, before.catch_up)
+
+
+def test_the_last_runs_show_how_they_ended_and_link_to_their_jobs(app):
+    app.tasks["digest"].schedule(Cron("@hourly", name=NAME), 0)
+    drain_through(app, hours=7)
+    client = client_of(app)
+    page = client.get("/schedules/show", query_string=KEY)
+    links = [each["href"].rpartition("/")[2] for tag, each in elements(page) if tag == "a" and "jobs/" in each["href"]]
+    assert (links, text(page).count("Failed")) == ([job.id for job in app.jobs(limit=5)], 5)
+    assert links[0] in client.get("/schedules").text
+    assert client.get("/schedules/edit", query_string=KEY).status_code == 404
+
+
+def test_the_list_has_a_search_and_pages(app):
+    for user in range(60):
+        app.tasks["digest"].save_schedule(Every("1h", name=f"user-{user:02}"), user)
+    client = client_of(app)
+    first = client.get("/schedules?q=USER")
+    [following] = [each["href"] for _, each in elements(first) if "after_name" in each.get("href", "")]
+    assert [text(page).count("user-") for page in (first, client.get(f"/{following.lstrip('./')}"))] == [50, 10]
+    assert text(client.get("/schedules?q=er-5")).count("user-") == 10
+
+
+def test_a_viewer_changes_nothing(app):
+    app.tasks["digest"].save_schedule(Every("1h", name=NAME), 7)
+    client, before = client_of(app, Access("viewer")), app.schedules()
+    responses = [post(client, f"/schedules/{action}", KEY | {"when": "@daily"}) for action in ("edit", "pause", "delete")]
+    assert {each.status_code for each in (*responses, client.get("/schedules/edit"))} == {403}
+    assert app.schedules() == before
