@@ -82,6 +82,7 @@ def test_the_last_runs_show_how_they_ended_and_link_to_their_jobs(app):
     page = client.get("/schedules/show", query_string=KEY)
     links = [each["href"].rpartition("/")[2] for tag, each in elements(page) if tag == "a" and "jobs/" in each["href"]]
     assert (links, text(page).count("Failed")) == ([job.id for job in app.jobs(limit=5)], 5)
+    assert "schedules/show?task=digest" in client.get(f"/jobs/{links[0]}").text
     assert links[0] in client.get("/schedules").text
     assert client.get("/schedules/edit", query_string=KEY).status_code == 404
 

@@ -193,3 +193,18 @@ def test_a_mistake_fails_the_job_with_its_cause_and_enqueues_nothing(memory, cas
     assert len(memory.drain()) == 1
     assert job.refresh().status == "failed"
     assert message in job.reason
+
+
+@pytest.mark.parametrize("store_url", ["sqlite", "postgres", "redis"], indirect=True)
+def test_a_retry_does_not_repeat_a_child_that_runs_at_most_once_in_another_app(store_url):
+    charges = []
+    with Rota(store_url) as shop, Rota(store_url) as bank:
+        parent = shop.task(lambda: current_job().gather("all", shop.named("charge"), [()]), name="order", max_attempts=1)
+        bank.task(lambda: charges.append(1) or 1 / 0, name="charge", queue="bank", at_most_once=True)
+        bank.declare()
+        job = parent.enqueue()
+        for _ in range(2):
+            for app, queue in ((shop, "default"), (bank, "bank"), (shop, "default")):
+                app.drain([queue])
+            assert (job.refresh().status, charges) == ("failed", [1])
+            job.retry()

@@ -67,6 +67,8 @@ class TaskRow(Struct, frozen=True):
     priority: int
     max_attempts: int
     expires: Micros | None = None
+    at_most_once: bool = False
+    """A manual retry of a job that gathered the task's jobs does not repeat them."""
 
 
 class ScheduleRow(Struct, frozen=True):

@@ -387,8 +387,8 @@ def check_schedule_options(task: str, options: Options, given: Set[str]) -> None
 
 def declarations(tasks: Iterable[Task[..., Any, Any]]) -> list[TaskRow]:
     """Return the defaults of these tasks as store records."""
-    named = [(task.name, task.options) for task in tasks]
-    return [TaskRow(name, each.queue, each.priority, each.max_attempts, each.expires) for name, each in named]
+    named = [(task.name, task.options, task.at_most_once) for task in tasks]
+    return [TaskRow(name, each.queue, each.priority, each.max_attempts, each.expires, once) for name, each, once in named]
 
 
 def check_function(function: object) -> None:

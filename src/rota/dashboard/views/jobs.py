@@ -19,6 +19,7 @@ from rota.errors import ConfigError
 from rota.model import TRANSITIONS, State, Transition
 from rota.rules.dependencies import cancelled_by
 from rota.tasks.job import not_found
+from rota.tasks.metadata import SCHEDULE_NAME, schedule_of
 
 PAGE_SIZE = 50
 ACTIONS = (Transition.RETRY, Transition.EDIT, Transition.CANCEL, Transition.DELETE)
@@ -73,9 +74,14 @@ def show(page: Page, id: str) -> Response:
     graph = graph_of(page.store, job)
     steps, earlier_steps = steps_of(page.store, job)
     around = [] if graph is None else [member.row for row in graph.rows for node in row for member in node.members]
+    context = job.context and page.site.redactor.payload(job.context)
+    if isinstance(context, dict):
+        context.pop(SCHEDULE_NAME, None)
     return page.render(
         "job.html",
         job=job,
+        context=context,
+        run=schedule_of(job.context),
         explanation=explained,
         attempts=attempts[-_MAX_ATTEMPTS:],
         omitted=max(0, len(attempts) - _MAX_ATTEMPTS),

@@ -29,6 +29,7 @@ from rota.model import (
     Snoozed,
     State,
     Succeeded,
+    TaskRow,
     WorkerRow,
 )
 from rota.stores.base.dialect import Call, Params, Row
@@ -54,6 +55,11 @@ def insert_call(jobs: Sequence[NewJob], now: Micros | None) -> Call:
         if len(args) == len(jobs):  # with a repeated id the first job must win, and the dict keeps the last
             return "insert_alike", {**job_params(jobs[0], now), "jobs": as_json(args)}
     return "insert", {"jobs": as_json([msgspec.structs.astuple(job) for job in jobs]), "now": now}
+
+
+def task(row: Row) -> TaskRow:
+    name, queue, priority, max_attempts, expires, at_most_once = row
+    return TaskRow(name, queue, priority, max_attempts, expires, bool(at_most_once))
 
 
 def job_params(job: NewJob, now: Micros | None) -> Params:

@@ -150,7 +150,7 @@ class SqlStore:
 
     def declared(self, name: str) -> TaskRow | None:
         found = self._database.read("declared", {"name": name})
-        return TaskRow(*found[0]) if found else None
+        return rows.task(found[0]) if found else None
 
     def join(self, worker: WorkerRow, now: Micros | None = None) -> None:
         migrate.check(self._database.read("needs", {})[0][0], self._database.kind)
@@ -549,7 +549,7 @@ class SqlStore:
         sql_schedules.load(self._database, seal, schedules)
 
     def declarations(self) -> list[TaskRow]:
-        return [TaskRow(*row) for row in self._database.read("declarations", {})]
+        return [rows.task(row) for row in self._database.read("declarations", {})]
 
     def _prune_kept_outcomes(self) -> None:
         """Delete kept outcomes whose last follower is gone. A call stops at a page without any, and the next goes on there.

@@ -188,8 +188,11 @@ where job in :ids and stage || '' = 'new'
   and (select true from rota_links where parent = l.parent and job = {no_job})
 
 -- name: repeated_children
--- Those of these finished jobs that did not succeed, or whose results were dropped.
-select id from rota_history where id in :ids and (state <> 'succeeded' or (result is null and reason is not null))
+-- Those of these finished jobs that did not succeed, or whose results were dropped, unless their task runs at most once.
+select id
+from rota_history
+where id in :ids and (state <> 'succeeded' or (result is null and reason is not null))
+  and not coalesce((select at_most_once from rota_tasks where name = task), false)
 
 -- name: mark_missing_children
 -- Mark the links of these retried jobs to the children that would have been repeated, but are gone.

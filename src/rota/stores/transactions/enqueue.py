@@ -18,6 +18,7 @@ from rota.stores.base.dialect import Steps
 from rota.stores.base.gates import EXPIRY, WORKFLOWS, Gate
 from rota.stores.fallback import check_options, extended
 from rota.stores.shared.batches import is_linked, peek
+from rota.stores.sql import rows
 from rota.stores.sql.insert import insert_steps
 from rota.stores.transactions import ConnectionAdapter, WrongDatabase, arun_steps, async_adapter, run_steps, sync_adapter
 from rota.stores.transactions.locks import aconnection_lock, connection_lock
@@ -116,7 +117,7 @@ def declared_steps(store: Store, name: str) -> Steps[list[TaskRow] | None]:
     """Read a task's stored defaults on the caller's connection: one row or none. Return `None` if it may not read them."""
     if not (yield from _may(store, "rota_tasks"))[0]:
         return None
-    return [TaskRow(*row) for row in (yield "declared", {"name": name})]
+    return [rows.task(row) for row in (yield "declared", {"name": name})]
 
 
 def _gate_for(first: NewJob | None, jobs: Iterable[NewJob], system: str) -> Gate | None:

@@ -11,6 +11,11 @@ local MOVED_TASKS = base .. ':declared'
 -- The declared `expires` of tasks. It is kept outside their defaults, whose format older processes depend on.
 local TASK_EXPIRY = base .. ':task_expiry'
 
+-- The tasks that are declared with `at_most_once`.
+local ONCE_TASKS = base .. ':at_most_once'
+
+local function runs_at_most_once(task) return call('SISMEMBER', ONCE_TASKS, task) == 1 end
+
 local function tasks_key() return required_version() < 2 and TASKS or MOVED_TASKS end
 
 -- Raise the required version, and unregister older workers so that they cannot claim. Those that have jobs keep their leases.

@@ -61,7 +61,7 @@ local function arm_link(id, field, retry)
   if not link or link[OUTCOME] then return false end
   local parent = retry and load(link[PARENT])
   local retried = parent and FINAL[parent[STATE]] and is_repeated(parent[STATE], parent[RESULT], parent[REASON])
-    and load(id)[STATE] ~= 'cancelled'
+    and load(id)[STATE] ~= 'cancelled' and not runs_at_most_once(parent[TASK])
   if retried then retry_job(link[PARENT], parent) end
   local outcome, result, reason = await_parent(link[PARENT], link[OUTPUT])
   if outcome then
