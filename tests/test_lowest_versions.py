@@ -18,10 +18,13 @@ import pytest
 from packaging.requirements import Requirement
 from packaging.version import Version
 
+from support.django_environments import UV
 from support.stores import fresh_url
 from support.workers import eventually
 
 ROOT = Path(__file__).parent.parent
+[TRACING] = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]["optional-dependencies"]["tracing"]
+TRACING_BOUND = TRACING.partition(">=")[2]
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 
 
@@ -36,10 +39,9 @@ def run(*command: str | Path, **options: Any) -> str:
 def environment(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
     """The `bin` directory of a new virtual environment with Rota, all its extras and nothing else."""
     folder = tmp_path_factory.mktemp("lowest")
-    uv = (sys.executable, "-m", "uv", "--system-certs")  # uv's bundled certificates miss a local authority that pip trusts
-    run(*uv, "venv", "--python", sys.executable, folder)
+    run(*UV, "venv", "--python", sys.executable, folder)
     # Only requirements that uv reads from the file count as direct: those of a package to install get their highest versions.
-    install = (*uv, "pip", "install", "--python", folder / "bin" / "python", "--compile-bytecode")
+    install = (*UV, "pip", "install", "--python", folder / "bin" / "python", "--compile-bytecode")
     run(*install, "--resolution", "lowest-direct", "--all-extras", "--requirements", ROOT / "pyproject.toml", cwd=folder)
     run(*install, "--no-deps", ROOT, cwd=folder)
     yield folder / "bin"
@@ -141,6 +143,26 @@ def test_jobs_run_and_commands_work(project: Project) -> None:
     assert "default" in project.rota("stats")
     project.rota("purge", "--succeeded", "0s", "--yes")
     assert project.jobs("total", "succeeded") == []
+
+
+@pytest.mark.parametrize(
+    ("version", "logged"),
+    [
+        (TRACING_BOUND, "logger_provider needs OpenTelemetry 1.38 or newer"),
+        ("1.38", "logged messaging.process.exception"),
+    ],
+)
+def test_tracing_works_with_an_older_sdk(environment: Path, tmp_path: Path, version: str, logged: str) -> None:
+    python = environment / "python"
+    run(*UV, "pip", "install", "--python", python, "--target", tmp_path, f"opentelemetry-sdk=={version}")
+    output = run(python, ROOT / "tests" / "smoke" / "traced.py", env=os.environ | {"PYTHONPATH": str(tmp_path)})
+    assert "send default: UNSET, 0 links, []\nprocess default: ERROR, 1 links, ['exception']\n" in output
+    assert logged in output
+
+
+@pytest.mark.parametrize("project", ["sqlite"], indirect=True)
+def test_time_zones_need_no_database_of_the_system(project: Project) -> None:
+    assert project.python("import zoneinfo; zoneinfo.reset_tzpath([]); import shop; print('loaded')") == "loaded\n"
 
 
 @pytest.mark.parametrize("project", ["sqlite"], indirect=True)

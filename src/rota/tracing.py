@@ -8,12 +8,13 @@ from __future__ import annotations
 import logging
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
-from functools import lru_cache
+from functools import lru_cache, partial
 from typing import TYPE_CHECKING, Any
 from urllib.parse import urlsplit
 
+from rota._utils.signatures import read_signature
 from rota._utils.version import __version__
 from rota.app import Rota
 from rota.codec import failure_of
@@ -30,10 +31,9 @@ try:
     from opentelemetry import baggage as otel_baggage
     from opentelemetry import context, propagate, trace
     from opentelemetry.context import Context
-    from opentelemetry.logs import SeverityNumber
     from opentelemetry.trace import Link, Span, SpanKind, StatusCode
 except ImportError as missing:
-    raise DriverMissing("tracing needs opentelemetry-api 1.46 or newer: pip install 'rota[tracing]'") from missing
+    raise DriverMissing("tracing needs opentelemetry-api 1.16 or newer: pip install 'rota[tracing]'") from missing
 
 if TYPE_CHECKING:
     from opentelemetry.logs import LoggerProvider
@@ -60,7 +60,8 @@ def instrument(
     """Trace the app's enqueue calls and attempts. Call it at the top level of the module that creates the app.
 
     - `tracer_provider`: where spans go. The default is the global provider, which may be set later.
-    - `logger_provider`: record exceptions as log records of this provider, instead of as span events.
+    - `logger_provider`: record exceptions as log records of this provider, instead of as span events. It needs
+      OpenTelemetry 1.38 or newer.
     - `parent`: make each attempt a child of its enqueue span. By default it starts a new trace with a link to that span.
     - `name_by_task`: name spans after the task instead of the queue.
     - `baggage`: store the caller's baggage with the job, and restore it for the task function.
@@ -100,7 +101,7 @@ class _Tracing:
         self._tracer_provider = tracer_provider
         self._logger_provider = logger_provider
         self._tracer = trace.get_tracer("rota", __version__, tracer_provider)
-        self._logger = None if logger_provider is None else logger_provider.get_logger("rota", __version__)
+        self._emit = None if logger_provider is None else _error_emitter(logger_provider)
         self._parent = parent
         self._name_by_task = name_by_task
         self._baggage = baggage
@@ -192,14 +193,13 @@ class _Tracing:
         span.set_attribute("error.type", failure.type)
         span.set_status(StatusCode.ERROR, failure.message)
         details = {"exception.type": failure.type, "exception.message": failure.message, "exception.stacktrace": failure.trace}
-        if self._logger is None:
+        if self._emit is None:
             span.add_event("exception", details, at)
             return
-        self._logger.emit(
+        self._emit(
             timestamp=at or time.time_ns(),
             context=trace.set_span_in_context(span),
             event_name=f"messaging.{operation}.exception",
-            severity_number=SeverityNumber.ERROR,
             attributes=details,
         )
 
@@ -216,6 +216,20 @@ class _Tracing:
         self._flusher = threading.Thread(target=flush, name="rota-trace-flush", daemon=True)
         self._flusher.start()
         self._flusher.join(_FLUSH_WAIT)
+
+
+def _error_emitter(provider: LoggerProvider) -> Callable[..., None]:
+    """Return a function that emits a log event of severity ERROR."""
+    emit = provider.get_logger("rota", __version__).emit
+    try:
+        read_signature(emit).bind(event_name="")
+    except TypeError:
+        raise ConfigError("logger_provider needs OpenTelemetry 1.38 or newer: upgrade it, or omit logger_provider") from None
+    try:
+        from opentelemetry.logs import SeverityNumber
+    except ImportError:  # before 1.46
+        from opentelemetry._logs import SeverityNumber
+    return partial(emit, severity_number=SeverityNumber.ERROR)
 
 
 @contextmanager

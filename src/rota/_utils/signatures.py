@@ -1,0 +1,20 @@
+"""Reads the signatures of users' functions."""
+
+from __future__ import annotations
+
+import inspect
+import sys
+from collections.abc import Callable
+from typing import Any
+
+
+def read_signature(function: Callable[..., Any]) -> inspect.Signature:
+    """Like `inspect.signature`, but an annotation may name what is imported only under `TYPE_CHECKING`, or defined later.
+
+    Since Python 3.14, reading a signature evaluates its annotations. Those that fail become forward references here.
+    """
+    if sys.version_info >= (3, 14):
+        from annotationlib import Format
+
+        return inspect.signature(function, annotation_format=Format.FORWARDREF)
+    return inspect.signature(function)
