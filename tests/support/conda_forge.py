@@ -19,18 +19,18 @@ PATIENCE = 100
 """How many seconds it may take to get a program: a test that waits for it has 120."""
 
 
-def installed(root: Path, package: str, remedy: str) -> Path:
+def installed(root: Path, package: str, remedy: str, platform: str = "") -> Path:
     """The folder `root` with a package, such as `redis-server 7.2.*`, and all that it needs: got when it is first asked for.
 
-    The remedy is what to do where it cannot be had.
+    The remedy is what to do where it cannot be had. `platform` names another system than this one, such as `win-64`.
     """
     require_slow(package)
-    return made_once(root, lambda work: _got(work / "root", root, package, remedy))
+    return made_once(root, lambda work: _got(work / "root", root, package, remedy, platform))
 
 
-def _got(made: Path, root: Path, package: str, remedy: str) -> Path:
+def _got(made: Path, root: Path, package: str, remedy: str, platform: str) -> Path:
     # What was downloaded stays, for the next package or the next try.
-    told = [package, str(made), str(root), str(root.parent / "cache")]
+    told = [package, str(made), str(root), str(root.parent / "cache"), platform]
     try:
         # In a process of its own, which can be given up, and whose threads do not stay with the tests.
         subprocess.run(
@@ -50,17 +50,20 @@ def _got(made: Path, root: Path, package: str, remedy: str) -> Path:
     raise RuntimeError(f"the tests need {package}, which could not be had from conda-forge ({why}): {remedy}")
 
 
-async def _install(package: str, made: str, root: str, cache: str) -> None:
+async def _install(package: str, made: str, root: str, cache: str, platform: str) -> None:
     """Install it into the folder `made`, which is to be called `root` in the end."""
     # Here, for all tests import this module, and hardly ever is anything to be got.
-    from rattler import Client, Gateway, VirtualPackage, install, solve
+    from rattler import Client, Gateway, Platform, VirtualPackage, install, solve
     from rattler.networking import RetryMiddleware
 
     client = Client([RetryMiddleware(3)], timeout=PATIENCE)
     lists = Gateway(Path(cache, "lists"), client=client)
+    target = Platform(platform) if platform else Platform.current()
+    host = [] if platform else VirtualPackage.detect()
     await install(
-        await solve([CHANNEL], [package], lists, virtual_packages=VirtualPackage.detect()),
+        await solve([CHANNEL], [package], lists, platforms=[target, Platform("noarch")], virtual_packages=host),
         made,
+        platform=target,
         cache_dir=Path(cache, "packages"),
         alternative_target_prefix=root,
         client=client,

@@ -14,6 +14,7 @@ from typing import Annotated, Any, NamedTuple, get_args, get_origin
 import msgspec
 from msgspec.json import Decoder
 
+from rota._utils.signatures import read_signature
 from rota.codec.converters.base import ANY, Native, Unsupported
 from rota.codec.converters.build import converter_for
 from rota.codec.converters.converter import Converter
@@ -120,8 +121,8 @@ _RESULT_ADVICE = "return a value of the annotated type, or change the annotation
 def signature_of(function: Callable[..., Any], name: str) -> inspect.Signature:
     """Return the function's signature with unresolved annotations. Raises `ArgumentsError` if it cannot be inspected."""
     try:
-        return inspect.signature(function)
-    except (TypeError, ValueError, NameError) as error:
+        return read_signature(function)
+    except (TypeError, ValueError) as error:
         raise ArgumentsError(f"{name}: its signature cannot be read ({error}): declare a plain function as the task") from error
 
 

@@ -8,6 +8,7 @@ from collections.abc import Iterable, Iterator
 from functools import lru_cache
 from typing import Any
 
+from rota._utils.signatures import read_signature
 from rota.admin import Explanation
 from rota.app import Rota
 from rota.codec.pending import readable_payload
@@ -103,7 +104,7 @@ def _letters(text: str) -> str:
 
 def _positional_names(function: Any) -> tuple[list[str], str]:
     """Return the names of a function's positional parameters, and of its `*args`."""
-    parameters = inspect.signature(function).parameters.values()
+    parameters = read_signature(function).parameters.values()
     rest = next((each.name for each in parameters if each.kind is each.VAR_POSITIONAL), "")
     return [each.name for each in parameters if each.kind in _POSITIONAL], rest
 

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import inspect
 import json
 from collections.abc import Callable, Mapping
 from typing import Any
 
 import msgspec
 
+from rota._utils.signatures import read_signature
 from rota.codec import Signature, encode_untyped
 from rota.django.framework import normalize_json
 from rota.errors import ArgumentsError
@@ -47,7 +47,7 @@ class JsonSignature(Signature):
 
     def __init__(self, function: Callable[..., Any], must_bind: bool) -> None:
         super().__init__(function)
-        self._parameters = inspect.signature(function)
+        self._parameters = read_signature(function)
         self._must_bind = must_bind
 
     def check(self) -> None:

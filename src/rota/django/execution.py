@@ -10,6 +10,7 @@ from asgiref.sync import iscoroutinefunction, sync_to_async
 from django.utils.module_loading import import_string
 
 from rota._utils.clock import Micros
+from rota._utils.signatures import read_signature
 from rota.app import Rota
 from rota.codec.json_values import check_size
 from rota.django.codec import JsonSignature
@@ -78,7 +79,7 @@ class Executor:
         function: Any = arun if iscoroutinefunction(func) else run
         for name in ("__module__", "__name__", "__qualname__", "__doc__"):
             setattr(function, name, getattr(func, name))
-        parameters = list(inspect.signature(func).parameters.values())
+        parameters = list(read_signature(func).parameters.values())
         function.__signature__ = inspect.Signature(parameters[1:] if self.task.takes_context else parameters)
         return function  # type: ignore[no-any-return]
 

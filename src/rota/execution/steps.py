@@ -19,6 +19,7 @@ from msgspec.structs import replace
 
 from rota._utils.clock import SECOND, Duration, Micros, machine_now, to_duration, to_timestamp
 from rota._utils.loops import running_loop
+from rota._utils.signatures import read_signature
 from rota._utils.threads import in_new_thread, sleep
 from rota.codec import Signature
 from rota.codec.dates import unfaked
@@ -618,7 +619,7 @@ class Steps:
                 ConfigError(f"the step {name!r} got {brief(function)}: pass a function and its arguments, without calling it")
             )
         try:
-            inspect.signature(function)
+            read_signature(function)
         except (TypeError, ValueError):  # some built-in functions have none
             return Signature(lambda: None)
         codec = Signature(function)

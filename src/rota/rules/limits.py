@@ -14,6 +14,7 @@ from typing import Literal
 
 from msgspec import Struct
 
+from rota._utils.signatures import read_signature
 from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.rules.limit_sizes import Rate, Size, describe_size, equivalent, read_concurrency, read_rate
@@ -192,7 +193,7 @@ def _parameters(key: Key) -> list[Parameter]:
     if inspect.iscoroutinefunction(key):
         raise ConfigError(f"key={brief(key)} is a coroutine function: pass a synchronous function")
     try:
-        parameters = list(inspect.signature(key).parameters.values())
+        parameters = list(read_signature(key).parameters.values())
     except (TypeError, ValueError):
         return []
     for parameter in parameters:

@@ -8,6 +8,7 @@ from dataclasses import KW_ONLY, dataclass, field
 from datetime import timedelta
 
 from rota._utils.clock import Micros, to_duration
+from rota._utils.signatures import read_signature
 from rota._utils.text import safe_repr
 from rota.codec import clean, failure_of
 from rota.errors import ConfigError
@@ -153,7 +154,7 @@ class FunctionPolicy:
         if inspect.iscoroutinefunction(self.function):
             raise ConfigError(f"retry={self.function!r} is a coroutine function: pass a synchronous function")
         try:
-            inspect.signature(self.function).bind(1, ValueError())
+            read_signature(self.function).bind(1, ValueError())
         except TypeError as error:
             raise ConfigError(f"retry={self.function!r} cannot be called with (attempt, error): {error}") from error
         except ValueError:

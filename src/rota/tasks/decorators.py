@@ -8,6 +8,7 @@ from contextlib import suppress
 from functools import cached_property, partial
 from typing import Any
 
+from rota._utils.signatures import read_signature
 from rota.tasks.wrappers import Wrapper, read_wrapper
 
 Function = Callable[..., Any]
@@ -55,7 +56,7 @@ class Decorated:
             layer = inner
         # A stated signature is the decorator's own word. The `self` of a bound method is not in its function's.
         stated = any(inspect.ismethod(each) or hasattr(each, "__signature__") for each, _ in wrappers)
-        signature, count = inspect.signature(self._function if stated else layer), 0
+        signature, count = read_signature(self._function if stated else layer), 0
         for _, wrapper in reversed(wrappers):
             if wrapper is not None:
                 signature = signature if stated else wrapper.signature(signature)

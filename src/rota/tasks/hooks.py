@@ -10,6 +10,7 @@ from typing import Any, TypeVar
 from msgspec import Struct, field
 
 from rota._utils.clock import Micros
+from rota._utils.signatures import read_signature
 from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import Failure, Inserted
@@ -181,7 +182,7 @@ def _check(when: When, function: Any) -> None:
     elif when is not When.AROUND and _is_generator(inspect.unwrap(function)):
         raise ConfigError(f"{brief(function)} is a generator function, which {when} would never run: use around")
     try:
-        inspect.signature(function).bind(*_PARAMETERS[when])
+        read_signature(function).bind(*_PARAMETERS[when])
     except (TypeError, ValueError) as error:
         parameters = ", ".join(_PARAMETERS[when])
         raise ConfigError(f"{brief(function)} must accept ({parameters}) to be an {when} hook: {error}") from None

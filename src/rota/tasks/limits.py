@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from inspect import signature
 from typing import Any
 
 from rota._utils.clock import SECOND, Micros
+from rota._utils.signatures import read_signature
 from rota.errors import NotSupported
 from rota.model import Again, Claimed, Cooldown, Failed, Handover, Outcome
 from rota.rules.admission import poll_interval
@@ -63,7 +63,7 @@ class LimitRegistry:
             self._declared.setdefault(limit.name, limit)
         keyed = any(limit.key is not None for limit in task.limits)
         partitions = () if keyed else partitions_of(task.limits, {})
-        bind = argument_binder(signature(as_called(task.function))) if keyed else None
+        bind = argument_binder(read_signature(as_called(task.function))) if keyed else None
         self._tasks[task.name] = _LimitedTask(task, bind, partitions)
         self._sizes = None
         self.has_rates |= any(isinstance(limit.size, Rate) for limit in task.limits)
@@ -168,6 +168,6 @@ def declared_limits(
 ) -> tuple[Declared, ...]:
     """Parse a task's limit options. Raises `ConfigError` if one is invalid or does not match the function."""
     try:
-        return limits_of(task, concurrency, rate, signature(as_called(function)))
+        return limits_of(task, concurrency, rate, read_signature(as_called(function)))
     except (TypeError, NameError):  # the signature cannot be read; the first enqueue reports that
         return limits_of(task, concurrency, rate)

@@ -7,6 +7,7 @@ from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, asynccontextmanager, contextmanager
 from typing import Any, Generic, TypeVar
 
+from rota._utils.signatures import read_signature
 from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.tasks.origin import current_origin
@@ -70,7 +71,7 @@ def _manager_factory(function: Any) -> Callable[[], Any]:
     if inspect.iscoroutinefunction(function):
         raise ConfigError(f"{brief(function)} never yields, which a resource requires: write `yield` instead of `return`")
     try:
-        inspect.signature(function).bind()
+        read_signature(function).bind()
     except TypeError as error:
         raise ConfigError(f"{brief(function)} must take no arguments to be a resource: {error}") from None
     except ValueError:  # a built-in without a signature

@@ -13,6 +13,7 @@ from types import ModuleType
 from typing import Any
 
 from rota._utils.redaction import has_password_setting
+from rota._utils.signatures import read_signature
 from rota.app import Rota
 from rota.cli.loader.errors import AppNotFound, raise_app_error
 from rota.cli.loader.imports import import_by_name, import_by_path, prepend_sys_path
@@ -67,7 +68,7 @@ def _resolve_attribute(module: ModuleType, attribute: str, spec: str) -> Rota:
 
 def _call_factory(factory: Any, module: ModuleType, attribute: str, spec: str) -> Rota:
     try:
-        inspect.signature(factory).bind()
+        read_signature(factory).bind()
     except TypeError as error:
         raise AppNotFound(
             f"--app {spec}: {attribute}() cannot be called without arguments ({error}), so it cannot be an app factory; "

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import dataclasses
-import inspect
 import os
 import sys
 from collections import Counter, OrderedDict, abc, defaultdict, deque
@@ -15,6 +14,7 @@ from typing import Any, get_args, get_origin
 import msgspec
 from msgspec import Raw
 
+from rota._utils.signatures import read_signature
 from rota.codec.converters.annotations import field_types, is_native, is_plain, is_union, members_of, name_of, unwrap
 from rota.codec.converters.base import ANY, Native, Reference, Registered, Subclass, Unsupported
 from rota.codec.converters.containers import Array, Field, Map, Record, Tuple, WholeMap
@@ -143,7 +143,7 @@ class _Builder:
         types = field_types(kind)
         if _is_typed_dict(cls):
             return [Field(name, name, name, _is_required(cls, name, hint), self.build(hint)) for name, hint in types.items()]
-        parameters = inspect.signature(cls).parameters
+        parameters = read_signature(cls).parameters
         keys = dict(zip(fields_of(cls), getattr(cls, "__struct_encode_fields__", fields_of(cls)), strict=True))
         aliases = {field.name: getattr(field, "alias", field.name) for field in getattr(cls, "__attrs_attrs__", ())}
         fields = []
@@ -192,7 +192,7 @@ def _keys(cls: Any) -> frozenset[str] | None:
     if is_model(cls):
         return model_keys(cls)
     if _is_typed_dict(cls):
-        return frozenset(cls.__annotations__)
+        return frozenset(cls.__required_keys__ | cls.__optional_keys__)  # type: ignore[attr-defined]
     if issubclass(cls, msgspec.Struct):
         return frozenset(cls.__struct_encode_fields__)
     return frozenset(fields_of(cls)) if fields_of(cls) or dataclasses.is_dataclass(cls) else None

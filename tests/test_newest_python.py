@@ -1,0 +1,29 @@
+"""The quick tests of tasks and their arguments pass on the newest Python that conda-forge has."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from support import conda_forge
+from support.django_environments import ROOT, TEST_TOOLS, UV
+
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
+
+LIBRARIES = ("hypothesis", "pydantic", "numpy", "attrs", "freezegun", "time-machine", "aiosqlite", "fastapi", "markupsafe")
+"""What these tests import besides Rota's extras."""
+
+
+def test_tasks_and_the_codec_work(tmp_path: Path) -> None:
+    base = conda_forge.installed(ROOT / ".python" / "newest", "python >=3.14", "check the network") / "bin" / "python"
+    python = tmp_path / "venv" / "bin" / "python"
+    subprocess.run([*UV, "venv", "--python", base, tmp_path / "venv"], check=True)
+    install = (*UV, "pip", "install", "--python", python, "--editable", f"{ROOT}[postgres,redis,django]")
+    subprocess.run([*install, *TEST_TOOLS, *LIBRARIES], check=True)
+    selection = ("tests/codec", "tests/tasks", "-m", "not slow", "-k", "not postgres and not redis")
+    environment = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_")}
+    command = [python, "-m", "pytest", "-q", "-p", "no:cacheprovider", "-p", "no:django", *selection]
+    subprocess.run(command, cwd=ROOT, env=environment, check=True)
