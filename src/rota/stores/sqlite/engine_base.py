@@ -99,4 +99,7 @@ def unsafe_error(path: Path, reason: str) -> StoreUnavailable:
 
 def check_version() -> None:
     if sqlite3.sqlite_version_info < _MIN_VERSION:
-        raise ConfigError(f"SQLite {sqlite3.sqlite_version} is too old: 3.35 or newer is needed")
+        raise ConfigError(
+            f"SQLite {sqlite3.sqlite_version} is too old: 3.35 or newer is needed. Use a Python that brings its own SQLite, "
+            "as from `conda create -n rota -c conda-forge python`, or use a Postgres or Redis store"
+        )
