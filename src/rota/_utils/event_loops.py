@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import sys
+from importlib.util import find_spec
 
 
 def new_event_loop() -> asyncio.AbstractEventLoop:
@@ -11,4 +12,10 @@ def new_event_loop() -> asyncio.AbstractEventLoop:
     monkey = sys.modules.get("gevent.monkey")
     if monkey is not None and monkey.is_module_patched("selectors") and not monkey.is_module_patched("threading"):
         return asyncio.SelectorEventLoop(monkey.get_original("selectors", "DefaultSelector")())
-    return asyncio.new_event_loop()
+    loop = asyncio.new_event_loop()
+    if sys.platform == "win32" and type(loop) is asyncio.ProactorEventLoop and find_spec("psycopg") is not None:
+        from rota._utils.windows_loop import WindowsLoop
+
+        loop.close()
+        return WindowsLoop()
+    return loop

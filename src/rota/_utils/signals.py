@@ -14,6 +14,9 @@ from typing import Any
 
 Handler = Callable[[int, FrameType | None], object]
 
+TERMINATE: int = getattr(signal, "SIGBREAK", signal.SIGTERM)
+"""The signal with which a process manager asks for a shutdown. Windows cannot deliver SIGTERM to another process."""
+
 _installed: dict[int, tuple[Handler, Any]] = {}
 """For each signal, the handler installed here and the program's own."""
 _job_checks: list[Callable[[], object]] = []
@@ -29,10 +32,9 @@ def install_handler(number: int, handler: Handler) -> Any:
 
 
 def stop_signals() -> list[int]:
-    """Return the signals that stop a worker: SIGTERM, SIGINT, and SIGHUP if it would otherwise kill the process."""
-    hang_up = getattr(signal, "SIGHUP", None)  # not available on Windows
-    is_default = hang_up is not None and signal.getsignal(hang_up) is signal.SIG_DFL
-    return [signal.SIGTERM, signal.SIGINT, *([hang_up] if hang_up is not None and is_default else [])]
+    """Return the signals that stop a worker: SIGTERM, SIGINT, and SIGHUP or SIGBREAK if it would kill the process."""
+    others = [getattr(signal, name) for name in ("SIGHUP", "SIGBREAK") if hasattr(signal, name)]
+    return [signal.SIGTERM, signal.SIGINT, *(each for each in others if signal.getsignal(each) is signal.SIG_DFL)]
 
 
 def reset_sigterm_in_forks(in_job: Callable[[], object]) -> None:

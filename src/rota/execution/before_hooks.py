@@ -81,8 +81,10 @@ class HookLoop:
             return environment.events.run(coroutine, context)
         from asyncio import Runner
 
+        from rota._utils.event_loops import new_event_loop
+
         if self._runner is None:
-            self._runner = Runner()
+            self._runner = Runner(loop_factory=new_event_loop)
         runner = self._runner
         return call_outside_loop(lambda: runner.run(coroutine, context=context))
 

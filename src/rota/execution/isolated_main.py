@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 from rota._utils.contexts import inherited, mutable
 from rota._utils.fork import exit_forked_child
 from rota._utils.loops import caller_loop
-from rota._utils.signals import install_handler
+from rota._utils.signals import TERMINATE, install_handler
 from rota.codec import failure_of
 from rota.codec.remote_errors import describe_error
 from rota.execution.attempt import SHUTDOWN, Attempt, perform
@@ -82,7 +82,7 @@ def serve(pipe: Connection[Any, Any], start_method: str | None, preload: Sequenc
     import multiprocessing
     from multiprocessing.reduction import ForkingPickler
 
-    for number in (signal.SIGINT, signal.SIGTERM):
+    for number in {signal.SIGINT, signal.SIGTERM, TERMINATE}:
         install_handler(number, _ignore_signal)
     lead_tree()
     multiprocessing.current_process().daemon = False  # a daemon may not have children

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-from contextlib import suppress
 from datetime import UTC, datetime, timedelta, timezone, tzinfo
 from zoneinfo import ZoneInfo, available_timezones
 
@@ -70,8 +69,8 @@ def zone_name(zone: str | tzinfo) -> str:
     name = trim(given)
     if name.upper() in ("UTC", "Z"):
         return "UTC"
-    with suppress(ConfigError):
-        load_zone(name)
+    # Where file names ignore case, any spelling loads, but only the exact one would load on other machines.
+    if _loads(name) and not _loads(name.swapcase()):
         return name
     known = {each.lower(): each for each in available_timezones()}
     wanted = name.lower().replace(" ", "_")
@@ -99,6 +98,14 @@ def load_zone(name: str) -> tzinfo:
         raise ConfigError(
             f"zone={brief(name)} is unknown: use a name such as 'Europe/Berlin'; install tzdata if the system has no time zones"
         ) from None
+
+
+def _loads(name: str) -> bool:
+    try:
+        load_zone(name)
+    except ConfigError:
+        return False
+    return True
 
 
 def _offset_in(zone: str, moment: datetime) -> timedelta | None:

@@ -11,6 +11,8 @@ from contextvars import copy_context
 from functools import partial
 from typing import Any
 
+from rota._utils.event_loops import new_event_loop
+
 _NO_LOOP = ("no running event loop", "There is no current event loop")
 _Ended = tuple[Any, BaseException | None]
 """A return value or an exception. It is passed as a value because a future cannot hold StopIteration."""
@@ -65,7 +67,7 @@ class SyncWrapper:
         loop = None
         try:
             if self._needs_own_loop:  # `get_event_loop` creates one only in the main thread
-                loop = asyncio.new_event_loop()
+                loop = new_event_loop()
                 asyncio.set_event_loop(loop)
             ended: _Ended = call(), None
         except BaseException as error:  # noqa: BLE001  # raised again on the event loop

@@ -11,6 +11,7 @@ from ipaddress import ip_address
 
 import click
 
+from rota._utils.signals import TERMINATE
 from rota.app import Rota
 from rota.cli.loader.options import app_or_url_options, open_app, require_store, target_arguments
 from rota.cli.params import duration
@@ -78,7 +79,7 @@ def dashboard(
     role: Role = "viewer" if read_only else "operator"
     login = TokenLogin(role) if password is None else PasswordLogin(password, role)
     logging.getLogger("rota.dashboard").setLevel(logging.INFO)
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    signal.signal(TERMINATE, signal.default_int_handler)
     with ExitStack() as stack:
         if demo:
             from rota.cli.demo.live_shop import open_shop

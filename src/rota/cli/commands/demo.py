@@ -8,6 +8,7 @@ from typing import Any
 
 import click
 
+from rota._utils.signals import TERMINATE
 from rota.cli.params import duration
 
 
@@ -48,7 +49,7 @@ def demo(ctx: click.Context, url: str | None, seconds: float) -> None:
         from rota.cli.demo.plain import PlainDisplay
 
         display = PlainDisplay()
-    for number in (signal.SIGTERM, getattr(signal, "SIGHUP", signal.SIGTERM)):
+    for number in (TERMINATE, getattr(signal, "SIGHUP", signal.SIGTERM)):
         signal.signal(number, _raise_interrupt)  # so that the workers are stopped too
     ctx.exit(0 if run_demo(url, seconds, display) else 1)
 

@@ -8,6 +8,7 @@ from contextlib import suppress
 
 import click
 
+from rota._utils.signals import TERMINATE
 from rota.app import Rota
 from rota.cli.loader.options import app_or_url_options, open_app, open_existing_app
 from rota.errors import ConfigError
@@ -57,7 +58,7 @@ def _serve(app: Rota, host: str, port: int) -> None:
     except (OSError, UnicodeError) as error:
         raise ConfigError(f"cannot listen on {host} port {port} ({error}): pass another --host or --port") from error
     try:
-        signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
+        signal.signal(TERMINATE, lambda *_: sys.exit(0))
         address = f"[{host}]" if ":" in host else host
         with suppress(BrokenPipeError):
             click.echo(f"Serving metrics on http://{address}:{server.server_port}/metrics")

@@ -1,8 +1,10 @@
-"""A log of what the demo's tasks did, which they write to a file independently of the store."""
+"""A log of what the demo's tasks did, which they write to files independently of the store."""
 
 from __future__ import annotations
 
 import os
+import tempfile
+import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import cache
@@ -14,7 +16,8 @@ from rota import current_job
 from rota._utils.clock import Micros, machine_now
 
 PATH_VARIABLE = "ROTA_DEMO_EFFECTS"
-"""The environment variable that holds the file's path."""
+"""The environment variable that holds the path of the log's folder."""
+_lock = threading.Lock()
 
 
 class Effect(msgspec.Struct, frozen=True):
@@ -35,20 +38,20 @@ def recorded() -> Iterator[None]:
     _write(completed=True)
 
 
-def read(path: Path) -> list[Effect]:
+def read(folder: Path) -> list[Effect]:
     """Return all effects in the order in which they were written."""
-    if not path.exists():
-        return []
-    return [msgspec.json.decode(line, type=Effect) for line in path.read_bytes().splitlines()]
+    lines = [line for path in folder.glob("*.effects") for line in path.read_bytes().splitlines()]
+    return sorted((msgspec.json.decode(line, type=Effect) for line in lines), key=lambda effect: effect.at)
 
 
 def _write(completed: bool) -> None:
     job = current_job()
     line = msgspec.json.encode(Effect(job.id, job.task, job.attempt, completed, machine_now()))
-    # A short write in append mode is atomic across processes, and survives a SIGKILL.
-    os.write(_file(), line + b"\n")
+    with _lock:
+        os.write(_file(), line + b"\n")  # unbuffered, so that it survives a SIGKILL
 
 
 @cache
 def _file() -> int:
-    return os.open(os.environ[PATH_VARIABLE], os.O_WRONLY | os.O_APPEND | os.O_CREAT, 0o600)
+    """Open a file for this process alone: appends to a shared file are not atomic on Windows."""
+    return tempfile.mkstemp(".effects", dir=os.environ[PATH_VARIABLE])[0]

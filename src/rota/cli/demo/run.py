@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import shlex
 import shutil
+import subprocess
 import sys
 import tempfile
 import time
@@ -27,8 +28,8 @@ from rota.model import Filter, JobRow, State
 _FRAME_INTERVAL = 0.1
 _SETTLE_TIME = 0.8
 """Seconds to keep watching after the last job finishes, to catch jobs that run when they should not."""
-_TIMEOUT = 20.0
-"""Seconds after the last enqueue at which the demo gives up."""
+_TIMEOUT = 60.0
+"""Seconds without an enqueue or a finished job after which the demo gives up. A busy machine starts workers slowly."""
 
 
 @dataclass
@@ -60,9 +61,8 @@ class Display(Protocol):
 
 def run_demo(url: str | None, seconds: float, display: Display) -> bool:
     """Run the demo on the store at `url`, or on a temporary SQLite file. Return whether all checks passed."""
-    with tempfile.TemporaryDirectory(prefix="rota-demo-") as folder:
+    with tempfile.TemporaryDirectory(prefix="rota-demo-", ignore_cleanup_errors=True) as folder:
         store_url = url or f"sqlite:///{Path(folder) / 'jobs.db'}"
-        effects_file = Path(folder) / "effects.jsonl"
         os.environ["ROTA_URL"] = store_url  # read by the tasks module, in this process and in the workers
         app.url = store_url
         with app, display:
@@ -71,11 +71,11 @@ def run_demo(url: str | None, seconds: float, display: Display) -> bool:
             shop = Shop(new_id(), seconds)
             before = _states(app)
             shop.open()
-            with Workers({"ROTA_URL": store_url, effects.PATH_VARIABLE: str(effects_file)}) as workers:
+            with Workers({"ROTA_URL": store_url, effects.PATH_VARIABLE: folder}) as workers:
                 _run_until_done(app, shop, workers, display, before)
                 took = time.monotonic() - started
             expectations = shop.expectations
-            checks = run_checks(expectations, _rows(app, list(expectations.expected)), effects.read(effects_file))
+            checks = run_checks(expectations, _rows(app, list(expectations.expected)), effects.read(Path(folder)))
             display.end(checks, took, next_steps(None if url is None else app.store.url))
         return all(check.passed for check in checks)
 
@@ -84,7 +84,7 @@ def _run_until_done(app: Rota, shop: Any, workers: Workers, display: Display, be
     """Enqueue jobs and refresh the display until all jobs have stayed finished for `_SETTLE_TIME`, or the timeout expires."""
     started = time.monotonic()
     settled_since: float | None = None
-    closed_at: float | None = None
+    most_done, progress_at = 0, 0.0
     while settled_since is None or time.monotonic() - settled_since < _SETTLE_TIME:
         elapsed = time.monotonic() - started
         shop.tick(elapsed)
@@ -93,13 +93,14 @@ def _run_until_done(app: Rota, shop: Any, workers: Workers, display: Display, be
         logs = [workers.logs.popleft() for _ in range(len(workers.logs))]
         done = sum(number for state, number in states.items() if state.final)
         display.show(Frame(elapsed, states, done, shop.total, _reports(app), workers.processes, changed, logs))
+        if done > most_done or not shop.closed:
+            most_done, progress_at = done, elapsed
         if shop.closed:
-            closed_at = elapsed if closed_at is None else closed_at
             job_ids = list(shop.expectations.expected)
             # The counts can include jobs from an earlier demo, so they only decide when to check the rows.
             finished = done >= len(job_ids) and all(row.state.final for row in _rows(app, job_ids))
             settled_since = (settled_since or time.monotonic()) if finished else None
-            if elapsed - closed_at > _TIMEOUT:
+            if elapsed - progress_at > _TIMEOUT:
                 return
         time.sleep(_FRAME_INTERVAL)
 
@@ -131,7 +132,7 @@ def _rows(app: Rota, ids: Sequence[str]) -> list[JobRow]:
 def next_steps(url: str | None) -> list[str]:
     """Return commands to try next, written so that they work in the current shell."""
     rota = _command()
-    quoted_url = shlex.quote(url or "sqlite:///demo.db")
+    quoted_url = _quote(url or "sqlite:///demo.db")
     persistent = [] if url else [f"{rota} demo --url {quoted_url}        run it again and keep the jobs, then inspect them:"]
     return [
         *persistent,
@@ -141,8 +142,14 @@ def next_steps(url: str | None) -> list[str]:
     ]
 
 
+def _quote(argument: str) -> str:
+    if sys.platform == "win32":  # its command prompt has no single quotes
+        return subprocess.list2cmdline([argument])
+    return shlex.quote(argument)
+
+
 def _command() -> str:
     if shutil.which("rota"):
         return "rota"
     script = sys.argv[0]  # a script in a virtual environment that is not activated, as after `make demo`
-    return shlex.quote(script) if Path(script).stem == "rota" else f"{shlex.quote(sys.executable)} -m rota"
+    return _quote(script) if Path(script).stem == "rota" else f"{_quote(sys.executable)} -m rota"

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import socket
 from collections.abc import Mapping
+from contextlib import suppress
+from functools import cache
 from typing import Any
 
 import redis
@@ -191,6 +193,13 @@ def _tls(given: Mapping[str, str | bool]) -> dict[str, str | bool]:
     return settings
 
 
+@cache
 def _keepalive() -> dict[int, int]:
     """Return the TCP options that this platform supports, keyed by option number."""
-    return {getattr(socket, name): value for name, value in _TCP_OPTIONS.items() if hasattr(socket, name)}
+    supported = {}
+    with socket.socket() as trial:  # Python may know an option that the system refuses
+        for name, value in _TCP_OPTIONS.items():
+            with suppress(AttributeError, OSError):
+                trial.setsockopt(socket.IPPROTO_TCP, getattr(socket, name), value)
+                supported[getattr(socket, name)] = value
+    return supported

@@ -51,6 +51,8 @@ class OpenFiles:
 
     def changed(self) -> str | None:
         """Return the path of a file that was deleted or replaced, or `None` if all are in place."""
+        if sys.platform == "win32":  # open files cannot be replaced there
+            return None
         for name, opened in self._ids.items():
             if file_id(name) != opened:
                 return name

@@ -1,4 +1,4 @@
-"""The SIGTERM handler of a program that embeds a worker."""
+"""The SIGTERM handler of a program that embeds a worker. On Windows it handles SIGBREAK instead."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ import sys
 from types import FrameType
 
 from rota._utils.loops import running_loop
+from rota._utils.signals import TERMINATE
 from rota.tasks.current_job import running_job
 
 
@@ -22,14 +23,14 @@ class SigtermHandler:
     @staticmethod
     def acquire() -> SigtermHandler | None:
         """Return the installed handler, or install one if SIGTERM has its default. Call it in the main thread."""
-        now = signal.getsignal(signal.SIGTERM)
+        now = signal.getsignal(TERMINATE)
         if isinstance(now, SigtermHandler):
             now._users += 1
             return now
         if now is not signal.SIG_DFL:
             return None  # the program or its server has its own handler
         handler = SigtermHandler()
-        signal.signal(signal.SIGTERM, handler)
+        signal.signal(TERMINATE, handler)
         return handler
 
     def __call__(self, number: int, _frame: FrameType | None) -> None:
@@ -44,5 +45,5 @@ class SigtermHandler:
             self.uninstall()
 
     def uninstall(self) -> None:
-        if signal.getsignal(signal.SIGTERM) is self:
-            signal.signal(signal.SIGTERM, signal.SIG_DFL)
+        if signal.getsignal(TERMINATE) is self:
+            signal.signal(TERMINATE, signal.SIG_DFL)
