@@ -13,13 +13,15 @@ import pytest
 
 from rota import Rota
 from rota._utils.clock import SECOND
-from rota.model import ClaimRequest, Dependency
+from rota.model import Claimed, ClaimRequest, Completion, Dependency, Handover, Succeeded
 from rota.stores import open_store
 from rota.stores.postgres import ranges
 from rota.stores.postgres.pool import PlanMode
 from rota.stores.postgres.ranges import Range, coalesce
 from rota.stores.sql.rows import MERGE_FROM
+from rota.testing.contract.channel_helpers import next_result, open_channel
 from rota.testing.contract.helpers import join, new
+from rota.testing.contract.limit_helpers import MAIL, mail
 from support.postgres_servers import PostgresServer
 from support.query_plans import HOT_ON_POSTGRES
 from support.workers import eventually, working
@@ -84,6 +86,8 @@ class Rig:
             select sum(pg_stat_get_xact_blocks_fetched(oid)) from pg_class
             where oid = any('{oids}') or oid in (select indexrelid from pg_index where indrelid = any('{oids}'))"""
         params = {**(PARAMS.get(query) or HOT_ON_POSTGRES.get(query, {})), "worker": self.worker, "queues": QUEUES, "limit": 2}
+        for name in params.keys() & {"partitions", "permits"}:
+            params[name] = str(params[name]).replace('"mail"', f'"{MAIL}"')
         calls = self.database._ranges.adapt([(query, params)])
         with self.database._pool.session(self.database._queries, mode) as session:
             session.driver().execute("begin")
@@ -92,6 +96,23 @@ class Rig:
             [(after,)] = session.driver().execute(fetched)
             session.driver().execute("rollback")
         return int(after - before)
+
+    def hold(self, priority: int = 0, due: str = NOW, queue: str = "q0", on: Any = None) -> str:
+        statement = f"""
+            insert into rota_jobs (id, task, queue, args, priority, due, state, max_attempts, created_at, held_limit, held_key)
+            values (gen_random_uuid(), 'mail', %s, '[[],{{}}]', %s, {due}, 'held', 5, 0, %s, '') returning id::text"""
+        return str((on or self.other).execute(statement, (queue, priority, MAIL)).fetchall()[0][0])
+
+    def admit(self, size: int, jobs: int = 0) -> list[Claimed]:
+        """Enqueue jobs, and claim under a concurrency limit of this size."""
+        self.store.insert([new("mail", "q0") for _ in range(jobs)])
+        return list(self.store.admit(ClaimRequest(self.worker, QUEUES, 100, slots=100), mail(concurrency=size)).claimed)
+
+    def hand_over(self, ended: Sequence[Claimed], size: int) -> list[Claimed]:
+        request = ClaimRequest(self.worker, QUEUES, 100, handover=Handover((MAIL,), {MAIL: (size, ("mail",))}))
+        with open_channel(self.store) as channel:
+            channel.post(self.worker, [Completion(job.id, job.claim, Succeeded(), places=((MAIL, ""),)) for job in ended], request)
+            return list(next_result(channel).claimed)
 
 
 PARAMS = {
@@ -131,7 +152,7 @@ def test_dead_entries_add_no_reads(request: pytest.FixtureRequest, server: str, 
     """Each queue with a backlog has an old job before the dead entries and new jobs after them."""
     with pinned(request.getfixturevalue(server)) as rig:
         rig.store.rest(rig.worker, True)
-        rig.other.execute("insert into rota_rooms (name, key, look_at) values ('mail', '', 0)")
+        rig.other.execute("insert into rota_rooms (name, key, look_at) values (%s, '', 0)", (MAIL,))
         rig.churn(10_000)
         rig.survey()
         for queue in QUEUES[:backlogs]:
@@ -144,6 +165,86 @@ def test_dead_entries_add_no_reads(request: pytest.FixtureRequest, server: str, 
         assert {query: pages for query, pages in reads.items() if pages > 80 + 10 * backlogs} == {}
         rig.database._ranges._drop()
         assert min(rig.buffers(query, "generic") for query in ("claim", "promote")) > 300  # the entries are still there
+
+
+@pytest.mark.parametrize("server", ["postgres_server", pytest.param("stock_postgres_server", marks=pytest.mark.slow)])
+def test_the_earlier_jobs_of_a_limit_add_no_reads(request: pytest.FixtureRequest, server: str) -> None:
+    with pinned(request.getfixturevalue(server)) as rig:
+        queries = ("hand_over", "release_held", "update_partitions", "partition_usage", "insert_permits")
+        for query in queries:
+            rig.buffers(query, "generic")  # the connection keeps these plans, made for empty tables
+        rig.other.execute(f"""
+            insert into rota_jobs (id, task, queue, args, priority, due, state, max_attempts, created_at, held_limit, held_key)
+            select gen_random_uuid(), 't', 'q0', '[]', n % 2, n % 100, 'held', 5, 0, '{MAIL}', '' from generate_series(1, 5000) n;
+            delete from rota_jobs;
+            insert into rota_places (name, key, taken, jobs, number, oldest)
+            select '{MAIL}', '', 1, to_jsonb(repeat('x', 1000)), n, n from generate_series(1, 2000) as n;
+            delete from rota_places""")
+        assert rig.hand_over(rig.admit(1, jobs=10), 1)
+        rig.survey()
+        for _ in range(2):
+            reads = {query: rig.buffers(query, "generic", ("rota_jobs", "rota_places")) for query in queries}
+            assert {query: pages for query, pages in reads.items() if pages > 150} == {}
+            rig.other.execute("analyze rota_jobs, rota_places")
+        rig.other.execute("delete from rota_jobs where state = 'held'")
+        assert max(rig.buffers(query, "generic") for query in queries) < 150
+        rig.database._ranges._drop()
+        assert rig.buffers("hand_over", "generic") > 1000  # the entries are still there
+
+
+@pytest.mark.parametrize("seed", range(2))
+def test_permits_pass_to_the_first_held_jobs_whatever_other_processes_change(rig: Rig, seed: int) -> None:
+    chance, caller = random.Random(seed), rig.connect()
+    first = "select id::text from rota_jobs where state = 'held' order by priority desc, due, id limit %s"
+    running = rig.admit(3, jobs=60)
+    for _ in range(20):
+        for _ in range(chance.randrange(4)):
+            rig.hold(chance.randrange(-1, 2), chance.choice(["5", NOW]), chance.choice(QUEUES[:2]), chance.choice([None, caller]))
+        change = chance.choice(["priority = priority + 1", "due = due / 2", "queue = 'q2'"])
+        rig.other.execute(f"update rota_jobs set {change} where get_byte(uuid_send(id), 15) % 7 = {chance.randrange(7)}")
+        for step in chance.sample([caller.commit, rig.survey, rig.survey], chance.randrange(3)):
+            step()
+        chance.shuffle(running)
+        ended = [running.pop() for _ in range(chance.randrange(1, 3))]
+        expected = [id for (id,) in rig.other.execute(first, (len(ended),))]
+        if chance.randrange(2):
+            started = rig.hand_over(ended, 3)
+        else:
+            rig.store.finish(rig.worker, [Completion(job.id, job.claim, Succeeded(), places=((MAIL, ""),)) for job in ended])
+            started = rig.admit(3)
+        assert [job.id for job in started] == expected
+        running += started
+    assert (MAIL, "") in rig.database._ranges._survey.held
+
+
+def test_the_permits_of_an_earlier_release_count_and_its_deletions_hide_none(rig: Rig) -> None:
+    [theirs] = rig.admit(1, jobs=1)
+    rig.other.execute("update rota_places set number = null, oldest = null")
+    [slow] = rig.admit(2, jobs=10)
+    [quick] = rig.admit(3, jobs=1)
+    for _ in range(3):
+        [quick] = rig.hand_over([quick], 3)
+    rig.store.finish(rig.worker, [Completion(quick.id, quick.claim, Succeeded(), places=((MAIL, ""),))])
+    rig.other.execute("delete from rota_places where not jobs ?| %s", ([theirs.id, slow.id],))
+    assert len(rig.admit(3)) == 1
+
+
+def test_a_partition_is_rechecked_while_it_holds_a_job_that_the_survey_missed(rig: Rig) -> None:
+    """As after a crash that undoes a handover."""
+    running = rig.hand_over(rig.admit(1, jobs=3), 1)
+    rig.survey()
+    rig.database._ranges._survey.params["server"] = "before the crash"
+    rig.other.execute("set session_replication_role = replica; update rota_jobs set due = 0 where state = 'held'")
+    assert rig.hand_over(running, 1) + rig.admit(1) == []
+    assert rig.other.execute("select look_at is not null from rota_rooms").fetchall() == [(True,)]
+
+
+def test_a_partition_with_too_many_ranges_does_without(rig: Rig, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(ranges, "_MAX_HELD_RANGES", 2)
+    running = rig.hand_over(rig.admit(1, jobs=3), 1)
+    held = [rig.hold(priority=-n) for n in range(1, 4)]
+    rig.survey()
+    assert [job.id for job in rig.hand_over(running, 10)][1:] == held
 
 
 def test_old_heartbeats_add_no_reads_to_an_enqueue(rig: Rig) -> None:

@@ -5,7 +5,7 @@
 -- the claimed jobs, each with its partition. A partition that is left with capacity and held jobs is marked for a recheck.
 -- Only the chosen jobs are locked: a concurrent claim would skip any other locked job and might find the queue empty.
 with recursive freed as materialized (
-    select r.name, r.key, part -> 3 as tasks, r.closed, p.stale,
+    select r.name, r.key, part -> 3 as tasks, r.closed, p.stale, p.next, p.oldest,
            coalesce((select case when size ~ '^[0-9]+$' then size::bigint end from rota_limits where name = r.name),
                     (part ->> 2)::bigint)
            - coalesce(p.running, 0)
@@ -18,12 +18,12 @@ with recursive freed as materialized (
         offset 0
     ) as r
     cross join lateral (
-        select sum(running)::bigint as running, array_agg(id) filter (where running = 0) as stale
+        select sum(running)::bigint as running, array_agg(id) filter (where running = 0 and not newest) as stale,
+               {next_number} as next, min(number) filter (where running > 0 or newest) as oldest
         from (
-            select id,
+            select id, number, newest,
                    (select count(({permit_job})) from jsonb_each_text(jobs) as permit (job, claim)) as running
-            from rota_places
-            where name = r.name and key = r.key
+            from {permit_rows}
             offset 0
         ) as recorded
     ) as p
@@ -31,6 +31,7 @@ with recursive freed as materialized (
     select name, key, tasks, closed, free,
            (select min(queue) from rota_jobs where state = 'held' and held_limit = freed.name and held_key = freed.key)
     from freed
+    where {is_unsurveyed}
     union all
     select name, key, tasks, closed, free,
            (select min(queue)
@@ -41,16 +42,9 @@ with recursive freed as materialized (
 ), waiting as materialized (
     select *, row_number() over (partition by name, key order by priority desc, due, id) as position
     from (
-        select j.id, j.priority, j.due, name, hop.key, free, true as held,
-               not closed and tasks ? j.task and hop.queue in :queues and hop.queue <> all({skipped_queues}) as eligible
-        from hop
-        cross join lateral (
-            select id, task, priority, due
-            from rota_jobs
-            where state = 'held' and held_limit = hop.name and held_key = hop.key and queue = hop.queue
-            order by priority desc, due, id
-            limit greatest(0, least(free, :limit)) + 1
-        ) as j
+        select j.id, j.priority, j.due, name, key, free, true as held,
+               not closed and tasks ? j.task and j.queue in :queues and j.queue <> all({skipped_queues}) as eligible
+        from ({successors}) as j
         union all
         select j.id, j.priority, j.due, f.name, f.key, f.free, false, coalesce(not f.closed and f.tasks ? j.task, false)
         from ({queued_rivals}) as j
@@ -96,11 +90,14 @@ with recursive freed as materialized (
 ), forgotten as (
     delete from rota_places where id = any(array(select unnest(stale) from freed))
 ), recorded as (
-    insert into rota_places (name, key, taken, jobs)
-    select limit_name, limit_key, count(*), jsonb_object_agg(id, claim) from taken group by 1, 2
+    insert into rota_places (name, key, taken, jobs, number, oldest)
+    select limit_name, limit_key, count(*), jsonb_object_agg(id, claim), min(f.next), min(coalesce(f.oldest, f.next))
+    from taken
+    left join lateral (select next, oldest from freed where name = limit_name and key = limit_key offset 0) as f on true
+    group by 1, 2
 ), rechecked as (
     insert into rota_rooms (name, key, look_at)
-    select name, key, case when sum(held) > 0 then :now end
+    select name, key, case when sum(held) > 0 or {holds_unseen_jobs} then :now end
     from (
         select name, key, free, 0 as held from freed
         union all
@@ -116,6 +113,24 @@ with recursive freed as materialized (
                    then ({wake_idle})::text end
 )
 select * from taken
+
+-- fragment: successors
+{successors_by_hop}
+
+-- fragment: successors_by_hop
+-- The first held jobs of each queue: one more than the partition has capacity for.
+select hop.*, j.*
+from hop
+cross join lateral (
+    select id, task, priority, due
+    from rota_jobs
+    where state = 'held' and held_limit = hop.name and held_key = hop.key and queue = hop.queue
+    order by priority desc, due, id
+    limit greatest(0, least(free, :limit)) + 1
+) as j
+
+-- fragment: holds_unseen_jobs
+false
 
 -- fragment: queued_rivals
 -- The first queued jobs of each queue, which a held job must not overtake.

@@ -659,6 +659,29 @@ on conflict (name, key) do update set name = excluded.name where false
 -- A row if the job that took `permit` is still running.
 select 1 from rota_jobs where id = permit.job::uuid and claim = permit.claim::integer and worker is not null
 
+-- fragment: permit_rows
+-- The permit rows of the partition `r`, without reading the deleted ones that an old snapshot keeps. The search starts at the newest
+-- numbered row, which is therefore not deleted while the partition is in use. If it is, the one before it is as correct.
+(
+    (select *, false as newest from rota_places where {is_permit_of_r} and number is null order by number)
+    union all
+    select p.*, p.number = latest.number
+    from ({newest_permit_row}) as latest
+    cross join lateral (
+        select * from rota_places where {is_permit_of_r} and number >= latest.oldest order by number
+    ) as p
+) as permit_row
+
+-- fragment: is_permit_of_r
+name collate "C" = r.name and key collate "C" = r.key
+
+-- fragment: newest_permit_row
+select number, oldest from rota_places where {is_permit_of_r} and number is not null order by number desc limit 1
+
+-- fragment: next_number
+-- Follows the `number`s of a partition's rows. The clock also puts it after those of deleted rows.
+greatest(max(number) + 1, (date_part('epoch', statement_timestamp()) * 1000000)::bigint)
+
 -- name: partition_usage
 -- The state of these partitions: [name, key, threshold]. If a partition has more permits than its threshold, its running jobs
 -- are counted, and the ids of permit rows without a running job are returned.
@@ -666,22 +689,24 @@ select o.part ->> 0, o.part ->> 1, r.started_at, r.closed_until, r.opens_at, r.l
        c.stale_ids, :now, c.adopted
 from jsonb_array_elements(:partitions) as o (part)
 cross join lateral (
-    select started_at, closed_until, opens_at, look_at from rota_rooms where name = o.part ->> 0 and key = o.part ->> 1 offset 0
+    select name, key, started_at, closed_until, opens_at, look_at
+    from rota_rooms
+    where name = o.part ->> 0 and key = o.part ->> 1
+    offset 0
 ) as r
-cross join lateral (
-    select coalesce(sum(taken), 0) as taken from rota_places where name = o.part ->> 0 and key = o.part ->> 1
-) as p
+cross join lateral (select coalesce(sum(taken), 0) as taken from {permit_rows}) as p
 cross join lateral (
     select coalesce(sum(taken), 0) as taken from rota_tallies where name = o.part ->> 0 and key = o.part ->> 1
 ) as t
 cross join lateral (
-    select sum(recorded.running)::bigint as running, json_agg(recorded.id) filter (where recorded.running = 0)::text as stale_ids,
+    select sum(recorded.running)::bigint as running,
+           json_agg(recorded.id) filter (where recorded.running = 0 and not newest)::text as stale_ids,
            bool_or(recorded.adopted and recorded.running > 0) as adopted
     from (
-        select id, adopted,
+        select id, adopted, newest,
                (select count(({permit_job})) from jsonb_each_text(jobs) as permit (job, claim)) as running
-        from rota_places
-        where name = o.part ->> 0 and key = o.part ->> 1 and p.taken + t.taken > (o.part ->> 2)::bigint
+        from {permit_rows}
+        where p.taken + t.taken > (o.part ->> 2)::bigint
         offset 0
     ) as recorded
 ) as c
@@ -702,10 +727,16 @@ from rota_tallies
 where taken > 0
 
 -- name: insert_permits
--- Store the permits that jobs take: [name, key, count, claim by id].
-insert into rota_places (name, key, taken, jobs, adopted)
-select permit ->> 0, permit ->> 1, (permit ->> 2)::integer, permit -> 3, :adopted
-from jsonb_array_elements(:permits) as permit
+-- Store the permits that jobs take: [name, key, count, claim by id]. An earlier query must have locked their partitions.
+insert into rota_places (name, key, taken, jobs, adopted, number, oldest)
+select r.name, r.key, r.taken, r.jobs, :adopted, n.next, coalesce(
+    (select number from rota_places where {is_permit_of_r} and number >= n.oldest order by number limit 1), n.next
+)
+from (
+    select permit ->> 0 as name, permit ->> 1 as key, (permit ->> 2)::integer as taken, permit -> 3 as jobs
+    from jsonb_array_elements(:permits) as permit
+) as r
+cross join lateral (select {next_number} as next, min(oldest) as oldest from ({newest_permit_row}) as latest) as n
 
 -- name: hold
 -- Mark these queued jobs as held by a partition: [name, key] by id.
@@ -717,9 +748,7 @@ where id in :ids
 -- Update partitions: [name, key, started_at, keep_until, opens_at, look_at]. One that holds no jobs gets no recheck.
 insert into rota_rooms (name, key, started_at, keep_until, opens_at, look_at)
 select part ->> 0, part ->> 1, (part ->> 2)::bigint, (part ->> 3)::bigint, (part ->> 4)::bigint,
-       case when (
-           select true from rota_jobs where state = 'held' and held_limit = part ->> 0 and held_key = part ->> 1 limit 1
-       ) then (part ->> 5)::bigint end
+       case when {holds_jobs} then (part ->> 5)::bigint end
 from jsonb_array_elements(:partitions) as part
 on conflict (name, key) do update
 set started_at = coalesce(excluded.started_at, rota_rooms.started_at),
@@ -727,11 +756,23 @@ set started_at = coalesce(excluded.started_at, rota_rooms.started_at),
     opens_at = excluded.opens_at,
     look_at = excluded.look_at
 
+-- fragment: holds_jobs
+{has_held_job}
+
+-- fragment: has_held_job
+(select true from rota_jobs where state = 'held' and held_limit = part ->> 0 and held_key = part ->> 1 limit 1)
+
+-- fragment: is_unsurveyed
+-- Whether the held jobs of the partition (`name`, `key`) are read from the start of the index. See `held_ranges.sql`.
+true
+
+-- fragment: is_known_task
+(:worker is null or task = any(array(select jsonb_array_elements_text(tasks::jsonb) from rota_workers where id = :worker)))
+
 -- fragment: first_held
 select id
 from rota_jobs
-where state = 'held' and held_limit = hop.name and held_key = hop.key and queue = hop.queue
-  and (:worker is null or task = any(array(select jsonb_array_elements_text(tasks::jsonb) from rota_workers where id = :worker)))
+where state = 'held' and held_limit = hop.name and held_key = hop.key and queue = hop.queue and {is_known_task}
 order by priority desc, due, id
 limit :many
 
@@ -740,13 +781,10 @@ limit :many
 -- not null, only jobs of tasks that this worker knows are requeued. A job that `lock_holder` has locked is requeued too, to be
 -- claimed after that commit, but does not count towards `many`.
 with recursive hop (name, key, queue) as (
-    select part ->> 0, part ->> 1,
-           (select queue
-            from rota_jobs
-            where state = 'held' and held_limit = part ->> 0 and held_key = part ->> 1
-            order by queue
-            limit 1)
-    from jsonb_array_elements(:partitions) as part
+    select name, key,
+           (select queue from rota_jobs where state = 'held' and held_limit = p.name and held_key = p.key order by queue limit 1)
+    from (select part ->> 0 as name, part ->> 1 as key from jsonb_array_elements(:partitions) as part) as p
+    where {is_unsurveyed}
     union all
     select name, key,
            (select queue
@@ -759,16 +797,20 @@ with recursive hop (name, key, queue) as (
 )
 update rota_jobs
 set state = 'queued'
-where id = any(array(
-    select first.id
-    from hop
-    cross join lateral (
-        select * from ({first_held} for update skip locked) as claimable
-        union all
-        select * from ({first_held} for no key update skip locked) as joined_too
-    ) as first
-))
+where id = any(array({released}))
 returning queue
+
+-- fragment: released
+{released_by_hop}
+
+-- fragment: released_by_hop
+select first.id
+from hop
+cross join lateral (
+    select * from ({first_held} for update skip locked) as claimable
+    union all
+    select * from ({first_held} for no key update skip locked) as joined_too
+) as first
 
 -- name: recheck_partitions
 -- Mark those of these partitions that hold jobs for a recheck, and wake idle workers: [name, key]. Conflicting rows are locked

@@ -4,14 +4,15 @@ Postgres cannot remove those entries meanwhile, so a query from the start of an 
 records the ranges of the indexes that have waiting jobs, and its own snapshot. Every job carries the id of the transaction that
 gave it its position. So a waiting job is either within the ranges or has an id that the snapshot did not see, and the queries
 of `ranges.sql` read only those two sets. That holds for a survey of any age, and needs no notification.
-Links that have to be settled are found in the same way.
+Links that have to be settled, and the held jobs of the partitions in use, are found in the same way.
 """
 
 from __future__ import annotations
 
 import math
 import threading
-from collections.abc import Callable, Sequence
+from collections import Counter
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import groupby
 from time import monotonic
 from typing import NamedTuple, cast
@@ -36,10 +37,15 @@ _FULL_SURVEY_SHARE = 0.002
 _MAX_RANGES = 2_000
 """With more ranges than this, sending them would cost about as much as it saves."""
 _RANGES_PER_PRIORITY = 4
+_MAX_PARTITIONS = 50
+"""A survey covers the held jobs of this many partitions, those that were used most often."""
+_MAX_HELD_RANGES = 100
+"""A partition with this many ranges does without them."""
 
 _CLAIMS = {f"{query}{kind}": query for query in ("claim", "candidates") for kind in ("", "_merged", "_skipping")}
+_READING_HELD = frozenset({"hand_over", "release_held", "update_partitions"})
 _ADAPTED = frozenset(
-    {*_CLAIMS, "hand_over", "queues", "pass_on_wakeup", "next_due", "promote", "lock_expired"}
+    {*_CLAIMS, *_READING_HELD, "queues", "pass_on_wakeup", "next_due", "promote", "lock_expired"}
     | {"links_pending", "lock_pending_links"}
 )
 _SURVEYED = ("snapshot", "first_due", "first_expiry", "first_link")
@@ -54,9 +60,14 @@ class Range(NamedTuple):
     last_due: Micros
 
 
+_Partition = tuple[str, str]
+_Held = Mapping[_Partition, Sequence[Range]]
+
+
 class _Survey(NamedTuple):
     params: Params
     queues: frozenset[str]
+    held: _Held
     stale_at: float
 
 
@@ -71,6 +82,8 @@ class Ranges:
         self._held_since = math.inf
         self._mark: str | None = None
         self._server: str | None = None
+        self._uses: dict[_Partition, float] = {}
+        """How often each partition was used lately. Threads may lose each other's counts."""
 
     def update_for(self, calls: Sequence[Call]) -> None:
         """Call `update` if `adapt` may change one of these calls."""
@@ -88,10 +101,10 @@ class Ranges:
             if now >= self._needed_until:
                 self._drop()
             elif now >= self._full_survey_at:
-                self._renew("survey", {"limit": _MAX_RANGES + 1})
+                self._renew("survey", {"limit": _MAX_RANGES + 1}, {})
                 self._full_survey_at = now + max(_FULL_SURVEY_INTERVAL, (monotonic() - now) / _FULL_SURVEY_SHARE)
             elif self._survey is not None and now >= self._survey.stale_at:
-                self._renew("survey" + IN_RANGES, self._survey.params)
+                self._renew("survey" + IN_RANGES, self._survey.params, self._survey.held)
         finally:
             self._lock.release()
 
@@ -104,7 +117,20 @@ class Ranges:
         survey = self._survey
         if survey is None:
             return calls
-        return [_adapt(query, params, survey) if query in _ADAPTED else (query, params) for query, params in calls]
+        return [self._adapt(query, params, survey) if query in _ADAPTED else (query, params) for query, params in calls]
+
+    def _adapt(self, query: str, params: Params, survey: _Survey) -> Call:
+        if query in _CLAIMS:
+            # Only the queues that have jobs make a claim dearer here, so only they decide whether to merge.
+            busy = survey.queues.intersection(cast("Sequence[str]", params["queues"]))
+            if len(busy) < MERGE_FROM or not query.endswith("_merged"):
+                query = _CLAIMS[query]
+        elif query in _READING_HELD:
+            partitions = [(name, key) for name, key, *_ in msgspec.json.decode(cast("str", params["partitions"]))]
+            for partition in partitions:
+                self._uses[partition] = self._uses.get(partition, 0) + 1
+            params = {**params, "held_ranges": _held_json(survey.held, partitions)}
+        return query + IN_RANGES, {"skip": None, **params, **survey.params}
 
     def _check(self, now: float) -> None:
         [(held, self._mark, server)] = self._read("horizon", {"mark": self._mark})
@@ -119,19 +145,29 @@ class Ranges:
     def _drop(self) -> None:
         self._survey, self._full_survey_at = None, 0.0
 
-    def _renew(self, query: str, params: Params) -> None:
+    def _renew(self, query: str, params: Params, known: _Held) -> None:
         began = monotonic()
-        [(*surveyed, found)] = self._read(query, params)
+        partitions = self._busiest_partitions()
+        new = [partition for partition in partitions if partition not in known]
+        params = {**params, "held_ranges": _held_json(known, partitions), "partitions": as_json(new), "many": _MAX_HELD_RANGES}
+        [(*surveyed, found, held)] = self._read(query, params)
         ranges = coalesce(msgspec.json.decode(found, type=list[Range]))
         if len(ranges) > _MAX_RANGES:
             self._survey = None
             return
         now, (least, most) = monotonic(), _SURVEY_INTERVAL
         self._survey = _Survey(
-            dict(zip(_SURVEYED, surveyed, strict=True), ranges=as_json(ranges)),
+            dict(zip(_SURVEYED, surveyed, strict=True), ranges=as_json(ranges), server=self._server),
             frozenset(each.queue for each in ranges),
+            _parse_held(held, partitions),
             now + min(max(least, 10 * (now - began)), most),
         )
+
+    def _busiest_partitions(self) -> list[_Partition]:
+        """Return the partitions to survey, and let their counts fade: one that is no longer used is soon forgotten."""
+        busiest = Counter(self._uses.copy()).most_common(_MAX_PARTITIONS)
+        self._uses = {partition: uses * 0.9 for partition, uses in busiest if uses > 0.01}
+        return [partition for partition, _ in busiest]
 
 
 def coalesce(ranges: Sequence[Range]) -> list[Range]:
@@ -146,10 +182,18 @@ def coalesce(ranges: Sequence[Range]) -> list[Range]:
     return joined
 
 
-def _adapt(query: str, params: Params, survey: _Survey) -> Call:
-    if query in _CLAIMS:
-        # Only the queues that have jobs make a claim dearer here, so only they decide whether to merge.
-        busy = survey.queues.intersection(cast("Sequence[str]", params["queues"]))
-        if len(busy) < MERGE_FROM or not query.endswith("_merged"):
-            query = _CLAIMS[query]
-    return query + IN_RANGES, {"skip": None, **params, **survey.params}
+def _parse_held(found: str, partitions: Iterable[_Partition]) -> _Held:
+    """Return the ranges of each surveyed partition, except one that has so many that the survey may have left some out."""
+    held: dict[_Partition, list[Range]] = {partition: [] for partition in partitions}
+    for name, key, each in msgspec.json.decode(found, type=list[tuple[str, str, Range]]):
+        held[name, key].append(each)
+    return {partition: coalesce(ranges) for partition, ranges in held.items() if len(ranges) < _MAX_HELD_RANGES}
+
+
+def _held_json(held: _Held, partitions: Iterable[_Partition]) -> str:
+    """Encode the ranges of those of these partitions that were surveyed, by limit and key."""
+    by_limit: dict[str, dict[str, Sequence[Range]]] = {}
+    for name, key in partitions:
+        if (name, key) in held:
+            by_limit.setdefault(name, {})[key] = held[name, key]
+    return as_json(by_limit)

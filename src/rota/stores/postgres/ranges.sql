@@ -12,13 +12,16 @@ select coalesce(greatest(
            (select max(age(xmin)) from pg_replication_slots)
        ) > least(age(:mark::xid8::xid), 10000), false),
        pg_snapshot_xmax(pg_current_snapshot())::text,
-       concat(extract(epoch from pg_postmaster_start_time()), ' ', min(pid) filter (where usesysid is null and datid is null))
+       {server}
 from pg_stat_activity
+
+-- fragment: server
+concat(extract(epoch from pg_postmaster_start_time()), ' ', min(pid) filter (where usesysid is null and datid is null))
 
 -- name: survey
 -- The statement's snapshot, the first due time of a scheduled job, the first expiry time, the first transaction of a pending
 -- link, and the ranges of queued jobs, each narrowed to its first and last job. A job counts although a claim has locked it,
--- because that claim may be rolled back.
+-- because that claim may be rolled back. The last column has the ranges of held jobs.
 select pg_current_snapshot()::text, ({first_due}), ({first_expiry}),
        least(({first_link}), {next_xid})::text, (
     select coalesce(json_agg(json_build_array(r.queue, r.priority, head.due, head.id, tail.due)), '[]')::text
@@ -32,7 +35,7 @@ select pg_current_snapshot()::text, ({first_due}), ({first_expiry}),
         order by due desc
         limit 1
     ) as tail
-)
+), ({held_survey})
 
 -- fragment: ranges
 -- A range for each priority of a queue that has jobs, up to `limit` ranges. They are found with a skip scan of the index.
@@ -61,23 +64,31 @@ select *, 9223372036854775807 as last from hop limit :limit
 -- fragment: ranges_in_ranges
 -- The surveyed ranges and those of the jobs that are new since, without overlaps. New jobs are grouped by the order of
 -- magnitude of their age, so that an old job and a recent one do not span the dead entries between them.
-select queue, priority, greatest(due, covered + 1) as due, case when due <= covered then {no_id} else id end as id, last
+select {range_after_covered}
 from (
     select *, max(last) over (
         partition by queue, priority order by due, id rows between unbounded preceding and 1 preceding
     ) as covered
     from (
-        select r ->> 0 as queue, (r ->> 1)::integer as priority, (r ->> 2)::bigint as due, (r ->> 3)::uuid as id,
-               (r ->> 4)::bigint as last
+        select {range_columns}
         from jsonb_array_elements(:ranges) as r
         union all
         select queue, priority, min(due), min(id::text collate "C")::uuid, max(due)
         from {changed_jobs}
         where state = 'queued'
-        group by queue, priority, length((due - (select (date_part('epoch', now()) * 1000000)::bigint))::text)
+        group by queue, priority, {magnitude_of_age}
     ) as either
 ) as ordered
 where covered is null or last > covered
+
+-- fragment: range_columns
+r ->> 0 as queue, (r ->> 1)::integer as priority, (r ->> 2)::bigint as due, (r ->> 3)::uuid as id, (r ->> 4)::bigint as last
+
+-- fragment: range_after_covered
+queue, priority, greatest(due, covered + 1) as due, case when due <= covered then {no_id} else id end as id, last
+
+-- fragment: magnitude_of_age
+length((due - (select (date_part('epoch', now()) * 1000000)::bigint))::text)
 
 -- fragment: next_xid
 pg_snapshot_xmax(pg_current_snapshot())::text::bigint
@@ -89,7 +100,7 @@ pg_snapshot_xmax(pg_current_snapshot())::text::bigint
 -- The waiting jobs whose transactions the survey did not see: later ones, those that were open, and this one. The bounds are
 -- hidden from the planner, whose statistics on this column are always out of date.
 (
-    select queue, priority, due, id, state, expires_at
+    select queue, priority, due, id, state, expires_at, held_limit, held_key
     from rota_jobs
     where changed_by >= (select pg_snapshot_xmax(:snapshot::pg_snapshot)::text::bigint)
       and changed_by < (select {next_xid}) and worker is null
@@ -101,7 +112,7 @@ pg_snapshot_xmax(pg_current_snapshot())::text::bigint
         select pg_current_xact_id_if_assigned()::text::bigint
     ) as late
     cross join lateral (
-        select queue, priority, due, id, state, expires_at
+        select queue, priority, due, id, state, expires_at, held_limit, held_key
         from rota_jobs
         where changed_by >= late.xid and changed_by <= late.xid and worker is null
         offset 0

@@ -32,3 +32,12 @@ for each row when (new.stage in ('new', 'ended', 'abandoned')) execute function 
 
 -- An old snapshot keeps a version of a worker's row for each heartbeat. This finds the idle workers among the recent ones.
 create index rota_workers_idle on rota_workers (lease_until) where asleep;
+
+-- The rows of permits that are written under their partition's lock are numbered in ascending order. `oldest` is the lowest number
+-- that the partition had then, so the newest row shows where the deleted ones end. Other rows have neither.
+alter table rota_places add column number bigint;
+
+alter table rota_places add column oldest bigint;
+
+-- The queries name this collation, so that a plan from an empty table cannot use the index that lacks the number.
+create index rota_places_number on rota_places (name collate "C", key collate "C", number);
