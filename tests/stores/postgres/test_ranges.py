@@ -111,7 +111,9 @@ class Rig:
     def hand_over(self, ended: Sequence[Claimed], size: int) -> list[Claimed]:
         request = ClaimRequest(self.worker, QUEUES, 100, handover=Handover((MAIL,), {MAIL: (size, ("mail",))}))
         with open_channel(self.store) as channel:
-            channel.post(self.worker, [Completion(job.id, job.claim, Succeeded(), places=((MAIL, ""),)) for job in ended], request)
+            channel.post(
+                self.worker, [Completion(job.id, job.claim, Succeeded(), places=((MAIL, ""),)) for job in ended], request
+            )
             return list(next_result(channel).claimed)
 
 
@@ -175,7 +177,8 @@ def test_the_earlier_jobs_of_a_limit_add_no_reads(request: pytest.FixtureRequest
             rig.buffers(query, "generic")  # the connection keeps these plans, made for empty tables
         rig.other.execute(f"""
             insert into rota_jobs (id, task, queue, args, priority, due, state, max_attempts, created_at, held_limit, held_key)
-            select gen_random_uuid(), 't', 'q0', '[]', n % 2, n % 100, 'held', 5, 0, '{MAIL}', '' from generate_series(1, 5000) n;
+            select gen_random_uuid(), 't', 'q0', '[]', n % 2, n % 100, 'held', 5, 0, '{MAIL}', ''
+            from generate_series(1, 5000) as n;
             delete from rota_jobs;
             insert into rota_places (name, key, taken, jobs, number, oldest)
             select '{MAIL}', '', 1, to_jsonb(repeat('x', 1000)), n, n from generate_series(1, 2000) as n;
@@ -199,7 +202,9 @@ def test_permits_pass_to_the_first_held_jobs_whatever_other_processes_change(rig
     running = rig.admit(3, jobs=60)
     for _ in range(20):
         for _ in range(chance.randrange(4)):
-            rig.hold(chance.randrange(-1, 2), chance.choice(["5", NOW]), chance.choice(QUEUES[:2]), chance.choice([None, caller]))
+            rig.hold(
+                chance.randrange(-1, 2), chance.choice(["5", NOW]), chance.choice(QUEUES[:2]), chance.choice([None, caller])
+            )
         change = chance.choice(["priority = priority + 1", "due = due / 2", "queue = 'q2'"])
         rig.other.execute(f"update rota_jobs set {change} where get_byte(uuid_send(id), 15) % 7 = {chance.randrange(7)}")
         for step in chance.sample([caller.commit, rig.survey, rig.survey], chance.randrange(3)):
@@ -267,6 +272,17 @@ def test_a_job_that_is_committed_late_is_found(rig: Rig) -> None:
         rig.survey()
         assert rig.claim() == [on_time]
     caller.commit()
+    assert rig.claim() == [late]
+
+
+def test_a_job_of_a_prepared_transaction_is_found(rig: Rig) -> None:
+    caller = rig.connect()
+    caller.tpc_begin("late")
+    with caller.transaction():  # a savepoint has a transaction id of its own
+        late = rig.add(due="0", on=caller)
+    caller.tpc_prepare()
+    rig.survey()
+    caller.tpc_commit()
     assert rig.claim() == [late]
 
 
