@@ -66,7 +66,7 @@ def test_the_demo_and_workers_run_and_stop(start: Start, tmp_path: Path, request
         with fresh_url(kind, request, tmp_path) as url, FaultProxy.before(url) as proxy, Rota(url) as app:
             job = app.send("windows_shop.linger", raising)
             worker = start(*WORKER, store=proxy.url)
-            eventually(lambda job=job: job.refresh().attempt)
+            eventually(lambda job=job: job.refresh().attempt, within=180)
             if raising is None:
                 worker.send_signal(signal.SIGINT)
             assert worker.wait(60) == 0

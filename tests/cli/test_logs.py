@@ -6,12 +6,14 @@ import io
 import json
 import logging
 import math
+import sys
 import threading
 from datetime import date
 
 import pytest
 
 from rota.cli.output.log_format import json_formatter, json_line, text_formatter
+from rota.cli.output.log_setup import worker_logging
 from rota.cli.output.log_writer import BackgroundHandler
 from rota.tasks.events import Event, EventKind
 
@@ -174,3 +176,12 @@ def test_a_stream_that_is_stuck_holds_nobody_up_and_what_was_dropped_is_counted(
     lines = stream.getvalue().splitlines()
     assert lines[0] == "0"
     assert any("log lines were dropped" in line for line in lines)
+
+
+def test_json_lines_stay_valid_on_a_stream_that_is_not_utf_8(monkeypatch: pytest.MonkeyPatch) -> None:
+    written = io.BytesIO()
+    monkeypatch.setattr(sys, "stderr", io.TextIOWrapper(written, "cp1252", "backslashreplace"))
+    with worker_logging(None, "json", None, keep=lambda: False) as app_loaded:
+        app_loaded()
+        logging.getLogger("rota").warning("ü 世 😀")
+    assert json.loads(written.getvalue())["message"] == "ü 世 😀"

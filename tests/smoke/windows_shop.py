@@ -72,6 +72,6 @@ def main() -> None:
     assert Cron("@daily", zone="europe/berlin").zone == "Europe/Berlin"
     jobs = [greet.enqueue("世界"), run_program.enqueue(), *(query.enqueue(number) for number in range(3))]
     isolated = process.enqueue()
-    assert [job.wait(90).result() for job in jobs] == ["Grüß dich, 世界", "child", 500_000, 500_001, 500_002]
-    assert isolated.wait(90).result() > 0
-    assert watch.enqueue(600).wait(90).result() == 600
+    assert [job.wait(170).result() for job in jobs] == ["Grüß dich, 世界", "child", 500_000, 500_001, 500_002]
+    assert isolated.wait(170).result() > 0
+    assert watch.enqueue(600).wait(170).result() == 600

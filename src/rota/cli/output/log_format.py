@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import json
 import logging
 import os
+import re
 import time
 from collections.abc import Callable
 from datetime import UTC, datetime
@@ -18,6 +20,7 @@ from rota.tasks.current_job import running_job
 from rota.tasks.events import Event, EventKind
 
 LineFormatter = Callable[[logging.LogRecord], str]
+_NOT_ASCII = re.compile(r"[^\x00-\x7f]+")
 _COLOURS = {logging.DEBUG: "2", logging.WARNING: "33", logging.ERROR: "31", logging.CRITICAL: "1;31"}
 
 
@@ -42,8 +45,13 @@ def text_formatter(coloured: bool, process: str | None = None) -> LineFormatter:
     return format_line
 
 
-def json_formatter(process: str | None = None) -> LineFormatter:
-    """Return a formatter for JSON lines, which include `process` and `pid` if `process` is given."""
+def json_formatter(process: str | None = None, only_ascii: bool = False) -> LineFormatter:
+    """Return a formatter for JSON lines, which include `process` and `pid` if `process` is given.
+
+    `only_ascii` escapes other characters, which keeps the lines valid on a stream that is not UTF-8.
+    """
+    if only_ascii:
+        return lambda record: _NOT_ASCII.sub(lambda found: json.dumps(found[0])[1:-1], json_line(record, process))
     return json_line if process is None else lambda record: json_line(record, process)
 
 

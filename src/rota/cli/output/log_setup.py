@@ -131,7 +131,10 @@ def _is_own(record: logging.LogRecord) -> bool:
 
 
 def _line_formatter(log_format: str | None, process: str | None, coloured: bool) -> LineFormatter:
-    return json_formatter(process) if log_format == "json" else text_formatter(coloured, process)
+    if log_format != "json":
+        return text_formatter(coloured, process)
+    encoding = getattr(sys.stderr, "encoding", None) or "utf-8"
+    return json_formatter(process, only_ascii=encoding.lower() != "utf-8")
 
 
 def _use_colour(stream: TextIO) -> bool:
