@@ -95,7 +95,7 @@ HOT: Mapping[str, Mapping[str, object]] = {
     "reopen_links": {"ids": IDS, "name": "x"},
     "ended_follower_links": {"ids": IDS},
     "attempts": {"ids": IDS[:1]},
-    "prunable_ids": {"state": "succeeded", "age": 86_400_000_000, "limit": 1000, "now": None},
+    "prunable_ids": {"state": "succeeded", "age": 86_400_000_000, "since": 0, "limit": 1000, "now": None},
     "find_key": {
         "key": "k",
         "states": ["queued", "failed"],

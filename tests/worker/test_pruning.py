@@ -21,6 +21,10 @@ def test_a_batch_grows_while_it_is_quick_and_shrinks_when_it_is_slow() -> None:
     assert [pruning.next_batch(4_000, took) for took in (0, 0.001, 0.1, 5)] == [8_000, 8_000, 2_000, 1_000]
 
 
+def test_a_slow_search_for_jobs_to_prune_delays_the_next() -> None:
+    assert [pruning.rest({State.SUCCEEDED: SECOND}, took) for took in (0.01, 0.5, 10)] == [1, 10, 60]
+
+
 def test_one_prune_deletes_more_than_a_batch(monkeypatch: pytest.MonkeyPatch) -> None:
     intervals = iter([0.0])
     monkeypatch.setattr(pruning, "interval", lambda ages: next(intervals, 3600.0))

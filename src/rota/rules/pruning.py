@@ -13,6 +13,7 @@ MIN_BATCH = 1_000
 MAX_BATCH = 8_000
 BATCH_SECONDS = 0.05
 """How long a batch should take. On SQLite, other writers wait for it."""
+_REST_FACTOR = 20
 _ZERO_RETENTION: Micros = 60 * SECOND
 """Retention for states that are configured not to be kept: until well after their worker's next heartbeat."""
 _MIN_SUCCEEDED_RETENTION: Micros = 3 * SECOND
@@ -39,6 +40,14 @@ def next_batch(batch: int, took: float) -> int:
     """Return the size of the batch that follows a full one which took `took` seconds."""
     fitting = int(batch * BATCH_SECONDS / took) if took > 0 else MAX_BATCH
     return max(MIN_BATCH, min(fitting, 2 * batch, MAX_BATCH))
+
+
+def rest(ages: Mapping[State, Micros], took: float) -> float:
+    """Return the seconds until the next prune, after a last batch which took `took` seconds.
+
+    That batch is slow while an old snapshot keeps the index entries of the pruned jobs, because it reads them all.
+    """
+    return max(interval(ages), min(_REST_FACTOR * took, MAX_INTERVAL))
 
 
 def pause(took: float) -> float:

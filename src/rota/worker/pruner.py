@@ -43,7 +43,7 @@ class Pruner:
         while not self._stopping.wait(wait):
             wait = pruning.interval(self._ages)
             try:
-                wait = min(wait, self._prune())
+                wait = self._prune()
                 failure = None
             except (StoreUnavailable, SchemaMismatch) as error:  # the heartbeat reports these
                 log.debug("finished jobs could not be pruned: %s", error)
@@ -54,12 +54,12 @@ class Pruner:
                 wait = pruning.MAX_INTERVAL
 
     def _prune(self) -> float:
-        """Delete one batch, and return the most seconds to wait before the next."""
+        """Delete one batch, and return the seconds to wait before the next."""
         began = time.monotonic()
         deleted = self._store.prune(pruning.retention(self._ages), self._batch, self._now())
+        took = time.monotonic() - began
         if sum(deleted.values()) < self._batch:
             self._batch = pruning.MIN_BATCH
-            return pruning.MAX_INTERVAL
-        took = time.monotonic() - began
+            return pruning.rest(self._ages, took)
         self._batch = pruning.next_batch(self._batch, took)
         return pruning.pause(took)

@@ -13,10 +13,11 @@ import pytest
 
 from rota import Rota
 from rota._utils.clock import SECOND
-from rota.model import Claimed, ClaimRequest, Completion, Dependency, Handover, Succeeded
+from rota.model import Claimed, ClaimRequest, Completion, Dependency, Handover, State, Succeeded
 from rota.stores import open_store
 from rota.stores.postgres import ranges
 from rota.stores.postgres.pool import PlanMode
+from rota.stores.postgres.queries import Query
 from rota.stores.postgres.ranges import Range, coalesce
 from rota.stores.sql.rows import MERGE_FROM
 from rota.testing.contract.channel_helpers import next_result, open_channel
@@ -250,6 +251,34 @@ def test_a_partition_with_too_many_ranges_does_without(rig: Rig, monkeypatch: py
     held = [rig.hold(priority=-n) for n in range(1, 4)]
     rig.survey()
     assert [job.id for job in rig.hand_over(running, 10)][1:] == held
+
+
+def test_a_batch_of_pruning_starts_after_the_full_one_before_it(rig: Rig) -> None:
+    finish = """
+        insert into rota_history (id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, args,
+                                  key_waiting, finished_at)
+        select lpad(n::text, 32, '0')::uuid, 't', 'q', 'succeeded', 0, 0, 0, 1, 0, 1, repeat('x', 1000), false, n
+        from generate_series(%s::bigint, %s) as n"""
+    rig.other.execute(finish, (1, 3000))
+    rig.other.execute("delete from rota_history where finished_at <= 2990")
+    database, pages = rig.database, []
+    transaction = database.transaction
+
+    def counted(func: Any, **options: Any) -> Any:
+        def batch(run: Any) -> Any:
+            before, result = run("pages", {}), func(run)
+            pages.append(run("pages", {})[0][0] - before[0][0])
+            return result
+
+        return transaction(batch, **options)
+
+    [(oid,)] = rig.other.execute("select 'rota_history'::regclass::oid")
+    database._queries._cache["pages"] = Query("pages", f"select pg_stat_get_xact_blocks_fetched({oid})", str)
+    database.transaction = counted
+    assert [rig.store.prune({State.SUCCEEDED: 0}, 4)[State.SUCCEEDED] for _ in range(2)] == [4, 4]
+    assert pages[1] < 100 < 400 < pages[0]
+    rig.other.execute(finish, (1, 1))  # committed late
+    assert rig.store.prune({State.SUCCEEDED: 0}, 4) == {State.SUCCEEDED: 3}
 
 
 def test_old_heartbeats_add_no_reads_to_an_enqueue(rig: Rig) -> None:

@@ -23,7 +23,7 @@ _TYPES = {
     **dict.fromkeys(("cooldowns", "partitions", "permit_ids", "permits"), "jsonb"),
     **dict.fromkeys(("adopted", "asleep", "durable", "among_live", "among_finished", "key_waiting", "skip_paused"), "boolean"),
     **dict.fromkeys(("age", "delay", "lease", "limit", "many", "pid", "run_at", "span", "until", "now", "wait"), "bigint"),
-    **dict.fromkeys(("settled_at", "next_at", "read_next_at", "keep_until", "last_at", "missed"), "bigint"),
+    **dict.fromkeys(("settled_at", "next_at", "read_next_at", "keep_until", "last_at", "missed", "since"), "bigint"),
     **dict.fromkeys(("priority", "max_attempts", "concurrency", "excuse", "needs", "number", "supports"), "integer"),
     **dict.fromkeys(("job_id", "before"), "uuid"),
     **dict.fromkeys(("names", "queues", "states", "workers"), "text[]"),

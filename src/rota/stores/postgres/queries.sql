@@ -479,10 +479,10 @@ delete from rota_history where id = any(array(select id from requeued)) returnin
 state
 
 -- name: prunable_ids
--- The oldest jobs in a final state that finished more than `age` ago.
-select id
+-- The oldest jobs in a final state that finished more than `age` ago, and not before `since`, with their finish times.
+select id, finished_at
 from rota_history
-where state = :state and finished_at < :now - :age
+where state = :state and finished_at >= :since and finished_at < :now - :age
 order by finished_at
 limit :limit
 for update skip locked

@@ -11,6 +11,7 @@ from msgspec.structs import asdict, astuple, replace
 from rota._utils.clock import Micros
 from rota.errors import StoreError
 from rota.model import (
+    NEVER,
     AdmissionResult,
     Adopted,
     AttemptRow,
@@ -97,6 +98,7 @@ class SqlStore:
         self._dialect: Dialect | None = None
         self._last_kept = ""
         """Where the next search for unused kept outcomes begins."""
+        self._pruned_until: dict[State, Micros] = {}
         self._waiters = Waiters(database.watch)
         self.url = database.url
 
@@ -465,13 +467,8 @@ class SqlStore:
     def prune(self, ages: Mapping[State, Micros], limit: int, now: Micros | None = None) -> dict[State, int]:
         deleted, left = dict.fromkeys(ages, 0), limit
         for state, age in ages.items():
-            params = {"state": state.value, "age": age, "now": now}
-            if left > 0 and not (
-                self._database.reads_before_locking and not self._database.read("prunable_ids", params | {"limit": 1})
-            ):
-                # The statistics of a fast-growing table lag behind, and would make each batch read all finished jobs.
-                batch = partial(transitions.prune, params=params | {"limit": left})
-                deleted[state] = self._database.transaction(batch, index_scans=True)
+            if left > 0:
+                deleted[state] = self._prune_state(state, age, left, now)
                 left -= deleted[state]
         self._prune_kept_outcomes()
         for _ in range(_MAX_PRUNE_BATCHES):
@@ -483,6 +480,21 @@ class SqlStore:
             self._database.send([("prune_schedules", {"now": now})], durable=False)
         if recheck_too_late:
             self._database.send([("recheck_all_partitions", {"now": now})], durable=False)
+        return deleted
+
+    def _prune_state(self, state: State, age: Micros, limit: int, now: Micros | None) -> int:
+        """Delete up to `limit` jobs. After a full batch, start where it ended: an old snapshot keeps its index entries."""
+        database, deleted = self._database, 0
+        for since in dict.fromkeys([self._pruned_until.pop(state, -NEVER), -NEVER]):
+            params = {"state": state.value, "age": age, "since": since, "now": now, "limit": limit - deleted}
+            if database.reads_before_locking and not database.read("prunable_ids", params | {"limit": 1}):
+                continue
+            # The statistics of a fast-growing table lag behind, and would make each batch read all finished jobs.
+            times = database.transaction(partial(transitions.prune, params=params), index_scans=True)
+            deleted += len(times)
+            if deleted == limit:
+                self._pruned_until[state] = max(times)
+                break
         return deleted
 
     def prunable(self, ages: Mapping[State, Micros], now: Micros | None = None) -> dict[State, int]:

@@ -274,13 +274,13 @@ def _recheck_partitions(run: Run, found: Sequence[Row], now: Micros | None) -> N
         run("recheck_partitions", {"partitions": as_json(partitions), "now": now})
 
 
-def prune(run: Run, params: Params) -> int:
-    """Delete the oldest jobs in one final state that are past their retention, and return how many."""
-    ids = [row[0] for row in run("prunable_ids", params)]
-    if ids:
+def prune(run: Run, params: Params) -> list[Micros]:
+    """Delete the oldest jobs in one final state that are past their retention, and return their finish times."""
+    found = run("prunable_ids", params)
+    if ids := [id for id, _ in found]:
         _delete_finished(run, ids)
         run("delete_attempts", {"ids": ids})
-    return len(ids)
+    return [finished_at for _, finished_at in found]
 
 
 def _delete_finished(run: Run, ids: list[str]) -> None:

@@ -257,9 +257,15 @@ delete from rota_history where id in :ids and id in (select id from rota_jobs)
 state || ''
 
 -- name: prunable_ids
--- The oldest jobs in a final state that finished more than `age` ago.
-select json_group_array(json_array(id)) as packed
-from (select id from rota_history where {final_state} = :state and finished_at < :now - :age order by finished_at limit :limit)
+-- The oldest jobs in a final state that finished more than `age` ago, and not before `since`, with their finish times.
+select json_group_array(json_array(id, finished_at)) as packed
+from (
+    select id, finished_at
+    from rota_history
+    where {final_state} = :state and finished_at >= :since and finished_at < :now - :age
+    order by finished_at
+    limit :limit
+)
 
 -- fragment: is_recent
 id > printf('%08x-%04x-7000-8000-000000000000', ((:now - :span) / 1000 - 5000) >> 16, ((:now - :span) / 1000 - 5000) & 65535)
