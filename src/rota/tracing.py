@@ -14,6 +14,7 @@ from functools import lru_cache, partial
 from typing import TYPE_CHECKING, Any
 from urllib.parse import urlsplit
 
+from rota._utils.clock import monotonic_ns
 from rota._utils.signatures import read_signature
 from rota._utils.version import __version__
 from rota.app import Rota
@@ -156,7 +157,7 @@ class _Tracing:
         end = time.time_ns()
         start = end
         if isinstance(attempt, Attempt) and attempt.started is not None:
-            start -= time.monotonic_ns() - attempt.started
+            start -= monotonic_ns() - attempt.started
             end = start + attempt.took * 1000
         span, _ = self._start_attempt(job, start)
         self._record(span, "process", Failure(failure.type, failure.message, failure.trace), end)

@@ -23,7 +23,7 @@ def test_a_long_outage_is_logged_ever_more_rarely(monkeypatch: pytest.MonkeyPatc
             return self.now
 
     clock, interrupt = Clock(), threading.Event()
-    monkeypatch.setattr(backoff, "time", clock)
+    monkeypatch.setattr(backoff, "monotonic", clock.monotonic)
     interrupt.set()
     delays = backoff.Backoff(interrupt)
     for _ in range(720):

@@ -32,8 +32,10 @@ _MICRO = timedelta(microseconds=1)
 _EARLIEST, _LATEST = ((limit.replace(tzinfo=UTC) - _EPOCH) // _MICRO for limit in (datetime.min, datetime.max))  # noqa: DTZ901
 
 
-monotonic: Callable[[], float] = partial(getattr(sys.modules.get("freezegun.api"), "real_monotonic", time.monotonic))
-"""`time.monotonic`, in a form that freezegun does not replace: a frozen clock would stop every timeout."""
+# Wrapped so that freezegun does not replace them: a frozen clock would stop every timeout.
+_freezegun = sys.modules.get("freezegun.api")
+monotonic: Callable[[], float] = partial(getattr(_freezegun, "real_monotonic", time.monotonic))
+monotonic_ns: Callable[[], int] = partial(getattr(_freezegun, "real_monotonic_ns", time.monotonic_ns))
 
 
 def machine_now() -> Micros:

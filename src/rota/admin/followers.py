@@ -4,11 +4,10 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Collection, Iterable, Iterator, Sequence
-from time import monotonic
 
 from msgspec import Struct
 
-from rota._utils.clock import Micros
+from rota._utils.clock import Micros, monotonic
 from rota._utils.ids import is_id
 from rota.admin.jobs import BATCH_SIZE, change
 from rota.model import FINAL, UNFINISHED, Changed, JobRow, State, Transition

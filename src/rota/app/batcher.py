@@ -14,6 +14,7 @@ from contextvars import copy_context
 from queue import SimpleQueue
 from typing import TYPE_CHECKING, TypeVar
 
+from rota._utils.clock import monotonic
 from rota._utils.fork import ForkGuard
 from rota._utils.loops import running_loop
 from rota._utils.threads import without_asyncio
@@ -91,12 +92,12 @@ class AsyncBatcher:
 
     async def _insert_alone(self, job: NewJob) -> Inserted:
         def insert() -> Inserted:
-            began, attempt = time.monotonic(), self._insert
+            began, attempt = monotonic(), self._insert
             while True:
                 try:
                     return attempt([job])[0]
                 except Locked as locked:
-                    waited = time.monotonic() - began
+                    waited = monotonic() - began
                     if locked.timeout is not None and waited >= locked.timeout:
                         raise
                 time.sleep(retry_delay(waited))

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import threading
-import time
 from collections.abc import Callable, Sequence
 from typing import Generic, TypeVar
 
+from rota._utils.clock import monotonic
 from rota.model import NewJob
 from rota.stores.base.extended import Locked, retry_delay
 
@@ -45,7 +45,7 @@ class BlockedKeys(Generic[W]):
                     return
                 self._thread = thread
             for job, waiter in waiters:
-                self._keys.setdefault((job.task, job.key), []).append((waiter, time.monotonic()))
+                self._keys.setdefault((job.task, job.key), []).append((waiter, monotonic()))
             self._added.set()
 
     def join(self) -> None:
@@ -70,14 +70,14 @@ class BlockedKeys(Generic[W]):
             with self._lock:
                 newest = max((waiting[0][1] for waiting in self._keys.values()), default=None)
             if newest is not None:
-                self._added.wait(retry_delay(time.monotonic() - newest))
+                self._added.wait(retry_delay(monotonic() - newest))
 
     def _try(self, waiting: list[tuple[W, float]]) -> int:
         """Return how many of the first waiters are resolved."""
         try:
             self._insert([waiter for waiter, _ in waiting])
         except Locked as locked:
-            now = time.monotonic()
+            now = monotonic()
             late = [waiter for waiter, since in waiting if locked.timeout is not None and now - since >= locked.timeout]
             self._fail(late, locked)
             return len(late)

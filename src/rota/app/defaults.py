@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from typing import Any
 
+from rota._utils.clock import monotonic
 from rota.errors import ConfigError, NotSupported
 from rota.model import TaskRow
 from rota.rules.options import Options
@@ -69,11 +69,11 @@ class TaskDefaults:
         if self._app.eager:
             return Options()
         read_at, options = self._cache.get(name, (0.0, None))
-        return options if time.monotonic() - read_at < _TTL else None
+        return options if monotonic() - read_at < _TTL else None
 
     def _remember(self, name: str, row: TaskRow | None) -> Options:
         if row is None:
             return Options()
         options = Options(queue=row.queue, priority=row.priority, max_attempts=row.max_attempts, expires=row.expires)
-        self._cache[name] = (time.monotonic(), options)
+        self._cache[name] = (monotonic(), options)
         return options

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 import warnings
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
@@ -12,6 +11,7 @@ from typing import Any, TypeVar
 from asgiref.sync import sync_to_async
 from django.db import DatabaseError, connections, transaction
 
+from rota._utils.clock import monotonic_ns
 from rota.app.step_scope import DeferredStep
 from rota.django import sandbox
 from rota.django.config import Config
@@ -80,7 +80,7 @@ def _open_transactions() -> list[Any]:
 
 
 def _perform(attempt: Attempt) -> Outcome:
-    attempt.started = time.monotonic_ns()
+    attempt.started = monotonic_ns()
     with ExitStack() as stack:
         for connection in _open_transactions():
             stack.enter_context(_savepoint(connection))

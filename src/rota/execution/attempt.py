@@ -7,7 +7,6 @@ import math
 import random
 import sys
 import threading
-import time
 from collections.abc import Callable
 from contextlib import suppress
 from contextvars import copy_context
@@ -16,7 +15,7 @@ from typing import Any
 from msgspec import UNSET, Struct
 from msgspec.structs import replace
 
-from rota._utils.clock import SECOND, Micros, machine_now
+from rota._utils.clock import SECOND, Micros, machine_now, monotonic, monotonic_ns
 from rota._utils.contexts import mutable, own_copies
 from rota._utils.memory import clear_frames
 from rota._utils.threads import in_new_thread
@@ -54,7 +53,7 @@ class Reservation(Struct, frozen=True):
     rates: Permits
     """The partitions of those limits."""
     start_by: float
-    """The latest time at which the job may start, from `time.monotonic`."""
+    """The latest time at which the job may start, from `monotonic`."""
     misses: int
     """How many start times it has missed since it was claimed."""
 
@@ -106,11 +105,11 @@ class Attempt:
         """Whether the task function saw the stop request."""
         self.progress: str | None = None
         self.started: int | None = None
-        """When the task function started, from `time.monotonic_ns`."""
+        """When the task function started, from `monotonic_ns`."""
         self.started_at: Micros | None = None
         """The same as a timestamp."""
-        self.start_by = None if job.expires_in is None else time.monotonic() + job.expires_in / SECOND
-        """When the job expires unless it has started, from `time.monotonic`."""
+        self.start_by = None if job.expires_in is None else monotonic() + job.expires_in / SECOND
+        """When the job expires unless it has started, from `monotonic`."""
         self.ended: int | None = None
         self.deadline: float | None = None
         self.cancel: Callable[[], object] | None = None
@@ -137,9 +136,9 @@ class Attempt:
         self.result: str | None = None
         """The JSON result passed to `finish_within`, if any."""
         self.waiting_since = 0.0
-        """When the job began to wait for a slot, from `time.monotonic`."""
+        """When the job began to wait for a slot, from `monotonic`."""
         self.waited_at = -math.inf
-        """When the task last polled for another job in `Job.wait`, from `time.monotonic`."""
+        """When the task last polled for another job in `Job.wait`, from `monotonic`."""
         self._steps: Steps | None = None
         self.wrapped = False
         """Whether `around` hooks were called for this attempt and, in an isolated process, ran to their end."""
@@ -152,7 +151,7 @@ class Attempt:
     @property
     def took(self) -> Micros:
         """How long the task function has run so far, or ran in total."""
-        return 0 if self.started is None else ((self.ended or time.monotonic_ns()) - self.started) // 1000
+        return 0 if self.started is None else ((self.ended or monotonic_ns()) - self.started) // 1000
 
     @property
     def timeout(self) -> Micros | None:
@@ -179,9 +178,9 @@ class Attempt:
 
     def start_clock(self) -> None:
         """Record that the task function starts now. Its timeout counts from here."""
-        self.started = time.monotonic_ns()
+        self.started = monotonic_ns()
         if (timeout := self.timeout) is not None:
-            self.deadline = time.monotonic() + timeout / SECOND
+            self.deadline = monotonic() + timeout / SECOND
 
     def may_run(self) -> bool:
         """Return whether the attempt has no stop request. If it has none, its task function counts as called."""
@@ -191,7 +190,7 @@ class Attempt:
 
     def begin(self) -> bool:
         """Record the time of the start and return true, or return false if the job has expired and must not start."""
-        if self.start_by is not None and time.monotonic() >= self.start_by:
+        if self.start_by is not None and monotonic() >= self.start_by:
             self.stop_clock()
             return False
         if self.started_at is None:
@@ -201,7 +200,7 @@ class Attempt:
     def stop_clock(self) -> None:
         """Record that the task function ended or was abandoned, so later work is not timed. Only the first call counts."""
         if self.ended is None:
-            self.ended = time.monotonic_ns()
+            self.ended = monotonic_ns()
 
     def reset(self) -> None:
         """Make an attempt that was stopped before its task function started ready to run."""

@@ -9,14 +9,13 @@ from __future__ import annotations
 import logging
 import os
 import threading
-import time
 from collections import Counter, defaultdict
 from collections.abc import Callable, Container, Iterable, Mapping
 from operator import sub
 
 from msgspec import json
 
-from rota._utils.clock import SECOND, Micros, machine_now
+from rota._utils.clock import SECOND, Micros, machine_now, monotonic, monotonic_ns
 from rota.codec import kind_and_message
 from rota.errors import StoreUnavailable
 from rota.execution.attempt import Attempt
@@ -89,7 +88,7 @@ class HistoryRecorder:
         self._seconds: defaultdict[int, _Second] = defaultdict(_Second)
         """By the second of the app's clock if it has one, and otherwise of the monotonic clock."""
         self._buffered = 0
-        self._offset = machine_now() - time.monotonic_ns() // 1000
+        self._offset = machine_now() - monotonic_ns() // 1000
         """What turns a buffered time into the store's time."""
         self._resumed: Mapping[str, Micros] = {}
         self._unsent: dict[tuple[Micros, str, str], Activity] = {}
@@ -156,7 +155,7 @@ class HistoryRecorder:
             self._failing = False
 
     def _second(self, now: Micros | None) -> _Second:
-        return self._seconds[int(time.monotonic()) if now is None else now // SECOND]
+        return self._seconds[int(monotonic()) if now is None else now // SECOND]
 
     def _flush(self, roll_up: bool) -> None:
         with self._lock:
@@ -165,10 +164,10 @@ class HistoryRecorder:
             given = self._clock()
             if given is not None:
                 self._offset = 0
-            before = time.monotonic_ns()
+            before = monotonic_ns()
             now, rows = self._history.read_history([HistoryRange(VERSION), HistoryRange(RESUMED)], given)
             if given is None:
-                self._offset = now - (before + time.monotonic_ns()) // 2000
+                self._offset = now - (before + monotonic_ns()) // 2000
             sample = roll_up and floor(last_rollup_in(rows), MINUTE) != floor(now, MINUTE)
             pauses = self._store.pauses() if seconds or sample else []
             self._resumed = resume_times_in(rows, pauses, now)

@@ -8,12 +8,11 @@ every built-in store has whether or not history is recorded.
 from __future__ import annotations
 
 import logging
-import time
 from collections.abc import Callable, Container, Sequence
 
 from msgspec import Struct, json
 
-from rota._utils.clock import SECOND, Micros
+from rota._utils.clock import SECOND, Micros, monotonic
 from rota._utils.ids import new_id
 from rota.errors import StoreError, StoreUnavailable
 from rota.model import HistoryRange, HistoryRow, Lost, State
@@ -77,9 +76,9 @@ class HookRelay:
 
     def take(self) -> list[Notice]:
         """Remove and return the notices for which this app has hooks, if a check is due. No other worker gets them."""
-        if self._history is None or time.monotonic() < self._poll_at or not self._hooks.has_failure:
+        if self._history is None or monotonic() < self._poll_at or not self._hooks.has_failure:
             return []
-        self._poll_at = time.monotonic() + POLL_INTERVAL
+        self._poll_at = monotonic() + POLL_INTERVAL
         try:
             return self._take(self._history)
         except StoreUnavailable:  # the heartbeat reports an outage

@@ -12,7 +12,7 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from rota._utils.clock import SECOND, Micros
+from rota._utils.clock import SECOND, Micros, monotonic, monotonic_ns
 from rota._utils.contexts import copy_without
 from rota._utils.ids import new_id
 from rota._utils.version import __version__
@@ -127,13 +127,13 @@ def drain(config: InlineConfig) -> list[Event]:
         _recording(config) as history,
         AfterHooks(config.hooks, config.restore) as after,
     ):
-        flush_at = time.monotonic() + FLUSH_INTERVAL
+        flush_at = monotonic() + FLUSH_INTERVAL
         while not caller_left() and (event := _run_next(config, worker, after, history)) is not None:
             events.append(event)
             config.store.beat(worker, [], config.clocks.now())
-            if history is not None and time.monotonic() >= flush_at:
+            if history is not None and monotonic() >= flush_at:
                 history.flush()
-                flush_at = time.monotonic() + FLUSH_INTERVAL
+                flush_at = monotonic() + FLUSH_INTERVAL
     return events
 
 
@@ -213,10 +213,10 @@ def _reconcile_completion(config: InlineConfig, worker: str, attempt: Attempt, e
 
     A transaction that is still open may be the caller's, so it is assumed to commit later.
     """
-    until = time.monotonic() + _COMMIT_WAIT
+    until = monotonic() + _COMMIT_WAIT
     while True:
         settled = extended(config.store).finish_after(worker, [end], config.clocks.due())
-        if end.id not in settled.open or time.monotonic() > until:
+        if end.id not in settled.open or monotonic() > until:
             break
         time.sleep(0.01)
     if end.id in settled.counted or not settled.done | settled.open:
@@ -241,7 +241,7 @@ def _run_job(config: InlineConfig, worker: str, job: Claimed) -> tuple[Attempt, 
         if (refusal := starts.accept(attempt, result)) is not None:
             return attempt, refusal
     if not task.isolated:  # an isolated task is timed from when its process starts it
-        attempt.started = time.monotonic_ns()
+        attempt.started = monotonic_ns()
     try:
         run, declared = config.perform or perform_inline, task.client.app.propagator
         # As in a worker, a propagated variable comes only from the job.

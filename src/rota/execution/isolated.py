@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
 
-from rota._utils.clock import SECOND
+from rota._utils.clock import SECOND, monotonic
 from rota._utils.memory import resident
 from rota.codec import failure_of
 from rota.errors import ConfigError
@@ -82,7 +82,7 @@ class Child:
             return conclude(attempt, not_started(attempt))
         if not attempt.begin():
             return Cancelled(EXPIRED)
-        start_deadline = time.monotonic() + _start_limit(attempt)
+        start_deadline = monotonic() + _start_limit(attempt)
         try:
             if (released := self._start_or_release(attempt)) is not None:
                 return released
@@ -133,23 +133,23 @@ class Child:
     def close(self, deadline: float | None = None) -> None:
         """Let the idle process exit normally, so that it runs its exit handlers and flushes its files.
 
-        It is killed at `deadline`, a `time.monotonic` value that defaults to `EXIT_TIMEOUT` from now.
+        It is killed at `deadline`, a `monotonic` value that defaults to `EXIT_TIMEOUT` from now.
         """
         if self._process is None or self._pipe is None:
             return
         if not self._jobs and not self._ready:  # it may still be importing, and has nothing to flush
             self.kill()
             return
-        deadline = time.monotonic() + EXIT_TIMEOUT if deadline is None else deadline
+        deadline = monotonic() + EXIT_TIMEOUT if deadline is None else deadline
         self.request_exit()
         try:
             with suppress(EOFError, OSError):
-                while (ready := self._poll(0.01)) or time.monotonic() < deadline:
+                while (ready := self._poll(0.01)) or monotonic() < deadline:
                     if ready and (message := self._pipe.recv())[0] == "log":
                         _log(None, message[2])
-                    if time.monotonic() > deadline + _POLL_INTERVAL:
+                    if monotonic() > deadline + _POLL_INTERVAL:
                         break
-            self._wait(deadline - time.monotonic())
+            self._wait(deadline - monotonic())
         finally:
             if self._process.is_alive():
                 log.warning("isolated process %s did not exit within %g s and is killed", self._process.pid, EXIT_TIMEOUT)
@@ -159,8 +159,8 @@ class Child:
     def _wait(self, timeout: float) -> None:
         """Wait for the process to exit. `join` with a timeout would also wait for its forks, which hold its sentinel."""
         assert self._process is not None
-        end = time.monotonic() + timeout
-        while self._process.is_alive() and time.monotonic() < end:
+        end = monotonic() + timeout
+        while self._process.is_alive() and monotonic() < end:
             time.sleep(0.005)
 
     def _kill_tree(self) -> None:
@@ -270,7 +270,7 @@ class Child:
             case "first":
                 attempt.count_as_first()
             case "waiting":
-                attempt.waited_at = time.monotonic()
+                attempt.waited_at = monotonic()
             case "wrapped":
                 attempt.wrapped = True
             case "raised":
@@ -322,7 +322,7 @@ def check_isolated(task: Task[..., Any, Any]) -> None:
 
 def _reason_to_kill(attempt: Attempt, start_deadline: float) -> End | None:
     """Return the end of the attempt if the process must be killed now, otherwise `None`."""
-    now = time.monotonic()
+    now = monotonic()
     if attempt.started is None and attempt.stop is not None:
         return not_started(attempt)
     if attempt.started is None and now >= start_deadline:
@@ -342,7 +342,7 @@ def _as_of_now(attempt: Attempt) -> Claimed:
     """Return the job with the time that it has left to start, which the process checks again."""
     if attempt.start_by is None:
         return attempt.job
-    return replace(attempt.job, expires_in=round((attempt.start_by - time.monotonic()) * SECOND))
+    return replace(attempt.job, expires_in=round((attempt.start_by - monotonic()) * SECOND))
 
 
 def _start_limit(attempt: Attempt) -> float:

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import logging
 import threading
-import time
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from typing import Any
 
+from rota._utils.clock import monotonic
 from rota.execution import isolated
 from rota.execution.attempt import Attempt
 from rota.execution.isolated import Child
@@ -68,7 +68,7 @@ class ChildPool:
         with self._lock:
             self._closed = True
             children, self._idle = self._idle, {}
-        deadline = time.monotonic() + isolated.EXIT_TIMEOUT
+        deadline = monotonic() + isolated.EXIT_TIMEOUT
         for child in children:
             child.request_exit()
         for child in children:

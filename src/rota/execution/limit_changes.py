@@ -10,10 +10,9 @@ checked.
 
 from __future__ import annotations
 
-import time
 from collections.abc import Callable, Container, Iterable, Iterator
 
-from rota._utils.clock import Micros
+from rota._utils.clock import Micros, monotonic
 from rota.model import Adopted, ClaimRequest, Edit, Filter, JobRow, State, WorkerRow
 from rota.rules.limit_partitions import BadKey
 from rota.stores.base import Store
@@ -62,18 +61,18 @@ class PermitBackfill:
 
     def step(self) -> None:
         """Backfill permits for jobs that started since the last step."""
-        if (started := time.monotonic()) >= self._next_at:
+        if (started := monotonic()) >= self._next_at:
             self._backfill(_TIME_BUDGET)
-            self._next_at = started + _IDLE_FACTOR * (time.monotonic() - started)
+            self._next_at = started + _IDLE_FACTOR * (monotonic() - started)
 
     def _backfill(self, seconds: float) -> None:
         running = {(job.id, job.claim): job for job in self._running()}
         self._backfilled &= running.keys()
-        until = time.monotonic() + seconds
+        until = monotonic() + seconds
         new = []
         for attempt in running.keys() - self._backfilled:
             new.append(self._with_permits(running[attempt]))
-            if time.monotonic() > until:
+            if monotonic() > until:
                 break
         if with_permits := [job for job in new if job.places]:
             self._store.adopt(with_permits, self._now())
@@ -131,12 +130,12 @@ class StaleHolds:
     def _requeue_page(self) -> None:
         jobs = self._store.find(Filter(_HELD), _HELD_PAGE, self._cursor)
         before = jobs[-1].id if len(jobs) == _HELD_PAGE else None
-        until = time.monotonic() + _TIME_BUDGET
+        until = monotonic() + _TIME_BUDGET
         stale = []
         for job in jobs:
             if self._is_stale(job):
                 stale.append(job.id)
-            if time.monotonic() > until:
+            if monotonic() > until:
                 before = job.id
                 break
         if stale:

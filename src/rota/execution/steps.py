@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any, NoReturn, Protocol, cast
 import msgspec
 from msgspec.structs import replace
 
-from rota._utils.clock import SECOND, Duration, Micros, machine_now, to_duration, to_timestamp
+from rota._utils.clock import SECOND, Duration, Micros, machine_now, monotonic, to_duration, to_timestamp
 from rota._utils.loops import running_loop
 from rota._utils.signatures import read_signature
 from rota._utils.threads import in_new_thread, sleep
@@ -121,7 +121,7 @@ class Steps:
         self._returned: dict[str, None] = {}
         """The outermost steps that have returned in this run, in order."""
         self._orders: dict[object, ReplayOrder] = {}
-        self._began = time.monotonic()
+        self._began = monotonic()
         self._tries: Counter[str] = Counter()
         """How often each step has raised in this run."""
         self._unsaved: list[_Error] = []
@@ -403,7 +403,7 @@ class Steps:
 
     def _remember(self, step: str, error: BaseException, saved: SavedError) -> None:
         after = list(self._returned)[-_MAX_AFTER:] if self._is_concurrent() else []
-        saved = replace(saved, seconds=time.monotonic() - self._began, after=after)
+        saved = replace(saved, seconds=monotonic() - self._began, after=after)
         with self._lock:
             self._unsaved.append(_Error(step, stored_name(step, ERROR, self._tries[step]), Origin(error), saved))
         self._count_try(step, saved)
@@ -492,11 +492,11 @@ class Steps:
 
     async def _araise_again(self, step: str, saved: SavedError) -> NoReturn:
         """Replay an error after the steps that had returned before it. A cancelled step waits until it is cancelled again."""
-        deadline = time.monotonic() + saved.seconds + 1
+        deadline = monotonic() + saved.seconds + 1
         try:
             if self._is_concurrent():
                 await self._order().turn(max((self._positions.get(name, -1) for name in saved.after), default=-1) + 0.5)
-            while (saved.cancelled or not self._returned.keys() >= set(saved.after)) and time.monotonic() < deadline:
+            while (saved.cancelled or not self._returned.keys() >= set(saved.after)) and monotonic() < deadline:
                 await sleep(0.005)
         except BaseException:
             self._count_try(step, saved)
@@ -565,7 +565,7 @@ class Steps:
 
     def _write(self, name: str, text: str, children: Sequence[NewJob] = ()) -> None:
         job, store = self._job, self._client.workflow_store()
-        began = locked_since = time.monotonic()
+        began = locked_since = monotonic()
         wait = 0.05
         while True:
             try:
@@ -575,8 +575,8 @@ class Steps:
                 if self._attempt.interrupted:
                     self._stop(error)
                 if not self._is_readable():
-                    locked_since = time.monotonic()
-                now = time.monotonic()
+                    locked_since = monotonic()
+                now = monotonic()
                 if error.for_good or now >= locked_since + _SAVE_SECONDS or now >= began + _OUTAGE_SECONDS:
                     self._fail(error)
             except StoreError as error:
@@ -653,12 +653,12 @@ class _Patient:
 
     def __getattr__(self, name: str) -> Callable[..., object]:
         def call(*args: object) -> object:
-            deadline = time.monotonic() + _OUTAGE_SECONDS
+            deadline = monotonic() + _OUTAGE_SECONDS
             while True:
                 try:
                     return getattr(self._store, name)(*args)
                 except StoreUnavailable as error:
-                    if error.for_good or self._attempt.must_stop() or time.monotonic() >= deadline:
+                    if error.for_good or self._attempt.must_stop() or monotonic() >= deadline:
                         raise
                 time.sleep(0.5)
 

@@ -1,6 +1,6 @@
 """Pacing: when a worker starts a job that has a reserved start time, and how many such jobs it takes.
 
-Local times are seconds of `time.monotonic`.
+Local times are seconds of `monotonic`.
 """
 
 from __future__ import annotations

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import logging
 import threading
-import time
 from collections.abc import Callable, Sequence
 from contextvars import Context, ContextVar
 from typing import TYPE_CHECKING, Any
 
+from rota._utils.clock import monotonic
 from rota._utils.contexts import inherited
 from rota._utils.loops import EventLoop, running_loop
 from rota.errors import ResourceError
@@ -127,13 +127,13 @@ class Environment:
     def close(self) -> None:
         """Close the resources, newest first, and the loop if it is Rota's. Does not wait for a loop that cannot run."""
         self._closed = True
-        deadline = time.monotonic() + CLOSE_TIMEOUT
+        deadline = monotonic() + CLOSE_TIMEOUT
         for holder in reversed(self._holders):
             holder.close()
-            while holder.resources and self._can_run() and time.monotonic() < deadline:
+            while holder.resources and self._can_run() and monotonic() < deadline:
                 if holder.closed.wait(_POLL_INTERVAL):
                     break
-        late = time.monotonic() >= deadline
+        late = monotonic() >= deadline
         if self.values and not self.would_deadlock:
             cause = f"they took over {CLOSE_TIMEOUT:g} s" if late else "their event loop is blocked or has stopped"
             log.error("resources were not closed because %s: %s", cause, ", ".join(each.name for each in list(self.values)))

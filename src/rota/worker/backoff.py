@@ -5,9 +5,9 @@ from __future__ import annotations
 import logging
 import random
 import threading
-import time
 from collections.abc import Callable
 
+from rota._utils.clock import monotonic
 from rota.codec import message_of
 from rota.errors import StoreUnavailable
 
@@ -48,7 +48,7 @@ class Backoff:
         """Log the problem, then sleep until the next try or an interrupt. `reset` logs the first problem's `recovery`."""
         if not self._tries:
             self._recovery = recovery
-        now = time.monotonic()
+        now = monotonic()
         self._check_login(error, now)
         detail = f": {message_of(error)}" if error is not None else ""
         early = self._tries < _ALWAYS_LOGGED
@@ -93,7 +93,7 @@ class Backoff:
 
     def _next_delay(self) -> float:
         if not self._tries:
-            self._since = time.monotonic()
+            self._since = monotonic()
         wait: float = min(_MIN_DELAY * 2**self._tries, self._max_delay) * (0.75 + random.random() / 2)  # noqa: S311
         self._tries = min(self._tries + 1, _ALWAYS_LOGGED)
         return wait

@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 import logging
-import time
 from collections.abc import Callable, Mapping, Sequence
 
-from rota._utils.clock import Micros
+from rota._utils.clock import Micros, monotonic
 from rota.admin.counts import unfinished_counts
 from rota.model import State
 from rota.stores.base import Store
@@ -42,9 +41,9 @@ class Burst:
         """
         if not idle:
             self._enter("busy")
-        elif (began := time.monotonic()) >= self._check_at:
+        elif (began := monotonic()) >= self._check_at:
             due = self._due(store, skipped or {})
-            now = time.monotonic()
+            now = monotonic()
             self._check_at = now + max(CHECK_INTERVAL / 2, 5 * (now - began))  # counting many scheduled jobs is slow
             self._enter("busy" if due else "done" if self.may_exit else "idle")
             if State.QUEUED in due:

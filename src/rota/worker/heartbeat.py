@@ -8,11 +8,10 @@ from __future__ import annotations
 
 import logging
 import threading
-import time
 from collections import deque
 from collections.abc import Callable, Sequence
 
-from rota._utils.clock import SECOND
+from rota._utils.clock import SECOND, monotonic
 from rota.codec import kind_and_message, message_of
 from rota.errors import SchemaMismatch, StoreUnavailable
 from rota.execution import limit_changes
@@ -85,7 +84,7 @@ class Heartbeat:
         self._rescue_at = 0.0
         self._waiting = WaitingSlots(slots)
         self._retired_as: str | None = None
-        self.stepped_at = time.monotonic()
+        self.stepped_at = monotonic()
 
     @property
     def connected(self) -> bool:
@@ -95,7 +94,7 @@ class Heartbeat:
     @property
     def caught_up(self) -> bool:
         """Whether it has rescued the jobs of every worker whose lease has expired."""
-        return not (self._dead or self._rescuer.waiting) and time.monotonic() < self._rescue_at
+        return not (self._dead or self._rescuer.waiting) and monotonic() < self._rescue_at
 
     def start(self) -> None:
         self._thread.start()
@@ -116,7 +115,7 @@ class Heartbeat:
             self._fail(f"the lease cannot be kept, so the worker ends: {kind_and_message(error)}")
 
     def _loop(self) -> None:
-        self._next_heartbeat_at = time.monotonic() + self._interval  # joining counts as the first heartbeat
+        self._next_heartbeat_at = monotonic() + self._interval  # joining counts as the first heartbeat
         errors = 0
         while not self._stopping.is_set():
             try:
@@ -142,7 +141,7 @@ class Heartbeat:
     def _step(self) -> None:
         self._liveness.beat()
         self._waiting.check()
-        self.stepped_at = now = time.monotonic()
+        self.stepped_at = now = monotonic()
         while self._dead:
             self._rescuer.expire(self._dead[0])
             self._rescue_at = now
@@ -175,7 +174,7 @@ class Heartbeat:
         ours = [attempt for attempt in in_flight if attempt.worker == worker]
         latest = {attempt.job.id: attempt for attempt in sorted(ours, key=lambda attempt: attempt.job.claim)}
         reported = [(attempt, attempt.progress) for attempt in latest.values() if not attempt.finished]
-        before = time.monotonic()
+        before = monotonic()
         result = self._store.beat(
             worker, [Report(attempt.job.id, attempt.job.claim, progress) for attempt, progress in reported], self._app.now()
         )

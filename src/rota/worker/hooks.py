@@ -8,12 +8,12 @@ from __future__ import annotations
 
 import logging
 import threading
-import time
 from collections import deque
 from collections.abc import Callable
 from contextvars import Context
 from queue import SimpleQueue
 
+from rota._utils.clock import monotonic
 from rota.execution.after_hooks import AfterHooks, has_after_hooks
 from rota.execution.attempt import Attempt
 from rota.execution.hook_relay import Notice
@@ -122,13 +122,13 @@ class HookThread:
             return not self._closed
 
     def _stuck(self) -> bool:
-        return self._called_at > 0 and time.monotonic() - self._called_at > STUCK_AFTER
+        return self._called_at > 0 and monotonic() - self._called_at > STUCK_AFTER
 
     def _serve(self) -> None:
         propagator = self._app.propagator
         with AfterHooks(self._app.hooks, None if propagator is None else propagator.unpack) as after:
             while (event := self._queue.get()) is not None and not self._abandoned:
-                self._called_at = time.monotonic()
+                self._called_at = monotonic()
                 try:
                     if isinstance(event, list):
                         after.lost(event, self._store.get)

@@ -11,12 +11,11 @@ import logging
 import os
 import sys
 import threading
-import time
 from collections.abc import Iterator
 from contextvars import Context
 from types import FrameType
 
-from rota._utils.clock import SECOND, Micros
+from rota._utils.clock import SECOND, Micros, monotonic
 from rota.codec import message_of
 from rota.errors import StoreError
 from rota.execution.attempt import SHUTDOWN, Attempt
@@ -91,7 +90,7 @@ class PermitKeeper:
 
     def _serve(self) -> None:
         lease = self._worker.lease / SECOND
-        renewed_at = time.monotonic()
+        renewed_at = monotonic()
         try:
             while True:
                 exiting = self._exiting.wait(_CHECK_INTERVAL)
@@ -100,13 +99,13 @@ class PermitKeeper:
                     if not self._attempts:
                         self._store.leave(self._worker.id, self._now())
                         return
-                    if time.monotonic() - renewed_at > min(lease / 6, 1.0):
+                    if monotonic() - renewed_at > min(lease / 6, 1.0):
                         if not self._store.beat(self._worker.id, [], self._now()).alive:
                             return
-                        renewed_at = time.monotonic()
+                        renewed_at = monotonic()
                 except StoreError as error:
                     self._completer.resent = True
-                    if exiting or time.monotonic() - renewed_at > lease:
+                    if exiting or monotonic() - renewed_at > lease:
                         log.warning("jobs of the stopped worker are requeued when its lease expires: %s", message_of(error))
                         return
                     self._exiting.wait(1.0)

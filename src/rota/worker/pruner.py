@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import logging
 import threading
-import time
 from collections.abc import Callable, Mapping
 
-from rota._utils.clock import Micros
+from rota._utils.clock import Micros, monotonic
 from rota.errors import SchemaMismatch, StoreUnavailable
 from rota.model import State
 from rota.rules import pruning
@@ -55,9 +54,9 @@ class Pruner:
 
     def _prune(self) -> float:
         """Delete one batch, and return the seconds to wait before the next."""
-        began = time.monotonic()
+        began = monotonic()
         deleted = self._store.prune(pruning.retention(self._ages), self._batch, self._now())
-        took = time.monotonic() - began
+        took = monotonic() - began
         if sum(deleted.values()) < self._batch:
             self._batch = pruning.MIN_BATCH
             return pruning.rest(self._ages, took)

@@ -7,13 +7,12 @@ import math
 import os
 import re
 import socket
-import time
 from collections.abc import Sequence
 from uuid import uuid4
 
 import msgspec
 
-from rota._utils.clock import SECOND, Micros
+from rota._utils.clock import SECOND, Micros, monotonic
 from rota.codec.text import escape
 from rota.model import WorkerRow
 
@@ -49,12 +48,12 @@ class Registration:
         self.needs_rejoin = False
         """Whether the store no longer knows this worker, so that the heartbeat thread must rejoin."""
         self.renewed_at = 0.0
-        """When the lease was last renewed, from `time.monotonic`."""
+        """When the lease was last renewed, from `monotonic`."""
         self.stopped_claiming_at = math.inf
 
     def stop_claiming(self) -> None:
         """Record that a shutdown has begun. Any thread may call this."""
-        self.stopped_claiming_at = min(self.stopped_claiming_at, time.monotonic())
+        self.stopped_claiming_at = min(self.stopped_claiming_at, monotonic())
 
     @property
     def id(self) -> str:
@@ -67,7 +66,7 @@ class Registration:
     def activate(self, row: WorkerRow) -> None:
         self.row = row
         self.needs_rejoin = False
-        self.renewed_at = time.monotonic()
+        self.renewed_at = monotonic()
 
     def owns(self, worker: str) -> bool:
         """Return whether jobs claimed under this id certainly still belong to this worker."""
@@ -76,7 +75,7 @@ class Registration:
     @property
     def lease_expired(self) -> bool:
         """Whether the last renewal is older than the lease, so that other workers may have taken this worker's jobs."""
-        return time.monotonic() - self.renewed_at > self.row.lease / SECOND
+        return monotonic() - self.renewed_at > self.row.lease / SECOND
 
 
 def _new_id() -> str:

@@ -7,9 +7,9 @@ import math
 import os
 import sys
 import threading
-import time
 from collections.abc import Collection, Sequence
 
+from rota._utils.clock import monotonic
 from rota.execution.attempt import LOST, SHUTDOWN, Attempt
 from rota.model import Released
 from rota.worker.lingering import release_lingering
@@ -43,7 +43,7 @@ class Shutdown:
 
         With infinity the worker drains: running jobs are not asked to stop.
         """
-        at = time.monotonic() + release_in
+        at = monotonic() + release_in
         self._release_at = at if self._release_at is None else min(at, self._release_at)
         self._begun.set()
         self.interrupt_backoff.set()
@@ -59,7 +59,7 @@ class Shutdown:
 
     def past_deadline(self, by: float = 0.0) -> bool:
         """Return whether the shutdown deadline passed at least `by` seconds ago."""
-        return self._release_at is not None and time.monotonic() >= self._release_at + by
+        return self._release_at is not None and monotonic() >= self._release_at + by
 
     def step(self) -> None:
         """Release waiting jobs and ask running ones to stop. After the deadline, interrupt and release those too."""
@@ -79,7 +79,7 @@ class Shutdown:
 
     def next_at(self) -> float:
         """Return when `step` is next due."""
-        now = time.monotonic()
+        now = monotonic()
         return now + 0.1 if self._release_at is None else max(self._release_at, now + 0.05)
 
 

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import os
 import threading
-import time
 from collections import defaultdict, deque
 from collections.abc import Callable, Sequence
 
+from rota._utils.clock import monotonic
 from rota._utils.fork import exit_forked_child
 from rota._utils.wakeup import Wakeup
 from rota.execution.attempt import LOST, MISSED, Attempt
@@ -149,7 +149,7 @@ class Slots:
             reassigned = attempt in self._stuck
             if not reassigned:
                 self._blocking.add(attempt)
-                self._blocked_at = time.monotonic()
+                self._blocked_at = monotonic()
         if freed and (next_attempt := self.next()) is not None:
             self.start([next_attempt])
         self.wakeup.notify()
@@ -186,7 +186,7 @@ class Slots:
     def longest_wait(self) -> float:
         """Return how many seconds the first job in line has waited for a slot."""
         with self._lock:
-            return time.monotonic() - self._waiting[0].waiting_since if self._waiting else 0.0
+            return monotonic() - self._waiting[0].waiting_since if self._waiting else 0.0
 
     def snapshot(self) -> tuple[set[Attempt], list[Attempt]]:
         """Return the attempts that have a slot, and those that wait for one, in order."""
@@ -195,7 +195,7 @@ class Slots:
 
     def blocked_for(self) -> float:
         """Return how many seconds every slot has been occupied by an abandoned attempt, so that nothing can start."""
-        return time.monotonic() - self._blocked_at if len(self._blocking) == self.capacity else 0.0
+        return monotonic() - self._blocked_at if len(self._blocking) == self.capacity else 0.0
 
     def end(self, attempt: Attempt, outcome: Outcome) -> bool:
         """Record an attempt's outcome, and return whether the caller still has its slot. Only the first outcome counts.
@@ -255,13 +255,13 @@ class Slots:
         """Keep a job from starting if the process stalled: its lease has expired, or its reserved start time is long past."""
         if not self._owns(attempt.worker):
             attempt.request_stop(LOST)
-        elif attempt.reservation is not None and time.monotonic() > attempt.reservation.start_by + extra_tolerance:
+        elif attempt.reservation is not None and monotonic() > attempt.reservation.start_by + extra_tolerance:
             attempt.request_stop(MISSED)
 
     def check_recorded(self, attempt: Attempt, since: float) -> None:
         """Repeat `check_lease` for a job that has waited for the record of its start. The usual wait does not make it late."""
         with self._lock:
-            waits = self._record_waits[attempt.job.task].after(since, time.monotonic())
+            waits = self._record_waits[attempt.job.task].after(since, monotonic())
             self._record_waits[attempt.job.task] = waits
         self.check_lease(attempt, waits.tolerance)
 
@@ -301,7 +301,7 @@ class Slots:
 
 
 def _begin_waiting(attempts: Sequence[Attempt]) -> None:
-    now = time.monotonic()
+    now = monotonic()
     for attempt in attempts:
         attempt.waiting_since = now
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import logging
 import math
-import time
 
+from rota._utils.clock import monotonic
 from rota.worker.slots import Slots
 
 log = logging.getLogger("rota")
@@ -27,7 +27,7 @@ class WaitingSlots:
         self._warned_at = -math.inf
 
     def check(self) -> None:
-        now = time.monotonic()
+        now = monotonic()
         jobs = [attempt.job for attempt in list(self._slots.in_flight) if now - attempt.waited_at < _RECENT]
         if (waiting := {job.id for job in jobs}) != self._waiting:
             self._waiting, self._since = waiting, now

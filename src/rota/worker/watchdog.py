@@ -5,11 +5,11 @@ from __future__ import annotations
 import logging
 import math
 import threading
-import time
 from collections.abc import Callable
 from contextlib import suppress
 from contextvars import copy_context
 
+from rota._utils.clock import monotonic
 from rota.worker.shutdown import Shutdown
 from rota.worker.slots import Slots
 
@@ -50,7 +50,7 @@ class ShutdownWatchdog:
             self._shutdown.begin(release_in)
             forced = _FORCED_GRACE if self._slots.in_flight else _FORCED_IDLE_GRACE
             grace = _GRACE if first or release_in else forced
-            self._give_up_at = min(self._give_up_at, time.monotonic() + release_in + grace)
+            self._give_up_at = min(self._give_up_at, monotonic() + release_in + grace)
         if first and not self._dispatcher_ended.is_set():
             with suppress(RuntimeError):  # no thread can be started: the connections' own deadlines still apply
                 threading.Thread(target=copy_context().run, args=(self._watch,), name="rota-shutdown", daemon=True).start()
@@ -82,9 +82,9 @@ class ShutdownWatchdog:
                 threads.append(thread)
             except RuntimeError:  # the interpreter is exiting, or the system is out of threads
                 guarded(call)
-        at_least = time.monotonic() + (_LATE_CALL_GRACE if self.gave_up else _CALL_GRACE)
+        at_least = monotonic() + (_LATE_CALL_GRACE if self.gave_up else _CALL_GRACE)
         for thread in threads:
-            while thread.is_alive() and (left := max(self._give_up_at, at_least) - time.monotonic()) > 0:
+            while thread.is_alive() and (left := max(self._give_up_at, at_least) - monotonic()) > 0:
                 thread.join(min(left, _TICK))  # a second signal may shorten the time
         if errors:
             raise errors[0]
@@ -93,10 +93,10 @@ class ShutdownWatchdog:
         return ended
 
     def _watch(self) -> None:
-        while not self._dispatcher_ended.wait(min(_TICK, max(0.0, self._give_up_at - time.monotonic()))):
-            if time.monotonic() - self._stepped_at() > _STALL:
+        while not self._dispatcher_ended.wait(min(_TICK, max(0.0, self._give_up_at - monotonic()))):
+            if monotonic() - self._stepped_at() > _STALL:
                 self._shutdown.step()
-            if time.monotonic() >= self._give_up_at:
+            if monotonic() >= self._give_up_at:
                 self.gave_up = True
                 with suppress(Exception):  # a logging failure must not prevent the stop
                     log.warning("the store does not respond during shutdown: jobs are requeued when the lease expires")

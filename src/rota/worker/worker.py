@@ -6,7 +6,6 @@ import logging
 import math
 import signal
 import threading
-import time
 from collections.abc import Sequence
 from contextlib import ExitStack, suppress
 from datetime import timedelta
@@ -15,7 +14,7 @@ from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from msgspec import structs
 
-from rota._utils.clock import SECOND, to_duration
+from rota._utils.clock import SECOND, monotonic, to_duration
 from rota._utils.contexts import inherited
 from rota._utils.fork import load_fork_hooks
 from rota._utils.signals import install_handler, reset_sigterm_in_forks, stop_signals
@@ -284,7 +283,7 @@ class Worker(Generic[AppT]):
         if dispatcher is None or heartbeat is None:
             return Health(True, "starting")
         tolerance = max(2 * self._registration.row.lease / SECOND, STALL_TOLERANCE)
-        if time.monotonic() - min(dispatcher.stepped_at + self._poll, heartbeat.stepped_at) > tolerance:
+        if monotonic() - min(dispatcher.stepped_at + self._poll, heartbeat.stepped_at) > tolerance:
             return Health(False, "the dispatcher or heartbeat thread is hung")
         if not (dispatcher.connected and heartbeat.connected) or self._registration.lease_expired:
             return Health(True, "the store is unavailable")
@@ -352,9 +351,9 @@ class Worker(Generic[AppT]):
         self._slots.starts.open(store)
         declared_queues = ["default", *(task.options.queue for task in self.app.tasks.values())]
         limits = self.app.limit_registry is not None
-        queues = QueueSet(store, self.app.now, time.monotonic, self.queues, declared_queues)
-        promoter = Promoter(store, self.app.now, time.monotonic, self._poll)
-        poller = Poller(store, self._registration, time.monotonic, queues, promoter, self._poll, limits)
+        queues = QueueSet(store, self.app.now, monotonic, self.queues, declared_queues)
+        promoter = Promoter(store, self.app.now, monotonic, self._poll)
+        poller = Poller(store, self._registration, monotonic, queues, promoter, self._poll, limits)
         sleep = self._poll if self.burst is None else min(self._poll, CHECK_INTERVAL)
         dispatcher = Dispatcher(
             self.app, store, self._slots, self._wakeup, self._registration, poller, sleep, self.liveness, self._shut_out

@@ -16,6 +16,7 @@ from typing import Any, Protocol
 
 import msgspec
 
+from rota._utils.clock import monotonic
 from rota._utils.ids import new_id
 from rota.app import Rota
 from rota.cli.demo import effects
@@ -66,14 +67,14 @@ def run_demo(url: str | None, seconds: float, display: Display) -> bool:
         os.environ["ROTA_URL"] = store_url  # read by the tasks module, in this process and in the workers
         app.url = store_url
         with app, display:
-            started = time.monotonic()
+            started = monotonic()
             display.begin(app.store.url)  # the password is redacted
             shop = Shop(new_id(), seconds)
             before = _states(app)
             shop.open()
             with Workers({"ROTA_URL": store_url, effects.PATH_VARIABLE: folder}) as workers:
                 _run_until_done(app, shop, workers, display, before)
-                took = time.monotonic() - started
+                took = monotonic() - started
             expectations = shop.expectations
             checks = run_checks(expectations, _rows(app, list(expectations.expected)), effects.read(Path(folder)))
             display.end(checks, took, next_steps(None if url is None else app.store.url))
@@ -82,11 +83,11 @@ def run_demo(url: str | None, seconds: float, display: Display) -> bool:
 
 def _run_until_done(app: Rota, shop: Any, workers: Workers, display: Display, before: dict[State, int]) -> None:
     """Enqueue jobs and refresh the display until all jobs have stayed finished for `_SETTLE_TIME`, or the timeout expires."""
-    started = time.monotonic()
+    started = monotonic()
     settled_since: float | None = None
     most_done, progress_at = 0, 0.0
-    while settled_since is None or time.monotonic() - settled_since < _SETTLE_TIME:
-        elapsed = time.monotonic() - started
+    while settled_since is None or monotonic() - settled_since < _SETTLE_TIME:
+        elapsed = monotonic() - started
         shop.tick(elapsed)
         states = {state: number - before[state] for state, number in _states(app).items()}
         changed = workers.poll()
@@ -99,7 +100,7 @@ def _run_until_done(app: Rota, shop: Any, workers: Workers, display: Display, be
             job_ids = list(shop.expectations.expected)
             # The counts can include jobs from an earlier demo, so they only decide when to check the rows.
             finished = done >= len(job_ids) and all(row.state.final for row in _rows(app, job_ids))
-            settled_since = (settled_since or time.monotonic()) if finished else None
+            settled_since = (settled_since or monotonic()) if finished else None
             if elapsed - progress_at > _TIMEOUT:
                 return
         time.sleep(_FRAME_INTERVAL)

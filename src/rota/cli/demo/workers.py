@@ -7,12 +7,13 @@ import signal
 import subprocess
 import sys
 import threading
-import time
 from collections import Counter, deque
 from dataclasses import dataclass, field
 from typing import IO, Any
 
 import msgspec
+
+from rota._utils.clock import monotonic
 
 _RESTART_AFTER = 0.3
 
@@ -60,7 +61,7 @@ class Workers:
     def poll(self) -> list[WorkerProcess]:
         """Detect dead processes, restart those whose delay has passed, and return the workers that changed."""
         changed = []
-        now = time.monotonic()
+        now = monotonic()
         for worker in self.processes:
             if worker.died_at is None and worker.process is not None and worker.process.poll() is not None:
                 worker.died_at = now
@@ -79,10 +80,10 @@ class Workers:
         for process in processes:
             if process.poll() is None:
                 process.send_signal(signal.SIGTERM)
-        deadline = time.monotonic() + 5
+        deadline = monotonic() + 5
         for process in processes:
             try:
-                process.wait(max(0.1, deadline - time.monotonic()))
+                process.wait(max(0.1, deadline - monotonic()))
             except subprocess.TimeoutExpired:
                 process.kill()
                 process.wait()

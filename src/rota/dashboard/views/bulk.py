@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from itertools import groupby
-from time import monotonic
 from typing import Any
 
 from msgspec.structs import asdict, replace
@@ -15,7 +14,7 @@ from werkzeug.datastructures import MultiDict
 from werkzeug.exceptions import Forbidden
 from werkzeug.wrappers import Response
 
-from rota._utils.clock import Micros
+from rota._utils.clock import Micros, monotonic
 from rota._utils.ids import is_id
 from rota.admin import Search, change_matching, count_jobs
 from rota.admin import jobs as admin_jobs

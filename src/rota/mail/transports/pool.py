@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import threading
-import time
 from typing import TYPE_CHECKING
 
+from rota._utils.clock import monotonic
 from rota._utils.fork import ForkGuard
 from rota.mail.delivery import Delivery
 from rota.mail.errors import DeliveryPutOff
@@ -51,7 +51,7 @@ class SMTPPool:
                 )
             self._in_use += 1
         try:
-            return self._send(rendered, time.monotonic() + self._total_timeout)
+            return self._send(rendered, monotonic() + self._total_timeout)
         finally:
             with self._changed:
                 self._in_use -= 1
@@ -89,14 +89,14 @@ class SMTPPool:
 
     def _deliver(self, session: Session, rendered: RenderedMessage, deadline: float) -> Delivery:
         try:
-            return session.deliver(rendered, deadline - time.monotonic())
+            return session.deliver(rendered, deadline - monotonic())
         finally:
             self._release(session)
 
     def _open(self, deadline: float) -> Session:
         from rota.mail.transports.smtp import Session
 
-        return Session(self._server, self._step_timeout, deadline - time.monotonic())
+        return Session(self._server, self._step_timeout, deadline - monotonic())
 
     def _take_idle(self) -> Session | None:
         """Return a live idle connection, if there is one."""
@@ -105,7 +105,7 @@ class SMTPPool:
                 if not self._idle:
                     return None
                 session = self._idle.pop()
-            if time.monotonic() - session.idle_since < _PING_AFTER or session.alive():
+            if monotonic() - session.idle_since < _PING_AFTER or session.alive():
                 return session
             session.close()
 
@@ -113,7 +113,7 @@ class SMTPPool:
         if not session.reusable or not self._idle_timeout:
             session.disconnect()
             return
-        session.idle_since = time.monotonic()
+        session.idle_since = monotonic()
         with self._changed:
             if self._timer is not None or self._start_idle_timer(self._idle_timeout):
                 self._idle.append(session)
@@ -135,7 +135,7 @@ class SMTPPool:
         with self._changed:
             if threading.current_thread() is not self._timer:
                 return  # the pool was closed, or the process forked
-            now = time.monotonic()
+            now = monotonic()
             expired = [session for session in self._idle if now - session.idle_since >= self._idle_timeout]
             self._idle = [session for session in self._idle if session not in expired]
             self._timer = None

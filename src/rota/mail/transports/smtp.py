@@ -5,12 +5,12 @@ from __future__ import annotations
 import smtplib
 import socket
 import ssl
-import time
 from base64 import b64encode
 from collections.abc import Callable
 from contextlib import suppress
 from typing import TypeVar
 
+from rota._utils.clock import monotonic
 from rota.codec import clean
 from rota.mail.delivery import Delivery
 from rota.mail.errors import DeliveryFailed, DeliveryPutOff
@@ -42,7 +42,7 @@ class Session(TimedSMTP):
         self.sent = False
         """Whether the whole message was sent, so that a lost reply leaves the outcome unknown."""
         self.idle_since = 0.0
-        """When the connection became idle, by `time.monotonic`."""
+        """When the connection became idle, by `monotonic`."""
         self._host = server.host
         try:
             self._translate_errors(self._handshake)
@@ -112,7 +112,7 @@ class Session(TimedSMTP):
         self._command("STARTTLS", "STARTTLS", 2)
         if self.sock is None or self.file is None or self.file.pending:
             raise self._deferred("the server sent unexpected data before the TLS handshake: possible man-in-the-middle attack")
-        self.set_deadline(time.monotonic() + self._step_timeout)
+        self.set_deadline(monotonic() + self._step_timeout)
         self.sock = tls_context(self.server.cafile).wrap_socket(self.sock, server_hostname=self.server.host)
         self.file = None
         self.ehlo_resp = self.helo_resp = None

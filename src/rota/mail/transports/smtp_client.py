@@ -10,11 +10,11 @@ import re
 import smtplib
 import socket
 import ssl
-import time
 from collections.abc import Iterable, Sequence
 from functools import cache
 from typing import Any
 
+from rota._utils.clock import monotonic
 from rota.codec import clean
 from rota.mail.transports.url import Server
 
@@ -103,14 +103,14 @@ class TimedSMTP(smtplib.SMTP):
         self._start_deadline(total_timeout)
 
     def _start_deadline(self, total_timeout: float) -> None:
-        self._deadline = time.monotonic() + total_timeout
+        self._deadline = monotonic() + total_timeout
 
     def _time_left(self) -> float:
-        return self._deadline - time.monotonic()
+        return self._deadline - monotonic()
 
     def set_deadline(self, deadline: float) -> None:
-        """Set the socket's timeout to `deadline` (by `time.monotonic`) or to the overall deadline, whichever is earlier."""
-        left = min(deadline, self._deadline) - time.monotonic()
+        """Set the socket's timeout to `deadline` (by `monotonic`) or to the overall deadline, whichever is earlier."""
+        left = min(deadline, self._deadline) - monotonic()
         if left <= 0:
             raise TimeoutError
         assert self.sock is not None
@@ -132,11 +132,11 @@ class TimedSMTP(smtplib.SMTP):
 
     def _connect_first(self, addresses: Sequence[tuple[Any, ...]]) -> socket.socket:
         """Connect to the first address that accepts. All addresses share one step timeout."""
-        deadline = time.monotonic() + min(self._step_timeout, self._time_left())
+        deadline = monotonic() + min(self._step_timeout, self._time_left())
         last_error: OSError = TimeoutError()
         for index, (family, kind, protocol, _, address) in enumerate(addresses):
             sock = socket.socket(family, kind, protocol)
-            sock.settimeout(max(0.001, (deadline - time.monotonic()) / (len(addresses) - index)))
+            sock.settimeout(max(0.001, (deadline - monotonic()) / (len(addresses) - index)))
             try:
                 sock.connect(address)
                 return sock
@@ -148,7 +148,7 @@ class TimedSMTP(smtplib.SMTP):
     def getreply(self) -> tuple[int, bytes]:
         if self.file is None:
             self.file = ReplyReader(self)
-        self.file.begin(time.monotonic() + self._step_timeout)
+        self.file.begin(monotonic() + self._step_timeout)
         code, text = super().getreply()
         return code, redact(self._secrets, text)
 
@@ -158,7 +158,7 @@ class TimedSMTP(smtplib.SMTP):
         if self.sock is None:
             raise smtplib.SMTPServerDisconnected("the connection is closed")
         for start in range(0, len(text), _CHUNK):
-            self.set_deadline(time.monotonic() + self._step_timeout)
+            self.set_deadline(monotonic() + self._step_timeout)
             self.sock.sendall(text[start : start + _CHUNK])
 
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 import logging
 import math
 import random
-import time
 from collections.abc import Sequence
 
+from rota._utils.clock import monotonic
 from rota._utils.wakeup import Wakeup
 from rota.stores.base.dialect import Call, Row
 from rota.stores.postgres.pipeline import STANDBY_SUFFIX, encode_calls
@@ -77,7 +77,7 @@ class PostgresChannel:
             self._update_standby()
             if not pipeline.notified:
                 if self._standby_until is not None and pipeline.idle:
-                    timeout = min(timeout, max(0.0, self._standby_until - time.monotonic()))
+                    timeout = min(timeout, max(0.0, self._standby_until - monotonic()))
                 wakeup.wait(min(timeout, self._check_deadline()), pipeline.socket)
                 pipeline.read(readable=not pipeline.quiet)
                 self._update_standby()
@@ -106,9 +106,9 @@ class PostgresChannel:
             return  # the pending replies would be mistaken for that of LISTEN or UNLISTEN
         elif self._standby_until is None:
             if pipeline.other_notified:
-                self._standby_until = time.monotonic() + random.uniform(*_STANDBY_SECONDS)  # noqa: S311  # not for security
+                self._standby_until = monotonic() + random.uniform(*_STANDBY_SECONDS)  # noqa: S311  # not for security
                 self._run("unlisten", self._standby_channel)
-        elif time.monotonic() >= self._standby_until:
+        elif monotonic() >= self._standby_until:
             self._run("listen", self._standby_channel)
             self._standby_until = None
             pipeline.notified, pipeline.other_notified = True, False

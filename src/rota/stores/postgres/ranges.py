@@ -14,12 +14,11 @@ import threading
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import groupby
-from time import monotonic
 from typing import NamedTuple, cast
 
 import msgspec
 
-from rota._utils.clock import Micros
+from rota._utils.clock import Micros, monotonic
 from rota.stores.base.dialect import Call, Params, Row
 from rota.stores.sql.queries import IN_RANGES
 from rota.stores.sql.rows import MERGE_FROM, as_json

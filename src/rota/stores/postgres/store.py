@@ -10,7 +10,7 @@ from typing import TypeVar
 
 import psycopg
 
-from rota._utils.clock import MAX_TIMEOUT, Micros
+from rota._utils.clock import MAX_TIMEOUT, Micros, monotonic
 from rota._utils.text import parse_bool
 from rota.errors import ConfigError, StoreUnavailable
 from rota.model import (
@@ -170,12 +170,12 @@ class PostgresStore(SqlStore):
 
     def _patiently(self, call: Callable[[SqlStore], T]) -> T:
         """Make the call, waiting for locks as long as the database's settings allow."""
-        began, lock_timeout = time.monotonic(), _BRIEF
+        began, lock_timeout = monotonic(), _BRIEF
         while True:
             try:
                 return self._try(call, lock_timeout)
             except Locked as locked:
-                waited = time.monotonic() - began
+                waited = monotonic() - began
                 if locked.timeout is not None and waited >= locked.timeout:
                     raise
             if self._database.has_spare_connection and self._waiting.acquire(blocking=False):

@@ -4,13 +4,12 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Sequence
-from time import monotonic
 
 import redis
 from msgspec import Struct, msgpack
 from msgspec.structs import replace
 
-from rota._utils.clock import Micros
+from rota._utils.clock import Micros, monotonic
 from rota._utils.wakeup import Wakeup
 from rota.model import Claimed, ClaimRequest, Completion, FinishResult, Permits, Released
 from rota.stores.redis import records

@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Generator, Iterable, Iterator, Mapping, Sequence
-from time import monotonic
 
 from msgspec import msgpack
 from msgspec.structs import astuple, replace
 
-from rota._utils.clock import Micros
+from rota._utils.clock import Micros, monotonic
 from rota.errors import ConfigError, NotSupported, StoreError
 from rota.model import (
     FINAL,

@@ -8,8 +8,9 @@ from __future__ import annotations
 import logging
 from collections.abc import Callable
 from enum import Enum, auto
-from time import monotonic
 from typing import Protocol
+
+from rota._utils.clock import monotonic
 
 log = logging.getLogger("rota")
 

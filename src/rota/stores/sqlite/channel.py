@@ -8,6 +8,7 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import NamedTuple, Protocol, cast
 
+from rota._utils.clock import monotonic
 from rota._utils.wakeup import Wakeup
 from rota.errors import StoreUnavailable
 from rota.stores.base.dialect import Call, Params, Row
@@ -125,7 +126,7 @@ class CommitWatch:
         """Whether that was a write."""
 
     def wait(self, timeout: float, wakeup: Wakeup, matters: Callable[[], bool] | None = None) -> bool:
-        deadline = time.monotonic() + timeout
+        deadline = monotonic() + timeout
         woken = False
         while True:
             version = self._version()
@@ -138,12 +139,12 @@ class CommitWatch:
                     self.close()
                     self._file_watch = watch_files(self._files)
                 self._seen = version
-                self._active_at, self._uncommitted = time.monotonic(), False
+                self._active_at, self._uncommitted = monotonic(), False
                 if self._file_watch is not None:
                     self._file_watch.modified()  # discards the events of this commit
                 if matters is None or matters():
                     return True
-            now = time.monotonic()
+            now = monotonic()
             if now >= deadline or woken:
                 return False
             woken = self._sleep(now, deadline - now, wakeup)
@@ -165,7 +166,7 @@ class CommitWatch:
             return wakeup.wait(min(left, _FAST_POLL_INTERVAL))
         woken = wakeup.wait(min(left, _FALLBACK_POLL_INTERVAL, since / divisor), self._file_watch.file)
         if self._file_watch.modified():
-            self._active_at, self._uncommitted = time.monotonic(), True
+            self._active_at, self._uncommitted = monotonic(), True
         return woken
 
 

@@ -15,6 +15,7 @@ from typing import TypeVar
 from weakref import ref
 
 from rota._utils import fork
+from rota._utils.clock import monotonic
 from rota.errors import RotaError, SchemaMismatch, StoreError, StoreUnavailable
 from rota.model import Migration, StoreWarning
 from rota.stores.base.dialect import Params, Row
@@ -167,7 +168,7 @@ class FileEngine:
 
     def _changed_lately(self) -> bool:
         """Like `_changed`, but false if it was called just now. The check costs more than the rest of a poll for commits."""
-        if (now := time.monotonic()) < self._check_files_at:
+        if (now := monotonic()) < self._check_files_at:
             return False
         self._check_files_at = now + _FILE_CHECK_INTERVAL
         return self._changed() is not None
@@ -187,9 +188,9 @@ class FileEngine:
         files, writer, reader = self._files, self._writer, self._reader
         if files is None or writer is None or reader is None:
             return
-        deadline = time.monotonic() + (self._timeout if wait else _CONFLICT_WAIT)
+        deadline = monotonic() + (self._timeout if wait else _CONFLICT_WAIT)
         with suppress(sqlite3.Error):  # the old files may be beyond saving
-            while not files.save_wal(writer) and time.monotonic() < deadline:
+            while not files.save_wal(writer) and monotonic() < deadline:
                 time.sleep(0.01)
         changed = files.changed()
         self._writer = self._reader = self._files = None
@@ -342,12 +343,12 @@ class FileEngine:
 
     def _check_pairing(self) -> Mapping[str, FileId | None]:
         """Return `wal_ids`, or raise if SQLite would open the file with the wrong write-ahead log, which corrupts it."""
-        deadline = time.monotonic() + _CONFLICT_WAIT
+        deadline = monotonic() + _CONFLICT_WAIT
         while True:
             wal = wal_ids(self.path)
             if (reason := conflict(self.path)) is None:
                 return wal
-            if time.monotonic() > deadline:
+            if monotonic() > deadline:
                 raise unsafe_error(self.path, reason)
             for known in _engines.copy().values():
                 if (engine := known()) is not None and engine._changed():
@@ -416,12 +417,12 @@ class FileEngine:
 
         SQLite's busy handler backs off to 100 ms, so new writers overtake waiting ones. Here all retry at the same rate.
         """
-        deadline = time.monotonic() + self._timeout
+        deadline = monotonic() + self._timeout
         while True:
             try:
                 return attempt()
             except sqlite3.OperationalError as error:
-                if not error.sqlite_errorname.startswith(("SQLITE_BUSY", "SQLITE_LOCKED")) or time.monotonic() > deadline:
+                if not error.sqlite_errorname.startswith(("SQLITE_BUSY", "SQLITE_LOCKED")) or monotonic() > deadline:
                     raise
             time.sleep(random.uniform(0.0005, 0.003))  # noqa: S311  # jitter, not security
 

@@ -14,6 +14,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, closing, contextmanager, suppress
 from pathlib import Path
 
+from rota._utils.clock import monotonic
+
 FileId = tuple[int, int]
 """Device and inode. The inode of an open file is not reused."""
 _GONE: FileId = (-1, -1)
@@ -62,8 +64,8 @@ class OpenFiles:
         """Checkpoint a WAL that was separated from its database, so that its commits survive. Return false if it is busy."""
         if self._wal not in self._ids:
             return True
-        deadline = time.monotonic() + _WITHDRAWAL_WAIT
-        while self._displaced() and time.monotonic() < deadline:
+        deadline = monotonic() + _WITHDRAWAL_WAIT
+        while self._displaced() and monotonic() < deadline:
             time.sleep(0.01)
         deleted = file_id(self._wal) is None and not self._moved()
         if not (deleted or (self._moved() and self._in_place(self._wal))):

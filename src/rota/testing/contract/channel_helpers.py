@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
-from time import monotonic
 
 import pytest
 
+from rota._utils.clock import monotonic
 from rota._utils.wakeup import Wakeup
 from rota.model import FinishResult
 from rota.stores.base import Store, WorkerChannel

@@ -6,9 +6,8 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
 from threading import Event
-from time import monotonic
 
-from rota._utils.clock import SECOND
+from rota._utils.clock import SECOND, monotonic
 from rota._utils.wakeup import Wakeup
 from rota.model import ClaimRequest
 from rota.stores.base import Store

@@ -12,6 +12,7 @@ from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
 
+from rota._utils.clock import monotonic
 from rota._utils.wakeup import Wakeup
 from rota.codec import message_of
 from rota.errors import SchemaMismatch, StoreUnavailable
@@ -108,7 +109,7 @@ class Dispatcher:
         self.failed: str | None = None
         """The reason for a fatal error, if there was one."""
         self._fail_lock = threading.Lock()
-        self.stepped_at = time.monotonic()
+        self.stepped_at = monotonic()
         self.before_sleep: Callable[[], None] | None = None
 
     @property
@@ -209,7 +210,7 @@ class Dispatcher:
     def _step(self) -> None:
         """Enforce deadlines and shutdown, exchange with the store if needed, and sleep until there is more to do."""
         self._liveness.led()
-        self.stepped_at = time.monotonic()
+        self.stepped_at = monotonic()
         self._poller.update()
         self._timeouts.end_overdue()
         if self._shutdown.begun:
@@ -281,7 +282,7 @@ class Dispatcher:
             return True
         if self._requests:
             return False
-        if self._transactional.next_at is not None and time.monotonic() >= self._transactional.next_at:
+        if self._transactional.next_at is not None and monotonic() >= self._transactional.next_at:
             return True
         return bool(self._completer.pending) or self._fetcher.should_claim()
 
@@ -372,7 +373,7 @@ class Dispatcher:
         if self._poller.asleep and not self._requests and getattr(channel, "wakes_one", False) and self._cannot_claim():
             self._poller.step_aside()
         slots = self._slots
-        now = time.monotonic()
+        now = monotonic()
         until = [now + self._poll]
         if slots.ended and not self._requests:
             until.append(now + _BATCH_DELAY)

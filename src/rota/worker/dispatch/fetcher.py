@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Collection, Mapping
 
 from msgspec import Struct
 from msgspec.structs import replace
 
+from rota._utils.clock import monotonic
 from rota.execution.attempt import Attempt
 from rota.execution.host import host_of
 from rota.model import Claimed, ClaimRequest, Completion, Handover, Permits, Released
@@ -66,7 +66,7 @@ class Fetcher:
         self.own_attempt: Attempt | None = None
         """A job that the dispatcher thread will run itself."""
         self._prefetch = Prefetch(slots.capacity)
-        self._last_reply_at = time.monotonic()
+        self._last_reply_at = monotonic()
         self._durations = TaskDurations()
         self._released = False
         """Whether prefetched jobs were released and no claim has been made since. Pending claims return jobs behind those."""
@@ -142,7 +142,7 @@ class Fetcher:
         rejected: list[EndedAttempt] = []
         if self._released:
             for attempt in known:
-                attempt.waiting_since = time.monotonic()
+                attempt.waiting_since = monotonic()
                 rejected.append((attempt, _TOO_LATE))
         elif known:
             self._start(self._slots.add(known))
@@ -183,7 +183,7 @@ class Fetcher:
 
     def observe_completions(self, sent: PendingRequest) -> None:
         """Update the estimates of throughput and durations with a request's outcomes."""
-        now = time.monotonic()
+        now = monotonic()
         if sent.outcomes and (ended := len(sent.outcomes) - self._durations.observe_outcomes(sent.outcomes, sent.completions)):
             prefetch = self._prefetch.after(ended, now - self._last_reply_at)
             self._prefetch = replace(prefetch, job_seconds=self._durations.mean_of_latest_claim())

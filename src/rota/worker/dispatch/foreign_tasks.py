@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import logging
 import math
-import time
 from collections.abc import Mapping, Sequence
 
+from rota._utils.clock import monotonic
 from rota.errors import StoreUnavailable
 from rota.model import Claimed, WorkerRow
 from rota.stores.base import Feature, Store, supports
@@ -33,7 +33,7 @@ class ForeignTasks:
 
     def current(self) -> Mapping[str, tuple[str, ...]]:
         """Return the tasks that the next claim skips, by queue."""
-        if self.by_queue and time.monotonic() - self._read_at >= _REFRESH_INTERVAL:
+        if self.by_queue and monotonic() - self._read_at >= _REFRESH_INTERVAL:
             self._read_workers()
             self._select(set(self.by_queue))
         return self.by_queue
@@ -42,7 +42,7 @@ class ForeignTasks:
         """Find out whether other workers can run these jobs. Does not raise in an outage: the jobs must still be released."""
         if not self._supported:
             return
-        if time.monotonic() - self._read_at >= _REFRESH_ON_UNKNOWN:
+        if monotonic() - self._read_at >= _REFRESH_ON_UNKNOWN:
             try:
                 self._read_workers()
             except StoreUnavailable:
@@ -58,7 +58,7 @@ class ForeignTasks:
 
     def _read_workers(self) -> None:
         self._workers = [worker for worker in self._store.workers() if not worker.crashed]
-        self._read_at = time.monotonic()
+        self._read_at = monotonic()
 
     def _select(self, queues: set[str]) -> None:
         self.by_queue = {

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Callable, Collection, Mapping
 
 from msgspec.structs import replace
 
+from rota._utils.clock import monotonic
 from rota.execution.attempt import MISSED, Attempt
 from rota.model import Claimed, ClaimRequest, FinishResult, Permits, Released
 from rota.rules.limit_partitions import Partition
@@ -108,7 +108,7 @@ class LimitClaims:
         request = fetcher.limit_prefetch.restrict(request, self._limits, max(0, fetcher.free_slots() - kept))
         if self._reserves and self._limits.has_rates:
             request = replace(request, starts=max(1, request.slots * self._slots.deferred_per_slot))
-        sent = time.monotonic()
+        sent = monotonic()
         admission = self._store.admit(request, self._limits, self._app.now())
         self._accept()
         claimed = admission.claimed
@@ -159,7 +159,7 @@ class LimitClaims:
         }
         if not wanted:
             return
-        sent = time.monotonic()
+        sent = monotonic()
         reserved = extended(self._store).reserve_starts(wanted, self._limits)
         again = [attempt for attempt in missed if attempt.job.id in reserved.starts]
         self._withhold(worker, again)

@@ -7,12 +7,11 @@ shrunk.
 
 from __future__ import annotations
 
-import time
 from collections.abc import Callable
 
 from msgspec.structs import replace
 
-from rota._utils.clock import Micros
+from rota._utils.clock import Micros, monotonic
 from rota.execution.attempt import Attempt
 from rota.model import AdmissionResult, ClaimRequest
 from rota.rules.limit_sizes import Concurrency
@@ -32,7 +31,7 @@ _CHECK_COST_FACTOR = 10
 
 
 class LimitPrefetch:
-    """Decides how many limited jobs to prefetch. Used only by the dispatcher thread. Times are from `time.monotonic`."""
+    """Decides how many limited jobs to prefetch. Used only by the dispatcher thread. Times are from `monotonic`."""
 
     def __init__(self) -> None:
         self._no_prefetch_until = 0.0
@@ -43,11 +42,11 @@ class LimitPrefetch:
 
     def may_prefetch(self, limits: LimitRegistry) -> bool:
         """Return whether limited jobs may be claimed without a free slot, which requires that no limit was full recently."""
-        return limits.allows_prefetch and time.monotonic() >= self._no_prefetch_until
+        return limits.allows_prefetch and monotonic() >= self._no_prefetch_until
 
     def max_in_flight(self) -> int | None:
         """Return the maximum number of jobs in flight, or `None` if there is no bound."""
-        return self._cap if time.monotonic() < self._capped_until else None
+        return self._cap if monotonic() < self._capped_until else None
 
     def restrict(self, request: ClaimRequest, limits: LimitRegistry, free_slots: int) -> ClaimRequest:
         """Return the request, restricted to the slots that limited jobs may use now."""
@@ -57,7 +56,7 @@ class LimitPrefetch:
 
     def observe_admission(self, admission: AdmissionResult, taken: int) -> None:
         """Record the result of a claim. `taken` counts this worker's jobs that hold permits in the store."""
-        now = time.monotonic()
+        now = monotonic()
         if admission.claimed:
             self._held_per_job = -(-admission.held // len(admission.claimed))
         if admission.held:
@@ -77,11 +76,11 @@ class PrefetchCheck:
         self._now = now
         self._waited: set[Attempt] = set()
         self.next_at = 0.0
-        """Time of the next check while jobs are waiting, from `time.monotonic`."""
+        """Time of the next check while jobs are waiting, from `monotonic`."""
 
     def check(self) -> None:
         """If any job has waited since the last check, release the waiting jobs that a claim would not admit now."""
-        began = time.monotonic()
+        began = monotonic()
         if began < self.next_at:
             return
         waited, self._waited = self._waited, self._slots.waiting_with_permits()
@@ -89,7 +88,7 @@ class PrefetchCheck:
             self._slots.release_waiting(
                 self._unavailable({partition for attempt in self._waited for partition in attempt.permits})
             )
-        self.next_at = began + max(_CHECK_INTERVAL, _CHECK_COST_FACTOR * (time.monotonic() - began))
+        self.next_at = began + max(_CHECK_INTERVAL, _CHECK_COST_FACTOR * (monotonic() - began))
 
     def _unavailable(self, partitions: set[tuple[str, str]]) -> set[tuple[str, str]]:
         """Return those of these partitions that are in cooldown or over capacity."""

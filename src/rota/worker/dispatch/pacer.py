@@ -5,11 +5,10 @@ from __future__ import annotations
 import heapq
 import logging
 import threading
-import time
 from collections.abc import Iterable, Sequence
 from itertools import count
 
-from rota._utils.clock import SECOND
+from rota._utils.clock import SECOND, monotonic
 from rota.execution.attempt import Attempt, Reservation
 from rota.model import Released, Reserved
 from rota.rules.pacing import ClockOffset, jobs_per_slot, tolerance
@@ -39,14 +38,14 @@ class Pacer:
 
     def observe(self, ended: Iterable[Attempt]) -> None:
         """Update the estimate of how many waiting jobs one slot can serve."""
-        now = time.monotonic()
+        now = monotonic()
         if durations := [attempt.took for attempt in ended if attempt.reservation is not None]:
             self._took, self._took_at = max(*durations, (self._took + max(durations)) / 2), now
         self._slots.deferred_per_slot = jobs_per_slot(self._took) if now - self._took_at < _ESTIMATE_LIFETIME else 1
 
     def add(self, attempts: Sequence[Attempt], reserved: Reserved, sent: float) -> None:
-        """Start these attempts at their reserved times. `sent` is when the request for them began, from `time.monotonic`."""
-        self._offset = self._offset.after(sent, reserved.now, time.monotonic())
+        """Start these attempts at their reserved times. `sent` is when the request for them began, from `monotonic`."""
+        self._offset = self._offset.after(sent, reserved.now, monotonic())
         entries = [(self._reserve(attempt, reserved), next(self._order), attempt) for attempt in attempts]
         self._slots.defer(attempts)
         with self._changed:
@@ -87,9 +86,9 @@ class Pacer:
     def _wait_for_due(self) -> list[Attempt]:
         """Return the next attempts once their time has come. If none is waiting, return none: the thread must then end."""
         with self._changed:
-            while self._heap and (wait := self._heap[0][0] - time.monotonic()) > 0:
+            while self._heap and (wait := self._heap[0][0] - monotonic()) > 0:
                 self._changed.wait(wait)
-            now, due = time.monotonic(), []
+            now, due = monotonic(), []
             while self._heap and self._heap[0][0] <= now:
                 due.append(heapq.heappop(self._heap)[2])
             self._running = bool(due)

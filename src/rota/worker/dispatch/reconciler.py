@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Callable, Sequence
 from itertools import accumulate
 
+from rota._utils.clock import monotonic
 from rota.errors import SchemaMismatch
 from rota.execution.attempt import Attempt
 from rota.model import HeartbeatResult, Report
@@ -45,7 +45,7 @@ class Reconciler:
         self.needed = False
         """Whether the store may have assigned jobs to this worker that the worker never received."""
         self.again_at: float | None = None
-        """When to reconcile again, from `time.monotonic`. `None` if no lost request can still be running."""
+        """When to reconcile again, from `monotonic`. `None` if no lost request can still be running."""
         self._late: list[float] = []
         """When to schedule each further recheck."""
 
@@ -57,23 +57,23 @@ class Reconciler:
     def begin(self) -> None:
         """Record a lost connection. Its pending requests may have run, may have failed or may still run."""
         self.needed = True
-        self.again_at = time.monotonic() + _RECHECK_DELAY
+        self.again_at = monotonic() + _RECHECK_DELAY
         self._late = [self.again_at + delay for delay in accumulate(_LATE_RECHECKS)]
 
     def update(self) -> None:
         """Mark reconciliation as needed if the recheck is due."""
-        if self.again_at is not None and time.monotonic() >= self.again_at:
+        if self.again_at is not None and monotonic() >= self.again_at:
             self.needed, self.again_at = True, None
-        elif self._late and time.monotonic() >= self._late[0]:
+        elif self._late and monotonic() >= self._late[0]:
             del self._late[0]
-            self.again_at = time.monotonic() + _RECHECK_DELAY  # meanwhile deliveries stop: see `active`
+            self.again_at = monotonic() + _RECHECK_DELAY  # meanwhile deliveries stop: see `active`
 
     def reconcile(self) -> None:
         """Make the store and this worker agree on which jobs the worker holds."""
         worker = self._registration.id
         attempts = [attempt for attempt in self._slots.unrecorded() if attempt.worker == worker]
         ended = [attempt for attempt, _ in self._completer.pending.get(worker, ())]
-        before = time.monotonic()
+        before = monotonic()
         if self._compare(worker, attempts, [*ended, *self._transactional.attempts, *self._slots.lingering]):
             self._registration.renewed_at = before
         else:

@@ -8,11 +8,10 @@ from __future__ import annotations
 
 import logging
 import threading
-import time
 
 from msgspec import Struct
 
-from rota._utils.clock import Micros
+from rota._utils.clock import Micros, monotonic
 from rota.execution.attempt import TIMED_OUT, Attempt, conclude, timed_out
 from rota.model import Outcome
 from rota.rules.outcomes import decide
@@ -49,7 +48,7 @@ class Timeouts:
         """Interrupt overdue jobs. A thread cannot be stopped, so its job is recorded as failed while it keeps running."""
         if not self._slots.timed:
             return
-        now = time.monotonic()
+        now = monotonic()
         for attempt in list(self._slots.timed):
             if attempt.deadline is None or now < attempt.deadline:
                 continue
@@ -77,7 +76,7 @@ class Timeouts:
         replaced by the default. It is not called for other jobs of the task until it returns, so it hangs at most one thread
         per slot.
         """
-        now = time.monotonic()
+        now = monotonic()
         self._policy_calls = [call for call in self._policy_calls if call.thread.is_alive()]
         if any(call.attempt.task is attempt.task and now >= call.until for call in self._policy_calls):
             self._record(attempt, _default_outcome(attempt))

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import logging
-import time
 
+from rota._utils.clock import monotonic
 from rota.errors import StoreUnavailable
 from rota.execution.attempt import Attempt
 from rota.model import Outcome, Succeeded
@@ -34,7 +34,7 @@ class TransactionalCompletions:
         self._warned: set[Attempt] = set()
         self._delay = _MIN_DELAY
         self.next_at: float | None = None
-        """Time of the next poll, from `time.monotonic`. `None` if nothing is unresolved."""
+        """Time of the next poll, from `monotonic`. `None` if nothing is unresolved."""
 
     @property
     def attempts(self) -> list[Attempt]:
@@ -45,11 +45,11 @@ class TransactionalCompletions:
         """Track an ended attempt. `outcome` applies if its transaction is rolled back."""
         self._unresolved[attempt] = outcome
         self._delay = _MIN_DELAY
-        self.next_at = time.monotonic()
+        self.next_at = monotonic()
 
     def poll(self) -> bool:
         """Check the transactions if a poll is due, and return whether any has ended."""
-        if self.next_at is None or time.monotonic() < self.next_at:
+        if self.next_at is None or monotonic() < self.next_at:
             return False
         before = len(self._unresolved)
         for worker, claim in {
@@ -58,7 +58,7 @@ class TransactionalCompletions:
             group = [attempt for attempt in self._unresolved if (attempt.worker, attempt.job.claim) == (worker, claim)]
             self._resolve(worker, [(attempt, self._unresolved[attempt]) for attempt in group])
         self._warned &= self._unresolved.keys()
-        self.next_at = time.monotonic() + self._delay if self._unresolved else None
+        self.next_at = monotonic() + self._delay if self._unresolved else None
         self._delay = min(2 * self._delay, _MAX_DELAY)
         return len(self._unresolved) < before
 
@@ -109,7 +109,7 @@ class TransactionalCompletions:
                 self._completer.report([(attempt, outcome)], [completion], settled.counted)
 
     def _warn_open(self, attempt: Attempt) -> None:
-        since = time.monotonic() - (attempt.ended or 0) / 1e9
+        since = monotonic() - (attempt.ended or 0) / 1e9
         if since > _WARN_AFTER and attempt not in self._warned:
             self._warned.add(attempt)
             log.warning(

@@ -5,10 +5,10 @@ from __future__ import annotations
 import logging
 import random
 import threading
-import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 
+from rota._utils.clock import monotonic
 from rota.tasks.app_protocol import App
 from rota.worker.worker import Worker
 
@@ -73,11 +73,11 @@ class Restarter:
         reason: str | None = None
         try:
             while not self._stopping.is_set():
-                begun = time.monotonic()
+                begun = monotonic()
                 reason = self._work(reason)
                 if self._stopping.is_set():
                     return
-                crashes = 1 if time.monotonic() - begun >= _STABLE_AFTER else crashes + 1
+                crashes = 1 if monotonic() - begun >= _STABLE_AFTER else crashes + 1
                 wait = min(_MIN_DELAY * 2 ** (crashes - 1), _MAX_DELAY) * (0.75 + random.random() / 2)  # noqa: S311
                 self._wait_to_restart(reason, wait)
         finally:

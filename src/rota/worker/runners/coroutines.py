@@ -8,10 +8,9 @@ from __future__ import annotations
 
 import logging
 import threading
-import time
 from collections.abc import Callable, Sequence
 
-from rota._utils.clock import SECOND
+from rota._utils.clock import SECOND, monotonic
 from rota.execution.attempt import SHUTDOWN, Attempt
 from rota.model import Released
 from rota.tasks.environment import Environment
@@ -69,11 +68,11 @@ class Coroutines:
             loops = list(self._loops)
         for loop in loops:
             loop.close()
-        end = time.monotonic() + _CLOSE_TIMEOUT
+        end = monotonic() + _CLOSE_TIMEOUT
         for loop in reversed(loops):
-            loop.join(max(0.1, end - time.monotonic()))
+            loop.join(max(0.1, end - monotonic()))
         if self._watchdog is not None:
-            self._watchdog.join(max(0.0, end - time.monotonic()))
+            self._watchdog.join(max(0.0, end - monotonic()))
 
     def _available_loop(self) -> Loop | None:
         """Return the oldest loop that is not blocked, or a new one. Return `None` if no loop can be created."""

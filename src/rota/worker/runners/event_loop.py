@@ -6,7 +6,6 @@ import asyncio
 import logging
 import sys
 import threading
-import time
 import traceback
 from asyncio import Handle
 from collections.abc import Callable, Sequence
@@ -14,6 +13,7 @@ from contextlib import suppress
 from functools import partial
 from types import CodeType, FrameType
 
+from rota._utils.clock import monotonic
 from rota._utils.loops import ThreadLoop
 from rota.execution.attempt import SHUTDOWN, Attempt, aperform, failed_to_run
 from rota.model import Again, Failed, Outcome, Released
@@ -178,7 +178,7 @@ class Loop:
 
     async def _recorded(self, attempt: Attempt, recording: Pending) -> Outcome | None:
         """Wait until the attempt's start is recorded. Return its outcome if it must not start."""
-        since = time.monotonic()
+        since = monotonic()
         try:
             refusal = await asyncio.wrap_future(recording)
         except asyncio.CancelledError:

@@ -4,13 +4,12 @@ from __future__ import annotations
 
 import logging
 import threading
-import time
 from collections import deque
 from collections.abc import Callable, Sequence
 from contextvars import Context
 from queue import SimpleQueue
 
-from rota._utils.clock import SECOND
+from rota._utils.clock import SECOND, monotonic
 from rota.execution.attempt import Attempt, failed_to_run, perform
 from rota.execution.isolated_pool import ChildPool
 from rota.model import Outcome, Released
@@ -64,10 +63,10 @@ class Threads:
 
     def join(self, timeout: float) -> None:
         """Wait at most `timeout` seconds for the threads to end."""
-        end = time.monotonic() + timeout
+        end = monotonic() + timeout
         for thread in self._threads:
             if thread is not threading.current_thread():
-                thread.join(max(0.0, end - time.monotonic()))
+                thread.join(max(0.0, end - monotonic()))
 
     def _spawn(self) -> bool:
         with self._starting:
@@ -118,7 +117,7 @@ class Threads:
         try:
             self._slots.check_lease(attempt)
             if (recording := self._slots.starts.submit(attempt)) is not None:
-                since = time.monotonic()
+                since = monotonic()
                 if (refusal := recording.result()) is not None:
                     return refusal
                 self._slots.check_recorded(attempt, since)

@@ -8,12 +8,12 @@ import signal
 import subprocess
 import sys
 import threading
-import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 
 from msgspec import Struct
 
+from rota._utils.clock import monotonic
 from rota._utils.health import Health
 from rota.worker.supervisor.config import STABLE_AFTER, restart_delay
 from rota.worker.supervisor.pipe import VARIABLE
@@ -60,7 +60,7 @@ class Child:
             raise
         finally:
             os.close(child_in)
-        self.started_at = time.monotonic()
+        self.started_at = monotonic()
         self.joined_at: float | None = None
         self.workers: list[str] = []
         """The ids under which it joined the store."""
@@ -115,7 +115,7 @@ class Child:
 
     def receive(self, word: str, rest: str) -> None:
         """Record a message from the child."""
-        now = time.monotonic()
+        now = monotonic()
         match word:
             case "joined":
                 self.workers.append(rest)
@@ -133,7 +133,7 @@ class Child:
 
     def reset_timers(self) -> None:
         """Disregard the silence so far, because the supervisor itself was suspended."""
-        now = time.monotonic()
+        now = monotonic()
         self._last_seen = dict.fromkeys(self._last_seen, now)
         self._stalled_since = now
         if not self._last_seen:
@@ -141,19 +141,19 @@ class Child:
 
     def silent_for(self) -> float:
         """Return the seconds since the last liveness signal from any of its threads."""
-        return time.monotonic() - max(self._last_seen.values(), default=self.started_at)
+        return monotonic() - max(self._last_seen.values(), default=self.started_at)
 
     def is_progressing(self, within: float) -> bool:
         """Return whether both its dispatcher and its heartbeat thread signalled in the last `within` seconds."""
         threads = [self._last_seen[word] for word in ("led", "beat") if word in self._last_seen]
-        return len(threads) == 2 and time.monotonic() - min(threads) < within
+        return len(threads) == 2 and monotonic() - min(threads) < within
 
     def stalled_for(self, others_progress: bool) -> float:
         """Return how many seconds it has been stalled while other workers made progress. Call it repeatedly.
 
         Returns zero until it has joined, because it may still be waiting for the store.
         """
-        now = time.monotonic()
+        now = monotonic()
         if not others_progress or self.joined_at is None:
             self._stalled_since = now
         return now - self._stalled_since
@@ -164,7 +164,7 @@ class Child:
 
     def stop(self, word: str, within: float) -> None:
         """Send `stop` (graceful shutdown) or `now` (release all jobs), and schedule a kill in `within` seconds."""
-        at = time.monotonic() + within
+        at = monotonic() + within
         self.kill_at = at if self.kill_at is None else min(self.kill_at, at)
         self.send(word)
 
@@ -276,7 +276,7 @@ class Slot:
 
     def died(self, child: Child) -> float:
         """Record that a process of this slot died, and return the seconds until the next start."""
-        now = time.monotonic()
+        now = monotonic()
         stable = child.joined_at is not None and now - child.joined_at >= STABLE_AFTER
         self.deaths = 1 if stable else self.deaths + 1
         return restart_delay(self.deaths)

@@ -14,11 +14,11 @@ import os
 import signal
 import sys
 import threading
-import time
 from collections.abc import Callable
 from contextlib import suppress
 from typing import Protocol
 
+from rota._utils.clock import monotonic
 from rota._utils.health import Health
 from rota._utils.signals import install_handler
 
@@ -119,7 +119,7 @@ class SupervisorPipe:
     def stopping(self) -> None: ...
 
     def _send_throttled(self, word: bytes) -> None:
-        now = time.monotonic()
+        now = monotonic()
         if now - self._sent_at.get(word, 0.0) < _INTERVAL:
             return
         self._sent_at[word] = now

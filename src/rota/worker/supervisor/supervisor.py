@@ -10,13 +10,13 @@ import logging
 import os
 import signal
 import sys
-import time
 from pathlib import Path
 from queue import Empty, SimpleQueue
 from types import FrameType
 
 from msgspec import Struct
 
+from rota._utils.clock import monotonic
 from rota._utils.health import STALL_TOLERANCE, Health
 from rota.worker.supervisor.child import Child, Exited, Received, Slot
 from rota.worker.supervisor.config import FIRST_PROCESS_WAIT, STAGGER, START_TIMEOUT, SupervisorConfig, jittered
@@ -50,7 +50,7 @@ class Supervisor:
     def __init__(self, config: SupervisorConfig) -> None:
         self._config = config
         self._events: SimpleQueue[Event] = SimpleQueue()
-        now = time.monotonic()
+        now = monotonic()
         self._slots = [
             Slot(number, name, now if number == 1 else now + FIRST_PROCESS_WAIT + number * STAGGER)
             for number, name in enumerate(config.names(), 1)
@@ -96,7 +96,7 @@ class Supervisor:
         """Return the health of the supervisor and its processes. Any thread may call this."""
         if self._signals:
             return Health(True, "shutting down")
-        if time.monotonic() - self._checked_at > STALL_TOLERANCE:
+        if monotonic() - self._checked_at > STALL_TOLERANCE:
             return Health(False, "the supervisor is hung")
         return health_of(self._slots)
 
@@ -110,12 +110,12 @@ class Supervisor:
 
     def _step(self) -> None:
         timeout = self._timeout()
-        before = time.monotonic()
+        before = monotonic()
         try:
             event: Event | None = self._events.get(timeout=timeout)
         except Empty:
             event = None
-        now = time.monotonic()
+        now = monotonic()
         if now - before > timeout + min(_SUSPENDED_AFTER, self._config.silence / 2):
             for child in self._children():
                 child.reset_timers()
@@ -125,7 +125,7 @@ class Supervisor:
         self._maintain(now)
 
     def _timeout(self) -> float:
-        now = time.monotonic()
+        now = monotonic()
         times = [self._checked_at + _CHECK_INTERVAL, now + min(_CHECK_INTERVAL, self._notifier.feed_every)]
         times += [slot.start_at for slot in self._slots if slot.start_at is not None]
         times += [child.kill_at for child in self._children() if child.kill_at is not None]
@@ -157,7 +157,7 @@ class Supervisor:
             child = Child(slot.number, slot.name, config.command, self._folder, self._events.put)
         except OSError as error:
             slot.deaths += 1
-            slot.start_at = time.monotonic() + 1.0
+            slot.start_at = monotonic() + 1.0
             log.error("worker %s could not be started; next try in 1 s: %s", slot.name or slot.number, error)
             return None
         child.max_jobs = None if config.max_jobs is None else jittered(config.max_jobs)
@@ -166,7 +166,7 @@ class Supervisor:
 
     def _note_loaded(self) -> None:
         """Once one process has loaded the app, start the others. Once all have, notify systemd."""
-        now = time.monotonic()
+        now = monotonic()
         if not self._loaded:
             self._loaded = True
             waiting = [slot for slot in self._slots if slot.start_at is not None]
@@ -233,19 +233,19 @@ class Supervisor:
             log.error("%s %s: its replacement is already starting", child, child.describe_exit())
             return
         wait = slot.died(child)
-        slot.start_at = time.monotonic() + wait
+        slot.start_at = monotonic() + wait
         log.error("%s %s: another starts %s", child, child.describe_exit(), f"in {wait:g} s" if wait else "at once")
 
     def _replacement_failed(self, slot: Slot, child: Child) -> None:
         wait = max(slot.died(child), 1.0)
         previous = slot.child
         if previous is None:
-            slot.start_at = time.monotonic() + wait
+            slot.start_at = monotonic() + wait
         if self._restarts.fail(slot):
             log.error("rolling restart: %s %s before it worked, so no more are replaced", child, child.describe_exit())
             self._notifier.ready("rolling restart failed: a new worker did not start")
             return
-        slot.no_recycle_until = time.monotonic() + wait
+        slot.no_recycle_until = monotonic() + wait
         log.error("%s %s before it could take over from %s", child, child.describe_exit(), previous)
 
     def _report_dead(self, child: Child) -> None:
@@ -309,7 +309,7 @@ class Supervisor:
             slot.start_at = None if previous is not None else slot.start_at
             if self._restarts.fail(slot):
                 self._notifier.ready("rolling restart failed: a new worker did not start")
-            slot.no_recycle_until = time.monotonic() + 30.0
+            slot.no_recycle_until = monotonic() + 30.0
 
     def _retire(self, child: Child, recycled: bool) -> None:
         """Shut down a process that has been replaced. Recycling has no deadline, or a long job could restart forever."""
@@ -370,7 +370,7 @@ class Supervisor:
 
     def _reloaded(self) -> None:
         self._reloading = False
-        now = time.monotonic()
+        now = monotonic()
         for slot in self._slots:
             slot.deaths = 0
             slot.start_at = now + (slot.number - 1) * STAGGER

@@ -8,8 +8,9 @@ from __future__ import annotations
 import os
 import socket
 import sys
-import time
 from contextlib import suppress
+
+from rota._utils.clock import monotonic, monotonic_ns
 
 _STALL_TOLERANCE = 120.0
 """Seconds that a thread may wait for the store. Killing the worker would not make the store available."""
@@ -29,7 +30,7 @@ class Notifier:
         self.send("READY=1", f"STATUS={status}")
 
     def reloading(self, status: str) -> None:
-        self.send("RELOADING=1", f"MONOTONIC_USEC={time.monotonic_ns() // 1000}", f"STATUS={status}")
+        self.send("RELOADING=1", f"MONOTONIC_USEC={monotonic_ns() // 1000}", f"STATUS={status}")
 
     def stopping(self, status: str) -> None:
         self.send("STOPPING=1", f"STATUS={status}")
@@ -42,7 +43,7 @@ class Notifier:
 
     def feed(self) -> None:
         """Notify the watchdog that the service is healthy. Calls are throttled."""
-        now = time.monotonic()
+        now = monotonic()
         if self._address and now - self._fed_at >= self.feed_every:
             self._fed_at = now
             self.send("WATCHDOG=1")
@@ -72,23 +73,21 @@ class Announcer:
     def __init__(self, notifier: Notifier) -> None:
         self._notifier = notifier
         self.every = min(5.0, notifier.feed_every / 2)
-        self._dispatcher_at = self._heartbeat_at = time.monotonic()
+        self._dispatcher_at = self._heartbeat_at = monotonic()
         self._loaded = False
 
     def alive(self) -> None:
         if not self._loaded:
             self._loaded = True
             self._notifier.ready("waiting for the store")
-        if time.monotonic() - min(self._dispatcher_at, self._heartbeat_at) < max(
-            2 * self._notifier.feed_every, _STALL_TOLERANCE
-        ):
+        if monotonic() - min(self._dispatcher_at, self._heartbeat_at) < max(2 * self._notifier.feed_every, _STALL_TOLERANCE):
             self._notifier.feed()
 
     def led(self) -> None:
-        self._dispatcher_at = time.monotonic()
+        self._dispatcher_at = monotonic()
 
     def beat(self) -> None:
-        self._heartbeat_at = time.monotonic()
+        self._heartbeat_at = monotonic()
 
     def joined(self, worker: str) -> None:
         self._notifier.status("working")

@@ -9,6 +9,8 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
+from rota._utils.clock import monotonic
+
 WaitForKey = Callable[[float, str], bool]
 """Waits up to the given seconds for one of the given keys, and returns whether one was pressed."""
 
@@ -42,8 +44,8 @@ def _sleep(seconds: float, _: str) -> bool:
 
 
 def _wait_posix(seconds: float, keys: str) -> bool:
-    deadline = time.monotonic() + seconds
-    while (left := deadline - time.monotonic()) > 0:
+    deadline = monotonic() + seconds
+    while (left := deadline - monotonic()) > 0:
         if select.select([sys.stdin], [], [], left)[0]:
             found = os.read(sys.stdin.fileno(), 64)
             if not found or any(key.encode() in found.lower() for key in keys):
@@ -55,8 +57,8 @@ def _wait_windows(seconds: float, keys: str) -> bool:
     if sys.platform == "win32":
         import msvcrt
 
-        deadline = time.monotonic() + seconds
-        while time.monotonic() < deadline:
+        deadline = monotonic() + seconds
+        while monotonic() < deadline:
             while msvcrt.kbhit():
                 if msvcrt.getwch().lower() in keys:
                     return True

@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Mapping, Sequence
 from typing import Any
 
 from msgspec import Struct
 from msgspec.structs import asdict, astuple
 
-from rota._utils.clock import SECOND, Micros
+from rota._utils.clock import SECOND, Micros, monotonic
 from rota.admin.counts import unfinished_by_queue
 from rota.admin.queues import Queue, build_queues
 from rota.admin.records import iso_timestamp, job_record, limit_record, queue_record, worker_record
@@ -66,7 +65,7 @@ class Snapshot(Struct, frozen=True):
 
 def take_snapshot(app: Rota, window: float) -> Snapshot:
     """Take a snapshot. Reads only unfinished jobs and jobs that were enqueued or finished within the window."""
-    started, store = time.monotonic(), app.store
+    started, store = monotonic(), app.store
     now = current_time(app)
     unfinished, workers, pauses = unfinished_by_queue(store, now), store.workers(), store.pauses()
     throughput = store.flow(int(window * SECOND), app.now())
@@ -85,7 +84,7 @@ def take_snapshot(app: Rota, window: float) -> Snapshot:
         in_flight=_in_flight(unfinished),
         limits=sorted((limit for limit in app.limits() if limit.held), key=lambda limit: (-limit.held, limit.name, limit.key)),
         failures=store.latest(State.FAILED, _FAILURES),
-        took=time.monotonic() - started,
+        took=monotonic() - started,
     )
 
 
