@@ -132,6 +132,15 @@ SECTIONS = (
         ),
     ),
     Section(
+        "A Celery application on Rota",
+        "The same Celery application with empty tasks and no results, on Celery's worker and on `rota celery worker`.\n"
+        "Each has two child processes, and is timed in the middle of a backlog. `delay()` is timed with no worker running.\n"
+        "Rota runs with Celery's default, early acknowledgement. Celery also runs with the [settings below](#settings).\n"
+        "Its faster run counts.",
+        "celery-app",
+        compared=(Figure("Tasks per second", "celery app"), Figure("`delay()` calls per second", "celery app delay")),
+    ),
+    Section(
         "Workflows",
         "Time from the first enqueue call to the first line of the last task, on an idle worker: the median of three.\n"
         "Each job of the chain receives its predecessor's result, and the fan-in's callback receives all results as a list.\n"

@@ -8,7 +8,10 @@ import script
 import tally
 from celery import Celery
 
-app = Celery("bench", broker=script.url())
+if on_rota := "BENCH_ON_ROTA" in os.environ:
+    import rota.celery  # noqa: F401
+
+app = Celery("bench", broker=f"rota+{script.url()}" if on_rota else script.url())
 app.conf.update(task_ignore_result=True, task_acks_late=os.environ.get("BENCH_ACK", "late") == "late")
 
 

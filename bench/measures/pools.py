@@ -6,8 +6,8 @@ from dataclasses import dataclass, replace
 from functools import partial
 
 from bench.cases import case, steady_rate
-from bench.contenders import Contender, celery_worker
-from bench.session import Measure, Session, is_rota
+from bench.contenders import ROOT, Contender, celery_worker
+from bench.session import Measure, Session, is_rota, rate
 
 
 @dataclass(frozen=True)
@@ -38,6 +38,27 @@ def act(pool: Pool, session: Session, contender: Contender) -> None:
     session.note(contender, pool.case, best)
 
 
+def application(session: Session, contender: Contender) -> None:
+    """The same Celery application on both."""
+    pool = POOLS[-1]
+    if is_rota(contender):
+        command = f"-m rota celery --app peer_celery worker --concurrency {pool.concurrency} --loglevel WARNING"
+        on_rota = replace(
+            contender,
+            adapter="peer_celery",
+            worker=("{bin}/python", *command.split()),
+            package="rota-with-celery",
+            needs=("--editable", f"{ROOT}[celery,redis]"),
+            variables={"BENCH_ON_ROTA": "1", "BENCH_ACK": "early"},
+        )
+        setups, jobs = [on_rota], pool.rota_jobs
+    else:
+        setups, jobs = [_celery(contender, pool, *settings) for settings in CELERY_SETTINGS], pool.celery_jobs
+    session.note(contender, "celery app", max(_rate(session, each, jobs) for each in setups))
+    with session.run(setups[-1]) as run:
+        session.note(contender, "celery app delay", rate(run.answers("enqueue", session.size(5_000, 1_500))))
+
+
 def _celery(celery: Contender, pool: Pool, prefetch: int, ack: str) -> Contender:
     worker = celery_worker(pool.celery_pool, pool.concurrency, prefetch)
     return replace(celery, worker=worker, variables={"BENCH_CASE": pool.case, "BENCH_ACK": ack})
@@ -55,4 +76,7 @@ def _takes_part(contender: Contender) -> bool:
     return contender.store == "redis" and contender.name in ("rota", "celery")
 
 
-MEASURES = tuple(Measure("celery", partial(act, pool), _takes_part, rounds=1) for pool in POOLS)
+MEASURES = (
+    *(Measure("celery", partial(act, pool), _takes_part, rounds=1) for pool in POOLS),
+    Measure("celery-app", application, _takes_part, rounds=3),
+)

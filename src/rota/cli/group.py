@@ -37,6 +37,7 @@ _MODULES = {
     "purge": "rota.cli.commands.purge:purge",
     "migrate": "rota.cli.commands.migrate:migrate",
     "move": "rota.cli.commands.move:move",
+    "celery": "rota.cli.commands.celery:celery",
     "demo": "rota.cli.commands.demo:demo",
     "bench": "rota.cli.commands.bench:bench",
 }

@@ -1,0 +1,15 @@
+"""Runs a Celery application on Rota. Importing this package lets Celery use URLs such as `rota+postgresql://host/shop`.
+
+Celery keeps its API, canvas, signals and tracer. Rota replaces its broker, worker, beat and result backend.
+"""
+
+from rota.errors import DriverMissing
+
+try:
+    from celery.app.backends import BACKEND_ALIASES
+    from kombu.transport import TRANSPORT_ALIASES
+except ModuleNotFoundError as error:
+    raise DriverMissing(f"rota.celery needs the package {error.name}: install rota[celery]") from error
+
+TRANSPORT_ALIASES["rota"] = "rota.celery.transport:Transport"
+BACKEND_ALIASES["rota"] = "rota.celery.results:Backend"

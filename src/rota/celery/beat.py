@@ -1,0 +1,68 @@
+"""`beat_schedule` as Rota's schedules: each run is a job that sends the entry's task."""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Collection
+from typing import Any
+
+from celery import schedules
+
+from rota import ConfigError, Cron, Every, Rota, current_job
+
+_PRIORITY = 1_000
+"""Above Celery's priorities, so that a backlog does not delay the sending."""
+_CLEANUP = "celery.backend_cleanup"
+
+
+def declare(celery: Any, rota: Rota, queue: str | None) -> None:
+    """Declare the task that sends entries and, with a `queue` for its jobs, the schedules."""
+    entries = entries_of(celery)
+
+    @rota.task(name="rota.celery.beat", priority=_PRIORITY)
+    def send(name: str) -> None:
+        entry = entries[name]
+        when = schedules.maybe_schedule(entry["schedule"], app=celery)
+        due = current_job().scheduled_at
+        if due and _has_both_days(when) and due.astimezone(celery.timezone).isoweekday() % 7 not in when.day_of_week:
+            return
+        task, call = entry["task"], (entry.get("args") or (), entry.get("kwargs") or {})
+        if task in celery.tasks:
+            celery.tasks[task].apply_async(*call, **entry.get("options") or {})
+        else:
+            celery.send_task(task, *call, **entry.get("options") or {})
+
+    for name, entry in entries.items() if queue is not None else ():
+        send.using(queue=queue).schedule(timing_of(celery, name, entry), name)
+
+
+def entries_of(celery: Any) -> dict[str, Any]:
+    entries = dict(celery.conf.beat_schedule or {})
+    if celery.conf.result_expires and celery.conf.result_backend and not celery.backend.supports_autoexpire:
+        cleanup = {"task": _CLEANUP, "schedule": schedules.crontab("0", "4", "*"), "options": {"expires": 12 * 3600}}
+        entries.setdefault(_CLEANUP, cleanup)
+    return entries
+
+
+def timing_of(celery: Any, name: str, entry: Any) -> Cron | Every:
+    """Return an entry's schedule. Raises `ConfigError` if Rota cannot express it."""
+    when = schedules.maybe_schedule(entry["schedule"], app=celery)
+    label = name if len(name) <= 100 and name.isprintable() else hashlib.sha256(name.encode()).hexdigest()[:16]
+    if type(when) is schedules.crontab and when.nowfun is None:
+        # With both day fields, Celery needs both to match and cron either, so the job checks the day of the week.
+        weekdays = range(7) if _has_both_days(when) else when.day_of_week
+        fields = zip(
+            (when.minute, when.hour, when.day_of_month, when.month_of_year, weekdays), (60, 24, 31, 12, 7), strict=True
+        )
+        return Cron(" ".join(_field(*each) for each in fields), zone=str(celery.timezone), name=label)
+    if type(when) is schedules.schedule and not (when.relative or entry.get("relative")) and when.seconds % 1 == 0:
+        return Every(when.seconds, name=label)
+    raise ConfigError(f"the beat entry {name!r} has the schedule {when!r}, which Rota cannot express: run `rota celery beat`")
+
+
+def _has_both_days(when: Any) -> bool:
+    return isinstance(when, schedules.crontab) and len(when.day_of_month) < 31 and len(when.day_of_week) < 7
+
+
+def _field(values: Collection[int], size: int) -> str:
+    return "*" if len(values) == size else ",".join(map(str, sorted(values)))

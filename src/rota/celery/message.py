@@ -1,0 +1,103 @@
+"""A Celery task message, and the arguments of the job that carries it."""
+
+from __future__ import annotations
+
+import base64
+import json
+from collections.abc import Mapping
+from datetime import datetime
+from types import SimpleNamespace
+from typing import Any
+
+import msgspec
+from celery.exceptions import InvalidTaskError
+from celery.utils.time import maybe_iso8601, maybe_make_aware
+from celery.worker.request import Request
+from kombu import compression, serialization
+from kombu.utils import json as kombu_json
+
+ENVELOPE = "secret_envelope"
+"""The argument with the rest of the message. It repeats other arguments as text, so its name has the dashboard hide it."""
+
+
+class Message(msgspec.Struct, frozen=True):
+    """A message of Celery's protocol 2, with its body still serialized."""
+
+    headers: dict[str, Any]
+    properties: dict[str, Any]
+    content_type: str
+    encoding: str
+    body: bytes
+
+    @property
+    def id(self) -> str:
+        return str(self.headers["id"])
+
+    @property
+    def task(self) -> str:
+        return str(self.headers["task"])
+
+    @property
+    def retries(self) -> int:
+        return int(self.headers.get("retries") or 0)
+
+    @property
+    def priority(self) -> int:
+        return int(self.properties.get("priority") or 0)
+
+    @property
+    def time_limit(self) -> float | None:
+        return (self.headers.get("timelimit") or [None])[0] or None
+
+    @property
+    def eta(self) -> datetime | None:
+        eta = self.headers.get("eta")
+        return maybe_make_aware(maybe_iso8601(eta)) if eta else None
+
+    def arguments(self) -> dict[str, Any]:
+        """Return the job's arguments. `args` and `kwargs` are plain JSON if the body is, and otherwise Celery's summaries."""
+        envelope = {"headers": self.headers, "properties": self.properties, "type": self.content_type, "coding": self.encoding}
+        if parts := self._json_parts():
+            args, kwargs, embed = parts
+            envelope["embed"] = json.dumps(embed)
+        else:
+            args, kwargs = (
+                str(self.headers.get(name)).encode(errors="replace").decode() for name in ("argsrepr", "kwargsrepr")
+            )
+            envelope["body"] = base64.b64encode(self.body).decode()
+        return {"id": self.id, "args": args, "kwargs": kwargs, ENVELOPE: kombu_json.dumps(envelope)}
+
+    @classmethod
+    def of(cls, arguments: Mapping[str, Any]) -> Message:
+        """The reverse of `arguments`."""
+        envelope = kombu_json.loads(arguments[ENVELOPE])
+        if "body" in envelope:
+            body = base64.b64decode(envelope["body"])
+        else:
+            body = f"[{json.dumps(arguments['args'])}, {json.dumps(arguments['kwargs'])}, {envelope['embed']}]".encode()
+        return cls(envelope["headers"], envelope["properties"], envelope["type"], envelope["coding"], body)
+
+    def request(self, celery: Any, hostname: str, *, redelivered: bool = False) -> Any:
+        """Return Celery's `Request`. Raises `ContentDisallowed` unless the application accepts the body's serializer."""
+        body = self.body
+        if method := self.headers.get("compression"):
+            body = compression.decompress(body, method)
+        accept = serialization.prepare_accept_content(celery.conf.accept_content)
+        payload = serialization.loads(body, self.content_type, self.encoding, accept=accept)
+        if not isinstance(payload, list | tuple) or len(payload) != 3:
+            raise InvalidTaskError(f"the body of task {self.id} is not a list of arguments, keywords and callbacks")
+        info = {**self.properties.get("delivery_info", {}), "redelivered": redelivered}
+        message = SimpleNamespace(headers=self.headers, properties=self.properties, delivery_info=info, payload=payload)
+        request = Request(message, app=celery, body=payload, headers=self.headers, decoded=True, hostname=hostname)
+        request.request_dict.update(payload[2] or {}, is_eager=False)
+        return request
+
+    def _json_parts(self) -> list[Any] | None:
+        """Return the three parts of a JSON body, if encoding them again gives the same bytes."""
+        if self.content_type != "application/json" or "compression" in self.headers:
+            return None
+        try:
+            parts = msgspec.json.decode(self.body)
+        except (ValueError, msgspec.MsgspecError, RecursionError):
+            return None
+        return parts if isinstance(parts, list) and len(parts) == 3 and json.dumps(parts).encode() == self.body else None

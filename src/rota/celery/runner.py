@@ -1,0 +1,253 @@
+"""Declares a Rota task for each Celery task, runs its messages through Celery's tracer, and gives jobs their outcomes."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable, Mapping
+from contextlib import nullcontext
+from datetime import UTC, datetime
+from functools import partial
+from typing import Any, NoReturn
+
+import msgspec
+from billiard.einfo import ExceptionInfo
+from celery import signals, states
+from celery.app import trace
+from celery.exceptions import NotRegistered, Reject, SoftTimeLimitExceeded, TimeLimitExceeded, WorkerLostError
+from celery.utils.time import rate
+
+from rota import (
+    Abandon,
+    ConfigError,
+    CurrentJob,
+    EventKind,
+    FailedAttempt,
+    NotSupported,
+    Retry,
+    Rota,
+    Snooze,
+    State,
+    current_job,
+)
+from rota._utils.alarm import raising_after
+from rota.celery import publisher
+from rota.celery.control import TERMINATED, is_revoked, keys_of
+from rota.celery.message import ENVELOPE, Message
+from rota.celery.settings import settings_of
+from rota.celery.values import values_at
+from rota.errors import StoreUnavailable
+from rota.model.control import find_job_control
+
+log = logging.getLogger("rota")
+_celerys_log = logging.getLogger("celery.worker.strategy")
+
+LIMITS = ("concurrency", "rate")
+"""The options of `Rota.task` that a Celery task's `rota` attribute may hold."""
+
+
+class Runner:
+    def __init__(self, celery: Any, rota: Rota, url: str, hostname: str, *, isolated: bool) -> None:
+        self._celery = celery
+        self._rota = rota
+        self._url = url
+        self._hostname = hostname
+        self._isolated = isolated
+        self._tracers: dict[str, Callable[..., Any]] = {}
+
+    def declare(self) -> None:
+        for task in list(self._celery.tasks.values()):
+            self._declare(task)
+        self._rota.task(name=TERMINATED)(self._report_terminated)
+        self._rota.on_failure(self._report_failure)
+        log.addFilter(self._is_news)
+
+    def _declare(self, task: Any) -> None:
+        def run(id: Any, args: Any, kwargs: Any, secret_envelope: Any) -> None:
+            self._run(task, {"id": id, "args": args, "kwargs": kwargs, ENVELOPE: secret_envelope})
+
+        run.__qualname__ = "run"  # not a closure that an isolated process would miss: it declares the tasks too
+        options = dict(getattr(task, "rota", None) or {})
+        if unknown := options.keys() - LIMITS:
+            raise ConfigError(f"task {task.name} has rota={{{min(unknown)!r}: …}}: the options are {' and '.join(LIMITS)}")
+        if (per_second := rate(task.rate_limit)) and not self._celery.conf.worker_disable_rate_limits:
+            options.setdefault("rate", task.rate_limit if _is_plain(task.rate_limit) else f"{round(per_second * 86400) or 1}/d")
+        options |= {"retry": partial(_redelivery, task)} if task.acks_late else {"at_most_once": True}
+        self._rota.task(
+            name=task.name,
+            queue=self._celery.conf.task_default_queue,
+            max_attempts=publisher.attempts_of(task),
+            timeout=task.time_limit or self._celery.conf.task_time_limit or None,
+            isolated=self._isolated,
+            **options,
+        )(run)
+
+    def _run(self, task: Any, arguments: Mapping[str, Any]) -> None:
+        job, first = current_job(), Message.of(arguments)
+        claims = job.attempt + job.excused
+        try:
+            message = publisher.latest(self._url, job.id, first) if claims > 1 else first
+            revoked = is_revoked(values_at(self._url).get(keys_of(message)), job.enqueued_at)
+        except StoreUnavailable:
+            raise Snooze(1) from None  # the task has not started
+        request = self._request(task, message, redelivered=claims > 1 + message.retries - first.retries)
+        if revoked:
+            request._announce_revoked("revoked", False, None, False)
+        if revoked or request.revoked():
+            self._rota.cancel(job.id)
+            raise Snooze(0)  # ends as cancelled
+        _log_received(request)
+        signals.task_received.send(sender=None, request=request)
+        current = publisher.Running(self._url, message)
+        publisher.running.set(current)
+        try:
+            state, value = self._trace(task, request)
+        finally:
+            publisher.running.set(None)
+        if current.retry is not None:
+            if state == states.RETRY and _is_same_job(job, arguments, message, *current.retry):
+                self._retry(task, job, current.retry[1], value)
+            self._enqueue(request, *current.retry)
+        if state == states.RETRY:
+            raise Abandon(f"retried as another job, with other arguments or options: {value}") from value.exc
+        if state == states.REJECTED and task.acks_late and value.requeue:
+            raise Snooze(0)
+        if state in (states.FAILURE, states.REJECTED):
+            raise value if isinstance(value, Exception) and not find_job_control(value) else Abandon(repr(value))
+
+    def _request(self, task: Any, message: Message, *, redelivered: bool = False) -> Any:
+        try:
+            return message.request(self._celery, self._hostname, redelivered=redelivered)
+        except Exception as error:
+            log.error("cannot read the message of %s[%s]: %r", message.task, message.id, error)
+            task.backend.mark_as_failure(message.id, error)
+            raise
+
+    def _trace(self, task: Any, request: Any) -> tuple[str, Any]:
+        """Run the task, and return its Celery state and the exception behind that."""
+        if (tracer := self._tracers.get(task.name)) is None:
+            # `build_tracer` is looked up now, because Sentry replaces it.
+            tracer = trace.build_tracer(task.name, task, self._celery.loader, self._hostname, app=self._celery)
+            self._tracers[task.name] = tracer
+        soft = request.time_limits[1] or task.soft_time_limit or self._celery.conf.task_soft_time_limit
+        try:
+            if not self._isolated and (soft or request.time_limits[0]):
+                raise NotSupported(f"{task.name} was sent with a time limit, which cannot stop a thread: use --pool prefork")
+            with raising_after(soft, SoftTimeLimitExceeded) if soft else nullcontext():
+                outcome = tracer(request.id, request.args, request.kwargs, request.request_dict)
+        except Reject as error:
+            request.on_failure(ExceptionInfo(), return_ok=True)
+            return states.REJECTED, error
+        except BaseException as error:  # noqa: BLE001  # such as the task's `SystemExit`, which the tracer lets through
+            failure = error if isinstance(error, Exception) else WorkerLostError(f"Worker exited prematurely: {error!r}.")
+            _fail(request, failure)
+            return states.FAILURE, failure
+        if outcome.info is None:
+            return states.SUCCESS, None
+        if outcome.info.state == states.REJECTED:
+            request.on_failure(outcome.retval, return_ok=True)
+        return outcome.info.state, outcome.info.retval
+
+    def _retry(self, task: Any, job: CurrentJob, message: Message, retry: Any) -> NoReturn:
+        """Run this job again with the retry's message."""
+        wait = 0.0 if message.eta is None else max(0.0, (message.eta - datetime.now(UTC)).total_seconds())
+        try:
+            publisher.save_retry(self._url, job.id, message, wait)
+        except Exception as error:
+            _fail(self._request(task, message), error)
+            raise
+        if job.attempt + (publisher.REDELIVERIES if task.acks_late else 0) >= job.max_attempts:
+            raise Snooze(wait)  # more retries than the sender expected
+        raise Retry(wait, str(retry)) from retry.exc or retry
+
+    def _enqueue(self, request: Any, queue: str, message: Message) -> None:
+        try:
+            publisher.enqueue(self._url, settings_of(self._celery.conf.broker_transport_options), queue, message)
+        except Exception as error:
+            _fail(request, error)
+            raise
+
+    def _report_failure(self, job: CurrentJob, failure: FailedAttempt) -> None:
+        """Tell the application of a failure that the tracer has not seen, such as a timeout or a lost process."""
+        in_tracer = not failure.lost and 'File "' in failure.trace and not (self._isolated and failure.error is not None)
+        if not failure.final or in_tracer or ENVELOPE not in (arguments := job.arguments):
+            return
+        message = publisher.latest(self._url, job.id, Message.of(arguments))
+        if (task := self._celery.tasks.get(job.task)) is None:
+            self._celery.backend.mark_as_failure(message.id, NotRegistered(job.task))
+        elif failure.message.startswith("timed out after"):
+            limit = message.time_limit or task.time_limit or self._celery.conf.task_time_limit
+            _fail(self._request(task, message), TimeLimitExceeded(limit))
+        else:
+            _fail(self._request(task, message), WorkerLostError(failure.reason))
+
+    def _report_terminated(self, job_id: str) -> None:
+        job = self._rota.get(job_id)
+        if job.status is State.CANCELLED:
+            message = Message.of(msgspec.json.decode(job.row.args))
+            self._request(self._celery.tasks[job.task], message)._announce_revoked("terminated", True, 9, False)
+
+    def _is_news(self, record: logging.LogRecord) -> bool:
+        """Return false for Rota's line about an attempt that Celery logs too."""
+        event = getattr(record, "rota", None)
+        if event is None or event.kind in (EventKind.RELEASED, EventKind.LOST):
+            return True
+        return event.task not in self._celery.tasks or (event.kind is EventKind.AGAIN and not _is_retry(record))
+
+
+def _log_received(request: Any) -> None:
+    if _celerys_log.isEnabledFor(logging.INFO):
+        data = {
+            "id": request.id,
+            "name": request.name,
+            "args": request.argsrepr,
+            "kwargs": request.kwargsrepr,
+            "eta": request.eta,
+        }
+        _celerys_log.info(trace.LOG_RECEIVED, data, extra={"data": data})
+
+
+def _is_retry(record: logging.LogRecord) -> bool:
+    return str(getattr(record, "error_type", "")).endswith(".Retry")
+
+
+def _fail(request: Any, error: Exception) -> None:
+    """Store a failure, and call the errbacks and handlers that Celery's worker would."""
+    task = request.task
+    try:
+        raise error
+    except Exception:  # noqa: BLE001  # `ExceptionInfo` reads the exception that is being handled
+        info = ExceptionInfo()
+    log.error("task %s[%s] failed: %r", request.name, request.id, error)
+    task.backend.mark_as_failure(request.id, error, request=request._context, store_result=request.store_errors)
+    if isinstance(error, TimeLimitExceeded):
+        task.on_failure(error, request.id, request.args, request.kwargs, info)
+    call = {"task_id": request.id, "args": request.args, "kwargs": request.kwargs}
+    signals.task_failure.send(sender=task, exception=error, traceback=error.__traceback__, einfo=info, **call)
+
+
+def _redelivery(task: Any, _attempt: int, error: BaseException) -> float | None:
+    """The retry policy of a task with `acks_late`. Only the errors that Rota makes up have no traceback."""
+    if error.__traceback__ is not None:
+        return None
+    if isinstance(error, TimeoutError):
+        return None if getattr(task, "acks_on_timeout", task.acks_on_failure_or_timeout) else 0
+    return 0 if task.reject_on_worker_lost else None
+
+
+def _is_same_job(job: CurrentJob, arguments: Mapping[str, Any], message: Message, queue: str, retry: Message) -> bool:
+    """Return whether the job's queue, options and visible arguments also describe the retry."""
+    if (queue, retry.priority, retry.time_limit) != (job.queue, message.priority, message.time_limit):
+        return False
+    new = retry.arguments()
+    return all(_plain(new[name]) == _plain(arguments[name]) for name in ("args", "kwargs"))
+
+
+def _plain(shown: Any) -> Any:
+    """Drop the brackets from a summary of arguments, which are a tuple in a call and may be a list in its retry."""
+    return shown[1:-1].removesuffix(",") if isinstance(shown, str) else shown
+
+
+def _is_plain(limit: object) -> bool:
+    """Return whether Rota writes this rate limit in the same way."""
+    count, _, unit = str(limit).partition("/")
+    return count.isdecimal() and unit in ("s", "m", "h")

@@ -1,0 +1,148 @@
+"""The kombu transport of `rota+…` URLs. It only publishes: `rota celery worker` claims jobs from the store itself."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Iterator
+from queue import Empty
+from typing import Any
+
+from celery import current_app
+from kombu import Producer, serialization
+from kombu.transport import virtual
+from kombu.utils.encoding import ensure_bytes
+
+from rota import NotSupported, StoreUnavailable, __version__
+from rota.celery.control import NO_CONSUMERS, Control
+from rota.celery.message import Message
+from rota.celery.publisher import publish
+from rota.celery.settings import client, settings_of
+
+_CONTROL = ".pidbox"
+"""The end of the names of the exchanges and queues for control commands and their replies."""
+_replies: dict[str, deque[dict[str, Any]]] = {}
+"""Unread replies by queue, of which each thread has one. Celery reads them on another connection than it sends on."""
+
+
+class Channel(virtual.Channel):  # type: ignore[misc]
+    """Turns task messages into jobs, and replies to control commands on behalf of the workers."""
+
+    supports_fanout = True
+    do_restore = False
+
+    def __init__(self, connection: Any, **options: Any) -> None:
+        super().__init__(connection, **options)
+        self._url: str = connection.client.hostname or ""
+        self._settings = settings_of(connection.client.transport_options)
+        self._control = Control(self._url, self._settings)
+
+    def basic_publish(self, message: dict[str, Any], exchange: str, routing_key: str, **_: Any) -> None:
+        headers, properties, body = message["headers"], message["properties"], ensure_bytes(message["body"])
+        content = message["content-type"], message["content-encoding"]
+        if "task" in headers and "id" in headers:
+            properties["delivery_info"].update(exchange=exchange, routing_key=routing_key)
+            for queue in self._route(exchange, routing_key, headers["task"]):
+                publish(self._url, self._settings, queue, Message(headers, properties, *content, body))
+        elif exchange.endswith(_CONTROL) and exchange.startswith("reply."):
+            self._inplace_augment_message(message, exchange, routing_key)
+            _replies.setdefault(f"{routing_key}.{exchange}", deque()).append(message)
+        elif exchange.endswith(_CONTROL):
+            command = serialization.loads(body, *content, accept=[content[0]])  # this process has just serialized it
+            for reply in self._control.run(command):
+                ticket = {"ticket": command["ticket"], "clock": 0}
+                Producer(self).publish(reply, serializer=_serializer(content[0]), headers=ticket, **command["reply_to"])
+        elif exchange != current_app.conf.event_exchange:  # `check` reports that nothing receives events
+            raise NotSupported(
+                f"the message to {exchange or routing_key!r} is not a Celery task of protocol 2, and Rota carries nothing "
+                "else: keep a broker for other kombu messages, and do not use task_protocol=1 or rpc:// results"
+            )
+
+    def _route(self, exchange: str, routing_key: str, task: str) -> list[str]:
+        """Return the queues of a message. Bindings are not stored, so they come from the application's `task_queues`."""
+        if not exchange:
+            return [routing_key]
+        for queue in current_app.amqp.queues.values():
+            if exchange in {each.exchange.name for each in (queue, *queue.bindings) if each.exchange is not None}:
+                if queue.exchange is not None and queue.exchange.type == "fanout":
+                    raise NotSupported(f"{task} is sent to the broadcast exchange {exchange!r}: Rota has no broadcast queues")
+                queue(self).declare()
+        if not (queues := list(self._lookup(exchange, routing_key))):
+            raise NotSupported(
+                f"no queue is bound to the exchange {exchange!r} with the routing key {routing_key!r}, so {task} would be "
+                "lost: add the queue to task_queues in this process"
+            )
+        return queues
+
+    def exchange_declare(self, exchange: str | None = None, type: str = "direct", *args: Any, **options: Any) -> None:
+        if type not in ("direct", "topic", None) and not str(exchange).endswith(_CONTROL):
+            raise NotSupported(f"the exchange {exchange!r} is of type {type}: Rota has only direct and topic exchanges")
+        super().exchange_declare(exchange, type, *args, **options)
+
+    def queue_declare(self, queue: str = "", passive: bool = False, **_: Any) -> _Declared:
+        return _Declared(queue, self._control)
+
+    def basic_consume(self, queue: str, *args: Any, **options: Any) -> Any:
+        if not (queue.endswith(_CONTROL) and ".reply." in queue):
+            raise NotSupported(NO_CONSUMERS)
+        return super().basic_consume(queue, *args, **options)
+
+    def _get(self, queue: str, timeout: float | None = None) -> Any:
+        if not queue.endswith(_CONTROL):
+            raise NotSupported(NO_CONSUMERS)
+        if not (replies := _replies.get(queue)):
+            raise Empty
+        return replies.popleft()
+
+    def after_reply_message_received(self, queue: str) -> None:
+        _replies.pop(queue, None)
+
+    def _purge(self, queue: str) -> int:
+        return 0 if queue.endswith(_CONTROL) else self._control.purge(queue)
+
+    def _queue_bind(self, *_: Any) -> None: ...
+
+
+class _Declared:
+    """The reply to a queue's declaration. Every producer declares its queues, so the jobs are counted only on request."""
+
+    def __init__(self, queue: str, control: Control) -> None:
+        self.queue = queue
+        self._control = control
+
+    @property
+    def message_count(self) -> int:
+        return self._control.size(self.queue)
+
+    @property
+    def consumer_count(self) -> int:
+        return sum(each.queues is None or self.queue in each.queues for each in self._control.workers())
+
+    def __iter__(self) -> Iterator[Any]:
+        return iter((self.queue, self.message_count, self.consumer_count))
+
+    def __getitem__(self, index: int) -> Any:
+        return tuple(self)[index]
+
+
+class Transport(virtual.Transport):  # type: ignore[misc]
+    Channel = Channel
+    can_parse_url = True
+    driver_type = driver_name = "rota"
+    connection_errors = (*virtual.Transport.connection_errors, StoreUnavailable)
+
+    def establish_connection(self) -> Any:
+        settings = settings_of(self.client.transport_options)
+        if settings.transaction is None:  # the caller's transaction may hold a pooler's last connection
+            client(self.client.hostname or "", settings.max_payload).workers()  # health checks rely on an error here
+        return super().establish_connection()
+
+    def drain_events(self, connection: Any, timeout: float | None = None) -> None:
+        """Deliver a reply to a control command. All are there once it is published, so there is nothing to wait for."""
+        super().drain_events(connection, timeout=0)
+
+    def driver_version(self) -> str:
+        return __version__
+
+
+def _serializer(content_type: str) -> str:
+    return str(serialization.registry.type_to_name[content_type])

@@ -1,0 +1,60 @@
+"""Virtual environments with each supported Celery, made on first use and kept in `.celery/`.
+
+Celery is not in Rota's own environment, whose other packages it would hold back.
+"""
+
+import hashlib
+import subprocess
+import sys
+import tarfile
+import tomllib
+from pathlib import Path
+
+from support.fetch_guard import require_slow
+from support.once import made_once
+
+ROOT = Path(__file__).parents[2]
+FOLDER = ROOT / ".celery"
+VERSIONS = {"5.5": "5.5.3", "5.6": "5.6.3", "5.7": "5.7.0"}
+PACKAGES = (
+    *("pytest", "pytest-timeout", "pydantic", "django", "django-celery-beat"),
+    *("sentry-sdk", "opentelemetry-sdk", "opentelemetry-instrumentation-celery>=0.50b0"),
+)
+UV = (sys.executable, "-m", "uv", "--system-certs")
+
+
+def python(version: str) -> Path:
+    """Return the interpreter of the environment with this minor version of Celery."""
+    require_slow("Celery")
+    project = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
+    inputs = (str(ROOT), PACKAGES, project["dependencies"], project["optional-dependencies"])
+    digest = hashlib.sha256(repr(inputs).encode()).hexdigest()[:8]
+
+    def make(work: Path) -> Path:
+        _run(*UV, "venv", "--relocatable", "--python", sys.executable, work / "venv")
+        install = (*UV, "pip", "install", "--python", work / "venv" / "bin" / "python", "--compile-bytecode")
+        _run(*install, "--editable", f"{ROOT}[celery,postgres,redis]", f"celery=={VERSIONS[version]}", *PACKAGES)
+        return work / "venv"
+
+    return made_once(FOLDER / f"celery-{VERSIONS[version]}-{digest}", make) / "bin" / "python"
+
+
+def upstream_tests(version: str) -> Path:
+    """Return a folder with the package `t` and the pytest configuration from Celery's source archive."""
+    require_slow("Celery's source archive")
+    top = f"celery-{VERSIONS[version]}"
+
+    def fetch(work: Path) -> Path:
+        download = (sys.executable, "-m", "pip", "download", "--no-deps", "--no-binary", "celery")
+        _run(*download, "--dest", work, f"celery=={VERSIONS[version]}")
+        with tarfile.open(work / f"{top}.tar.gz") as source:
+            wanted = [each for each in source if each.name.startswith((f"{top}/t/", f"{top}/pyproject.toml"))]
+            source.extractall(work, wanted, filter="data")
+        return work / top
+
+    return made_once(FOLDER / f"tests-of-{top}", fetch)
+
+
+def _run(*command: str | Path) -> None:
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stderr

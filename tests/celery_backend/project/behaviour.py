@@ -1,0 +1,286 @@
+"""Tests of `shop` on a real worker. They run in an environment with Celery, in a copy of this folder."""
+
+import json
+import os
+import subprocess
+import sys
+import time
+from contextlib import contextmanager
+from datetime import UTC, datetime
+from decimal import Decimal
+from pathlib import Path
+from uuid import uuid4
+
+import pytest
+import shop
+from celery import Celery, chord
+from celery.exceptions import TaskRevokedError, TimeLimitExceeded, WorkerLostError
+from celery.schedules import crontab
+from kombu import Exchange, Producer, Queue
+from kombu.exceptions import ContentDisallowed
+from opentelemetry import trace
+from shop import app, events, native
+
+from rota import ConfigError, NotSupported
+from rota.celery import beat, checks
+
+ROTA = (sys.executable, "-m", "rota", "celery")
+
+
+def eventually(check):
+    deadline = time.monotonic() + 120
+    while not (found := check()):
+        assert time.monotonic() < deadline
+        time.sleep(0.03)
+    return found
+
+
+def get(result):
+    return result.get(timeout=120, interval=0.03)
+
+
+def jobs_of(result):
+    return [job for job in native.jobs(limit=1000) if json.loads(job.row.args).get("id") == result.id]
+
+
+def ended(result):
+    [job] = jobs_of(result)
+    return job.wait(120)
+
+
+@contextmanager
+def running(*command):
+    with subprocess.Popen(command) as process:
+        try:
+            yield process
+        finally:
+            process.kill()
+
+
+@pytest.fixture(scope="module")
+def worker():
+    with running(*ROTA, "-A", "shop", "worker", "-c", "2", "-B", "-n", "one@shop") as process:
+        eventually(lambda: process.poll() is not None or "worker_ready" in events())
+        assert process.poll() is None
+        yield process
+
+
+@pytest.fixture(autouse=True)
+def current():
+    app.set_current()
+
+
+def test_a_job_has_the_tasks_name_and_readable_arguments(worker):
+    result = shop.echo.apply_async([[1, "é"]], {"user": 7}, priority=3)
+    assert get(result) == [1, "é"]
+    job = ended(result)
+    arguments = json.loads(job.row.args)
+    assert (job.task, job.status, job.priority) == ("shop.echo", "succeeded", -3)
+    assert (arguments["args"], arguments["kwargs"]) == ([[1, "é"]], {"user": 7})
+    assert f"success {result.id}" in events()
+
+
+@pytest.mark.parametrize("options", [{}, {"compression": "zlib"}])
+def test_values_arrive_as_celery_serializes_them(worker, options):
+    for value in ([uuid4(), Decimal("19.90"), datetime.now(UTC), 2**70, 1e22, "\0"], [float("inf"), "\ud800"]):
+        assert get(shop.echo.apply_async([value], **options)) == value
+
+
+def test_pickle_is_not_read_unless_accepted(worker):
+    result = shop.record.apply_async(["unpickled"], serializer="pickle")
+    with pytest.raises(ContentDisallowed):
+        get(result)
+    assert ended(result).status == "failed"
+    assert "unpickled" not in events()
+
+
+def test_canvas(worker):
+    assert get((chord([shop.echo.s(n) for n in range(4)], shop.total.s()) | shop.echo.s()).delay()) == 6
+
+
+def test_routes(worker):
+    assert ended(app.send_task("shop.echo", exchange="shop", routing_key="mail.receipt")).queue == "mail"
+    with pytest.raises(NotSupported, match="no queue is bound"):
+        app.send_task("shop.echo", exchange="shop", routing_key="nowhere")
+
+
+def test_a_failure_keeps_its_traceback_and_reaches_sentry_once(worker):
+    result = shop.fail.delay("sold out")
+    with pytest.raises(ValueError, match="sold out"):
+        get(result)
+    job = ended(result)
+    assert (job.status, job.attempt) == ("failed", 1)
+    assert "raise ValueError(message)" in job.attempts()[0].failure.trace
+    assert [each for each in events() if each.startswith("sentry sold out")] == ["sentry sold out celery"]
+
+
+def test_a_trace_continues_in_the_task(worker):
+    shop.start_tracing()
+    with trace.get_tracer("test").start_as_current_span("request") as span:
+        assert get(shop.trace_id.delay()) == hex(span.get_span_context().trace_id)
+
+
+def test_retries_are_attempts_of_one_job_even_beyond_the_declared_number(worker):
+    result = shop.flaky.delay(4)
+    assert get(result) == 3
+    job = ended(result)
+    assert (job.status, job.attempt) == ("succeeded", 2)
+    assert "OSError: down" in job.attempts()[0].failure.trace
+
+
+def test_a_retry_with_other_arguments_is_another_job(worker):
+    result = shop.flaky.delay(2, True)
+    assert get(result) == 1
+    assert [job.wait(120).status for job in jobs_of(result)] == ["succeeded", "failed"]
+
+
+def test_time_limits(worker):
+    assert get(shop.sleep.apply_async([600], soft_time_limit=1)) == "soft"
+    result = shop.sleep.apply_async([600], time_limit=0.2)
+    with pytest.raises(TimeLimitExceeded):
+        get(result)
+    eventually(lambda: f"failure {result.id} TimeLimitExceeded" in events())
+
+
+def test_a_task_starts_again_only_with_acks_late(worker):
+    with pytest.raises(WorkerLostError):
+        get(shop.crash.delay("early"))
+    assert get(shop.crash_late.delay("late")) == "survived"
+    get(shop.reject_once.delay("rejected"))
+    assert [events().count(each) for each in ("early", "late", "rejected")] == [1, 2, 2]
+
+
+def test_a_countdown_waits_in_the_store_and_can_be_revoked(worker):
+    result = shop.record.apply_async(["revoked task"], countdown=3600)
+    [job] = jobs_of(result)
+    assert [each["request"]["id"] for each in app.control.inspect().scheduled()["one@shop"]] == [result.id]
+    assert app.control.inspect().query_task(result.id)["one@shop"][result.id][0] == "reserved"
+    result.revoke()
+    assert result.state == "REVOKED"
+    assert job.edit(delay=0).wait(120).status == "cancelled"
+    assert f"revoked {result.id} False" in events()
+    assert "revoked task" not in events()
+
+
+def test_an_expired_task_is_revoked(worker):
+    result = shop.echo.apply_async(countdown=0.1, expires=0.01)
+    with pytest.raises(TaskRevokedError):
+        get(result)
+    assert ended(result).status == "cancelled"
+
+
+def test_terminate(worker):
+    result = shop.sleep.delay(600, "to be killed")
+    eventually(lambda: "to be killed" in events())
+    assert result.id in [each["id"] for each in app.control.inspect().active()["one@shop"]]
+    with pytest.raises(NotSupported, match="SIGINT"):
+        result.revoke(terminate=True, signal="SIGINT")
+    result.revoke(terminate=True)
+    with pytest.raises(TaskRevokedError):
+        get(result)
+    eventually(lambda: f"revoked {result.id} True" in events())
+
+
+def test_inspect(worker):
+    inspect = app.control.inspect()
+    assert inspect.ping() == {"one@shop": {"ok": "pong"}}
+    assert app.control.ping(["other@shop"]) == []
+    assert "shop.echo" in inspect.registered()["one@shop"]
+    assert {each["name"] for each in inspect.active_queues()["one@shop"]} == {"celery", "mail", "native"}
+    assert inspect.stats()["one@shop"]["pid"] == worker.pid
+
+
+def test_a_queue_is_counted_and_purged():
+    for countdown in (None, None, 3600):
+        shop.echo.apply_async(queue="idle", countdown=countdown)
+    with app.connection() as connection:
+        assert connection.default_channel.queue_declare("idle", passive=True).message_count == 2
+        assert connection.default_channel.queue_purge("idle") == 2
+    assert sorted(job.status for job in native.jobs(queue="idle")) == ["cancelled", "cancelled", "scheduled"]
+
+
+def test_native_tasks_and_limits_share_the_worker(worker):
+    assert shop.double.enqueue(4).wait(120).result() == 8
+    assert get(shop.limited.delay(tenant="a")) != worker.pid
+    assert any("shop.limited" in each.name for each in native.limits())
+
+
+def test_beat(worker):
+    eventually(lambda: "tick" in events())
+    assert beat.timing_of(app, "friday", app.conf.beat_schedule["friday"]).expression == "0 9 13 * *"
+    assert beat.timing_of(app, "n", {"schedule": crontab(30, 7, "sun,mon")}).expression == "30 7 * * 0,1"
+    with pytest.raises(ConfigError, match="'fast'"):
+        beat.timing_of(app, "fast", {"schedule": 0.5})
+
+
+def test_results_expire_and_can_be_forgotten():
+    brief = Celery(backend=app.conf.result_backend, set_as_current=False)
+    brief.conf.result_expires = 0.1
+    for each in (app, brief):
+        each.backend.store_result(f"of-{id(each)}", 1, "STARTED")
+    eventually(lambda: app.AsyncResult(f"of-{id(brief)}").state == "PENDING")
+    kept = app.AsyncResult(f"of-{id(app)}")
+    assert kept.state == "STARTED"
+    kept.forget()
+    assert kept.state == "PENDING"
+
+
+def test_what_cannot_work_is_refused_at_the_call():
+    with pytest.raises(NotSupported, match="'pool_grow'"):
+        app.control.pool_grow()
+    with app.connection() as connection, pytest.raises(NotSupported, match="not a Celery task"):
+        Producer(connection).publish({"hello": 1}, routing_key="celery")
+    with pytest.raises(NotSupported, match="fanout"):
+        shop.echo.apply_async(queue=Queue("all", Exchange("all", "fanout")))
+
+
+def test_check_names_what_is_refused_and_what_differs():
+    other = Celery(backend="rpc://", set_as_current=False)
+    other.conf.update(task_protocol=1, worker_send_task_events=True, broker_transport_options={"visibility_timeout": 1})
+    other.steps["worker"].add(dict)
+    other.task(name="own", Request="builtins:dict", soft_time_limit=1, shared=False)(eventually)
+    refused = "\n".join(checks.refusals(other, "gevent", with_beat=False))
+    assert all(each in refused for each in ("gevent", "rpc://", "task_protocol", "bootstep", "own Request", "time limit"))
+    assert all(each in "\n".join(checks.differences(other)) for each in ("Flower", "visibility_timeout", "celeryd_init"))
+
+
+@pytest.mark.parametrize(
+    ("command", "status", "text"),
+    [
+        ((*ROTA, "-A", "shop", "check"), 0, "differs: the rate_limit of shop.limited"),
+        ((*ROTA, "-A", "shop", "worker", "--autoscale", "4,1"), 2, "--autoscale does not exist"),
+        ((sys.executable, "-m", "celery", "-A", "shop", "worker", "-P", "solo"), 1, "`rota celery worker`"),
+    ],
+)
+def test_commands(command, status, text, tmp_path):
+    environment = os.environ | {"PYTHONPATH": str(Path.cwd())}
+    done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=120, cwd=tmp_path, env=environment)
+    assert text in done.stdout + done.stderr
+    assert done.returncode == status
+
+
+def test_a_warm_shutdown_waits_for_the_task(worker):
+    result = shop.wait_for.delay("worker_shutting_down")
+    eventually(lambda: "waiting for worker_shutting_down" in events())
+    worker.terminate()
+    assert get(result) == "worker_shutting_down"
+    assert worker.wait(120) == 0
+    assert {"worker_process_init", "worker_process_shutdown", "worker_shutdown"} <= set(events())
+
+
+def test_the_workers_flags():
+    Path("extra.py").write_text("import os, shop\n@shop.app.task\ndef pid():\n    return os.getpid()\n")
+    flags = "-c 1 -Q flags,other -X other -I extra -n flags --max-tasks-per-child 1 --soft-time-limit 2 --pidfile pid -f log"
+    with running(*ROTA, "-A", "shop", "worker", *flags.split()) as process:
+        assert len({get(app.send_task("extra.pid", queue="flags")) for _ in range(2)}) == 2
+        assert get(shop.sleep.apply_async([600], queue="flags")) == "soft"
+        assert app.control.inspect(["celery@flags"]).active_queues() == {"celery@flags": [{"name": "flags"}]}
+        assert int(Path("pid").read_text()) == process.pid
+
+
+@pytest.mark.parametrize("pool", ["threads", "solo"])
+def test_other_pools_run_tasks_in_the_worker_and_refuse_time_limits(pool):
+    with running(*ROTA, "-A", "shop", "worker", "-P", pool, "-Q", pool) as process:
+        assert get(shop.limited.apply_async(kwargs={"tenant": pool}, queue=pool)) == process.pid
+        with pytest.raises(Exception, match="cannot stop a thread"):
+            get(shop.echo.apply_async(queue=pool, soft_time_limit=5))
