@@ -86,7 +86,7 @@ def test_every_command_in_the_documentation_exists(page: str, line: str) -> None
     shared = click.Context(command_line)
     known = {name for option in command.params for name in option.opts}
     for word in words:
-        if word == "--":
+        if word == "--" or command.name == "celery":  # the rest is for another program
             return
         if isinstance(command, click.Group) and not word.startswith("-"):
             found = command.get_command(shared, word)

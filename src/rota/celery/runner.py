@@ -187,7 +187,9 @@ class Runner:
             self._request(self._celery.tasks[job.task], message)._announce_revoked("terminated", True, 9, False)
 
     def _is_news(self, record: logging.LogRecord) -> bool:
-        """Return false for Rota's line about an attempt that Celery logs too."""
+        """Return false for Rota's line about an attempt that Celery logs too, or about a queue that only routes name."""
+        if record.levelno == logging.WARNING and "check the spelling" in record.getMessage():
+            return False
         event = getattr(record, "rota", None)
         if event is None or event.kind in (EventKind.RELEASED, EventKind.LOST):
             return True

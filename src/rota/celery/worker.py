@@ -87,7 +87,6 @@ def run(celery: Any, options: Options) -> int:
     Runner(celery, rota, url, options.hostname, isolated=options.pool == "prefork").declare()
     beat.declare(celery, rota, queues[0] if options.beat else None)
     rota.lazy_store.loader = partial(_load_in_process, options)
-    os.environ["CELERY_SKIP_CHECKS"] = "true"  # Django's checks have run, and need not in each process
     if options.pool == "solo":
         signals.worker_process_init.send(sender=None)
     worker = Worker(rota, queues=queues, concurrency=options.concurrency, name=options.hostname, prestart=options.concurrency)
@@ -161,7 +160,7 @@ def _app(celery: Any) -> tuple[str, Rota]:
 
 def _load_in_process(options: Options) -> Rota:
     celery = current_app._get_current_object() if options.app is None else find_app(options.app)
-    _set_up(celery, options)
+    _set_up(celery, options)  # with Django's checks again: they import the URLs, whose modules may declare tasks
     url, rota = _app(celery)
     Runner(celery, rota, url, options.hostname, isolated=options.pool == "prefork").declare()
     celery.loader.init_worker_process()

@@ -9,6 +9,7 @@ import rota.celery  # noqa: F401
 
 URL = os.environ["SHOP_STORE"]
 SECRET_KEY = "test"
+ROOT_URLCONF = "site_urls"
 INSTALLED_APPS = ["django_celery_beat"]
 DATABASES = {"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": "site.db"}}
 if URL.startswith("sqlite"):
@@ -31,10 +32,3 @@ CELERY_BEAT_SCHEDULER = "django_celery_beat.schedulers:DatabaseScheduler"
 os.environ["DJANGO_SETTINGS_MODULE"] = __name__
 app = Celery("site")
 app.config_from_object("django.conf:settings", namespace="CELERY")
-
-
-@app.task(name="receipt")
-def receipt(order):
-    from django_celery_beat.models import PeriodicTask
-
-    PeriodicTask.objects.filter(name="receipt").update(description=f"sent {order}")

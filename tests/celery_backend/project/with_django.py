@@ -11,7 +11,8 @@ import django
 import pytest
 from django.core.management import call_command
 from django.db import transaction
-from django_site import URL, receipt
+from django_site import URL
+from site_urls import receipt
 
 from rota import Rota
 
