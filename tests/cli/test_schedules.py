@@ -102,6 +102,10 @@ def test_bad_input_changes_no_schedule(call: Call, digest: tuple[str, ...]) -> N
         ("edit digest taken seven", "user"),
         ("edit digest other --every 2h", "no stored schedule"),
         ("pause digest other", "no schedule named"),
+        ("edit digest taken", "nothing to change"),
+        ("delete digest other", "no schedule named"),
+        ("delete digest other --removed", "no schedule named"),
+        ("delete digest taken --removed", "omit --removed"),
     ]:
         result = call.result("schedules", *arguments.split(), *digest)
         assert (result.exit_code != 0, message in " ".join(result.output.split())) == (True, True), (arguments, result.output)
@@ -115,3 +119,36 @@ def test_schedules_are_searched_and_paged(call: Call, digest: tuple[str, ...]) -
     first = call.json("schedules", "--search", "user", "--limit", "1")
     rest = call.json("schedules", "--search", "user", "--after", *first["after"])
     assert ([each["name"] for each in first["schedules"] + rest["schedules"]], rest["after"]) == (["user-1", "user-2"], None)
+
+
+@pytest.mark.parametrize("url", ["sqlite"], indirect=True)
+def test_a_step_that_exceeds_its_field_gets_a_warning(call: Call, digest: tuple[str, ...]) -> None:
+    result = call.result("schedules", "add", "digest", "often", "7", "--cron", "*/90 * * * *", *digest)
+    assert (result.exit_code, "use an interval" in result.stderr) == (0, True)
+
+
+@pytest.mark.parametrize("url", ["sqlite"], indirect=True)
+@pytest.mark.parametrize("status", ["active", "paused", "overdue"])
+def test_a_schedule_that_was_removed_from_the_code_is_deleted_and_frees_its_name(
+    url: str, call: Call, digest: tuple[str, ...], status: str
+) -> None:
+    with Rota(url, clock=Clock(datetime(2020 if status == "overdue" else 2090, 1, 1, tzinfo=UTC))) as old:
+        old.task(name="digest")(lambda: None).schedule("@yearly")
+        old.drain()
+        if status == "paused":
+            old.pause_schedule("digest")
+    assert [each["status"] for each in call.json("schedules")["schedules"]] == [status]
+    assert "--removed" in call.result("schedules", "delete", "digest", *digest).output
+    assert "is deleted" in call("schedules", "delete", "digest", "--removed", *digest)
+    assert call("schedules") == "no schedules\n"
+    assert call.json("schedules", "add", "digest", "default", "7", "--cron", "@yearly", *digest)["stored"]
+
+
+@pytest.mark.parametrize("url", ["sqlite"], indirect=True)
+def test_a_schedule_that_the_app_declares_is_not_deleted_as_removed(call: Call, tmp_path: Path) -> None:
+    code = "from rota import Rota\napp = Rota()\napp.task(name='tidy')(lambda: None).schedule('@daily')\n"
+    (tmp_path / "declaring_tasks.py").write_text(code)
+    target = ("--app", "declaring_tasks:app", "--app-dir", str(tmp_path))
+    call("schedules", "pause", "tidy", *target)
+    assert "still declared" in call.result("schedules", "delete", "tidy", "--removed", *target).output
+    assert [each["status"] for each in call.json("schedules")["schedules"]] == ["paused"]

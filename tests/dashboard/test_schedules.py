@@ -64,6 +64,20 @@ def test_invalid_input_keeps_the_form_and_stores_nothing(app, wrong, message):
     assert fields(page).items() >= (NEW | wrong).items()
 
 
+def test_a_step_that_exceeds_its_field_gets_a_warning(app):
+    client, form = client_of(app), NEW | {"when": "*/90 * * * *"}
+    for fields in (form | {"preview": "1"}, form):
+        assert "use an interval" in text(post(client, "/schedules/edit", fields))
+    assert "use an interval" not in text(post(client, "/schedules/edit", KEY | {"when": "@every 90min"}))
+
+
+def test_removing_the_key_removes_the_options_that_need_it(app):
+    app.tasks["digest"].using(key="k", replace=True, max_delay=5).save_schedule(Every("1h", name=NAME), 7)
+    post(client_of(app), "/schedules/edit", KEY | {"when": "@every 1h", "key": ""})
+    job = app.schedules()[0].job
+    assert (job.key, job.replace, job.max_delay) == (None, False, None)
+
+
 def test_an_edit_neither_shows_nor_overwrites_a_secret(app):
     app.tasks["digest"].using(expires=60).save_schedule(Every("1h", name=NAME), 7, "hunter2")
     client, [before] = client_of(app), app.schedules()

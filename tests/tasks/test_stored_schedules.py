@@ -106,6 +106,41 @@ def test_after_downtime_only_the_latest_run_is_enqueued_and_the_interval_does_no
     assert [each.missed for each in clocked.schedules()] == [3, 4]
 
 
+@pytest.mark.parametrize("when", [Every("1h"), Cron("@hourly")], ids=["every", "cron"])
+@pytest.mark.parametrize("repair", ["save", "resume"])
+def test_a_schedule_restarts_after_the_clock_was_far_ahead(clock, when, repair):
+    with Rota("memory://", clock=clock) as app:
+        poll, runs = recorder(app)
+        poll.save_schedule(when)
+        clock.move(days=365)
+        app.drain()
+        clock.set(START)
+        if repair == "save":
+            poll.save_schedule(when)
+        else:
+            app.pause_schedule(poll)
+            app.resume_schedule(poll)
+        drain_through(app, hours=2)
+    assert runs[1:] == [(60, 0), (120, 0)]
+
+
+def test_scheduled_at_is_not_inherited_and_survives_a_manual_retry(clocked):
+    seen = []
+    child = clocked.task(lambda: seen.append(current_job().scheduled_at), name="child")
+
+    @clocked.task(max_attempts=1)
+    def parent() -> None:
+        seen.append(current_job().scheduled_at)
+        child.enqueue()
+        raise ValueError
+
+    parent.save_schedule("@hourly")
+    drain_through(clocked, minutes=70)
+    clocked.get(clocked.schedules()[0].runs[0][1]).retry()
+    clocked.drain()
+    assert seen == [START + timedelta(hours=1), None] * 2
+
+
 def test_scheduled_at_is_the_same_in_every_attempt(clocked):
     seen = []
 

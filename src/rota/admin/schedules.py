@@ -14,6 +14,7 @@ from rota._utils.clock import Micros, machine_now, to_datetime
 from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import NEVER, NewJob, ScheduleKey, ScheduleRow, State, StoredSchedule
+from rota.rules.cron_syntax import oversized_step
 from rota.rules.options import check_name
 from rota.rules.schedules import Timing, differs, last_runs, new_schedule, overdue, run_times
 from rota.rules.times import load_zone
@@ -137,6 +138,12 @@ def listed_stored(stored: StoredSchedule, now: Micros) -> Schedule:
 def timing_text(schedule: Schedule) -> str:
     """Return the expression, with its time zone unless it is an interval."""
     return schedule.cron if schedule.cron.startswith("@every") else f"{schedule.cron} in {schedule.zone}"
+
+
+def timing_warning(schedule: Schedule) -> str | None:
+    """Return why the expression probably does not mean what its author wanted, if so."""
+    problem = None if schedule.cron.startswith("@every") else oversized_step(schedule.cron)
+    return problem and f"{problem}; list the times instead, or use an interval"
 
 
 def local_time(at: Micros, zone: str) -> str:

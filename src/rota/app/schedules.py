@@ -52,7 +52,7 @@ class ScheduleEdit:
     def named(
         cls, client: Client, rule: Callable[..., ScheduleRecords], task: object, name: str, connection: object
     ) -> ScheduleEdit:
-        """Return the edit of `schedule_changes.pause`, `resume` or `delete`."""
+        """Return the edit of `schedule_changes.pause`, `resume`, `delete` or `purge`."""
         key = task_name(task), check_name("name", name)
         return cls(client, f"{rule.__name__}_schedule", *key, partial(rule, *key), connection)
 

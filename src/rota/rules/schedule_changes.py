@@ -12,7 +12,17 @@ from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import NewJob, ScheduleRecords, StoredSchedule
 from rota.rules.options import check_attempts, check_name, check_priority
-from rota.rules.schedules import Timing, differs, new_schedule, overdue, paused, resumed, retimed, timing_of
+from rota.rules.schedules import (
+    Timing,
+    clock_was_corrected,
+    differs,
+    new_schedule,
+    overdue,
+    paused,
+    resumed,
+    retimed,
+    timing_of,
+)
 from rota.rules.times import zone_name
 
 
@@ -54,6 +64,7 @@ class ScheduleForm(Struct, frozen=True, kw_only=True):
             key=key,
             key_waiting=old.key_waiting and key is not None,
             replace=old.replace and key is not None,
+            max_delay=None if key is None else old.max_delay,
         )
 
 
@@ -62,7 +73,8 @@ def save(timing: Timing, job: NewJob, declared: Timing | None, found: ScheduleRe
     _check_not_declared("saved", job.task, timing.name, declared, found, now)
     if (old := found.stored) is None:
         return replace(found, stored=StoredSchedule(new_schedule(job.task, timing, "", now), job, timing.catch_up))
-    state = retimed(old.state, timing, "", now) if differs(timing, old.state) else old.state
+    restarts = differs(timing, old.state) or clock_was_corrected(old.state, now)
+    state = retimed(old.state, timing, "", now) if restarts else old.state
     return replace(found, stored=replace(old, state=state, job=job, catch_up=timing.catch_up))
 
 
@@ -88,6 +100,15 @@ def delete(task: str, name: str, declared: Timing | None, found: ScheduleRecords
     if found.stored is None:
         _check_not_declared("deleted", task, name, declared, found, now)
     return replace(found, stored=None)
+
+
+def purge(task: str, name: str, declared: Timing | None, found: ScheduleRecords, now: Micros) -> ScheduleRecords:
+    """Delete the state of a schedule that was removed from the code. A stored one of the same name stays."""
+    if declared is not None:
+        raise ConfigError(f"schedule {brief(name)} of {task} is still declared in code: remove it there first")
+    if found.declared is None and found.stored is not None:
+        raise ConfigError(f"schedule {brief(name)} of {task} is stored, not from code: omit --removed")
+    return replace(found, declared=None)
 
 
 def pause(task: str, name: str, declared: Timing | None, found: ScheduleRecords, now: Micros) -> ScheduleRecords:
@@ -121,4 +142,4 @@ def _check_not_declared(
     if declared is not None:
         raise ConfigError(f"{problem}: change the code, pause it, or use another name")
     if found.declared is not None and found.stored is None and not overdue(found.declared, now):
-        raise ConfigError(f"{problem}: use another name or, if the code no longer has it, let its next run become overdue")
+        raise ConfigError(f"{problem}: if the code no longer has it, run `rota schedules delete --removed` first")

@@ -63,7 +63,7 @@ def advance(
     An expression stays active for all workers while the worker that activated it is in `alive`, so that old and new code do not
     alternate. A new expression takes effect from now, once the old one has no runs due.
     """
-    if row is None or (row.settled_at > now + _MAX_CLOCK_SKEW and not row.paused):
+    if row is None or (clock_was_corrected(row, now) and not row.paused):
         return Advance(new_schedule(task, cron, worker, now))
     if row.next_at > now and differs(cron, row) and row.worker not in alive:
         return Advance(retimed(row, cron, worker, now))
@@ -87,7 +87,7 @@ def new_schedule(task: str, cron: Timing, worker: str, now: Micros) -> ScheduleR
 
 def retimed(row: ScheduleRow, cron: Timing, worker: str, now: Micros) -> ScheduleRow:
     """Return the schedule with another expression, which counts from now. It keeps its past runs and its pause."""
-    fresh = new_schedule(row.task, cron, worker, max(row.settled_at, now))
+    fresh = new_schedule(row.task, cron, worker, _restart_at(row, now))
     fresh = replace(fresh, last_at=row.last_at, missed=row.missed, runs=row.runs)
     return paused(fresh) if row.paused else fresh
 
@@ -100,10 +100,10 @@ def resumed(row: ScheduleRow, catch_up: Micros, now: Micros) -> ScheduleRow:
     """Return the schedule with its first run after now. The runs during the pause are neither enqueued nor missed."""
     if not row.paused:
         return row
-    until = max(row.settled_at, now)
+    until = _restart_at(row, now)
     if (every := _every(row.cron)) is not None and every.start is None:  # `settled_at` anchors its runs
         until -= (until - row.settled_at) % every.interval
-    return _advanced_to(row, catch_up, until)
+    return _advanced_to(replace(row, settled_at=until), catch_up, until)
 
 
 def with_run(row: ScheduleRow, run_at: Micros, job: str) -> ScheduleRow:
@@ -130,6 +130,16 @@ def differs(cron: Timing, row: ScheduleRow) -> bool:
 def overdue(row: ScheduleRow, now: Micros) -> bool:
     """Return whether a run has been due for so long that no worker can be handling the schedule."""
     return now - row.next_at >= GRACE
+
+
+def clock_was_corrected(row: ScheduleRow, now: Micros) -> bool:
+    """Return whether the schedule was last advanced by a clock that was far ahead."""
+    return row.settled_at > now + _MAX_CLOCK_SKEW
+
+
+def _restart_at(row: ScheduleRow, now: Micros) -> Micros:
+    """Return the time after which a schedule continues. A clock that is slightly behind must not repeat a run."""
+    return now if clock_was_corrected(row, now) else max(row.settled_at, now)
 
 
 def _advanced_to(row: ScheduleRow, catch_up: Micros, until: Micros) -> ScheduleRow:

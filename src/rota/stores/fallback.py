@@ -157,8 +157,10 @@ class _Replacements:
             after = change(ScheduleRecords(before, None), at)
             if after.stored is not None:
                 raise NotSupported(f"the store {self._store.url} cannot save schedules: use SQLite, Postgres or Redis")
-            if after.declared is None or after.declared == before:
+            if after.declared == before:
                 return False
+            if after.declared is None:
+                raise NotSupported(f"the store {self._store.url} cannot delete schedules: resume it, and it will be pruned")
             if self._store.put_schedules([(before, after.declared)])[0]:
                 return True
 

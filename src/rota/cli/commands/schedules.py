@@ -10,7 +10,7 @@ import click
 
 from rota._utils.clock import Micros
 from rota.admin.records import job_record, schedule_record
-from rota.admin.schedules import Schedule, listed_stored, local_time, run_states, timing_text
+from rota.admin.schedules import Schedule, listed_stored, local_time, run_states, timing_text, timing_warning
 from rota.app import Rota
 from rota.app.schedules import ScheduleEdit
 from rota.cli.commands.send import as_declared, parse_call
@@ -23,6 +23,7 @@ from rota.cli.params import duration, timestamp
 from rota.codec import encode_untyped
 from rota.errors import ConfigError
 from rota.model import State
+from rota.rules import schedule_changes
 from rota.rules.intervals import Every
 from rota.rules.schedule_changes import ScheduleForm
 
@@ -200,16 +201,24 @@ def resume(ctx: click.Context, task: str, name: str, as_json: bool) -> None:
 
 
 @schedules.command("delete", short_help="Delete a stored schedule.")
+@click.option("--removed", is_flag=True, help="Delete what remains of a schedule that was removed from the code instead.")
 @_named
-def delete(ctx: click.Context, task: str, name: str, as_json: bool) -> None:
+def delete(ctx: click.Context, task: str, name: str, removed: bool, as_json: bool) -> None:
     """Delete the stored schedule NAME of TASK. Jobs that are already enqueued stay.
+
+    Use --removed only when no worker declares the schedule any more: such a worker starts it again, even if it was paused.
 
     \b
     Examples:
       rota schedules delete shop.tasks.digest user-7
+      rota schedules delete shop.tasks.report --removed
     """
-    if not open_existing_app(ctx).delete_schedule(task, name):
-        raise _not_found(task, name)
+    app = open_existing_app(ctx)
+    if not ScheduleEdit.named(
+        app._client, schedule_changes.purge if removed else schedule_changes.delete, task, name, None
+    ).apply():
+        _find(app, task, name)
+        raise ConfigError(f"schedule {name!r} of {task} is from code: if the code no longer has it, pass --removed")
     _report(ctx, task, name, True, "is deleted", as_json)
 
 
@@ -254,6 +263,8 @@ def _save(ctx: click.Context, /, *, new: bool, task: str, name: str, dry_run: bo
     if args or json_args is not None or kwargs is not None:
         given["args"] = encode_untyped(tuple(as_declared(app, task, args, positional)), named, app.max_payload)
     form = ScheduleForm(when=cron if every is None else Every(every, start=start).expression, **given)
+    if form == ScheduleForm():
+        raise click.UsageError("nothing to change: pass new arguments, or an option such as --cron")
     change = ScheduleEdit.from_form(app._client, task, name, form, new=new)
     if dry_run:
         stored = change.preview().stored
@@ -276,6 +287,8 @@ def _not_found(task: str, name: str) -> ConfigError:
 
 def _show(ctx: click.Context, app: Rota, schedule: Schedule, as_json: bool) -> None:
     states = run_states(app.store, [schedule])
+    if warning := timing_warning(schedule):
+        echo(f"rota: {warning}", err=True)
     if _wants_json(ctx, as_json):
         write_json(schedule_record(schedule, states))
         return

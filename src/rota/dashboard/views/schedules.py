@@ -9,7 +9,7 @@ import msgspec
 from werkzeug.wrappers import Response
 
 from rota._utils.clock import SECOND
-from rota.admin.schedules import Schedule, listed_stored, local_time, run_states
+from rota.admin.schedules import Schedule, listed_stored, local_time, run_states, timing_warning
 from rota.app.schedules import ScheduleEdit
 from rota.dashboard import forms
 from rota.dashboard.page import Page
@@ -33,7 +33,8 @@ def index(page: Page) -> Response:
 def show(page: Page) -> Response:
     if (schedule := _find(page, page.request.args)) is None:
         return _missing(page)
-    return page.render("schedule.html", schedule=schedule, states=run_states(page.store, [schedule]), local_time=local_time)
+    states, warning = run_states(page.store, [schedule]), timing_warning(schedule)
+    return page.render("schedule.html", schedule=schedule, states=states, warning=warning, local_time=local_time)
 
 
 def form(page: Page) -> Response:
@@ -129,6 +130,7 @@ def _render_form(
         tasks=tasks,
         problem=problem,
         preview=preview,
+        warning=preview and timing_warning(preview),
         local_time=local_time,
     )
 

@@ -284,7 +284,7 @@ class ExtendedStore(Store, HistoryStore, WorkflowStore, Protocol):
     def change_schedule(self, key: ScheduleKey, change: ScheduleChange, now: Micros | None = None) -> bool:
         """Atomically replace the records under a task and name with what `change` returns, and return whether they differ.
 
-        Durable on return, and wakes idle workers. An error of `change` changes nothing. It never deletes a declared schedule.
+        Durable on return, and wakes idle workers. An error of `change` changes nothing.
         """
         ...
 

@@ -70,12 +70,13 @@ def change(client: Client, key: ScheduleKey, change: ScheduleChange, now: Micros
         else:
             write = None if after.stored == before.stored else _entry(revised(after.stored))
         new = None if after.declared == declared else after.declared
-        if write is None and new is None:
+        purge = declared is not None and after.declared is None
+        if write is None and new is None and not purge:
             return False
         revision = None if text is None else text[:_REVISION_LENGTH]
         # Deleting must work in a server that is out of memory.
-        script = "delete_schedule" if write == () and new is None else "change_schedule"
-        if msgpack.decode(client.run(script, _field(key), revision, write, declared, new, now=now), type=bool):
+        script = "delete_schedule" if write == () and after.declared == declared else "change_schedule"
+        if msgpack.decode(client.run(script, _field(key), revision, write, declared, new, purge, now=now), type=bool):
             return True
 
 

@@ -65,12 +65,11 @@ def change_steps(key: ScheduleKey, change: ScheduleChange, now: Micros | None) -
         [[at, *fields]] = yield "declared_schedule", named | {"now": now}
         before = ScheduleRecords(None if fields[0] is None else ScheduleRow(*fields), next(iter(decode_all(texts)), None))
         after = change(before, at)
-        if (
-            after.declared is not None
-            and after.declared != before.declared
-            and not (yield _swap(before.declared, after.declared))
-        ):
-            continue  # a worker has advanced it meanwhile
+        if after.declared != before.declared:
+            if after.declared is None:
+                yield "delete_schedule", named
+            elif not (yield _swap(before.declared, after.declared)):
+                continue  # a worker has advanced it meanwhile
         if after.stored is None and texts:
             yield "delete_stored_schedule", named
         elif after.stored is not None and not texts:

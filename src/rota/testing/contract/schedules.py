@@ -149,6 +149,13 @@ class StoredSchedules:
         assert saving.change_schedule((DUE.task, DUE.name), change, NOW)
         assert (seen, _rows(saving)) == ([(ScheduleRecords(DUE, None), NOW)], [replace(FIRED, runs="1:a")])
 
+    def test_a_change_deletes_a_declared_schedule_and_keeps_the_stored_one(self, saving: ExtendedStore) -> None:
+        other = replace(DUE, name="other")
+        _add(saving, DUE, other)
+        [stored] = _save(saving, _stored(DUE.name, DUE.task))
+        changed = [saving.change_schedule(stored.key, lambda found, _: replace(found, declared=None)) for _ in range(2)]
+        assert (changed, _rows(saving), saving.stored_schedules([stored.key])) == ([True, False], [other], [stored])
+
     def test_schedule_keys_come_in_pages_in_the_order_of_their_code_points(self, saving: ExtendedStore) -> None:
         keys = [("Z", "z"), ("a", "B"), ("a", "a"), ("a", "ü"), ("a b", "a"), ("a.b", "a")]
         _save(saving, *(_stored(name, task) for task, name in reversed(keys)))

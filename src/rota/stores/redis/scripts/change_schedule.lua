@@ -1,10 +1,12 @@
 -- flags: allocates-memory
--- Change the records under one field if they are unchanged since they were read: [now, field, revision, stored, before, after].
+-- Change the records under one field if they are unchanged since they were read:
+-- [now, field, revision, stored, before, after, purge].
 -- `stored` is [text, next run], or nil to leave it. `before` and `after` are states of a declared schedule, and without `after`
--- it is left. Returns whether they were unchanged.
+-- it is left, or with `purge` deleted. Returns whether they were unchanged.
 
-local field, revision, stored, before, after = unpack(input, 2, 6)
+local field, revision, stored, before, after, purge = unpack(input, 2, 7)
 if not has_revision(field, revision) or (after and not swap_schedule(before, after)) then return done(pack(false)) end
+if purge then call('HDEL', SCHEDULES, schedule_field(before)) end
 if stored then put_stored(field, stored[1], stored[2]) end
 notify()
 return done(pack(true))
