@@ -10,7 +10,7 @@ import pytest
 ROOT = Path(__file__).parents[2]
 EXCERPTS = [
     (page.name, path, excerpt)
-    for page in sorted((ROOT / "docs").rglob("*.md"))
+    for page in [*sorted((ROOT / "docs").rglob("*.md")), ROOT / "examples" / "guestbook" / "README.md"]
     for path, excerpt in re.findall(
         r"^```python\n# (examples/\S+)\n(.*?)^```", page.read_text("utf-8"), re.DOTALL | re.MULTILINE
     )
@@ -23,4 +23,4 @@ def test_an_excerpt_is_in_its_file(page: str, path: str, excerpt: str) -> None:
 
 
 def test_the_guestbook_is_shown_in_excerpts() -> None:
-    assert len({path for page, path, _ in EXCERPTS if page == "tutorial.md"}) >= 5
+    assert len({path for page, path, _ in EXCERPTS if page == "README.md"}) >= 5

@@ -29,7 +29,10 @@ def test_every_method_is_on_its_api_page(site: Path, page: str, module: str, cls
     html = (site / "reference" / "api" / page / "index.html").read_text("utf-8")
     methods = [name for name, _ in inspect.getmembers(cls, callable) if not name.startswith("_") and name not in INTERNAL]
     assert methods
-    assert [name for name in methods if f'id="{module}.{cls.__name__}.{name}"' not in html] == []
+    headings = re.findall(rf'id="{module}\.{cls.__name__}\.(\w+)"', html)
+    async_forms = re.findall(r"Async form: <code>(\w+)</code>", html)
+    assert sorted(set(methods) - {*headings, *async_forms}) == []
+    assert not set(headings) & set(async_forms)
 
 
 def test_no_table_is_shown_as_text(site: Path) -> None:
@@ -50,7 +53,7 @@ def test_a_broken_link_or_anchor_fails_the_build(tmp_path: Path, target: str, bu
     (tmp_path / "zensical.toml").write_text(config, "utf-8")
     docs = tmp_path / "docs"
     docs.mkdir()
-    shutil.copy(ROOT / "docs" / "fence_examples.py", docs)
+    shutil.copy(ROOT / "docs" / "api_extension.py", docs)
     (docs / "index.md").write_text(f"# Home\n\n[Link]({target})\n")
     (docs / "other.md").write_text("# Other\n\n## Section\n")
     command = [sys.executable, "-m", "zensical", "build", "--strict"]
