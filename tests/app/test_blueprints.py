@@ -6,6 +6,7 @@ import asyncio
 import importlib
 import subprocess
 import sys
+from contextlib import asynccontextmanager, contextmanager
 from textwrap import dedent
 
 import pytest
@@ -36,7 +37,7 @@ def project(tmp_path, monkeypatch):
     monkeypatch.syspath_prepend(tmp_path)
     monkeypatch.setattr(sys, "dont_write_bytecode", True)
     yield write
-    for name in [name for name in sys.modules if name.partition(".")[0] == "bakery"]:
+    for name in [name for name in sys.modules if name.partition(".")[0] in ("bakery", "cafe")]:
         del sys.modules[name]
 
 
@@ -102,6 +103,24 @@ def test_the_latest_app_gets_the_enqueues_and_an_earlier_one_still_runs_its_jobs
     assert count.enqueue() in first.jobs()
 
 
+def test_what_a_job_enqueues_and_gathers_stays_in_its_app(new_app):
+    tasks, first, later = Blueprint(), new_app(), []
+    double = tasks.task(name="double", keep_result=True)(lambda n: 2 * n)
+
+    @tasks.task(keep_result=True, max_attempts=1)
+    def parent() -> list[int]:
+        later.append(new_app())
+        later[-1].include(tasks)  # as a task that calls the factory does
+        current_job().step("one", lambda: double.enqueue(5).id)
+        return current_job().gather("all", double, [(1,), (2,)])
+
+    first.include(tasks)
+    job = parent.enqueue()
+    first.drain()
+    assert (job.result(), len(list(first.jobs(task="double")))) == ([2, 4], 3)
+    assert [double.enqueue(1)] == [job for app in later for job in app.jobs()]
+
+
 def test_a_taken_name_is_refused(new_app):
     tasks, app = Blueprint(), new_app()
     tasks.task(print, name="same")
@@ -157,6 +176,16 @@ def test_a_blueprint_of_an_included_package_enqueues_without_the_other_imports(p
     assert "bakery.bread.tasks" not in sys.modules
 
 
+def test_a_package_includes_the_latest_version_of_a_reloaded_blueprint(project, new_app):
+    source = "import rota\ntasks = rota.Blueprint()\n@tasks.task\ndef pour(): ..."
+    project({"cafe/__init__.py": "", "cafe/tasks.py": source})
+    module = importlib.import_module("cafe.tasks")
+    versions = [importlib.reload(module).pour for _ in range(20)]
+    app = new_app()
+    app.include("cafe")
+    assert app.tasks[module.pour.name] is versions[-1]
+
+
 def test_an_import_error_is_raised_every_time(project, new_app):
     project({"bakery/__init__.py": "", "bakery/tasks.py": "import missing_flour"})
     app = new_app()
@@ -179,6 +208,67 @@ def test_each_job_gets_a_flask_application_context(new_app):
     app.task(lambda: names.append(current_app.name), name="now").enqueue()
     app.drain()
     assert (names, bool(current_app)) == (["bakery", "bakery"], False)
+
+
+def test_hooks_after_a_job_get_a_flask_application_context(new_app):
+    app, names = new_app(), []
+    app.wrap_jobs(Flask("bakery").app_context)
+    app.on_success(lambda job, result: names.append(current_app.name))
+
+    @app.on_failure
+    async def report(job, failure):
+        names.append(current_app.name)
+
+    app.task(lambda n: 1 / n, name="divide").enqueue_many([(0,), (1,)])
+    app.drain()
+    assert names == ["bakery", "bakery"]
+
+
+@pytest.mark.parametrize("is_async", [False, True])
+@pytest.mark.parametrize("when", ["enter", "exit"])
+def test_a_context_that_raises_fails_the_attempt(new_app, when, is_async):
+    app, seen = new_app(), []
+
+    @contextmanager
+    def transaction():
+        if when == "exit":
+            yield
+        raise OSError("no database")
+
+    async def run() -> None:
+        seen.append("ran")
+
+    app.wrap_jobs(transaction)
+    app.on_failure(lambda job, failure: seen.append(failure.message))
+    job = app.task(run if is_async else lambda: seen.append("ran"), name="run", max_attempts=1).enqueue()
+    app.drain()
+    assert (job.refresh().status, seen) == ("failed", ["ran"] * (when == "exit") + ["no database"])
+
+
+def test_a_context_that_cannot_be_entered_for_each_job_is_refused(new_app):
+    def plain():
+        yield
+
+    async def awaited():
+        yield
+
+    with pytest.raises(ConfigError, match="without calling it"):
+        new_app().wrap_jobs(contextmanager(plain)())
+    with pytest.raises(ConfigError, match="async around hook"):
+        new_app().wrap_jobs(asynccontextmanager(awaited))
+
+
+@pytest.mark.slow
+def test_an_isolated_task_never_runs_without_its_context(project, new_app):
+    source = "import rota\ntasks = rota.Blueprint()\n@tasks.task(isolated=True, max_attempts=1)\ndef bake(): ..."
+    project({"bakery/__init__.py": "", "bakery/oven.py": source})
+    bakery, app = importlib.import_module("bakery.oven"), new_app()
+    app.include(bakery.tasks)
+    app.wrap_jobs(Flask("bakery").app_context)
+    job = bakery.bake.enqueue()
+    app.drain()
+    assert job.refresh().status == "failed"
+    assert "call the app's factory at the top of a module" in job.reason
 
 
 @pytest.mark.slow

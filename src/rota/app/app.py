@@ -59,10 +59,9 @@ from rota.stores.base import Store
 from rota.stores.lazy import LazyStore
 from rota.stores.transactions import check_known
 from rota.stores.transactions.scope import ConnectionScope
-from rota.tasks.current_job import CurrentJob
 from rota.tasks.decorators import is_coroutine_function
 from rota.tasks.events import Event
-from rota.tasks.hooks import AroundHook, EnqueueHook, FailureHook, Hook, Hooks, StartHook, SuccessHook, When
+from rota.tasks.hooks import AroundHook, EnqueueHook, FailureHook, Hook, Hooks, StartHook, SuccessHook, When, wrapping_hook
 from rota.tasks.job import Job, not_found
 from rota.tasks.limits import LimitRegistry, declared_limits
 from rota.tasks.named_task import NamedTask
@@ -311,7 +310,8 @@ class Rota:
     def include(self, tasks: Blueprint | str, /) -> None:
         """Add the tasks, schedules, hooks and resources of a `Blueprint`, or of a package that is given by name.
 
-        If several apps include a blueprint, the latest receives its enqueues. Including it twice adds nothing.
+        If several apps include a blueprint, the latest receives its enqueues, except those from another one's jobs.
+        Including it twice adds nothing.
 
         `include("shop")` stands for the module `shop` and every module named `tasks` in it, at any depth, with the blueprints
         whose tasks they declare. They are imported when a worker starts or `app.tasks` is read, so they may import the app.
@@ -444,16 +444,13 @@ class Rota:
         return self._client.add_hook(When.AROUND, function)
 
     def wrap_jobs(self, context: Callable[[], AbstractContextManager[object]], /) -> None:
-        """Run each attempt inside `with context():`, as an `around` hook. For Flask, pass the application's `app_context`."""
-        if not callable(context):
-            raise ConfigError(f"wrap_jobs({brief(context)}): pass the function that returns the context, without calling it")
+        """Run each attempt, and each `on_success` and `on_failure` hook, inside `with context():`.
 
-        def hook(job: CurrentJob) -> Iterator[None]:
-            with context():
-                yield
-
-        hook.__module__ = sys._getframe(1).f_globals.get("__name__", __name__)  # which an isolated process imports
-        self.around(hook)
+        For Flask, pass the application's `app_context`. It nests with `around` hooks in the order of registration, but is not
+        optional like them: an error on entering or leaving it fails the attempt.
+        """
+        module = sys._getframe(1).f_globals.get("__name__", __name__)
+        self._add_hook(wrapping_hook(context, module))
 
     def on_success(self, function: SuccessHook) -> SuccessHook:
         """Register a hook that is called with the job and its result after a success has been recorded.

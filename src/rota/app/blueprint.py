@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from typing import Any
-from weakref import WeakKeyDictionary, WeakSet
+from weakref import WeakKeyDictionary
 
 from msgspec.structs import replace
 
@@ -13,12 +13,15 @@ from rota.app.includes import is_task_module
 from rota.errors import ConfigError
 from rota.stores.base import Store
 from rota.stores.lazy import LazyStore
+from rota.tasks.enqueuer import Enqueuer
+from rota.tasks.environment import current
 from rota.tasks.hooks import Hook
 from rota.tasks.resources import Resource
 from rota.tasks.schedules import Entry
 from rota.tasks.task import Task
 
-_blueprints: WeakSet[Blueprint] = WeakSet()
+_blueprints: WeakKeyDictionary[Blueprint, None] = WeakKeyDictionary()
+"""Oldest first, so that the tasks of a reloaded module replace their earlier versions."""
 _packages: WeakKeyDictionary[Rota, set[str]] = WeakKeyDictionary()
 """The packages that each app includes by name, the latest app last."""
 
@@ -55,7 +58,7 @@ class Blueprint:
         """The modules that declare its tasks."""
         self._apps: WeakKeyDictionary[Rota, int] = WeakKeyDictionary()
         """How many of the declarations each app has, the latest app last."""
-        _blueprints.add(self)
+        _blueprints[self] = None
 
     def _include_in(self, app: Rota) -> None:
         self._apps[app] = self._apps.pop(app, 0)
@@ -74,6 +77,14 @@ class Blueprint:
                 if app not in self._apps and any(is_task_module(module, package) for package in packages):
                     self._include_in(app)
 
+    def _client_of_job(self) -> Enqueuer | None:
+        """Return the client of the including app whose job is running, so that a job's enqueues stay in its app."""
+        if (environment := current.get()) is not None:
+            for reference in self._apps.keyrefs():  # a copy, because another thread may be calling a factory
+                if (app := reference()) is not None and app.runtime.resources is environment.resources:
+                    return app._client
+        return None
+
     def _update(self, app: Rota) -> None:
         for declaration in self._declarations[self._apps[app] :]:
             declaration(app)
@@ -90,12 +101,12 @@ def include_package(app: Rota, package: str) -> None:
 
 def _bind(task: Task[..., Any, Any], app: Rota) -> None:
     """Send the task's enqueues to this app. The app that had them keeps a copy, with which it runs its own jobs."""
-    previous = task.client.app
+    previous = task._client.app
     if isinstance(previous, Rota) and not isinstance(previous, _Collector):
         with previous._packages.deferred():
             if previous.tasks.get(task.name) is task:
                 kept = object.__new__(type(task))
-                vars(kept).update(vars(task), _task=kept)
+                vars(kept).update(vars(task), _task=kept, client_of_job=None)
                 previous.tasks[task.name] = kept
     task.client, task.hooks = app._client, app.hooks
     with app._packages.deferred():
@@ -117,6 +128,7 @@ class _Collector(Rota):
                 _bind(task, app)
 
         super()._register(task)
+        task.client_of_job = self._blueprint._client_of_job
         self._blueprint._declare(declare, task.origin.module)
 
     def _add_hook(self, hook: Hook) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Coroutine, Sequence
+from contextlib import ExitStack
 from contextvars import copy_context
 from typing import Any, assert_never
 
@@ -91,14 +92,24 @@ class AfterHooks:
     def _call_one(self, hook: Hook, job: CurrentJob, argument: object, context: str | None) -> None:
         enter(job)
         try:
-            with own_copies():
+            with own_copies(), ExitStack() as contexts:
                 if context is not None and self._restore is not None:
                     self._restore(context)
+                self._enter_contexts(contexts, job)
                 returned = hook.function(job, argument)
                 if isinstance(returned, Coroutine):
                     self._loop.run(returned, copy_context())
         except BaseException as error:  # noqa: BLE001  # logged or re-raised
             handle_hook_error(hook, job, error)
+
+    def _enter_contexts(self, contexts: ExitStack, job: CurrentJob) -> None:
+        """Enter the contexts of `wrap_jobs`. One that fails is skipped: the hook may be about to report that very failure."""
+        for hook in self._hooks.of(When.AROUND, job.task):
+            if hook.context is not None:
+                try:
+                    contexts.enter_context(hook.context())
+                except Exception as error:  # noqa: BLE001  # logged
+                    handle_hook_error(hook, job, error)
 
 
 class _LostAttempt:

@@ -1,4 +1,4 @@
-"""Calls `around` and `on_start` hooks with the task function. A hook cannot skip the task or change its outcome."""
+"""Calls `around` and `on_start` hooks with the task function. Only the context of `wrap_jobs` can fail the attempt."""
 
 from __future__ import annotations
 
@@ -110,12 +110,13 @@ async def _run_with_hooks(
             else:
                 await _call(hook, job, run_coroutine)
         value, error = await function()
-    except BaseException as interruption:  # noqa: BLE001  # interrupted before the task function started
+    except BaseException as interruption:  # noqa: BLE001  # the task function has not started
         value, error = None, interruption
     trace = None if error is None else error.__traceback__
     for around in reversed(entered):
         try:
-            await around.leave(error)
+            if (failure := await around.leave(error)) is not None:
+                value, error, trace = None, failure, failure.__traceback__
         except KeyboardInterrupt as interruption:  # Ctrl+C, when jobs run in the caller
             value, error, trace = None, interruption, interruption.__traceback__
         except BaseException:  # noqa: BLE001  # the hook was interrupted
@@ -160,18 +161,23 @@ class _Around:
         self._generator: Any = None
 
     async def enter(self) -> bool:
-        """Run to the `yield` and return whether it was reached. Raises only if the attempt is interrupted."""
+        """Run to the `yield` and return whether it was reached. Raises an interruption, or the error of a context."""
         try:
             self._generator = self.hook.function(self._job)
             if await self._advance(None):
                 return True
             self._log_misuse("returned without yielding; the task runs anyway")
-        except BaseException as error:  # noqa: BLE001  # logged or re-raised
+        except BaseException as error:  # logged or re-raised
+            if self.hook.context is not None:
+                raise
             handle_hook_error(self.hook, self._job, error)
         return False
 
-    async def leave(self, error: BaseException | None) -> None:
-        """Run to the end, throwing in the task's exception if there is one. Raises only if the hook is interrupted."""
+    async def leave(self, error: BaseException | None) -> BaseException | None:
+        """Run to the end, throwing in the task's exception if there is one. Raises only if the hook is interrupted.
+
+        Returns the error of a context that fails after the task has returned, as a commit may.
+        """
         try:
             if await self._advance(error):
                 self._log_misuse("yielded a second time and was closed: yield exactly once")
@@ -179,8 +185,11 @@ class _Around:
             elif error is not None:
                 self._log_misuse(f"swallowed the task's {type(error).__name__}, which still counts: re-raise it")
         except BaseException as raised:  # noqa: BLE001  # logged or re-raised
+            if error is None and self.hook.context is not None:
+                return raised
             if error is None or not _is_same_error(raised, error):
                 handle_hook_error(self.hook, self._job, raised)
+        return None
 
     async def _advance(self, error: BaseException | None) -> bool:
         """Run to the next `yield`. Return false if the generator finished."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import importlib
 import logging
+from collections import Counter
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import Any
@@ -12,6 +13,7 @@ from msgspec import Struct
 
 from rota.errors import ConfigError
 from rota.tasks.app_protocol import App
+from rota.tasks.hooks import WRAP_JOBS
 from rota.tasks.task import Task
 
 log = logging.getLogger("rota")
@@ -83,14 +85,22 @@ def _find(module: str, qualname: str, name: str) -> Task[..., Any, Any]:
 
 
 def load_hooks(task: Task[..., Any, Any], locations: Sequence[tuple[str, str]]) -> None:
-    """Import the modules of the worker's hooks so that they register themselves. Log each hook that is still missing."""
+    """Import the modules of the worker's hooks so that they register themselves. Log each hook that is still missing.
+
+    Raises `ConfigError` if a context of `wrap_jobs` is missing.
+    """
     for module in dict.fromkeys(module for module, _ in locations):
         try:
             importlib.import_module(module)
         except BaseException:
             log.exception("the hooks of module %s are not called for isolated task %s: its import failed", module, task.name)
-    registered = {hook.location for hook in task.hooks.before_hooks(task.name)}
+    registered = Counter(hook.location for hook in task.hooks.before_hooks(task.name))
     for module, name in locations:
+        if name == WRAP_JOBS and registered[module, name] < locations.count((module, name)):
+            raise ConfigError(
+                f"task {task.name} is isolated, and importing module {module} in its own process does not call wrap_jobs: "
+                "call the app's factory at the top of a module, or run the task with `rota worker --app`"
+            )
         if (module, name) not in registered:
             log.error(
                 "hook %s.%s is not called for isolated task %s: its own process imports module %s, which does not register it; "

@@ -41,7 +41,7 @@ class Environment:
     def __init__(self, events: EventLoop, resources: Sequence[Resource[Any]], *, borrowed: bool = False) -> None:
         self.events = events
         self.resources = resources
-        """The app's own list, which grows as modules are imported."""
+        """The app's own list, which grows as modules are imported. It also identifies the app."""
         self.borrowed = borrowed
         """Whether the loop is the program's."""
         self.serves_requests = False

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import inspect
 from collections.abc import AsyncIterator, Callable, Container, Iterator, Sequence
+from contextlib import AbstractContextManager
 from enum import StrEnum
 from typing import Any, TypeVar
 
@@ -75,6 +76,8 @@ class When(StrEnum):
     FAILURE = "on_failure"
 
 
+WRAP_JOBS = "wrap_jobs"
+"""The name of the hooks that `Rota.wrap_jobs` registers."""
 BEFORE_HOOKS = (When.AROUND, When.START)
 """The hooks that run in the task function's own thread or event loop, in calling order."""
 _PARAMETERS = {
@@ -96,6 +99,8 @@ class Hook(Struct, frozen=True):
     among: Container[str] | None = None
     """The tasks of the hook's blueprint, if it has one."""
     origin: Origin = field(default_factory=current_origin)
+    context: Callable[[], AbstractContextManager[object]] | None = None
+    """What `Rota.wrap_jobs` was given. A task never runs without it."""
 
     def applies_to(self, task: str) -> bool:
         return self.task in (None, task) and (self.among is None or task in self.among)
@@ -167,6 +172,21 @@ def checked_hook(when: When, function: Callable[..., Any], task: str | None = No
     """Raises `ConfigError` if the function cannot be called as this kind of hook."""
     _check(when, function)
     return Hook(when, function, task)
+
+
+def wrapping_hook(context: Callable[[], AbstractContextManager[object]], module: str) -> Hook:
+    """Return the `around` hook of a `wrap_jobs` call in this module. Raises `ConfigError` for an unusable context."""
+    if not callable(context) or hasattr(type(context), "__enter__"):
+        raise ConfigError(f"wrap_jobs({brief(context)}): pass the function that returns the context, without calling it")
+    if inspect.isasyncgenfunction(inner := inspect.unwrap(context)) or inspect.iscoroutinefunction(inner):
+        raise ConfigError(f"wrap_jobs({brief(context)}): the context is async: enter it in an async around hook")
+
+    def hook(job: CurrentJob) -> Iterator[None]:
+        with context():
+            yield
+
+    hook.__module__, hook.__qualname__ = module, WRAP_JOBS  # an isolated process imports the module
+    return Hook(When.AROUND, hook, None, context=context)
 
 
 def _check(when: When, function: Any) -> None:

@@ -135,7 +135,7 @@ class Runtime:
         self._inherited += self._environments  # a forked child must not finalize what its parent still uses
         self._environments = []
         self._kept = []
-        self._without_resources = Environment(caller_loop, ())
+        self._without_resources = Environment(caller_loop, self.resources)
         self._lock = threading.RLock()
 
     def _find(self, borrowed: EventLoop | None) -> Environment | None:
@@ -155,7 +155,7 @@ class Runtime:
     def _candidates(self) -> Iterator[Environment]:
         """Yield the environments of the caller's loop, of embedded workers on the program's loops, and of Rota's own loop."""
         if (loan := _loan.get()) is not None and not loan.ended:
-            yield self._keep(loan.events) if self.resources else Environment(loan.events, (), borrowed=True)
+            yield self._keep(loan.events) if self.resources else Environment(loan.events, self.resources, borrowed=True)
         for environment in list(self._environments):
             if environment.on_end and environment.borrowed and not environment.ended and environment.events.get().is_running():
                 yield environment

@@ -261,7 +261,9 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
         soft_timeout: Micros | None = None,
     ) -> None:
         super().__init__(self, options)
-        self.client = desk
+        self._client = desk
+        self.client_of_job: Callable[[], Enqueuer | None] | None = None
+        """For a blueprint's task, returns the client of the running job's app if that includes the blueprint."""
         self.declared_on = desk
         """Receives its hooks and schedules. For a blueprint's task, `client` changes to that of the including app."""
         self.origin = current_origin()
@@ -299,6 +301,15 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
         with suppress(Exception):  # since Python 3.14, reading the annotations evaluates them
             self.__annotations__ = function.__annotations__
         self.is_method = is_unbound_method(function)
+
+    @property
+    def client(self) -> Enqueuer:
+        """Receives the task's enqueues."""
+        return self._client if self.client_of_job is None else self.client_of_job() or self._client
+
+    @client.setter
+    def client(self, client: Enqueuer) -> None:
+        self._client = client
 
     def __set_name__(self, owner: type, name: str) -> None:
         if self.is_method:
