@@ -82,7 +82,7 @@ def run_section(section: Section, stores: Stores, options: argparse.Namespace) -
     stamp = facts["when"].replace(" ", "-").replace(":", "")
     (WORK / f"samples-{stamp}-{section.names[0]}.json").write_text(report.raw(results, facts, session.troubles))
     text = report.render_section(section, results, facts, session.troubles)
-    print(text, end="\n\n", flush=True)
+    print(*filter(None, [text, report.targets_table(results)]), sep="\n\n", end="\n\n", flush=True)
     if options.quick or options.no_write:
         return session.troubles
     if chosen != everyone or not set(section.names) <= set(options.only):

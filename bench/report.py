@@ -9,7 +9,7 @@ from datetime import UTC, datetime
 
 from bench.figures import Results
 from bench.sections import Figure, Section
-from bench.targets import Target, Verdict, judge
+from bench.targets import Target, judge
 
 TITLES = {"postgres": "PostgreSQL", "sqlite": "SQLite", "redis": "Redis"}
 NOT_MEASURED = "\N{EN DASH}"
@@ -17,18 +17,14 @@ TIMES = "\N{MULTIPLICATION SIGN}"
 
 
 def render_section(section: Section, results: Results, facts: dict[str, str], troubles: list[str]) -> str:
-    """Return a section with its method, figures, targets, failures and date."""
+    """Return a section with its method, figures, failures and date."""
     figures = (*section.rota_only, *unlisted_figures(section, results))
-    verdicts = judge(results)
-    # A bound on one of Rota's own figures is shown in that figure's row.
-    in_rows = [v for v in verdicts if v.target.against is None and v.target.figure in {figure.key for figure in figures}]
     parts = [
         f"## {section.title}",
         section.method,
         f"```console\n$ python -m bench --only {section.measures}\n```",
         comparison_table(results, section.compared),
-        rota_table(results, section.unit, figures, in_rows),
-        verdicts_table([verdict for verdict in verdicts if verdict not in in_rows]),
+        rota_table(results, section.unit, figures),
         "\n".join(f"- Not measured: {trouble.splitlines()[0]}" for trouble in troubles),
         f"Measured {facts['when']} on {facts['machine']}, with {facts['versions']}.",
         estimates_table(section, results),
@@ -51,23 +47,11 @@ def comparison_table(results: Results, figures: tuple[Figure, ...]) -> str:
     return measured_table(["Store", "Library", *(figure.label for figure in figures)], rows, labels=2)
 
 
-def rota_table(results: Results, unit: str, figures: tuple[Figure, ...], verdicts: list[Verdict]) -> str:
-    """Return a table of Rota's figures with a column for each store, and one for their targets."""
+def rota_table(results: Results, unit: str, figures: tuple[Figure, ...]) -> str:
+    """Return a table of Rota's figures with a column for each store."""
     stores = sorted(results.stores())
-    missed = {(verdict.target.store, verdict.target.figure) for verdict in verdicts if not verdict.met}
-    bounds = {verdict.target.figure: bound(verdict.target) for verdict in verdicts}
-    rows = [
-        [
-            figure.label,
-            *(
-                cell(results, store, figure, "rota") + (", **missed**" if (store, figure.key) in missed else "")
-                for store in stores
-            ),
-            bounds.get(figure.key, NOT_MEASURED),
-        ]
-        for figure in figures
-    ]
-    return measured_table([unit, *(f"Rota on {TITLES[store]}" for store in stores), "Target"], rows, labels=1)
+    rows = [[figure.label, *(cell(results, store, figure, "rota") for store in stores)] for figure in figures]
+    return measured_table([unit, *(f"Rota on {TITLES[store]}" for store in stores)], rows, labels=1)
 
 
 def unlisted_figures(section: Section, results: Results) -> tuple[Figure, ...]:
@@ -77,16 +61,16 @@ def unlisted_figures(section: Section, results: Results) -> tuple[Figure, ...]:
     return tuple(Figure(key, key, "{:,.6g}") for key in keys if key not in listed)
 
 
-def verdicts_table(verdicts: list[Verdict]) -> str:
-    """Return a table with a row for each target and a column for each store."""
+def targets_table(results: Results) -> str:
+    """Return a table for developers, with a row for each target and a column for each store."""
+    verdicts = judge(results)
     stores = sorted({verdict.target.store for verdict in verdicts})
     cells: dict[tuple[str, str], dict[str, str]] = {}
     for verdict in verdicts:
         target = verdict.target
-        goal, outcome = bound(target), "met" if verdict.met else "**missed**"
-        if target.against is not None:  # an absolute figure is in the table above
-            goal, outcome = goal + TIMES, f"{verdict.value:.3g}{TIMES}, {outcome}"
-        cells.setdefault((target.label, goal), {})[target.store] = outcome
+        unit = "" if target.against is None else TIMES
+        outcome = f"{verdict.value:.3g}{unit}, {'met' if verdict.met else '**missed**'}"
+        cells.setdefault((target.label, bound(target) + unit), {})[target.store] = outcome
     rows = [[*target, *(outcomes.get(store, NOT_MEASURED) for store in stores)] for target, outcomes in sorted(cells.items())]
     return table(["Target", "Goal", *(TITLES[store] for store in stores)], rows) if rows else ""
 

@@ -182,7 +182,7 @@ SECTIONS = (
     Section(
         "Many idle workers",
         "The CPU time of all workers together while 25 jobs arrive per second. It grows if a job wakes more than one worker.\n"
-        "SQLite has no target, because its workers all watch the same file.",
+        "On SQLite, all workers watch the same file.",
         "herd",
         rota_only=(Figure("24 workers", "herd", "{:.1f}"),),
         unit="Multiple of one worker's CPU time",

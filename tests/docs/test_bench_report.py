@@ -36,18 +36,23 @@ def save(root: Path, name: str, samples: Samples, when: str = "2030-01-01", *tro
     return (root / "bench" / "RESULTS.md").read_text("utf-8").replace(report.TIMES, "x")
 
 
-def test_a_section_shows_its_figures_ratios_targets_and_failures(root: Path) -> None:
+def test_a_section_shows_its_figures_ratios_and_failures(root: Path) -> None:
     page = save(root, "throughput", THROUGHPUT, "2030-01-01", "celery on redis, throughput: its worker exited\ntraceback")
     assert "| SQLite | **Rota** | 8,000 |\n| SQLite | huey | 5,000 (1.60x) |\n" in page
-    assert "| Throughput vs. the best other library | ≥ 2x | 1.6x, **missed** |" in page
+    assert "missed" not in page
     assert "| a new figure | 42 |" in page
     assert "- Not measured: celery on redis, throughput: its worker exited\n\n" in page
     assert "## Enqueue rate" not in page
 
 
-def test_a_rate_misses_its_target_on_either_side(root: Path) -> None:
+def test_a_target_is_a_ratio_to_the_best_other_library() -> None:
+    table = report.targets_table(Results(THROUGHPUT)).replace(report.TIMES, "x")
+    assert "| Throughput vs. the best other library | ≥ 2x | 1.6x, **missed** |" in table
+
+
+def test_a_rate_misses_its_target_on_either_side() -> None:
     shares = {(store, "rate100", "rota"): [share] for store, share in (("postgres", 0.9), ("redis", 0.99), ("sqlite", 1.1))}
-    assert "| 0.900, **missed** | 0.990 | 1.100, **missed** | 0.97 to 1.01 |" in save(root, "rate", shares)
+    assert "| 0.97 to 1.01 | 0.9, **missed** | 0.99, met | 1.1, **missed** |" in report.targets_table(Results(shares))
 
 
 def test_a_partial_run_replaces_only_its_own_section_and_column(root: Path) -> None:

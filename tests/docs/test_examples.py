@@ -29,6 +29,7 @@ MODULES = [
         for module in pkgutil.walk_packages(rota.__path__, "rota.")
         # The modules of `rota.django` need a configured project and those of `rota.celery` need Celery. They have no examples.
         if "testing" not in module.name and not module.name.startswith(("rota.django.", "rota.celery"))
+        if module.name != "rota._utils.windows_loop"  # importable only on Windows
     ),
 ]
 
