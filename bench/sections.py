@@ -135,10 +135,14 @@ SECTIONS = (
         "A Celery application on Rota",
         "The same Celery application with empty tasks and no results, on Celery's worker and on `rota celery worker`.\n"
         "Each has two child processes, and is timed in the middle of a backlog. `delay()` is timed with no worker running.\n"
-        "Rota runs with Celery's default, early acknowledgement. Celery also runs with the [settings below](#settings).\n"
-        "Its faster run counts.",
+        "The default is early acknowledgement, for which Rota records each start before the task runs.\n"
+        "With `acks_late`, Celery's prefetch multiplier is 100.",
         "celery-app",
-        compared=(Figure("Tasks per second", "celery app"), Figure("`delay()` calls per second", "celery app delay")),
+        compared=(
+            Figure("Tasks per second", "celery app"),
+            Figure("With `acks_late`", "celery app late"),
+            Figure("`delay()` calls per second", "celery app delay"),
+        ),
     ),
     Section(
         "Workflows",

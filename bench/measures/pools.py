@@ -49,12 +49,14 @@ def application(session: Session, contender: Contender) -> None:
             worker=("{bin}/python", *command.split()),
             package="rota-with-celery",
             needs=("--editable", f"{ROOT}[celery,redis]"),
-            variables={"BENCH_ON_ROTA": "1", "BENCH_ACK": "early"},
+            variables={"BENCH_ON_ROTA": "1"},
         )
-        setups, jobs = [on_rota], pool.rota_jobs
+        setups, jobs = [replace(on_rota, variables={**on_rota.variables, "BENCH_ACK": ack}) for ack in ("late", "early")], 6_000
     else:
         setups, jobs = [_celery(contender, pool, *settings) for settings in CELERY_SETTINGS], pool.celery_jobs
-    session.note(contender, "celery app", max(_rate(session, each, jobs) for each in setups))
+    late, early = (_rate(session, each, jobs) for each in setups)
+    session.note(contender, "celery app late", late)
+    session.note(contender, "celery app", early)
     with session.run(setups[-1]) as run:
         session.note(contender, "celery app delay", rate(run.answers("enqueue", session.size(5_000, 1_500))))
 

@@ -28,6 +28,8 @@ IN_PROCESS = {
     "test_each_instance_receives": "connects to the worker's `task_received`",
     "test_disconnect_leaves_other_instance_connected": "connects to the worker's `task_received`",
     "test_other_instance_receives_after_garbage_collection": "connects to the worker's `task_received`",
+    "test_task_received_has_access_to_stamps": "connects to the worker's `task_received`",
+    "linking_stamped_sig": "connects to the worker's `task_received`",
 }
 """The tests that need Celery's worker inside pytest's process, by a part of their name."""
 LEFT_OUT = {

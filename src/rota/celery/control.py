@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from datetime import datetime
 from typing import Any
 
 import msgspec
@@ -16,34 +15,16 @@ from kombu.matcher import match
 
 from rota import Job, NotSupported, State, Transition
 from rota.celery.message import ENVELOPE, Message
+from rota.celery.revocations import keys_for, keys_of, revocations_at
 from rota.celery.settings import Settings, client, store_url
-from rota.celery.values import values_at
 from rota.model import WorkerRow
 
 TERMINATED = "rota.celery.terminated"
 """The task that reports a terminated task to the application. Every worker of a Celery application has it."""
 NO_CONSUMERS = "nothing can consume from a rota+… broker URL: start workers with `rota celery worker`, not `celery worker`"
 
-_REVOKED_FOR = 3 * 3600.0
-"""Seconds after a revocation in which a task that is sent is revoked too, as in Celery."""
-_REVOCATION_KEPT = 366 * 86400.0
-"""Seconds for which a revocation is kept for the jobs that were waiting."""
 _READY = (State.QUEUED, State.HELD)
 _PAGE = 500
-
-
-def revocation_keys(id: str | None, stamps: Mapping[str, Any]) -> list[str]:
-    """Return the keys under which a task with this id and these stamps would be revoked."""
-    stamped = [f"revoked-stamp:{name}={value}" for name, values in stamps.items() for value in maybe_list(values) or ()]
-    return stamped if id is None else [f"revoked:{id}", *stamped]
-
-
-def keys_of(message: Message) -> list[str]:
-    return revocation_keys(message.id, message.headers.get("stamps") or {})
-
-
-def is_revoked(revocations: Sequence[bytes | None], enqueued_at: datetime) -> bool:
-    return any(each is not None and enqueued_at.timestamp() < float(each) + _REVOKED_FOR for each in revocations)
 
 
 class Control:
@@ -97,7 +78,7 @@ class Control:
 
     def _revoke(self, arguments: Mapping[str, Any]) -> Reply:
         ids = [str(id) for id in maybe_list(arguments["task_id"]) or ()]
-        self._flag([key for id in ids for key in revocation_keys(id, {})], arguments)
+        self._flag([key for id in ids for key in keys_for(id, {})], arguments)
         started = {each["id"] for _, each in self.jobs([State.RUNNING])}
         backend = current_app.backend if store_url(current_app.conf.broker_write_url) == self._url else None
         for id in ids if backend is not None and not isinstance(backend, DisabledBackend) else ():
@@ -108,7 +89,7 @@ class Control:
     def _revoke_by_stamped_headers(self, arguments: Mapping[str, Any]) -> Reply:
         headers = arguments["headers"]
         stamps = dict(each.split("=", 1) for each in headers) if isinstance(headers, list) else headers
-        self._flag(revocation_keys(None, stamps), arguments)
+        self._flag(keys_for(None, stamps), arguments)
         return lambda _: {
             "ok": f"headers {stamps} flagged as revoked{'' if arguments.get('terminate') else ', but not terminated'}"
         }
@@ -121,8 +102,7 @@ class Control:
         terminate, signal = arguments.get("terminate"), arguments.get("signal") or "TERM"
         if terminate and signals.signum(signal) not in (signals.signum("TERM"), 9):
             raise NotSupported(f"revoke(signal={signal!r}): Rota can only kill a task's process; pass SIGTERM or SIGKILL")
-        for key in keys:
-            values_at(self._url).set(key, str(time.time()).encode(), _REVOCATION_KEPT)
+        revocations_at(self._url).add(keys)
         for job, found in list(self.jobs([State.RUNNING])) if terminate else ():
             if not set(keys).isdisjoint(keys_of(Message.of(found))):
                 self._rota.named(TERMINATED).using(queue=job.queue, after=job, when="ended").enqueue(job.id)

@@ -31,10 +31,10 @@ from rota import (
 )
 from rota._utils.alarm import raising_after
 from rota.celery import publisher
-from rota.celery.control import TERMINATED, is_revoked, keys_of
+from rota.celery.control import TERMINATED
 from rota.celery.message import ENVELOPE, Message
+from rota.celery.revocations import revocations_at
 from rota.celery.settings import settings_of
-from rota.celery.values import values_at
 from rota.errors import StoreUnavailable
 from rota.model.control import find_job_control
 
@@ -86,7 +86,7 @@ class Runner:
         claims = job.attempt + job.excused
         try:
             message = publisher.latest(self._url, job.id, first) if claims > 1 else first
-            revoked = is_revoked(values_at(self._url).get(keys_of(message)), job.enqueued_at)
+            revoked = revocations_at(self._url).cover(message, job.enqueued_at)
         except StoreUnavailable:
             raise Snooze(1) from None  # the task has not started
         request = self._request(task, message, redelivered=claims > 1 + message.retries - first.retries)

@@ -10,11 +10,11 @@ from kombu import Producer
 from kombu.utils.encoding import ensure_bytes
 
 from rota import ConfigError, State
-from rota.celery.control import Control, is_revoked, keys_of
+from rota.celery.control import Control
 from rota.celery.message import Message
 from rota.celery.publisher import enqueue, latest
+from rota.celery.revocations import revocations_at
 from rota.celery.settings import required_url, settings_of, store_url
-from rota.celery.values import values_at
 
 _NOT_TASKS = "left, because they are not tasks of protocol 2"
 
@@ -58,7 +58,7 @@ def to_broker(celery: Any, broker: str, queues: Sequence[str]) -> Counter[str]:
             if queues and job.queue not in queues:
                 continue
             message = latest(url, job.id, Message.of(arguments))
-            if not is_revoked(values_at(url).get(keys_of(message)), job.created_at):
+            if not revocations_at(url).cover(message, job.created_at):
                 producer.publish(
                     message.body,
                     routing_key=job.queue,

@@ -1,0 +1,64 @@
+"""Revoked ids and stamps. They are kept in the store, where a worker looks for them before it starts a task."""
+
+from __future__ import annotations
+
+import math
+import time
+from collections.abc import Mapping, Sequence
+from datetime import datetime
+from functools import cache
+from typing import Any
+
+from celery.utils.functional import maybe_list
+
+from rota.celery.message import Message
+from rota.celery.values import values_at
+
+_COVERS = 3 * 3600.0
+"""Seconds after a revocation in which a task that is sent is revoked too, as in Celery."""
+_KEPT = 366 * 86400.0
+"""Seconds for which a revocation is kept for the jobs that were waiting."""
+_IN_USE = "revocations"
+"""The key that exists while any revocation does."""
+_TRUSTED_FOR = 0.05
+"""Seconds for which a process trusts that there is no revocation at all, which spares most tasks a round trip."""
+
+
+def keys_for(id: str | None, stamps: Mapping[str, Any]) -> list[str]:
+    """Return the keys under which a task with this id and these stamps would be revoked."""
+    stamped = [f"revoked-stamp:{name}={value}" for name, values in stamps.items() for value in maybe_list(values) or ()]
+    return stamped if id is None else [f"revoked:{id}", *stamped]
+
+
+def keys_of(message: Message) -> list[str]:
+    return keys_for(message.id, message.headers.get("stamps") or {})
+
+
+class Revocations:
+    def __init__(self, url: str) -> None:
+        self._url = url
+        self._none_until = -math.inf
+
+    def add(self, keys: Sequence[str]) -> None:
+        """Store revocations. Every check that begins after this returns sees them."""
+        values = values_at(self._url)
+        [since] = values.get([_IN_USE])
+        values.set(_IN_USE, since or str(time.time()).encode(), _KEPT)
+        for key in keys:
+            values.set(key, str(time.time()).encode(), _KEPT)
+        if since is None or time.time() < float(since) + 1:
+            time.sleep(_TRUSTED_FOR)
+
+    def cover(self, message: Message, enqueued_at: datetime) -> bool:
+        """Return whether the task is revoked."""
+        if (now := time.monotonic()) < self._none_until:
+            return False
+        in_use, *found = values_at(self._url).get([_IN_USE, *keys_of(message)])
+        if in_use is None:
+            self._none_until = now + _TRUSTED_FOR
+        return any(each is not None and enqueued_at.timestamp() < float(each) + _COVERS for each in found)
+
+
+@cache
+def revocations_at(url: str) -> Revocations:
+    return Revocations(url)
