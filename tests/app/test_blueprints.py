@@ -13,7 +13,7 @@ import pytest
 from flask import Flask, current_app
 
 from rota import Blueprint, ConfigError, Rota, current_job
-from rota.testing import assert_enqueued
+from rota.testing import assert_enqueued, fresh_store
 
 
 @pytest.fixture
@@ -307,3 +307,20 @@ def test_an_isolated_task_of_a_blueprint_has_its_app(project, tmp_path, command)
         subprocess.run([sys.executable, *command], cwd=tmp_path, check=True)
         assert job.result() == "bakery"
         assert [job.status for job in app.jobs(task="bakery.tasks.sell")] == ["succeeded"]
+
+
+def test_a_test_that_calls_the_factory_again_still_enqueues_to_its_fresh_store() -> None:
+    tasks = Blueprint()
+
+    @tasks.task
+    def welcome(user_id: int) -> None: ...
+
+    with Rota("memory://") as tested, Rota("memory://") as later:
+        tested.include(tasks)
+        with fresh_store(tested):
+            later.include(tasks)
+            job = welcome.enqueue(7)
+            assert assert_enqueued(welcome, 7) == job
+            assert [event.kind for event in tested.drain()] == ["succeeded"]
+        assert later.jobs() == []
+        assert [welcome.enqueue(8)] == later.jobs()

@@ -120,6 +120,8 @@ class Rota:
     """The registry of concurrency and rate limits; `None` while no task has a limit."""
     schedule_registry: ScheduleRegistry | None = after_imports()
     """The registry of schedules; `None` while no task has a schedule."""
+    _under_test = False
+    """Whether `fresh_store` has switched the store."""
 
     def __init__(
         self,

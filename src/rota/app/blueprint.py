@@ -77,13 +77,18 @@ class Blueprint:
                 if app not in self._apps and any(is_task_module(module, package) for package in packages):
                     self._include_in(app)
 
-    def _client_of_job(self) -> Enqueuer | None:
-        """Return the client of the including app whose job is running, so that a job's enqueues stay in its app."""
+    def _preferred_client(self) -> Enqueuer | None:
+        """Return the client of the including app whose job is running, or else of the latest one inside `fresh_store`.
+
+        A job's enqueues stay in its app, and a test that calls the factory again does not enqueue to the real store.
+        """
+        # `keyrefs` is a copy, because another thread may be calling a factory.
+        apps = [app for reference in self._apps.keyrefs() if (app := reference()) is not None]
         if (environment := current.get()) is not None:
-            for reference in self._apps.keyrefs():  # a copy, because another thread may be calling a factory
-                if (app := reference()) is not None and app.runtime.resources is environment.resources:
+            for app in apps:
+                if app.runtime.resources is environment.resources:
                     return app._client
-        return None
+        return next((app._client for app in reversed(apps) if app._under_test), None)
 
     def _update(self, app: Rota) -> None:
         for declaration in self._declarations[self._apps[app] :]:
@@ -106,7 +111,7 @@ def _bind(task: Task[..., Any, Any], app: Rota) -> None:
         with previous._packages.deferred():
             if previous.tasks.get(task.name) is task:
                 kept = object.__new__(type(task))
-                vars(kept).update(vars(task), _task=kept, client_of_job=None)
+                vars(kept).update(vars(task), _task=kept, preferred_client=None)
                 previous.tasks[task.name] = kept
     task.client, task.hooks = app._client, app.hooks
     with app._packages.deferred():
@@ -128,7 +133,7 @@ class _Collector(Rota):
                 _bind(task, app)
 
         super()._register(task)
-        task.client_of_job = self._blueprint._client_of_job
+        task.preferred_client = self._blueprint._preferred_client
         self._blueprint._declare(declare, task.origin.module)
 
     def _add_hook(self, hook: Hook) -> None:

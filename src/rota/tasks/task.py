@@ -262,8 +262,8 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
     ) -> None:
         super().__init__(self, options)
         self._client = desk
-        self.client_of_job: Callable[[], Enqueuer | None] | None = None
-        """For a blueprint's task, returns the client of the running job's app if that includes the blueprint."""
+        self.preferred_client: Callable[[], Enqueuer | None] | None = None
+        """For a blueprint's task, returns the client of the running job's or test's app, if that includes the blueprint."""
         self.declared_on = desk
         """Receives its hooks and schedules. For a blueprint's task, `client` changes to that of the including app."""
         self.origin = current_origin()
@@ -305,7 +305,7 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
     @property
     def client(self) -> Enqueuer:
         """Receives the task's enqueues."""
-        return self._client if self.client_of_job is None else self.client_of_job() or self._client
+        return self._client if self.preferred_client is None else self.preferred_client() or self._client
 
     @client.setter
     def client(self, client: Enqueuer) -> None:

@@ -55,6 +55,7 @@ def fresh_store(app: Rota, url: str = "memory://", *, clock: Clock | None = None
     overrides = {
         "clock": clock,
         "eager": False,
+        "_under_test": True,
         "settings": _keep_all_jobs(app.settings),
         "lazy_store": LazyStore(url, options, store.twin),
     }
