@@ -21,7 +21,8 @@ def declare(celery: Any, rota: Rota, queue: str | None) -> None:
 
     @rota.task(name="rota.celery.beat", priority=_PRIORITY)
     def send(name: str) -> None:
-        entry = entries[name]
+        if (entry := entries.get(name)) is None:
+            raise ConfigError(f"this worker's beat_schedule has no entry {name!r}: give the queue's workers the same schedule")
         when = schedules.maybe_schedule(entry["schedule"], app=celery)
         due = current_job().scheduled_at
         if due and _has_both_days(when) and due.astimezone(celery.timezone).isoweekday() % 7 not in when.day_of_week:

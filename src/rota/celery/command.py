@@ -55,7 +55,7 @@ def _worker(spec: str | None, given: dict[str, Any], custom: dict[str, Any]) -> 
         raise click.UsageError(f"{ctx.args[0]}: Rota takes no settings on the command line; put them in the configuration")
     for param in ctx.command.params:
         if ctx.get_parameter_source(param.name or "") in (ParameterSource.COMMANDLINE, ParameterSource.ENVIRONMENT):
-            flag = max(param.opts, key=len)
+            flag = next((each for each in param.opts if each.startswith("--")), param.opts[0])
             if param.name in _REFUSED:
                 raise click.UsageError(f"{flag} does not exist on Rota: {_REFUSED[param.name]}")
             if param.name in _NO_EFFECT + _NOTHING_TO_TURN_OFF:

@@ -10,6 +10,7 @@ from types import SimpleNamespace
 from typing import Any
 
 import msgspec
+from celery.app.task import Context
 from celery.exceptions import InvalidTaskError
 from celery.utils.time import maybe_iso8601, maybe_make_aware
 from celery.worker.request import Request
@@ -79,18 +80,27 @@ class Message(msgspec.Struct, frozen=True):
 
     def request(self, celery: Any, hostname: str, *, redelivered: bool = False) -> Any:
         """Return Celery's `Request`. Raises `ContentDisallowed` unless the application accepts the body's serializer."""
-        body = self.body
-        if method := self.headers.get("compression"):
-            body = compression.decompress(body, method)
-        accept = serialization.prepare_accept_content(celery.conf.accept_content)
-        payload = serialization.loads(body, self.content_type, self.encoding, accept=accept)
-        if not isinstance(payload, list | tuple) or len(payload) != 3:
-            raise InvalidTaskError(f"the body of task {self.id} is not a list of arguments, keywords and callbacks")
+        payload = self._payload(celery)
         info = {**self.properties.get("delivery_info", {}), "redelivered": redelivered}
         message = SimpleNamespace(headers=self.headers, properties=self.properties, delivery_info=info, payload=payload)
         request = Request(message, app=celery, body=payload, headers=self.headers, decoded=True, hostname=hostname)
         request.request_dict.update(payload[2] or {}, is_eager=False)
         return request
+
+    def context(self, celery: Any) -> Any:
+        """Return what a result backend needs to find the task's chord, chain and errbacks. The task need not be registered."""
+        args, kwargs, embed = self._payload(celery)
+        return Context({**self.headers, **(embed or {})}, args=args, kwargs=kwargs)
+
+    def _payload(self, celery: Any) -> Any:
+        body = self.body
+        if method := self.headers.get("compression"):
+            body = compression.decompress(body, method)
+        accept = serialization.prepare_accept_content(celery.conf.accept_content)
+        payload = serialization.loads(body, self.content_type, self.encoding, accept=accept)
+        if not isinstance(payload, list | tuple) or len(payload) != 3 or not isinstance(payload[1], Mapping):
+            raise InvalidTaskError(f"the body of task {self.id} is not a list of arguments, keywords and callbacks")
+        return payload
 
     def _json_parts(self) -> list[Any] | None:
         """Return the three parts of a JSON body, if encoding them again gives the same bytes."""

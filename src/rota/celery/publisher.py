@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 import threading
+from contextlib import suppress
 from contextvars import ContextVar
 from functools import cache
 from typing import Any
@@ -11,6 +12,7 @@ from typing import Any
 import msgspec
 from celery import current_app
 
+from rota import StoreError
 from rota.celery.message import Message
 from rota.celery.settings import Settings, client
 from rota.celery.values import values_at
@@ -69,6 +71,11 @@ def enqueue(url: str, settings: Settings, queue: str, message: Message) -> None:
 def save_retry(url: str, job: str, message: Message, wait: float) -> None:
     """Store the message for the job's next attempt, which is due in `wait` seconds. A job's arguments cannot change."""
     values_at(url).set(f"retry:{job}", msgspec.json.encode(message.arguments()), wait + _RETRY_KEPT)
+
+
+def forget_retry(url: str, job: str) -> None:
+    with suppress(StoreError):  # it expires anyway
+        values_at(url).delete(f"retry:{job}")
 
 
 def latest(url: str, job: str, first: Message) -> Message:

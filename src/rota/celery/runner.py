@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable, Mapping
-from contextlib import nullcontext
+from contextlib import nullcontext, suppress
 from datetime import UTC, datetime
 from functools import partial
 from typing import Any, NoReturn
@@ -25,6 +25,7 @@ from rota import (
     NotSupported,
     Retry,
     Rota,
+    RotaError,
     Snooze,
     State,
     current_job,
@@ -36,13 +37,15 @@ from rota.celery.message import ENVELOPE, Message
 from rota.celery.revocations import revocations_at
 from rota.celery.settings import settings_of
 from rota.errors import StoreUnavailable
-from rota.model.control import find_job_control
+from rota.model.control import Suspend, find_job_control
 
 log = logging.getLogger("rota")
 _celerys_log = logging.getLogger("celery.worker.strategy")
 
 LIMITS = ("concurrency", "rate")
 """The options of `Rota.task` that a Celery task's `rota` attribute may hold."""
+NOT_LOADED = 213
+"""The exit status of a pool process that could not load the application."""
 
 
 class Runner:
@@ -107,8 +110,12 @@ class Runner:
             if state == states.RETRY and _is_same_job(job, arguments, message, *current.retry):
                 self._retry(task, job, current.retry[1], value)
             self._enqueue(request, *current.retry)
+            if state == states.RETRY:
+                raise Abandon(f"retried as another job, with other arguments or options: {value}") from value.exc
         if state == states.RETRY:
-            raise Abandon(f"retried as another job, with other arguments or options: {value}") from value.exc
+            raise Abandon(f"the task raised Celery's Retry, but no retry was sent from its thread: {value}") from value.exc
+        if state == states.SUCCESS and message is not first:
+            publisher.forget_retry(self._url, job.id)
         if state == states.REJECTED and task.acks_late and value.requeue:
             raise Snooze(0)
         if state in (states.FAILURE, states.REJECTED):
@@ -137,8 +144,13 @@ class Runner:
         except Reject as error:
             request.on_failure(ExceptionInfo(), return_ok=True)
             return states.REJECTED, error
-        except BaseException as error:  # noqa: BLE001  # such as the task's `SystemExit`, which the tracer lets through
+        except Suspend:
+            raise
+        except BaseException as error:  # such as the task's `SystemExit`, which the tracer lets through
             failure = error if isinstance(error, Exception) else WorkerLostError(f"Worker exited prematurely: {error!r}.")
+            job, redeliver = current_job(), task.acks_late and task.reject_on_worker_lost
+            if isinstance(error, SystemExit) and redeliver and job.attempt < job.max_attempts:
+                raise Retry(0, str(failure)) from error
             _fail(request, failure)
             return states.FAILURE, failure
         if outcome.info is None:
@@ -168,12 +180,20 @@ class Runner:
 
     def _report_failure(self, job: CurrentJob, failure: FailedAttempt) -> None:
         """Tell the application of a failure that the tracer has not seen, such as a timeout or a lost process."""
+        if failure.final and ENVELOPE in job.arguments and _never_started(failure):
+            with suppress(RotaError):  # such as a job that was not kept
+                self._rota.retry(job.id)
+                log.error("%s did not start, because no pool process loaded the application: it is queued again", job.task)
+                return
         in_tracer = not failure.lost and 'File "' in failure.trace and not (self._isolated and failure.error is not None)
         if not failure.final or in_tracer or ENVELOPE not in (arguments := job.arguments):
             return
         message = publisher.latest(self._url, job.id, Message.of(arguments))
         if (task := self._celery.tasks.get(job.task)) is None:
-            self._celery.backend.mark_as_failure(message.id, NotRegistered(job.task))
+            context = None
+            with suppress(Exception):  # the body may be unreadable too
+                context = message.context(self._celery)
+            self._celery.backend.mark_as_failure(message.id, NotRegistered(job.task), request=context)
         elif failure.message.startswith("timed out after"):
             limit = message.time_limit or task.time_limit or self._celery.conf.task_time_limit
             _fail(self._request(task, message), TimeLimitExceeded(limit))
@@ -206,6 +226,12 @@ def _log_received(request: Any) -> None:
             "eta": request.eta,
         }
         _celerys_log.info(trace.LOG_RECEIVED, data, extra={"data": data})
+
+
+def _never_started(failure: FailedAttempt) -> bool:
+    if 'File "' in failure.trace:  # the task's own error
+        return False
+    return failure.message.endswith(f"exited with status {NOT_LOADED}") or failure.message.startswith("timed out before it")
 
 
 def _is_retry(record: logging.LogRecord) -> bool:

@@ -5,6 +5,9 @@ from __future__ import annotations
 import logging
 import math
 import os
+import sys
+import time
+import traceback
 from contextlib import suppress
 from functools import partial
 from multiprocessing.util import Finalize
@@ -21,13 +24,16 @@ from celery.utils.nodenames import worker_direct
 
 from rota import ConfigError, Rota, StoreUnavailable
 from rota.celery import beat, checks
-from rota.celery.runner import Runner
+from rota.celery.runner import NOT_LOADED, Runner
 from rota.celery.settings import required_url, settings_of
 from rota.celery.values import values_at
 from rota.worker import Worker
 from rota.worker.liveness import NullLiveness
 
 log = logging.getLogger("rota")
+
+_RELOAD_DELAY = 2.0
+"""Seconds for which a process that cannot load the application keeps the worker from starting the next."""
 
 
 class Options(msgspec.Struct, frozen=True, kw_only=True):
@@ -86,7 +92,7 @@ def run(celery: Any, options: Options) -> int:
         raise ConfigError("every queue is excluded: leave one for the worker")
     Runner(celery, rota, url, options.hostname, isolated=options.pool == "prefork").declare()
     beat.declare(celery, rota, queues[0] if options.beat else None)
-    rota.lazy_store.loader = partial(_load_in_process, options)
+    rota.lazy_store.loader = partial(_load_or_exit, options)
     if options.pool == "solo":
         signals.worker_process_init.send(sender=None)
     worker = Worker(rota, queues=queues, concurrency=options.concurrency, name=options.hostname, prestart=options.concurrency)
@@ -156,6 +162,16 @@ def _app(celery: Any) -> tuple[str, Rota]:
         if own.url != brokers.url:
             raise ConfigError(f"{where}, whose store is {own.url}, but the broker's is {brokers.url}: use the same URL")
     return url, rota
+
+
+def _load_or_exit(options: Options) -> Rota:
+    """Load the application in a pool process. A half-imported one, such as Django's, would fail every task that followed."""
+    try:
+        return _load_in_process(options)
+    except BaseException:  # noqa: BLE001  # a module may raise anything, or exit
+        print(f"rota: a pool process cannot load the application:\n{traceback.format_exc()}", file=sys.__stderr__, flush=True)
+        time.sleep(_RELOAD_DELAY)
+        os._exit(NOT_LOADED)
 
 
 def _load_in_process(options: Options) -> Rota:

@@ -5,7 +5,7 @@ import os
 import subprocess
 import sys
 import time
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from datetime import UTC, datetime
 from decimal import Decimal
 from pathlib import Path
@@ -14,15 +14,16 @@ from uuid import uuid4
 import pytest
 import shop
 from celery import Celery, chord
-from celery.exceptions import TaskRevokedError, TimeLimitExceeded, WorkerLostError
+from celery.exceptions import ChordError, InvalidTaskError, NotRegistered, TaskRevokedError, TimeLimitExceeded, WorkerLostError
 from celery.schedules import crontab
 from kombu import Exchange, Producer, Queue
 from kombu.exceptions import ContentDisallowed
 from opentelemetry import trace
 from shop import app, events, native
 
-from rota import ConfigError, NotSupported
+from rota import ConfigError, NotSupported, RotaError
 from rota.celery import beat, checks
+from rota.celery.values import values_at
 
 ROTA = (sys.executable, "-m", "rota", "celery")
 
@@ -98,6 +99,50 @@ def test_canvas(worker):
     assert get((chord([shop.echo.s(n) for n in range(4)], shop.total.s()) | shop.echo.s()).delay()) == 6
 
 
+def test_a_chord_gets_results_that_are_otherwise_ignored(worker):
+    assert get(chord([shop.quiet.s(1), shop.quiet.s(2)], shop.total.s()).delay()) == 3
+
+
+def test_a_part_of_a_chord_that_is_retried_manually_counts_once(worker):
+    result = chord([shop.fail_once.s("part"), shop.echo.s("last").set(countdown=3600)], shop.echo.s()).delay()
+    first, last = result.parent.results
+    ended(first).retry()
+    assert ended(first).status == "succeeded"
+    jobs_of(last)[0].edit(delay=0)
+    assert get(result) == ["part", "last"]
+
+
+def test_an_unregistered_task_fails_its_chord(worker):
+    result = chord([app.signature("nobody.has.it")], shop.echo.s()).delay()
+    [job] = jobs_of(result.parent[0])
+    while (job := native.get(job.id)).status != "failed":
+        if job.status == "scheduled":
+            with suppress(RotaError):  # it has just become due
+                job.edit(delay=0)
+        time.sleep(0.03)
+    eventually(result.failed)
+    assert isinstance(result.result, ChordError)
+    assert isinstance(result.parent[0].result, NotRegistered)
+
+
+def test_a_message_that_cannot_be_called_fails(worker):
+    with app.connection() as connection:
+        Producer(connection).publish([[], [1], {}], routing_key="celery", headers={"task": "shop.echo", "id": "malformed"})
+    assert ended(app.AsyncResult("malformed")).status == "failed"
+    with pytest.raises(InvalidTaskError):
+        get(app.AsyncResult("malformed"))
+
+
+def test_rotas_sleep_is_no_failure(worker):
+    result = shop.nap.delay()
+    assert get(result) == "awake"
+    assert not [each for each in events() if each.startswith(f"failure {result.id}")]
+
+
+def test_a_retry_that_sends_nothing_says_so(worker):
+    assert "no retry was sent" in ended(shop.bare_retry.delay()).attempts()[0].failure.message
+
+
 def test_routes(worker):
     assert ended(app.send_task("shop.echo", exchange="shop", routing_key="mail.receipt")).queue == "mail"
     with pytest.raises(NotSupported, match="no queue is bound"):
@@ -126,6 +171,7 @@ def test_retries_are_attempts_of_one_job_even_beyond_the_declared_number(worker)
     job = ended(result)
     assert (job.status, job.attempt) == ("succeeded", 2)
     assert "OSError: down" in job.attempts()[0].failure.trace
+    assert values_at(shop.URL).get([f"retry:{job.id}"]) == [None]
 
 
 def test_a_retry_with_other_arguments_is_another_job(worker):
@@ -146,6 +192,7 @@ def test_a_task_starts_again_only_with_acks_late(worker):
     with pytest.raises(WorkerLostError):
         get(shop.crash.delay("early"))
     assert get(shop.crash_late.delay("late")) == "survived"
+    assert get(shop.exit_once.delay("exited")) == "survived"
     get(shop.reject_once.delay("rejected"))
     assert [events().count(each) for each in ("early", "late", "rejected")] == [1, 2, 2]
 
@@ -249,6 +296,7 @@ def test_check_names_what_is_refused_and_what_differs():
     [
         ((*ROTA, "-A", "shop", "check"), 0, "differs: the rate_limit of shop.limited"),
         ((*ROTA, "-A", "shop", "worker", "--autoscale", "4,1"), 2, "--autoscale does not exist"),
+        ((*ROTA, "-A", "shop", "worker", "--purge"), 2, "--purge does not exist"),
         ((sys.executable, "-m", "celery", "-A", "shop", "worker", "-P", "solo"), 1, "`rota celery worker`"),
     ],
 )
@@ -276,6 +324,22 @@ def test_the_workers_flags():
         assert get(shop.sleep.apply_async([600], queue="flags")) == "soft"
         assert app.control.inspect(["celery@flags"]).active_queues() == {"celery@flags": [{"name": "flags"}]}
         assert int(Path("pid").read_text()) == process.pid
+
+
+def test_a_task_waits_while_no_process_can_import_the_application():
+    with running(*ROTA, "-A", "shop", "worker", "-c", "1", "-Q", "deploy", "--max-tasks-per-child", "1"):
+        first = shop.wait_for.apply_async(["deploying"], queue="deploy")
+        eventually(lambda: "waiting for deploying" in events())
+        Path("broken").touch()
+        try:
+            shop.note("deploying")
+            get(first)
+            result = shop.record.apply_async(["deployed"], queue="deploy")
+            eventually(lambda: result.ready() or jobs_of(result)[0].row.claim > 1)
+        finally:
+            Path("broken").unlink()
+        get(result)
+    assert events().count("deployed") == 1
 
 
 @pytest.mark.parametrize("pool", ["threads", "solo"])

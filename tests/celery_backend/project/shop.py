@@ -6,7 +6,7 @@ from pathlib import Path
 
 import sentry_sdk
 from celery import Celery, Task, signals
-from celery.exceptions import Reject, SoftTimeLimitExceeded
+from celery.exceptions import Reject, Retry, SoftTimeLimitExceeded
 from celery.schedules import crontab
 from kombu import Exchange, Queue
 from opentelemetry import trace
@@ -16,6 +16,9 @@ from sentry_sdk.integrations.celery import CeleryIntegration
 
 import rota.celery
 from rota import Limit
+
+if Path("broken").exists():
+    raise ImportError("half deployed")
 
 URL = os.environ["SHOP_STORE"]
 native = rota.Rota(URL)
@@ -134,6 +137,38 @@ def reject_once(event):
     note(event)
     if events().count(event) == 1:
         raise Reject(requeue=True)
+
+
+@app.task(ignore_result=True)
+def quiet(value):
+    return value
+
+
+@app.task
+def fail_once(event):
+    note(event)
+    if events().count(event) == 1:
+        raise ValueError(event)
+    return event
+
+
+@app.task(acks_late=True, reject_on_worker_lost=True)
+def exit_once(event):
+    note(event)
+    if events().count(event) == 1:
+        raise SystemExit(1)
+    return "survived"
+
+
+@app.task
+def bare_retry():
+    raise Retry
+
+
+@app.task
+def nap():
+    rota.current_job().sleep("nap", 0.1)
+    return "awake"
 
 
 @app.task
