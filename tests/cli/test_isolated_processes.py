@@ -17,6 +17,13 @@ from rota import Rota
 app = Rota("sqlite:///jobs.db")
 leaked = []
 pathlib.Path(f"{multiprocessing.current_process().name}-{os.getpid()}").touch()
+if multiprocessing.parent_process():
+    if hasattr(os, "half_imported"):  # as Django's registry is after an error
+        raise RuntimeError("populate() isn't reentrant")
+    if pathlib.Path("fail once").exists():
+        pathlib.Path("fail once").unlink()
+        os.half_imported = True
+        raise ConnectionError("no settings")
 
 @app.task(isolated=True, keep_result=True)
 def leak(size: int) -> int:
@@ -67,3 +74,8 @@ def test_a_prestarted_process_is_loaded_before_the_first_job_and_replaced_withou
 def test_prestart_must_be_a_count(count: int) -> None:
     with Rota("memory://") as app, pytest.raises(ConfigError, match="must be an integer of at least 0"):
         Worker(app, prestart=count)
+
+
+def test_a_process_whose_import_failed_is_replaced(tmp_path: Path) -> None:
+    (tmp_path / "fail once").touch()
+    assert results(tmp_path, [("leak", 1), ("leak", 1), ("leak", 1)]) == [None, 1, 2]

@@ -94,6 +94,8 @@ class Child:
                     with suppress(OSError):  # it has died, perhaps after its last message
                         self._pipe.send(STOP)
                 if self._poll(_POLL_INTERVAL) and (outcome := self._receive(attempt, on_start)) is not None:
+                    if attempt.started is None:  # its import failed, and what is half imported may fail every later job
+                        self.close()
                     return outcome
                 end = _reason_to_kill(attempt, start_deadline)
             return self._terminate(attempt, on_start, end)
