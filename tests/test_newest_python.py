@@ -21,7 +21,7 @@ def test_tasks_and_the_codec_work(tmp_path: Path) -> None:
     base = conda_forge.installed(ROOT / ".python" / "newest", "python >=3.14", "check the network") / "bin" / "python"
     python = tmp_path / "venv" / "bin" / "python"
     subprocess.run([*UV, "venv", "--python", base, tmp_path / "venv"], check=True)
-    install = (*UV, "pip", "install", "--python", python, "--editable", f"{ROOT}[postgres,redis,django]")
+    install = (*UV, "pip", "install", "--python", python, "--editable", f"{ROOT}[postgres,redis,django,metrics]")
     subprocess.run([*install, *TEST_TOOLS, *LIBRARIES], check=True)
     selection = ("tests/codec", "tests/tasks", "-m", "not slow", "-k", "not postgres and not redis")
     environment = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_")}

@@ -143,8 +143,11 @@ def test_a_task_function_that_blocks_past_its_time_out_fails_and_its_slot_goes_o
 
 
 def test_a_task_function_that_waits_for_the_blocked_loop_past_its_time_out_fails(app: Rota, gate: Gate) -> None:
+    began = threading.Event()
+
     @app.task(timeout=2, max_attempts=1)
     async def waits() -> None:
+        began.set()
         await asyncio.sleep(PATIENCE)
 
     @app.task
@@ -153,7 +156,7 @@ def test_a_task_function_that_waits_for_the_blocked_loop_past_its_time_out_fails
 
     with working(app, concurrency=2) as worker:
         waiting = waits.enqueue()
-        eventually(lambda: waiting.refresh().status is State.RUNNING)
+        assert began.wait(PATIENCE)  # a last attempt is `running` while its start is still being recorded
         blocks.enqueue()
         assert gate.reached()
         assert (waiting.wait(PATIENCE).status, waiting.reason) == (State.FAILED, "timed out after 2 s")

@@ -379,7 +379,7 @@ def classify_error(attempt: Attempt, error: BaseException) -> End:
 
 def not_started(attempt: Attempt) -> End:
     """Return the end of an attempt that was asked to stop before its task function started."""
-    return _stopped(attempt.stop or SHUTDOWN)
+    return _stopped(attempt.stop or SHUTDOWN, started=False)
 
 
 def timed_out(attempt: Attempt) -> Raised:
@@ -447,14 +447,14 @@ def _is_outage(control: BaseException | None) -> bool:
     return isinstance(control, Suspend) and isinstance(control.__cause__, StoreUnavailable)
 
 
-def _stopped(reason: str) -> End:
+def _stopped(reason: str, *, started: bool = True) -> End:
     match reason:
         case "cancelled":
             return Stopped()
         case "lost":
-            return Interrupted("the lease was lost")
+            return Interrupted("the lease was lost", started)
         case _:
-            return Interrupted("the worker was shut down")
+            return Interrupted("the worker was shut down", started)
 
 
 def _call(attempt: Attempt, args: tuple[Any, ...], kwargs: dict[str, Any]) -> object:

@@ -35,6 +35,8 @@ class Interrupted(Struct, frozen=True):
     """The worker had to release the job before it finished."""
 
     reason: str
+    started: bool = True
+    """Whether its task function was called. If not, the job keeps its position in the queue."""
 
 
 End = Raised | Stopped | Interrupted
@@ -49,8 +51,8 @@ def decide(end: End, job: Claimed, policy: RetryPolicy, dice: float, limits: Seq
     match end:
         case Stopped():
             return Cancelled()
-        case Interrupted(reason):
-            return Released(reason)
+        case Interrupted(reason, started):
+            return Released(reason, keeps_position=not started)
         case Raised(_, failure, True):
             return Failed(failure)
         case Raised(Snooze() as snooze, _):
