@@ -5,6 +5,7 @@ from __future__ import annotations
 import base64
 import os
 import re
+import signal
 import socket
 import subprocess
 import sys
@@ -112,8 +113,14 @@ def command(*arguments: str, errors: Path, **environment: str) -> Iterator[str]:
         try:
             yield run.stdout.readline().decode().split()[1]
         finally:
-            run.terminate()
-        assert run.wait(30) == 0, errors.read_text()
+            # Linux may give a process's signal to any of its threads. This way it picks one that is not the main thread.
+            threads = sorted(int(each.name) for each in Path(f"/proc/{run.pid}/task").glob("*"))
+            os.kill(next((each for each in threads if each != run.pid), run.pid), signal.SIGTERM)
+            try:
+                run.wait(30)
+            finally:
+                run.kill()
+        assert run.returncode == 0, errors.read_text()
 
 
 @pytest.fixture

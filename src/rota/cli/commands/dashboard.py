@@ -108,7 +108,7 @@ def dashboard(
                 click.echo("The shop's jobs are live; its history before this moment is sample data.", err=True)
             click.echo("Press Ctrl+C to stop.", err=True)
             while True:
-                time.sleep(3_600)
+                time.sleep(0.5)  # a signal that reaches another thread does not interrupt a sleep
 
 
 def _open(ctx: click.Context) -> Rota:
