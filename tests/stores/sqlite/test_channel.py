@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import closing
+from itertools import count
 from pathlib import Path
 from typing import Any
 
@@ -15,6 +16,7 @@ from rota._utils.wakeup import Wakeup
 from rota.model import ClaimRequest, Completion, Succeeded
 from rota.stores import open_store
 from rota.stores.base import Store, WorkerChannel
+from rota.stores.sqlite.channel import CommitWatch, Version
 from rota.stores.sqlite.engine import FileEngine
 from rota.stores.sqlite.queries import Cursor
 from rota.testing.contract.channel_helpers import SOON, next_result, open_channel
@@ -124,3 +126,10 @@ def test_a_scheduled_job_that_comes_with_a_queued_one_has_its_own_notification(s
     store.insert([job, new(delay=60 * SECOND)])
     assert idle.claimed() == [job.id]
     assert idle.claimed() == []
+
+
+def test_a_worker_polls_slowly_while_commits_bring_it_nothing(tmp_path: Path) -> None:
+    polls = count()
+    with closing(CommitWatch(lambda: Version(1, 0, next(polls)), tmp_path / "jobs.db")) as watch, closing(Wakeup()) as wakeup:
+        assert not watch.wait(0.2, wakeup, lambda: False)
+    assert next(polls) <= 30

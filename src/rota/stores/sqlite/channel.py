@@ -15,7 +15,7 @@ from rota.stores.base.dialect import Call, Params, Row
 from rota.stores.sqlite.inotify import watch_files
 
 _POLL_INTERVAL = 0.008
-"""Seconds between polls without inotify. A poll takes 7 microseconds and no lock."""
+"""Seconds between polls without inotify, or while commits bring this worker nothing. A poll takes 7 microseconds and no lock."""
 _FALLBACK_POLL_INTERVAL = 0.25
 """Seconds between polls with inotify, which misses writes from another machine that shares the file."""
 _FAST_POLL_PERIOD = 0.05
@@ -124,10 +124,12 @@ class CommitWatch:
         """When a write or a commit was last seen."""
         self._uncommitted = False
         """Whether that was a write."""
+        self._bystander = False
+        """Whether the last commit of another process did not matter. Only the worker that got the last job polls fast."""
 
     def wait(self, timeout: float, wakeup: Wakeup, matters: Callable[[], bool] | None = None) -> bool:
         deadline = monotonic() + timeout
-        woken = False
+        woken = slept = False
         while True:
             version = self._version()
             if version != self._seen:
@@ -143,11 +145,13 @@ class CommitWatch:
                 if self._file_watch is not None:
                     self._file_watch.modified()  # discards the events of this commit
                 if matters is None or matters():
+                    self._bystander = False
                     return True
+                self._bystander |= slept  # a commit from before the first sleep is usually this worker's own
             now = monotonic()
             if now >= deadline or woken:
                 return False
-            woken = self._sleep(now, deadline - now, wakeup)
+            woken, slept = self._sleep(now, deadline - now, wakeup), True
 
     def close(self) -> None:
         if self._file_watch is not None:
@@ -163,7 +167,8 @@ class CommitWatch:
             return wakeup.wait(0.0)
         period, divisor = (_FAST_POLL_PERIOD, _BACKOFF_DIVISOR) if self._uncommitted else (_BUSY_PERIOD, _QUIET_DIVISOR)
         if since < period:
-            return wakeup.wait(min(left, _FAST_POLL_INTERVAL))
+            slowly = self._bystander and not self._uncommitted
+            return wakeup.wait(min(left, _POLL_INTERVAL if slowly else _FAST_POLL_INTERVAL))
         woken = wakeup.wait(min(left, _FALLBACK_POLL_INTERVAL, since / divisor), self._file_watch.file)
         if self._file_watch.modified():
             self._active_at, self._uncommitted = monotonic(), True
