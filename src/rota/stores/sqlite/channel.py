@@ -15,7 +15,7 @@ from rota.stores.base.dialect import Call, Params, Row
 from rota.stores.sqlite.inotify import watch_files
 
 _POLL_INTERVAL = 0.008
-"""Seconds between polls without inotify, or while commits bring this worker nothing. A poll takes 7 microseconds and no lock."""
+"""Seconds between polls without inotify, or while commits bring this worker nothing. A poll takes 7 µs and no lock."""
 _FALLBACK_POLL_INTERVAL = 0.25
 """Seconds between polls with inotify, which misses writes from another machine that shares the file."""
 _FAST_POLL_PERIOD = 0.05
