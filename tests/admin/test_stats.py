@@ -94,7 +94,7 @@ def test_a_queue_that_nobody_serves_is_reported(clocked: Rota) -> None:
     clocked.named("t").using(queue="Mail Out").enqueue_many([(), ()])
     joined(clocked, queues=["default"], tasks=["t"])
     text = "no live worker serves queue 'Mail Out': start one with --queues 'Mail Out'"
-    assert clocked.check() == [Problem(ProblemKind.UNSERVED_QUEUE, text, 2)]
+    assert clocked.check() == [Problem(ProblemKind.UNSERVED_QUEUE, text, 2, queue="Mail Out")]
 
 
 def test_a_queue_whose_only_worker_is_late_is_unserved(clocked: Rota, clock: Clock) -> None:
@@ -118,7 +118,7 @@ def test_a_task_that_no_worker_of_its_queue_knows_is_reported(clocked: Rota) -> 
     joined(clocked, queues=["default"], tasks=["ship"])
     joined(clocked, queues=["goods"], tasks=["pack"])
     text = "no live worker of its queue knows task 'ship': deploy its code or delete its jobs"
-    assert clocked.check() == [Problem(ProblemKind.UNKNOWN_TASK, text, 2)]
+    assert clocked.check() == [Problem(ProblemKind.UNKNOWN_TASK, text, 2, task="ship")]
     joined(clocked, tasks=["ship"])
     assert clocked.check() == []
 
@@ -130,7 +130,7 @@ def test_a_job_that_waits_too_long_is_reported(clocked: Rota, clock: Clock) -> N
     assert troubles(clocked, max_wait=300) == {ProblemKind.STALLED: 1}
     clock.forward(1)
     text = "t on queue 'default' has waited for 301 s, longer than 300 s: add workers or check what they are running"
-    assert clocked.check(max_wait=300, ignore="stalled") == [Problem(ProblemKind.WAITING, text, 1)]
+    assert clocked.check(max_wait=300, ignore="stalled") == [Problem(ProblemKind.WAITING, text, 1, task="t", queue="default")]
     assert clocked.check(ignore="stalled") == []
 
 

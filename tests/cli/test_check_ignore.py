@@ -74,3 +74,11 @@ def test_names_are_distinct_and_documented() -> None:
     page = (Path(__file__).parents[2] / "docs" / "operations" / "monitoring.md").read_text("utf-8")
     assert len(set(NAMES)) == len(ProblemKind) + len(StoreWarning)
     assert [name for name in NAMES if f"| `{name}` |" not in page] == []
+
+
+def test_failing_jobs_change_the_exit_status_only_on_request(tmp_path: Path) -> None:
+    with Rota(f"sqlite:///{tmp_path}/jobs.db") as app:
+        app.task(name="charge", retry=600)(lambda: 1 / 0).enqueue()
+        app.drain()
+        asked = check(app, "--jobs")
+        assert (check(app).exit_code, asked.exit_code, "failing: charge is failing" in asked.output) == (0, 1, True)

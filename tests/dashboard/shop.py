@@ -89,7 +89,7 @@ def elements(response: TestResponse) -> list[tuple[str, dict[str, str | None]]]:
 
 def follow(client: Client, response: TestResponse, label: str) -> TestResponse:
     """Follow the link with this text."""
-    link = re.search(rf'href="([^"]*)"[^>]*>{label}</a>', response.text)
+    link = re.search(rf'href="([^"]*)"[^>]*>(?:<svg[^>]*><path[^>]*></svg>)?{label}</a>', response.text)
     assert link is not None, text(response)
     return client.get(urljoin(response.request.url, html.unescape(link[1])))
 
@@ -100,7 +100,7 @@ def post(client: Client, path: str, data: Any) -> TestResponse:
     return client.get(urljoin(response.request.url, response.location)) if response.status_code == 303 else response
 
 
-def submit(client: Client, response: TestResponse, **entered: str) -> TestResponse:
+def submit(client: Client, response: TestResponse, /, **entered: str) -> TestResponse:
     """Submit the form of a confirmation, progress or job page."""
     hidden = [(each["name"], each["value"]) for _, each in elements(response) if each.get("type") == "hidden"]
     return post(client, "/jobs/change", MultiDict([*hidden, *entered.items()]))

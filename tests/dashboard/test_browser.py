@@ -136,7 +136,7 @@ def test_a_bulk_change_continues_by_itself(page: Page, shop: Shop, url: str, mon
     monkeypatch.setattr(bulk, "STEP_SECONDS", 0)
     shop.app.tasks["greet"].enqueue_many([("spam",)] * 1_200)
     page.goto(f"{url}/jobs")
-    page.get_by_label("Arguments contain").fill("spam")
+    page.get_by_label("Search jobs").fill("spam")
     click(page, "Search")
     expect(page).to_have_url(f"{url}/jobs?q=spam")
     click(page, "Delete all", "link")
@@ -185,7 +185,7 @@ def test_actions_on_queues_limits_and_schedules(visits: Visits, shop: Shop, url:
 def test_refresh_keeps_the_selection_the_scroll_position_and_typed_text(page: Page, shop: Shop, url: str) -> None:
     greet = shop.app.tasks["greet"]
     page.goto(f"{url}/jobs")
-    page.get_by_label("Arguments contain").fill("half a wo")
+    page.get_by_label("Search jobs").fill("half a wo")
     jobs = greet.enqueue_many([("new",)] * 50)
     box = page.get_by_label(f"Select job {jobs[0].id}")
     box.check()
@@ -193,7 +193,7 @@ def test_refresh_keeps_the_selection_the_scroll_position_and_typed_text(page: Pa
     greet.enqueue_many([("newer",)] * 50)
     expect(page.get_by_role("navigation", name="State")).to_contain_text("All 110")
     expect(box).to_be_checked()
-    expect(page.get_by_label("Arguments contain")).to_have_value("half a wo")
+    expect(page.get_by_label("Search jobs")).to_have_value("half a wo")
     assert page.evaluate("scrollY") == position > 0
     box.uncheck()
     expect(page.get_by_text('name="newer"')).to_have_count(50)

@@ -9,7 +9,11 @@ from dashboard.shop import SAME_ORIGIN, Shop, elements, listed, text
 
 def fields(response: TestResponse) -> dict[str, str]:
     inputs = [attributes for tag, attributes in elements(response) if tag == "input"]
-    return {str(each["name"]): each.get("value") or "" for each in reversed(inputs) if "name" in each}
+    return {
+        str(each["name"]): each.get("value") or ""
+        for each in reversed(inputs)
+        if "name" in each and (each["name"] != "q" or each.get("value"))
+    }
 
 
 def test_an_edit_can_be_corrected(shop: Shop, client: Client) -> None:

@@ -37,8 +37,8 @@ def test_every_page_works_empty_and_full_on_every_store(app: Rota) -> None:
 
 def test_the_overview_reports_problems_unless_they_are_ignored(shop: Shop) -> None:
     shop.app.send("forgotten")
-    assert "1 problem unknown-task" in text(client_of(shop.app).get("/"))
-    assert "No problems" in text(client_of(shop.app, ignore=["unknown-task"]).get("/"))
+    assert "1 problem unknown-task" in text(client_of(shop.app, ignore="failing").get("/"))
+    assert "problem" not in text(client_of(shop.app, ignore=["unknown-task", "failing"]).get("/"))
 
 
 def test_charts_and_forecasts_come_from_the_history(clock: Clock) -> None:
@@ -61,7 +61,7 @@ def test_charts_and_forecasts_come_from_the_history(clock: Clock) -> None:
 def test_the_tasks_page_counts_held_jobs_as_waiting(client: Client) -> None:
     page = text(client.get("/tasks?sort=failures"))
     assert "report 1 1 held 1 0" in page
-    assert "Activity charge 0 0 6 100%" in page
+    assert "Activity charge 0 0 0 3 6 100%" in page
 
 
 def test_filters_select_jobs(shop: Shop, client: Client) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import math
 from collections.abc import Collection, Iterable, Iterator, Sequence
 
 from msgspec import Struct
@@ -90,10 +91,13 @@ def retry_with_followers(
     return [results[id] for id in ids], [each for id, each in results.items() if id in causes]
 
 
-def cancelled_followers(store: Store, ids: Sequence[str]) -> tuple[dict[str, list[str]], dict[str, str]]:
+def cancelled_followers(
+    store: Store, ids: Sequence[str], most: float = math.inf
+) -> tuple[dict[str, list[str]], dict[str, str]]:
     """Find the jobs that were cancelled because of these, through all levels.
 
-    Returns the cancelled followers of each job, given or found, and the parent that cancelled each one that was found.
+    Returns the cancelled followers of each job, given or found, and the parent that cancelled each one that was found. Stops
+    once `most` followers have been read.
     """
     edges: dict[str, list[str]] = {id: [] for id in ids}
     causes: dict[str, str] = {}
@@ -110,6 +114,8 @@ def cancelled_followers(store: Store, ids: Sequence[str]) -> tuple[dict[str, lis
                     if blamed[id] == parent and id not in edges:
                         edges[id], causes[id] = [], parent
                         level.append(id)
+                if len(blamed) >= most:
+                    return edges, causes
     return edges, causes
 
 

@@ -2,18 +2,26 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Collection, Container, Sequence
+from itertools import islice
 
 from msgspec import Struct
 from msgspec.structs import replace
 
-from rota._utils.clock import Micros
+from rota._utils.clock import SECOND, Micros
+from rota.admin import history
 from rota.admin.counts import all_counts, unfinished_counts
+from rota.admin.failures import FailingJobs, read_failures, read_retrying
+from rota.admin.followers import find_stranded
+from rota.admin.queues import active_pauses
 from rota.admin.schedules import stored_samples
 from rota.admin.stalls import stalled_workers
-from rota.model import Count, Filter, State, StoreWarning, WorkerRow
+from rota.model import Count, Filter, JobRow, State, StoreWarning, WorkerRow
+from rota.model.queries import FailedJob
+from rota.rules import health as rules
 from rota.rules.health import Problem, ProblemKind, due_counts, expired_workers, problems, since_resume
-from rota.stores.base import Store
+from rota.stores.base import Feature, Store, supports
 from rota.stores.fallback import extended
 from rota.stores.shared.resumes import resume_times
 
@@ -21,6 +29,10 @@ _MAX_DUE = 20
 """The most stored schedules that are examined for being overdue."""
 _MAX_COUNTED = 500
 """The most running jobs that are counted for each worker whose lease has expired."""
+_MAX_EXAMINED = 500
+"""The most cancelled jobs, and the most retrying ones, that are examined for their followers."""
+_MAX_TRENDS = 10
+"""The most queues, and the most sequences, that are examined one by one."""
 
 
 class Stats(Struct, frozen=True):
@@ -103,3 +115,60 @@ def check(
         stalls=[] if lock is not None or ProblemKind.STALLED in ignore else stalled_workers(store, counts, workers, current),
     )
     return [problem for problem in found if problem.name not in ignore]
+
+
+def check_jobs(
+    store: Store,
+    now: Micros | None,
+    ignore: Container[str] = (),
+    counts: Sequence[Count] | None = None,
+    failing: FailingJobs | None = None,
+) -> list[Problem]:
+    """Return the failing tasks, growing backlogs, stuck sequences and stranded followers. Every read is bounded."""
+    current = store.vitals().now if now is None else now
+    failing = failing or read_failures(store, read_retrying(store))
+    retrying, has_history = failing.retrying or [], supports(store, Feature.HISTORY)
+    recent = history.summaries(store, "task", rules.RECENT / SECOND, None, None, now) if has_history else []
+    found = rules.failing_tasks(failing.failed, retrying, {each.name: each.activity for each in recent}, current)
+    if has_history:
+        found += _backlogs(store, unfinished_counts(store, now) if counts is None else counts, current)
+    found += map(rules.stuck_sequence, _sequence_heads(store, retrying))
+    found += rules.stranded_followers(stranded_jobs(store))
+    return [problem for problem in found if problem.name not in ignore]
+
+
+def stranded_jobs(store: Store) -> list[JobRow]:
+    """Return those of the 500 jobs that were cancelled last whose parent has been retried since."""
+    cancelled = store.latest(State.CANCELLED, _MAX_EXAMINED)
+    stranded = set(find_stranded(store, cancelled))
+    return [job for job in cancelled if job.id in stranded]
+
+
+def _backlogs(store: Store, counts: Sequence[Count], now: Micros) -> list[Problem]:
+    pauses = store.pauses()
+    paused = {pause.queue for pause in active_pauses(pauses, now)}
+    due = since_resume(
+        [count for count in counts if count.state in (State.QUEUED, State.HELD)], resume_times(store, pauses, now)
+    )
+    late = {count.queue for count in due if count.queue not in paused and rules.has_backlog(count.oldest, now)}
+    waiting = Counter[str]()
+    for count in due:
+        waiting[count.queue] += count.jobs if count.queue in late else 0
+    found = []
+    for queue, jobs in (+waiting).most_common(_MAX_TRENDS):
+        # The sample of the current minute may equal the count.
+        points = history.series(store, rules.RECENT / SECOND, None, queue, None, now).points[:-1]
+        found += rules.growing_backlog(queue, jobs, [point.depth.waiting for point in points if point.depth is not None])
+    return found
+
+
+def _sequence_heads(store: Store, failing: Sequence[FailedJob]) -> list[JobRow]:
+    """Return those of these jobs for which the next job of their sequence waits."""
+    jobs = store.get([job.id for job in failing[-_MAX_EXAMINED:]]) if failing else []
+    heads = (
+        job
+        for job in [job for job in jobs if job.sequence is not None][: 5 * _MAX_TRENDS]
+        if (followers := extended(store).followers(job.id, _MAX_TRENDS))
+        and any(each.blocked and each.sequence == job.sequence for each in store.get(followers))
+    )
+    return list(islice(heads, _MAX_TRENDS))

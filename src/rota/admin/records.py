@@ -14,6 +14,7 @@ from msgspec.structs import asdict
 from rota._utils.clock import SECOND, Micros, to_datetime
 from rota.admin.health import Stats
 from rota.admin.queues import Queue
+from rota.admin.redaction import CELERY_ENVELOPE, REDACTED
 from rota.admin.schedules import Schedule
 from rota.admin.waits import SavedStep
 from rota.codec.pending import readable_payload
@@ -28,6 +29,8 @@ Record = dict[str, Any]
 
 def job_record(row: JobRow) -> Record:
     args, kwargs = split_arguments(row.args)
+    if CELERY_ENVELOPE in kwargs:
+        kwargs[CELERY_ENVELOPE] = str(REDACTED)
     return {
         "id": row.id,
         "task": row.task,

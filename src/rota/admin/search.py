@@ -11,13 +11,17 @@ from msgspec import Struct
 from rota._utils.clock import SECOND, Micros
 from rota._utils.ids import is_id
 from rota.admin.counts import all_counts, finished_counts, unfinished_counts
+from rota.admin.followers import find_stranded
 from rota.admin.jobs import where
+from rota.admin.redaction import Redactor
 from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import FINAL, Count, Filter, JobRow, State
-from rota.rules.options import check_name
+from rota.model.states import WAITING
+from rota.rules.options import check_flag, check_name
+from rota.rules.search import matches, parse_query
 from rota.stores.base import Feature, Store, supports
-from rota.stores.fallback import extended
+from rota.stores.fallback import extended, implements
 
 MAX_SCANNED = 20_000
 """The most jobs that one call examines by state, queue and task."""
@@ -61,6 +65,12 @@ class Search(Struct, frozen=True):
     """The exact exception type of the job's last unsuccessful attempt."""
     text: str | None = None
     """Text in the job's arguments."""
+    query: str | None = None
+    """What the dashboard's search box takes: words, `name=value`, an id or a log line. Redacted values never match."""
+    failing: bool = False
+    """Only jobs whose last attempt failed: failed jobs, and those that wait for a retry."""
+    stranded: bool = False
+    """Only jobs that were cancelled because of a parent which has been retried since."""
 
     def __post_init__(self) -> None:
         where(self.states, self.queue, self.task, self.key)
@@ -69,23 +79,27 @@ class Search(Struct, frozen=True):
         for name in ("since", "until"):
             if (value := getattr(self, name)) is not None and (isinstance(value, bool) or not isinstance(value, int)):
                 raise ConfigError(f"{name}={brief(value)}: pass a time in microseconds since the epoch")
-        for name in ("error", "error_type", "text"):
+        for name in ("error", "error_type", "text", "query"):
             if (value := getattr(self, name)) is not None and not isinstance(value, str):
                 raise ConfigError(f"{name}={brief(value)}: pass a string")
+        check_flag("failing", self.failing)
+        check_flag("stranded", self.stranded)
+        parse_query(self.query or "")
         if self.since is not None and self.until is not None and self.since > self.until:
             raise ConfigError("the time range ends before it begins: pass a `since` that is earlier than `until`")
 
     @property
     def filter(self) -> Filter:
         """The part of the search that `Store.find` can test."""
-        return Filter(where(self.states).states, self.queue, self.task, self.key, self.worker)
+        implied = (*WAITING, State.FAILED) if self.failing else (State.CANCELLED,) if self.stranded else ()
+        return Filter(where(self.states).states or implied, self.queue, self.task, self.key, self.worker)
 
 
 class SearchPage(Struct, frozen=True):
     """One page of a search."""
 
     jobs: list[JobRow]
-    """The matching jobs, newest first."""
+    """The matching jobs, in the order of the search."""
     scanned: int
     """The number of jobs examined."""
     before: str | None
@@ -109,6 +123,8 @@ class MatchCount(Struct, frozen=True):
     """`None` if the count is complete. Otherwise pass it as `before=` to count the older jobs."""
     began: Micros
     """The store's time before counting. Pass it to `change_matching`, so that later jobs are spared."""
+    sample: Sequence[JobRow] = ()
+    """The first 500 jobs that were counted, unless the number came from counters."""
 
 
 def args_contain(job: JobRow, text: str) -> bool:
@@ -139,11 +155,14 @@ def search_jobs(
     before: str | None = None,
     match_args: ArgsMatcher = args_contain,
     now: Micros | None = None,
+    redactor: Redactor | None = None,
+    oldest_first: bool = False,
 ) -> SearchPage:
     """Return up to `limit` matching jobs, newest first, and where to continue.
 
     One call examines at most 20,000 jobs and loads at most 2,000, so a page may be short or empty although older jobs match.
-    Only `match_args` sees the arguments. `now` is the time of a test clock, if the app has one.
+    `match_args` tests `Search.text`, and `redactor` hides values from `Search.query`. `now` is the time of a test clock, if the
+    app has one. With `oldest_first`, `before` continues with newer jobs.
 
     >>> from rota import Rota
     >>> with Rota("memory://") as app:
@@ -154,9 +173,8 @@ def search_jobs(
     """
     if isinstance(limit, bool) or not isinstance(limit, int) or not 1 <= limit <= MAX_PAGE:
         raise ConfigError(f"limit={brief(limit)}: pass a whole number from 1 to {MAX_PAGE}")
-    scan = _Scan(store, search, before, match_args, now)
-    matches = scan.matches(first_batch=limit + 1)
-    jobs = list(islice(matches, limit))
+    scan = _Scan(store, search, before, match_args, now, redactor, oldest_first)
+    jobs = list(islice(scan.matches(first_batch=limit + 1), limit))
     if len(jobs) < limit:
         return SearchPage(jobs, scan.scanned, scan.before, truncated=scan.before is not None)
     scanned, before = scan.scanned, scan.before
@@ -170,6 +188,7 @@ def count_jobs(
     before: str | None = None,
     match_args: ArgsMatcher = args_contain,
     now: Micros | None = None,
+    redactor: Redactor | None = None,
 ) -> MatchCount:
     """Count the matching jobs. A search by state, queue and task uses counters; any other is bounded like `search_jobs`."""
     began = store.vitals().now if now is None else now
@@ -177,9 +196,26 @@ def count_jobs(
     if before is None and search == Search(search.states, search.queue, search.task):
         jobs = sum(count.jobs for count in _counts(store, which.states) if _has_group(count, which))
         return MatchCount(jobs, 0, None, began)
-    scan = _Scan(store, search, before, match_args, now)
-    jobs = sum(1 for _ in scan.matches(first_batch=_BATCH))
-    return MatchCount(jobs, scan.scanned, scan.before, began)
+    scan = _Scan(store, search, before, match_args, now, redactor)
+    found = list(scan.matches(first_batch=_BATCH))
+    return MatchCount(len(found), scan.scanned, scan.before, began, found[:_BATCH])
+
+
+def all_matches(
+    store: Store,
+    search: Search,
+    *,
+    before: str | None = None,
+    now: Micros | None = None,
+    redactor: Redactor | None = None,
+    oldest_first: bool = False,
+) -> Iterator[JobRow]:
+    """Yield every matching job. The store is read in bounded steps as the iterator advances."""
+    while True:
+        scan = _Scan(store, search, before, args_contain, now, redactor, oldest_first)
+        yield from scan.matches(first_batch=_BATCH)
+        if (before := scan.before) is None:
+            return
 
 
 def _filter_of(search: Search) -> Filter:
@@ -191,19 +227,36 @@ def _filter_of(search: Search) -> Filter:
 class _Scan:
     """One bounded pass over the jobs. `scanned` and `before` give the position after the last yielded job."""
 
-    def __init__(self, store: Store, search: Search, before: str | None, match_args: ArgsMatcher, now: Micros | None) -> None:
+    def __init__(
+        self,
+        store: Store,
+        search: Search,
+        before: str | None,
+        match_args: ArgsMatcher,
+        now: Micros | None,
+        redactor: Redactor | None,
+        oldest_first: bool = False,
+    ) -> None:
         if before is not None and not is_id(before):
             raise ConfigError(f"before={brief(before)}: pass the `before` of the previous page")
         self._store = store
         self._search = search
         self._filter = _filter_of(search)
         self._match_args = match_args
-        self._floor = ""
+        self._redactor = redactor or Redactor()
+        self._oldest_first = check_flag("oldest_first", oldest_first)
+        self._query = parse_query(search.query or "")
+        self._named = store.get(list(dict.fromkeys(self._query.ids))) if self._query.ids else []
+        self._floor, self._ceiling = "", "g"
         if now is None:  # ids do not follow a test clock
             if search.since is not None:
                 self._floor = _first_id(search.since - _CLOCK_SKEW)
             if search.until is not None:
-                before = min(filter(None, (before, _first_id(search.until + _CLOCK_SKEW))))
+                self._ceiling = _first_id(search.until + _CLOCK_SKEW)
+        if oldest_first and self._floor:
+            before = max(before or "", self._floor)
+        elif not oldest_first and is_id(self._ceiling):
+            before = min(before or self._ceiling, self._ceiling)
         self.scanned = 0
         self.before = before
         self._loaded: dict[str, JobRow] = {}
@@ -231,14 +284,16 @@ class _Scan:
 
     def has_more(self) -> bool:
         """Return whether any job is left to examine. It consumes one, so call it last."""
-        return self._last_read != self.before or any(id >= self._floor for id, _ in islice(self._candidates, 1))
+        return self._last_read != self.before or any(
+            self._floor <= id <= self._ceiling for id, _ in islice(self._candidates, 1)
+        )
 
     def _read(self, size: int) -> tuple[list[str], list[str], bool]:
         """Examine jobs until `size` pass the filter. Return all their ids, those that pass, and whether none is left."""
         examined: list[str] = []
         wanted: list[str] = []
         for id, passes in self._candidates:
-            if id < self._floor:
+            if not self._floor <= id <= self._ceiling:
                 break
             examined.append(id)
             self._last_read = id
@@ -249,6 +304,15 @@ class _Scan:
         return examined, wanted, True
 
     def _examine(self, before: str | None) -> Iterator[tuple[str, bool]]:
+        if self._named:
+            self._loaded = {row.id: row for row in self._named if self._filter.key in (None, row.key)}
+            ids = [id for id in self._loaded if before is None or (id > before if self._oldest_first else id < before)]
+            yield from ((id, True) for id in sorted(ids, reverse=not self._oldest_first))
+            return
+        if self._oldest_first or (self._search.failing and implements(self._store, "scan_from")):
+            scan = extended(self._store).scan_from
+            yield from scan(self._filter, before, oldest_first=self._oldest_first, attempted=self._search.failing)
+            return
         if self._filter.key is None and supports(self._store, Feature.SCAN):  # `find` has an index for unique keys
             yield from extended(self._store).scan(self._filter, before)
             return
@@ -272,20 +336,43 @@ class _Scan:
             for row in rows
             if _has_group(row, self._filter)
             and search.worker in (None, row.worker)
+            and search.key in (None, row.key)
             and (search.since is None or row.created_at >= search.since)
             and (search.until is None or row.created_at < search.until)
         ]
-        if search.error or search.error_type is not None:
-            rows = [row for row in rows if row.reason is not None]
-            types = extended(self._store).error_types([row.id for row in rows]) if rows else {}
+        by_error = bool(search.error) or search.error_type is not None
+        with_reason = [row.id for row in rows if row.reason is not None] if by_error or search.failing or search.query else []
+        types = extended(self._store).error_types(with_reason) if with_reason else {}
+        if search.failing:
+            rows = [row for row in rows if row.state is State.FAILED or is_retrying(row, types.get(row.id))]
+        if by_error:
             error = (search.error or "").casefold()
             rows = [
                 row
                 for row in rows
-                if search.error_type in (None, types.get(row.id, ""))
+                if row.reason is not None
+                and search.error_type in (None, types.get(row.id, ""))
                 and error in f"{types.get(row.id, '')}: {row.reason}".casefold()
             ]
+        if search.stranded:
+            stranded = set(find_stranded(self._store, rows))
+            rows = [row for row in rows if row.id in stranded]
+        if self._query.terms and not self._named:
+            rows = [row for row in rows if matches(self._query, row, self._values(row), types.get(row.id, ""))]
         return [row for row in rows if not search.text or self._match_args(row, search.text)]
+
+    def _values(self, job: JobRow) -> list[object]:
+        """Return the redacted arguments and context, and each unnamed argument under the name of its parameter."""
+        arguments = self._redactor.arguments(job)
+        values = [arguments, self._redactor.payload(job.context)] if job.context else [arguments]
+        if isinstance(arguments, dict) and (names := self._redactor.positional_names(job.task, arguments)):
+            values += ({name: value} for name, value in zip(names, arguments["*"], strict=True))
+        return values
+
+
+def is_retrying(job: JobRow, error_type: str | None) -> bool:
+    """Return whether a job waits for a retry. `error_type` is that of its last attempt."""
+    return job.state in WAITING and job.attempt > 0 and bool(error_type)
 
 
 def _counts(store: Store, states: Sequence[State]) -> Sequence[Count]:

@@ -8,6 +8,7 @@ from collections.abc import AsyncIterator, Callable, Coroutine, Iterable, Iterat
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from contextvars import ContextVar
 from datetime import datetime, timedelta
+from itertools import islice
 from typing import TYPE_CHECKING, Any, ParamSpec, Self, TypeVar, Unpack, overload
 
 from rota._utils.celery_hints import hint_keywords
@@ -22,7 +23,9 @@ from rota.admin.history import GroupBy, Series, Step, Summary, Total, series, su
 from rota.admin.jobs import ProgressCallback, Where
 from rota.admin.limits import list_limits, set_size
 from rota.admin.queues import Queue, pause, queues, resume
+from rota.admin.redaction import Redactor
 from rota.admin.schedules import Schedule, Selection, extra_run, schedules
+from rota.admin.search import Search, all_matches
 from rota.app.async_methods import async_variant
 from rota.app.client import Client
 from rota.app.includes import Packages, after_imports
@@ -641,12 +644,24 @@ class Rota:
         key: str | None = None,
         limit: int = 50,
         before: str | None = None,
+        search: str | None = None,
+        failing: bool = False,
+        oldest_first: bool = False,
     ) -> list[Job[Any]]:
         """List jobs, newest first. For the next page, pass the id of the last job as `before`.
+
+        `search` takes what the dashboard's search box takes, such as `"order_id=4711"`, and may read every job. `failing`
+        selects the jobs whose last attempt failed: failed ones, and those that wait for a retry.
 
         Raises `ConfigError` for an unknown status, and for a queue that has no jobs and that no worker serves.
         """
         rows = admin_jobs.find(self.store, admin_jobs.where(status, queue, task, key), limit, before, self._queues())
+        if search is not None or failing or oldest_first:  # `find` has validated the rest
+            wanted = Search(admin_jobs.where(status).states, queue, task, key, query=search, failing=failing)
+            found = all_matches(
+                self.store, wanted, before=before, now=self.now(), redactor=Redactor(self.tasks), oldest_first=oldest_first
+            )
+            rows = list(islice(found, limit))
         return [Job(self._client, row.id, row) for row in rows]
 
     ajobs = async_variant(jobs)
@@ -663,6 +678,7 @@ class Rota:
         max_pause: float | timedelta | str | None = None,
         *,
         ignore: str | Iterable[str] = (),
+        jobs: bool = False,
     ) -> list[Problem]:
         """Run a health check and return the problems found.
 
@@ -673,6 +689,7 @@ class Rota:
         - due jobs that have waited longer than `max_wait`, except in paused queues
         - queues that have been paused for longer than `max_pause`
         - overdue schedules that this app declares and, while no worker is alive, any overdue or new schedule
+        - with `jobs`: failing tasks, growing backlogs, sequences that stand still and followers that were left cancelled
 
         `ignore` omits problems by their `name`, for example `ignore=["fsync"]`. An unknown name raises `ConfigError`.
         """
@@ -680,7 +697,8 @@ class Rota:
         wait_limit = None if max_wait is None else to_duration(max_wait, "max_wait")
         pause_limit = None if max_pause is None else to_duration(max_pause, "max_pause")
         declared = () if self.schedule_registry is None else self.schedule_registry.entries
-        return health.check(self.store, wait_limit, self.now(), pause_limit, declared, ignored)
+        found = health.check(self.store, wait_limit, self.now(), pause_limit, declared, ignored)
+        return found + health.check_jobs(self.store, self.now(), ignored) if check_flag("jobs", jobs) else found
 
     acheck = async_variant(check)
 

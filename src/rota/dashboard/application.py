@@ -16,11 +16,11 @@ from werkzeug.utils import redirect, send_from_directory
 from werkzeug.wrappers import Request, Response
 
 from rota._utils.clock import SECOND, to_duration
+from rota.admin.redaction import Redactor
 from rota.app import Rota
 from rota.dashboard import security
 from rota.dashboard.access import Authorize, access_of
 from rota.dashboard.page import Page, Site, log
-from rota.dashboard.redaction import Redactor
 from rota.dashboard.routes import ROUTES
 from rota.dashboard.urls import relative_root
 from rota.errors import ConfigError, JobNotFound, NotSupported, RotaError, StoreError, StoreSealed, StoreUnavailable
@@ -89,7 +89,7 @@ class Dashboard:
         self._origins = security.origins(trusted_origins)
         self._site = Site(
             app=app,
-            redactor=Redactor(app, security.strings("redact", redact)),
+            redactor=Redactor(app.tasks, security.strings("redact", redact)),
             title=title,
             links=links or {},
             refresh=interval,

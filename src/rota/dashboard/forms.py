@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from datetime import UTC, datetime
+from typing import Any, TypeVar
 
 from rota._utils.clock import Micros, to_timestamp
 from rota._utils.ids import is_id
@@ -13,14 +14,17 @@ from rota.admin import Search
 from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import Edit, State
+from rota.model.states import WAITING
 from rota.rules.options import edit_of
 from rota.rules.times import parse_time
+
+T = TypeVar("T")
 
 FILTERS = {
     "state": "State",
     "queue": "Queue",
     "task": "Task",
-    "q": "Arguments contain",
+    "q": "Search",
     "error": "Error contains",
     "error_type": "Error type",
     "since": "Enqueued from",
@@ -30,12 +34,19 @@ FILTERS = {
 }
 """The parameters of a job search, with their labels."""
 
-STATES: dict[str, tuple[State, ...]] = {state.value: (state,) for state in State} | {"waiting": (State.QUEUED, State.HELD)}
+STATES: dict[str, tuple[State, ...]] = {state.value: (state,) for state in State} | {
+    "waiting": (State.QUEUED, State.HELD),
+    "retrying": WAITING,
+    "failing": (*WAITING, State.FAILED),
+    "stranded": (State.CANCELLED,),
+}
 
 
 def filters_of(values: Mapping[str, str]) -> dict[str, str]:
     """Return the search parameters that are set."""
     filters = {name: values[name] for name in FILTERS if values.get(name)}
+    if not filters.get("q", "").strip():
+        filters.pop("q", None)
     if "state" in filters:
         filters["state"] = filters["state"].strip().lower()
         with suppress(ValueError):
@@ -57,7 +68,9 @@ def search_of(filters: Mapping[str, str]) -> Search:
         until=timestamp(filters, "until"),
         error=filters.get("error"),
         error_type=filters.get("error_type"),
-        text=filters.get("q"),
+        query=filters.get("q"),
+        failing=state in ("retrying", "failing"),
+        stranded=state == "stranded",
     )
 
 
@@ -98,3 +111,19 @@ def cursor(values: Mapping[str, str]) -> str | None:
     if before is not None and not is_id(before):
         raise ConfigError(f"before={brief(before)} is not a job id: start again from the first page")
     return before
+
+
+def found_ids(values: Mapping[str, str], most: int) -> list[str]:
+    """Return the ids of the jobs that the earlier steps of a search found."""
+    return [id for id in values.get("found", "").split(",") if is_id(id)][:most]
+
+
+def sorted_rows(
+    values: Mapping[str, str], rows: Iterable[T], keys: Mapping[str, Callable[[T], Any]], default: str
+) -> tuple[list[T], tuple[str, bool]]:
+    """Sort rows by the requested column. Also return its name and whether it ascends, which only `name` does by default."""
+    column = values.get("sort") or default
+    if column not in keys:
+        raise ConfigError(f"sort={brief(column)}: use one of {', '.join(keys)}")
+    ascending = values.get("order", "asc" if column == "name" else "desc") == "asc"
+    return sorted(sorted(rows, key=keys["name"]), key=keys[column], reverse=not ascending), (column, ascending)

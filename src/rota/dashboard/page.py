@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable, Mapping
+from collections import Counter
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
@@ -15,19 +16,23 @@ from werkzeug.wrappers import Request, Response
 
 from rota._utils.clock import Micros, machine_now
 from rota._utils.version import __version__
-from rota.admin import UnfinishedCount, unfinished_counts
+from rota.admin import Count, UnfinishedCount, finished_counts, unfinished_counts
+from rota.admin.failures import MAX_FAILURES, FailingJobs, Failures, read_failures, read_retrying
+from rota.admin.redaction import Redactor
 from rota.app import Rota
 from rota.codec.text import clean
 from rota.dashboard import charts, formats
 from rota.dashboard.access import Access
-from rota.dashboard.redaction import Redactor
 from rota.dashboard.urls import local_url, relative_root
 from rota.model import WorkerRow
+from rota.model.queries import FailedJob
+from rota.rules.health import FAILING_RATE
 from rota.rules.prefetch import is_starting
 from rota.stores.base import Feature, Store, supports
 
 log = logging.getLogger("rota.dashboard")
 
+_MAX_STRAY_TASKS = 100
 _FLASH_COOKIE = "rota_flash"
 _TEMPLATES = Environment(
     loader=PackageLoader("rota.dashboard"),
@@ -39,7 +44,7 @@ _TEMPLATES = Environment(
     auto_reload=False,
 )
 _TEMPLATES.filters.update(formats.FILTERS)
-_TEMPLATES.globals.update(is_starting=is_starting)
+_TEMPLATES.globals.update(is_starting=is_starting, failing_rate=FAILING_RATE, max_failures=MAX_FAILURES)
 _TEMPLATES.globals.update(version=__version__, no_value=formats.NO_VALUE, bars=charts.bars, periods=charts.PERIOD_NAMES)
 
 
@@ -87,6 +92,43 @@ class Page:
     @cached_property
     def counts(self) -> list[UnfinishedCount]:
         return unfinished_counts(self.store, self.app.now())
+
+    @cached_property
+    def all_counts(self) -> list[Count]:
+        return [*self.counts, *finished_counts(self.store)]
+
+    @cached_property
+    def retrying(self) -> list[FailedJob]:
+        return read_retrying(self.store) if self.counts else []
+
+    @cached_property
+    def failing(self) -> FailingJobs:
+        return read_failures(self.store, self.retrying)
+
+    def failures(self, queue: str | None, task: str | None) -> Failures:
+        return self.failing.groups(queue=queue, task=task, declared=self.declared_tasks)
+
+    def totals(self, queue: str | None, task: str | None) -> Counter[str]:
+        """Return the number of jobs by state, and the number that are `retrying`."""
+        totals: Counter[str] = Counter()
+        for count in self.all_counts:
+            if queue in (None, count.queue) and task in (None, count.task):
+                totals[count.state] += count.jobs
+        totals[""] = totals.total()
+        totals["retrying"] = sum(queue in (None, job.queue) and task in (None, job.task) for job in self.retrying)
+        return totals
+
+    @cached_property
+    def declared_tasks(self) -> set[str]:
+        """The tasks that this app or a worker has the code of."""
+        return {*self.app.tasks, *(task for worker in self.workers for task in worker.tasks)}
+
+    def task_names(self, seen: Iterable[str]) -> set[str]:
+        """Return the declared tasks, and of the other names in `seen` the first hundred."""
+        return {
+            *self.declared_tasks,
+            *[name for name in dict.fromkeys(seen) if name not in self.declared_tasks][:_MAX_STRAY_TASKS],
+        }
 
     @cached_property
     def workers(self) -> list[WorkerRow]:

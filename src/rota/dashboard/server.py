@@ -3,21 +3,43 @@
 from __future__ import annotations
 
 import logging
+import re
 import socket
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from threading import Thread
 from typing import Any
+from wsgiref.types import StartResponse, WSGIApplication, WSGIEnvironment
 
 from waitress import wasyncore
 from waitress.server import create_server
+from werkzeug.wrappers import Response
 
-from rota.dashboard.application import Dashboard
 from rota.errors import ConfigError
 
 
+def standalone(dashboard: WSGIApplication, prefix: str = "") -> WSGIApplication:
+    """Add `/healthz`, and accept every path with or without a prefix. Raises `ConfigError` for an invalid prefix.
+
+    The health URL needs no login and reads no store: during an outage the dashboard is needed to report it.
+    """
+    root = f"/{prefix.strip('/')}".rstrip("/")
+    if not re.fullmatch(r"(/[\w.~-]+)*", root, re.ASCII):
+        raise ConfigError(f"--prefix {prefix!r}: pass a path such as /rota")
+
+    def application(environ: WSGIEnvironment, start_response: StartResponse) -> Iterable[bytes]:
+        path = environ.get("PATH_INFO", "")
+        if root and f"{path}/".startswith(f"{root}/"):
+            environ["SCRIPT_NAME"], environ["PATH_INFO"] = root, path.removeprefix(root)
+        if environ.get("PATH_INFO") == "/healthz":
+            return Response("ok\n", headers={"Cache-Control": "no-store"})(environ, start_response)
+        return dashboard(environ, start_response)
+
+    return application
+
+
 @contextmanager
-def serving(dashboard: Dashboard, host: str = "127.0.0.1", port: int = 0) -> Iterator[str]:
+def serving(dashboard: WSGIApplication, host: str = "127.0.0.1", port: int = 0) -> Iterator[str]:
     """Serve the dashboard in background threads, and yield its URL. Raises `ConfigError` if the address is unavailable."""
     try:
         listener = socket.create_server((host, port), family=socket.AF_INET6 if ":" in host else socket.AF_INET)

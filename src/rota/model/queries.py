@@ -20,7 +20,7 @@ class UnfinishedCount(Count, frozen=True):
 
 
 class FailedJob(Struct, frozen=True, gc=False):
-    """A failed job, without its arguments and traceback."""
+    """A job whose last attempt failed, without its arguments and traceback."""
 
     id: str
     task: str

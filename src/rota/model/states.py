@@ -68,7 +68,8 @@ class Transition(StrEnum):
     """The job's priority, queue or due time was changed."""
 
 
-_WAITING = (State.SCHEDULED, State.QUEUED, State.HELD)
+WAITING = (State.SCHEDULED, State.QUEUED, State.HELD)
+"""The states of unfinished jobs that no worker has."""
 
 
 TRANSITIONS: Mapping[Transition, Mapping[State, frozenset[State]]] = {
@@ -84,13 +85,13 @@ TRANSITIONS: Mapping[Transition, Mapping[State, frozenset[State]]] = {
     Transition.SNOOZE: {State.RUNNING: frozenset({State.SCHEDULED, State.QUEUED, State.CANCELLED})},
     Transition.LOSE: {State.RUNNING: frozenset({State.QUEUED, State.FAILED, State.CANCELLED})},
     # Cancelling a running job only asks its worker to stop; the worker then reports the cancellation.
-    Transition.CANCEL: {state: frozenset({State.CANCELLED}) for state in _WAITING}
+    Transition.CANCEL: {state: frozenset({State.CANCELLED}) for state in WAITING}
     | {State.RUNNING: frozenset({State.RUNNING, State.CANCELLED})},
     Transition.RETRY: {state: frozenset({State.QUEUED}) for state in State if state is not State.RUNNING},
     # A deleted job has no state, so the set is empty.
     Transition.DELETE: {state: frozenset() for state in State if state is not State.RUNNING},
     # A held job is requeued, so that its limits are checked again.
-    Transition.EDIT: {state: frozenset({State.SCHEDULED, State.QUEUED}) for state in _WAITING},
+    Transition.EDIT: {state: frozenset({State.SCHEDULED, State.QUEUED}) for state in WAITING},
 }
 """For each transition, the states it starts from and the states it can lead to. The state diagram in the docs is built from it.
 """

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from enum import StrEnum
 from shlex import quote
@@ -10,9 +11,23 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from rota._utils.clock import SECOND, Micros
+from rota.codec.text import one_line
 from rota.codec.values import brief
 from rota.errors import ConfigError
-from rota.model import FINAL, Count, PauseRow, ScheduleRow, State, StoredSchedule, StoreWarning, TransferLock, WorkerRow
+from rota.model import (
+    FINAL,
+    Activity,
+    Count,
+    JobRow,
+    PauseRow,
+    ScheduleRow,
+    State,
+    StoredSchedule,
+    StoreWarning,
+    TransferLock,
+    WorkerRow,
+)
+from rota.model.queries import FailedJob
 from rota.rules.schedules import overdue
 from rota.rules.stalls import Stall
 
@@ -25,6 +40,15 @@ _CRASH_REPORTED_FOR: Micros = 600 * SECOND
 
 _MAX_DEPLOY_DURATION: Micros = 3600 * SECOND
 """How long a deploy may take, and so how long mixed versions are tolerated."""
+RECENT: Micros = 900 * SECOND
+"""The period by which a task's failure rate and a queue's growth are judged."""
+FAILING_RATE = 0.05
+"""The failure rate from which a task counts as failing."""
+_FAILURE_REPORTED_FOR: Micros = 3600 * SECOND
+_MIN_ERRORS = 5
+"""How many errors without a success show a failing task, even if none of its jobs is kept."""
+_BACKLOG_AFTER: Micros = 120 * SECOND
+"""How long a job must have waited before its queue can count as growing. Depth is sampled once a minute."""
 
 
 class ProblemKind(StrEnum):
@@ -52,9 +76,21 @@ class ProblemKind(StrEnum):
     """Workers with different Rota versions have been running together for longer than a deploy takes."""
     STORE = "store"
     """The store reports a warning."""
+    FAILING = "failing"
+    """A task's attempts are failing. Like the kinds below, it is reported only by a check with `jobs=True`."""
+    BACKLOG = "backlog"
+    """A queue's backlog is growing."""
+    SEQUENCE = "sequence"
+    """A sequence stands still behind a job that failed."""
+    STRANDED = "stranded"
+    """Followers are still cancelled, although the job that cancelled them has been retried."""
 
 
-class Problem(Struct, frozen=True):
+JOB_PROBLEMS = (ProblemKind.FAILING, ProblemKind.BACKLOG, ProblemKind.SEQUENCE, ProblemKind.STRANDED)
+"""The kinds that concern the work itself rather than the deployment."""
+
+
+class Problem(Struct, frozen=True, repr_omit_defaults=True):
     """A problem found by a health check."""
 
     trouble: ProblemKind
@@ -63,6 +99,12 @@ class Problem(Struct, frozen=True):
     """An upper bound on the number of affected jobs."""
     warning: StoreWarning | None = None
     """The name of the store's warning, if the store provides one."""
+    task: str | None = None
+    """The task that it concerns, if it is only one."""
+    queue: str | None = None
+    """The queue that it concerns, if it is only one."""
+    job: str | None = None
+    """The id of a job that shows it."""
 
     @property
     def name(self) -> str:
@@ -131,6 +173,68 @@ def problems(
         found += _long_pauses(paused.values(), due_counts(paused_counts, now), max_pause, now)
     found += _mixed_versions(live, now)
     return found + warned
+
+
+def failing_tasks(
+    failed: Sequence[FailedJob], retrying: Sequence[FailedJob], recent: Mapping[str, Activity], now: Micros
+) -> list[Problem]:
+    """Report each task that has retrying or newly failed jobs, unless nearly all of its `recent` attempts succeeded."""
+    jobs: dict[str, list[FailedJob]] = {}
+    for job in (*retrying, *(job for job in failed if now - job.failed_at < _FAILURE_REPORTED_FOR)):
+        jobs.setdefault(job.task, []).append(job)
+    found = []
+    for task in sorted({*jobs, *recent}, key=lambda task: (-len(jobs.get(task, ())), task)):
+        activity, own = recent.get(task, Activity()), jobs.get(task, [])
+        if activity.succeeded and (activity.failure_rate or 0) < FAILING_RATE:
+            continue
+        text = f"{task} is failing"
+        if activity.errors:
+            text += f" ({activity.errors:,} of {activity.errors + activity.succeeded:,} attempts in 15 minutes)"
+        if own:
+            [(kind, _)] = Counter(job.error_type for job in own).most_common(1)
+            sample = max((job for job in own if job.error_type == kind), key=lambda job: job.failed_at)
+            error = one_line(sample.error if sample.error.startswith(kind) else f"{kind}: {sample.error}")
+            found.append(Problem(ProblemKind.FAILING, f"{text}: {error}", len(own), task=task, job=sample.id))
+        elif activity.errors >= _MIN_ERRORS and not activity.succeeded:
+            found.append(Problem(ProblemKind.FAILING, f"{text}, and none has succeeded since", task=task))
+    return found
+
+
+def has_backlog(oldest: Micros, now: Micros) -> bool:
+    """Return whether a queue's oldest due job has waited long enough for its depth samples to show a trend."""
+    return now - oldest >= _BACKLOG_AFTER
+
+
+def growing_backlog(queue: str, waiting: int, depths: Sequence[int]) -> list[Problem]:
+    """Report a queue that has more due jobs than in any recent sample. A large batch that is being worked off has fewer.
+
+    >>> [len(growing_backlog("mail", 90, depths)) for depths in ([10, 50], [0, 100], [90, 90])]
+    [1, 0, 0]
+    """
+    if len(depths) < 2 or waiting <= max(depths):
+        return []
+    text = (
+        f"the backlog of queue {queue!r} is growing, from {min(depths):,} to {waiting:,} jobs: add workers, or check its limits"
+    )
+    return [Problem(ProblemKind.BACKLOG, text, waiting, queue=queue)]
+
+
+def stuck_sequence(head: JobRow) -> Problem:
+    """Report the sequence whose later jobs wait for this one, which failed."""
+    text = (
+        f"sequence {head.sequence!r} stands still behind a job of {head.task} that failed "
+        f"({one_line(head.reason or 'no message')[:200]}): fix and retry that job, or cancel it"
+    )
+    return Problem(ProblemKind.SEQUENCE, text, task=head.task, queue=head.queue, job=head.id)
+
+
+def stranded_followers(jobs: Sequence[JobRow]) -> list[Problem]:
+    """Report, by task, the followers whose parent has been retried without them."""
+    advice = "although their parents were retried: revive them with rota jobs retry --stranded, or delete them"
+    return [
+        Problem(ProblemKind.STRANDED, f"jobs of {task} are still cancelled, {advice}", number, task=task)
+        for task, number in Counter(job.task for job in jobs).most_common()
+    ]
 
 
 def due_counts(counts: Sequence[Count], now: Micros) -> list[Count]:
@@ -205,7 +309,10 @@ def _unserved_queues(waiting: Sequence[Count], live: Sequence[WorkerRow]) -> lis
             jobs[count.queue] = jobs.get(count.queue, 0) + count.jobs
     return [
         Problem(
-            ProblemKind.UNSERVED_QUEUE, f"no live worker serves queue {queue!r}: start one with --queues {quote(queue)}", number
+            ProblemKind.UNSERVED_QUEUE,
+            f"no live worker serves queue {queue!r}: start one with --queues {quote(queue)}",
+            number,
+            queue=queue,
         )
         for queue, number in sorted(jobs.items())
     ]
@@ -223,6 +330,7 @@ def _unknown_tasks(unfinished: Sequence[Count], live: Sequence[WorkerRow]) -> li
             ProblemKind.UNKNOWN_TASK,
             f"no live worker of its queue knows task {task!r}: deploy its code or delete its jobs",
             number,
+            task=task,
         )
         for task, number in sorted(jobs.items())
     ]
@@ -317,5 +425,5 @@ def _long_waits(
                 f"{count.task} on queue {count.queue!r} has {'been held' if held else 'waited'} for {waited / SECOND:.0f} s, "
                 f"longer than {max_wait / SECOND:g} s: {advice}"
             )
-            found.append(Problem(ProblemKind.WAITING, text, count.jobs))
+            found.append(Problem(ProblemKind.WAITING, text, count.jobs, task=count.task, queue=count.queue))
     return found

@@ -12,6 +12,7 @@ from rota.model import (
     Completion,
     Count,
     DueSchedules,
+    Filter,
     NewJob,
     ScheduleChange,
     ScheduleKey,
@@ -20,6 +21,7 @@ from rota.model import (
     State,
 )
 from rota.model.queries import MAX_ERROR_LENGTH, FailedJob, UnfinishedCount
+from rota.model.states import WAITING
 from rota.stores.base import ExtendedStore, Feature, Store, supports
 from rota.stores.base.waiter import Waiter
 
@@ -42,6 +44,7 @@ _REFUSALS = {
     "prepare_steps": "the store {url} cannot save a step in your transaction: use step instead",
     "read_history": "{url} keeps no history: use a store that implements rota.stores.base.HistoryStore",
     "retry_fresh": "the store {url} does not support a `fresh` retry: retry without it, or enqueue the job again",
+    "scan_from": "the store {url} cannot list the oldest jobs first: list the newest first",
     "save_step": "the store {url} does not support steps and dependencies: use SQLite, Postgres or Redis",
 }
 
@@ -144,6 +147,15 @@ class _Replacements:
                 row.id, row.task, row.queue, row.finished_at or 0, types.get(row.id, ""), (row.reason or "")[:MAX_ERROR_LENGTH]
             )
             for row in rows
+        ]
+
+    def retrying(self, limit: int) -> list[FailedJob]:
+        return [
+            FailedJob(row.id, row.task, row.queue, last.ended_at, last.failure.type, (row.reason or "")[:MAX_ERROR_LENGTH])
+            for row in self._store.find(Filter(WAITING), limit)
+            if row.attempt
+            for last in self._store.attempts(row.id)[-1:]
+            if last.failure is not None and last.failure.type
         ]
 
     def due_schedules(self, limit: int, skip: int = 0, now: Micros | None = None) -> DueSchedules:

@@ -24,6 +24,9 @@ from rota.rules.health import NAMES
 )
 @click.option("--max-pause", type=duration, help="Report queues paused for longer than this, such as 1d. Default: no limit.")
 @click.option(
+    "--jobs", is_flag=True, help="Also report failing tasks, growing backlogs, stuck sequences and stranded followers."
+)
+@click.option(
     "--ignore",
     type=click.Choice(NAMES, case_sensitive=False),
     multiple=True,
@@ -33,7 +36,9 @@ from rota.rules.health import NAMES
 @click.option("--json", "as_json", is_flag=True, help="Print JSON.")
 @app_or_url_options
 @click.pass_context
-def check(ctx: click.Context, max_wait: float | None, max_pause: float | None, ignore: tuple[str, ...], as_json: bool) -> None:
+def check(
+    ctx: click.Context, max_wait: float | None, max_pause: float | None, jobs: bool, ignore: tuple[str, ...], as_json: bool
+) -> None:
     """Check for expired leases, stalled workers, unserved queues, unknown tasks, overdue schedules and jobs that wait too long.
 
     Each line starts with the name that --ignore accepts. For a store warning, the name follows in brackets.
@@ -48,7 +53,7 @@ def check(ctx: click.Context, max_wait: float | None, max_pause: float | None, i
       rota check --app shop.tasks:app --ignore fsync
     """
     app = open_existing_app(ctx)
-    problems = app.check(max_wait, max_pause, ignore=ignore)
+    problems = app.check(max_wait, max_pause, ignore=ignore, jobs=jobs)
     paused = [queue for queue in app.queues() if queue.paused]
     if as_json:
         write_json(problems_record(problems) | {"paused": [queue_record(queue) for queue in paused]})

@@ -25,6 +25,7 @@ PASSWORD_VARIABLE = "ROTA_DASHBOARD_PASSWORD"  # noqa: S105
 @click.command(short_help="Serve the web dashboard.")
 @click.option("--host", default="127.0.0.1", show_default=True, metavar="HOST", help="The address to listen on.")
 @click.option("--port", type=click.IntRange(0, 65535), default=8765, show_default=True, help="The port; 0 picks a free one.")
+@click.option("--prefix", default="", metavar="PATH", help="The path under which a proxy passes requests on, such as /rota.")
 @click.option("--read-only", is_flag=True, help="Allow no actions.")
 @click.option("--allowed-host", multiple=True, metavar="NAME", help="A host name of the dashboard. Can be repeated.")
 @click.option("--trusted-origin", multiple=True, metavar="URL", help="Its origin, if a proxy hides it. Can be repeated.")
@@ -44,6 +45,7 @@ def dashboard(
     ctx: click.Context,
     host: str,
     port: int,
+    prefix: str,
     read_only: bool,
     allowed_host: tuple[str, ...],
     trusted_origin: tuple[str, ...],
@@ -67,7 +69,7 @@ def dashboard(
     from rota.dashboard.access import PasswordLogin, TokenLogin
 
     try:
-        from rota.dashboard.server import serving
+        from rota.dashboard.server import serving, standalone
     except ModuleNotFoundError as error:
         raise DriverMissing(f"rota dashboard needs {error.name}: pip install 'rota[dashboard]'") from error
 
@@ -96,7 +98,8 @@ def dashboard(
             max_wait=max_wait,
             ignore=ignore,
         )
-        url = stack.enter_context(serving(application, host, port))
+        url = stack.enter_context(serving(standalone(application, prefix), host, port))
+        url += f"{prefix.strip('/')}/".lstrip("/")
         with suppress(KeyboardInterrupt):
             if isinstance(login, TokenLogin):
                 click.echo(f"Dashboard: {url}?token={login.token}")

@@ -45,8 +45,8 @@ document.addEventListener("change", ({ target }) => {
 // Whether a refresh would disturb the user. A list with selected jobs stays as it is, so that none of them drops off the page.
 function inUse(node) {
   if (!(node instanceof Element)) return false;
-  if (node.matches("#selection")) return node.querySelector("input[name=id]:checked, tbody :focus-visible") !== null;
-  return node.matches(".filters, [popover]:popover-open");
+  if (node.matches("#selection")) return node.querySelector(`input[name=id]:checked${search ? "" : ", tbody :focus-visible"}`) !== null;
+  return node.matches(".filters, .choice, [popover]:popover-open");
 }
 
 function update(page) {
@@ -64,6 +64,48 @@ function update(page) {
   showSelection();
   charts.draw();
 }
+
+// A search or a count continues by itself, one bounded step per request, until it ends or the user stops it.
+let search = null;
+
+function showSearching() {
+  if (!byId("stop")) return;
+  byId("stop").hidden = !search;
+  document.querySelector("[data-continue]").hidden = !!search;
+}
+
+function stopSearching() {
+  search?.abort();
+  search = null;
+  showSearching();
+}
+
+async function continueSearching() {
+  const own = (search = new AbortController());
+  try {
+    for (let link; (link = document.querySelector("[data-continue]")); ) {
+      showSearching();
+      const response = await fetch(link.href, { headers: { "Rota-Refresh": "1" }, signal: own.signal });
+      const fresh = new DOMParser().parseFromString(await response.text(), "text/html");
+      if (!response.ok || !fresh.getElementById("page")) throw new Error(response.statusText);
+      document.title = fresh.title;
+      update(fresh.getElementById("page"));
+    }
+    byId("stale").textContent = "";
+  } catch {
+    if (!own.signal.aborted) byId("stale").textContent = "The search stopped, because a request failed.";
+  }
+  if (search === own) stopSearching();
+}
+
+document.addEventListener("click", (event) => {
+  // Selecting a job freezes the list, so later matches would be lost.
+  if (event.target.matches("#stop, #selection input")) stopSearching();
+  if (!event.target.matches("[data-continue]")) return;
+  event.preventDefault();
+  for (const box of all("#selection input:checked")) box.checked = false;
+  continueSearching();
+});
 
 let live = preferences.get("live") !== "off";
 
@@ -113,7 +155,7 @@ byId("dismiss")?.addEventListener("click", () => byId("flash").replaceChildren()
 
 let previousKey = "";
 document.addEventListener("keydown", (event) => {
-  if (event.ctrlKey || event.metaKey || event.altKey || event.target.matches("input:not([type=checkbox]), select")) return;
+  if (event.ctrlKey || event.metaKey || event.altKey || event.target.matches("input:not([type=checkbox]), select, textarea")) return;
   const keys = previousKey === "g" ? `g ${event.key}` : event.key;
   previousKey = keys;
   const target = all("[data-shortcut]").find((element) => element.dataset.shortcut === keys);
@@ -131,5 +173,6 @@ if (byId("live")) {
   showStatus();
   setTimeout(refresh, document.body.dataset.refresh * 1000);
 }
+if (byId("stop")) continueSearching();
 // A bulk change continues by itself, one step per request.
 byId("continue")?.requestSubmit();

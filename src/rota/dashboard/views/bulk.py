@@ -16,15 +16,16 @@ from werkzeug.wrappers import Response
 
 from rota._utils.clock import Micros, monotonic
 from rota._utils.ids import is_id
-from rota.admin import Search, change_matching, count_jobs
+from rota.admin import MatchCount, Search, change_matching, count_jobs, search_jobs
 from rota.admin import jobs as admin_jobs
+from rota.admin.effects import effects_of
 from rota.admin.followers import Stranded, retry_with_followers, stranded_by
 from rota.codec.values import brief
 from rota.dashboard import forms
 from rota.dashboard.formats import plural
 from rota.dashboard.page import Page
 from rota.dashboard.urls import local_url
-from rota.dashboard.views.jobs import ACTIONS
+from rota.dashboard.views.jobs import ACTIONS, PAGE_SIZE, SEARCH_SECONDS
 from rota.errors import ConfigError
 from rota.model import TRANSITIONS, UNFINISHED, Changed, Edit, State, Transition
 
@@ -34,6 +35,9 @@ STEP_SECONDS = 0.5
 _PAST = {Transition.RETRY: "Retried", Transition.EDIT: "Edited", Transition.CANCEL: "Cancelled", Transition.DELETE: "Deleted"}
 _LATEST: Micros = 250 * 10**15
 """Shortly before the year 9999, after which a time cannot be shown."""
+_SAMPLED = 200
+"""The most jobs that are examined for what else a change would do."""
+_SHOWN = 5
 _EDIT_FIELDS = ("new_queue", "new_priority", "new_run_at")
 
 
@@ -52,27 +56,46 @@ def _confirmation(page: Page, values: MultiDict[str, str], problem: str | None =
     if values.get("scope") != "all":
         ids = _ids(values)
         jobs = [job for job in page.store.get(ids) if job.state in TRANSITIONS[action]]
-        reruns = action is Transition.RETRY and any(job.state is State.SUCCEEDED for job in jobs)
+        effects = effects_of(page.store, action, jobs, page.now)
         skipped = len(ids) - len(jobs)
         return page.render(
-            "confirm.html", live=False, jobs=jobs, total=len(jobs), skipped=skipped, count=None, reruns=reruns, **shown
+            "confirm.html", live=False, jobs=jobs, total=len(jobs), skipped=skipped, count=None, effects=effects, **shown
         )
     search = _narrowed(forms.search_of(filters), action)
-    count = count_jobs(
-        page.store, search, before=forms.cursor(values), match_args=page.site.redactor.matches, now=page.app.now()
-    )
+    count = _count(page, search, values)
+    jobs = list(count.sample)
+    partial = count.before is not None or len(jobs) < count.jobs
+    # Jobs beyond the sample may be in any of the states that the search allows.
+    possible = [state for state in map(State, search.states) if partial and not search.failing]
     return page.render(
         "confirm.html",
         live=False,
-        jobs=[],
+        jobs=jobs[:_SHOWN],
         count=count,
-        total=count.jobs + (forms.integer(values, "counted") or 0),
-        scanned=count.scanned + (forms.integer(values, "scanned") or 0),
+        total=count.jobs,
+        found=",".join(job.id for job in jobs[:PAGE_SIZE]),
         began=_began(values) if "began" in values else count.began,
         search=search,
-        reruns=action is Transition.RETRY and State.SUCCEEDED in search.states,
+        effects=effects_of(page.store, action, jobs, page.now, partial=partial, possible=possible),
         **shown,
     )
+
+
+def _count(page: Page, search: Search, values: Mapping[str, str]) -> MatchCount:
+    """Run the next steps of a count, and return it with the results of the earlier requests and a sample."""
+    store, now, redactor = page.store, page.app.now(), page.site.redactor
+    jobs, scanned = forms.integer(values, "counted") or 0, forms.integer(values, "scanned") or 0
+    before, ids = forms.cursor(values), forms.found_ids(values, PAGE_SIZE)
+    sample = sorted(store.get(ids), key=lambda job: job.id, reverse=True) if ids else []
+    deadline = monotonic() + (SEARCH_SECONDS if scanned else 0)
+    while True:
+        step = count_jobs(store, search, before=before, now=now, redactor=redactor)
+        jobs, scanned, before, sample = jobs + step.jobs, scanned + step.scanned, step.before, [*sample, *step.sample]
+        if before is None or monotonic() >= deadline:
+            break
+    if jobs and not scanned:  # the number came from counters
+        sample = search_jobs(store, search, limit=_SAMPLED, now=now).jobs
+    return MatchCount(jobs, scanned, before, step.began, sample[:_SAMPLED])
 
 
 def change(page: Page) -> Response:
@@ -99,22 +122,28 @@ def _change_selected(page: Page, action: Transition, edit: Edit | None) -> Respo
     # A retry goes oldest first, which keeps the order of a sequence.
     ordered = next(admin_jobs.in_order(action, page.store.get(ids)), []) if action is Transition.RETRY else ids
     changed: list[Changed] = []
+    revived: list[Changed] = []
     try:
         for only, alike in groupby(ordered, allowed):
             group = list(alike)
-            if edit is None:
+            if action is Transition.RETRY and "followers" in values:
+                results, more = retry_with_followers(page.store, group, now, only)
+                revived += [each for each in more if admin_jobs.was_applied(action, each)]
+            elif edit is None:
                 results = admin_jobs.change(page.store, action, group, page.app.settings.kept, now, only)
             else:
                 results = admin_jobs.edit(page.store, edit, group, now, only)
             changed += [each for each in results if admin_jobs.was_applied(action, each) and (not only or each.before in only)]
     finally:
         if changed:
-            page.audit(action, f"{_describe(action, edit, len(changed))}: {', '.join(each.id for each in changed)}")
-    message = _summary(action, len(changed), len(ids))
+            page.audit(
+                action, f"{_describe(action, edit, len(changed), len(revived))}: {', '.join(each.id for each in changed)}"
+            )
+    message = _summary(action, len(changed), len(ids), len(revived))
     if running := sum(action is Transition.CANCEL and each.after is State.RUNNING for each in changed):
         message += f" {plural(running)} will stop when the task function notices."
     if action is Transition.RETRY:
-        message += _advice(stranded_by(page.store, changed))
+        message += _advice(stranded_by(page.store, changed, revived))
     gone = any(each.after is None or (each.after.final and each.after not in page.app.settings.kept) for each in changed)
     target = "jobs" if gone and values.get("from") == "job" else _back(values)
     return page.redirect(target, message, succeeded=len(changed) == len(ids))
@@ -142,7 +171,7 @@ def _change_matching(page: Page, action: Transition, edit: Edit | None) -> Respo
     values = page.request.form
     filters, began, before = forms.filters_of(values), _began(values), forms.cursor(values)
     search, deadline = _narrowed(forms.search_of(filters), action), monotonic() + STEP_SECONDS
-    matched = changed = 0
+    matched = changed = revived = 0
     stranded = forms.integer(values, "stranded") or 0
     try:
         while True:
@@ -153,22 +182,28 @@ def _change_matching(page: Page, action: Transition, edit: Edit | None) -> Respo
                 page.app.settings.kept,
                 began=began,
                 before=before,
-                match_args=page.site.redactor.matches,
+                redactor=page.site.redactor,
+                followers="followers" in values,
                 now=page.app.now(),
             )
             matched, changed, before = matched + step.matched, changed + step.changed, step.before
-            stranded += step.stranded
+            stranded, revived = stranded + step.stranded, revived + step.followers
             if before is None or monotonic() >= deadline:
                 break
     finally:
         if changed:
-            page.audit(action, f"{_describe(action, edit, changed)} matching {filters!r}")
+            page.audit(action, f"{_describe(action, edit, changed, revived)} matching {filters!r}")
     matched += forms.integer(values, "matched") or 0
     changed += forms.integer(values, "changed") or 0
+    revived += forms.integer(values, "revived") or 0
     if before is None:
-        message = _summary(action, changed, matched) + _advice(Stranded(stranded))
+        message = _summary(action, changed, matched, revived) + _advice(Stranded(stranded))
         return page.redirect(_back(values), message, succeeded=0 < matched == changed)
-    carried = {name: values[name] for name in ("action", "scope", "began", "total", "from", *_EDIT_FIELDS) if name in values}
+    carried = {
+        name: values[name]
+        for name in ("action", "scope", "began", "total", "from", "followers", *_EDIT_FIELDS)
+        if name in values
+    }
     return page.render(
         "progress.html",
         live=False,
@@ -176,7 +211,9 @@ def _change_matching(page: Page, action: Transition, edit: Edit | None) -> Respo
         summary=f"{_PAST[action]} {plural(changed)} so far.",
         matched=matched,
         total=forms.integer(values, "total"),
-        fields=filters | carried | {"before": before, "matched": matched, "changed": changed, "stranded": stranded},
+        fields=filters
+        | carried
+        | {"before": before, "matched": matched, "changed": changed, "stranded": stranded, "revived": revived},
         back=_back(values),
     )
 
@@ -217,20 +254,27 @@ def _back(values: Mapping[str, str]) -> str:
     """Return the page on which the action started."""
     if values.get("from") == "job" and is_id(values.get("id")):
         return f"jobs/{values['id']}"
+    if values.get("from") == "overview":
+        return ""
     return "failures" if values.get("from") == "failures" else local_url("jobs", **forms.filters_of(values))
 
 
-def _describe(action: Transition, edit: Edit | None, jobs: int) -> str:
+def _describe(action: Transition, edit: Edit | None, jobs: int, followers: int) -> str:
     changes = "" if edit is None else f" to { {name: value for name, value in asdict(edit).items() if value is not None}!r}"
-    return f"{_PAST[action].lower()} {plural(jobs)}{changes}"
+    return f"{_PAST[action].lower()} {plural(jobs)}{_and_followers(followers)}{changes}"
+
+
+def _and_followers(followers: int) -> str:
+    return f" and {plural(followers, 'follower')}" if followers else ""
 
 
 def _advice(stranded: Stranded) -> str:
     return f" {stranded.advice}." if stranded.jobs else ""
 
 
-def _summary(action: Transition, changed: int, wanted: int) -> str:
+def _summary(action: Transition, changed: int, wanted: int, followers: int = 0) -> str:
     if changed == wanted:
-        return f"{_PAST[action]} {plural(changed)}."
+        return f"{_PAST[action]} {plural(changed)}{_and_followers(followers)}."
     unique = ", or an unfinished job has the same unique key" if action is Transition.RETRY else ""
-    return f"{_PAST[action]} {changed:,} of {plural(wanted)}. The rest changed state or no longer exist{unique}."
+    done = f"{_PAST[action]} {changed:,} of {plural(wanted)}{_and_followers(followers)}"
+    return f"{done}. The rest changed state or no longer exist{unique}."

@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Iterable
 
+from werkzeug.utils import redirect
 from werkzeug.wrappers import Response
 
+from rota._utils.clock import monotonic
 from rota._utils.ids import is_id
-from rota.admin import Search, SearchPage, finished_counts, search_jobs
+from rota.admin import Search, SearchPage, search_jobs
 from rota.admin.explain import explanation
 from rota.admin.graph import graph_of
+from rota.admin.search import is_retrying
 from rota.admin.waits import steps_of
 from rota.dashboard import forms
 from rota.dashboard.graph import draw, progress_of
@@ -18,51 +20,80 @@ from rota.dashboard.page import Page
 from rota.errors import ConfigError
 from rota.model import TRANSITIONS, State, Transition
 from rota.rules.dependencies import cancelled_by
+from rota.stores.fallback import extended
 from rota.tasks.job import not_found
 from rota.tasks.metadata import SCHEDULE_NAME, schedule_of
 
 PAGE_SIZE = 50
+SEARCH_SECONDS = 0.12
+"""How long a request that continues a search or a count keeps starting new steps."""
 ACTIONS = (Transition.RETRY, Transition.EDIT, Transition.CANCEL, Transition.DELETE)
 _MAX_ATTEMPTS = 50
 """The most attempts in a timeline. A job that snoozes can have thousands."""
 
 
 def index(page: Page) -> Response:
-    filters = forms.filters_of(page.request.args)
+    values = page.request.args
+    filters = forms.filters_of(values)
     try:
-        search, before, problem = forms.search_of(filters), forms.cursor(page.request.args), None
+        search, before, problem = forms.search_of(filters), forms.cursor(values), None
     except ConfigError as error:
         search, before, problem = Search(), None, str(error)
         if filters.get("state") not in forms.STATES:  # the form has no field in which to correct it
             filters.pop("state", None)
-    counts = [*page.counts, *finished_counts(page.store)]
-    totals: Counter[str] = Counter()
-    for count in counts:
-        if search.queue in (None, count.queue) and search.task in (None, count.task):
-            totals[count.state] += count.jobs
-    totals[""] = totals.total()
+    if filters.keys() == {"q"} and is_id(id := filters["q"].strip().lower()) and page.store.get([id]):
+        return redirect(page.url(f"jobs/{id}"), 303)
+    totals, states = page.totals(search.queue, search.task), search.filter.states or tuple(State)
     totals["waiting"] = totals[State.QUEUED] + totals[State.HELD]
-    found = SearchPage([], 0, None)
-    if problem is None and totals[filters.get("state", "")]:  # otherwise the search could only use up its budget
-        matches = page.site.redactor.matches
-        found = search_jobs(page.store, search, limit=PAGE_SIZE, before=before, match_args=matches, now=page.app.now())
+    totals["failing"] = totals["retrying"] + totals[State.FAILED]
+    found, oldest_first = SearchPage([], 0, None), values.get("order") == "asc"
+    if problem is None and any(totals[state] for state in states):  # otherwise the search could only use up its budget
+        found = _search(page, search, before, oldest_first)
+    waiting = [job.id for job in found.jobs if job.attempt and not job.state.final]
+    types = extended(page.store).error_types(waiting) if waiting else {}
+    busiest = sorted(page.all_counts, key=lambda count: -count.jobs)
     return page.render(
         "jobs.html",
-        live=problem is None,
+        # A refresh would start a search of several steps again.
+        live=problem is None and not found.truncated and "scanned" not in values,
         status=200 if problem is None else 400,
         problem=problem,
         filters=filters,
         labels=forms.FILTERS,
         found=found,
-        before=before,
+        retrying={job.id for job in found.jobs if is_retrying(job, types.get(job.id))},
+        searchable=sum(count.jobs for count in page.all_counts if count.state in states),
+        is_first_page=before is None if "scanned" not in values else "first" in values,
+        oldest_first=oldest_first,
         states=list(State),
         # Counts by state know only the queue and the task.
         totals=totals if filters.keys() <= {"state", "queue", "task"} else None,
-        queues=sorted({count.queue for count in counts} | ({filters["queue"]} if "queue" in filters else set())),
-        tasks=sorted({count.task for count in counts} | ({filters["task"]} if "task" in filters else set())),
-        actions=actions_for(search.filter.states or State),
+        queues=sorted({count.queue for count in busiest} | ({filters["queue"]} if "queue" in filters else set())),
+        tasks=sorted(page.task_names(count.task for count in busiest) | ({filters["task"]} if "task" in filters else set())),
+        actions=actions_for(states),
         progress_of=progress_of,
     )
+
+
+def _search(page: Page, search: Search, before: str | None, oldest_first: bool) -> SearchPage:
+    """Run the next steps of a search. The link that continues it carries what was found, so any process can take over."""
+    values, redactor = page.request.args, page.site.redactor
+    ids, scanned = forms.found_ids(values, PAGE_SIZE - 1), forms.integer(values, "scanned") or 0
+    jobs = sorted(page.store.get(ids), key=lambda job: job.id, reverse=not oldest_first) if ids else []
+    deadline = monotonic() + (SEARCH_SECONDS if scanned else 0)
+    while True:
+        step = search_jobs(
+            page.store,
+            search,
+            limit=PAGE_SIZE - len(jobs),
+            before=before,
+            now=page.app.now(),
+            redactor=redactor,
+            oldest_first=oldest_first,
+        )
+        jobs, scanned, before = jobs + step.jobs, scanned + step.scanned, step.before
+        if not step.truncated or monotonic() >= deadline:
+            return SearchPage(jobs, scanned, before, step.truncated)
 
 
 def show(page: Page, id: str) -> Response:
@@ -80,6 +111,7 @@ def show(page: Page, id: str) -> Response:
     return page.render(
         "job.html",
         job=job,
+        retrying=is_retrying(job, attempts[-1].failure.type if attempts and attempts[-1].failure else None),
         context=context,
         run=schedule_of(job.context),
         explanation=explained,

@@ -2,37 +2,52 @@
 
 from __future__ import annotations
 
-from collections import Counter
-
 from werkzeug.wrappers import Response
 
-from rota.admin import finished_counts, health
+from rota.admin import Problem, health
 from rota.dashboard.charts import PERIODS, history_charts, period_of
 from rota.dashboard.page import Page
 from rota.dashboard.views.queues import queue_rows
 
 _MAX_QUEUES = 8
+_MAX_GROUPS = 5
+_MAX_ALIKE = 5
+"""The most problems of one kind that are listed."""
 
 
 def show(page: Page) -> Response:
     values, site, app = page.request.args, page.site, page.app
     period, queue, task = period_of(values), values.get("queue") or None, values.get("task") or None
     declared = () if app.schedule_registry is None else app.schedule_registry.entries
-    problems = health.check(page.store, site.max_wait, app.now(), site.max_pause, declared, site.ignore, counts=page.counts)
-    states: Counter[str] = Counter()
-    for count in (*page.counts, *finished_counts(page.store)):
-        if queue in (None, count.queue) and task in (None, count.task):
-            states[count.state] += count.jobs
+    problems = health.check_jobs(page.store, app.now(), site.ignore, page.counts, page.failing)
+    problems += health.check(page.store, site.max_wait, app.now(), site.max_pause, declared, site.ignore, counts=page.counts)
+    pairs = {
+        (count.queue, count.task) for count in page.all_counts if queue in (None, count.queue) and task in (None, count.task)
+    }
+    if queue or task:
+        queues_in, tasks_in = {None, queue, *(pair[0] for pair in pairs)}, {None, task, *(pair[1] for pair in pairs)}
+        problems = [problem for problem in problems if problem.queue in queues_in and problem.task in tasks_in]
+    if page.declared_tasks:
+        problems.sort(key=lambda problem: problem.task is not None and problem.task not in page.declared_tasks)
     series = app.history(PERIODS[period], queue=queue, task=task) if page.has_history else None
     queues = [] if task else [row for row in queue_rows(page) if queue in (None, row.name)]
     return page.render(
         "overview.html",
         period=period,
         scope={"queue": queue, "task": task},
-        problems=problems,
-        states=states,
+        problems=_first_of_each_kind(problems),
+        all_problems=len(problems),
+        states=page.totals(queue, task),
+        groups=page.failures(queue, task).groups[:_MAX_GROUPS] if queue or task else [],
         activity=None if series is None else series.total,
         charts=[] if series is None else history_charts(series, page.now, of_task=task is not None),
         queues=sorted(queues, key=lambda row: -row.waiting)[:_MAX_QUEUES],
         all_queues=len(queues),
     )
+
+
+def _first_of_each_kind(problems: list[Problem]) -> list[Problem]:
+    kinds: dict[str, list[Problem]] = {}
+    for problem in problems:
+        kinds.setdefault(problem.name, []).append(problem)
+    return [problem for alike in kinds.values() for problem in alike[:_MAX_ALIKE]]

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
+from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Literal
+from typing import Any, Literal
 
 from werkzeug.wrappers import Response
 
@@ -15,7 +16,7 @@ from rota.codec.text import clean, one_line
 from rota.dashboard import forms
 from rota.dashboard.formats import duration
 from rota.dashboard.page import Page
-from rota.model import PauseRow, State
+from rota.model import NEVER, PauseRow, State
 from rota.rules.health import due_counts, since_resume
 from rota.rules.options import NAME_LIMIT
 from rota.stores.shared.resumes import resume_times
@@ -38,12 +39,26 @@ class QueueRow:
     workers: int
     per_minute: float
     """The recent rate at which its jobs finish."""
+    failing: int
+    """The jobs that have failed or wait for a retry."""
     empty_in: Micros | Literal["growing"] | None = None
+
+
+_ORDERS: dict[str, Callable[[QueueRow], Any]] = {
+    "name": lambda row: row.name,
+    "waiting": lambda row: row.waiting,
+    "running": lambda row: row.states[State.RUNNING],
+    "scheduled": lambda row: row.states[State.SCHEDULED],
+    "failing": lambda row: row.failing,
+    "wait": lambda row: -(row.waiting_since or NEVER),
+    "rate": lambda row: row.per_minute,
+}
 
 
 def index(page: Page) -> Response:
     activity = {each.name: each for each in page.app.history_by("queue", 3_600)} if page.has_history else {}
-    return page.render("queues.html", queues=queue_rows(page), activity=activity)
+    rows, order = forms.sorted_rows(page.request.args, queue_rows(page), _ORDERS, "name")
+    return page.render("queues.html", queues=rows, order=order, activity=activity)
 
 
 def pause(page: Page) -> Response:
@@ -72,7 +87,11 @@ def queue_rows(page: Page) -> list[QueueRow]:
     counts: defaultdict[str, list[UnfinishedCount]] = defaultdict(list)
     for count in page.counts:
         counts[count.queue].append(count)
-    names = {*counts, *pauses, *recent, *(task.options.queue for task in page.app.tasks.values())}
+    failing = Counter(job.queue for job in page.retrying)
+    for finished in page.all_counts:
+        if finished.state is State.FAILED:
+            failing[finished.queue] += finished.jobs
+    names = {*counts, *failing, *pauses, *recent, *(task.options.queue for task in page.app.tasks.values())}
     names.update(name for worker in page.workers for name in worker.queues or ())
     rows = []
     for name in sorted(names):
@@ -89,6 +108,7 @@ def queue_rows(page: Page) -> list[QueueRow]:
                 pause=pauses.get(name),
                 workers=sum(worker.queues is None or name in worker.queues for worker in page.live_workers),
                 per_minute=_finished_per_minute(recent[name], page.now) if name in recent else 0,
+                failing=failing[name],
             )
         )
     draining = [row for row in rows if row.waiting and row.per_minute and row.workers and not row.pause]

@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Callable
 from dataclasses import dataclass
+from typing import Any
 
 from werkzeug.wrappers import Response
 
 from rota.admin import Activity, Summary
-from rota.codec.values import brief
+from rota.dashboard import forms
 from rota.dashboard.charts import PERIODS, period_of
 from rota.dashboard.page import Page
-from rota.errors import ConfigError
 from rota.model import State
 
 
@@ -23,6 +23,8 @@ class TaskRow:
     """The jobs that are due: queued, held, or scheduled and overdue."""
     held: int
     running: int
+    retrying: int
+    failed: int
     summary: Summary | None
 
     @property
@@ -30,31 +32,38 @@ class TaskRow:
         return Activity() if self.summary is None else self.summary.activity
 
 
-_ORDERS: dict[str, Callable[[TaskRow], float | None]] = {
-    "name": lambda row: 0,
+_ORDERS: dict[str, Callable[[TaskRow], Any]] = {
+    "name": lambda row: row.name,
     "waiting": lambda row: row.waiting,
     "running": lambda row: row.running,
+    "retrying": lambda row: row.retrying,
+    "failed": lambda row: row.failed,
     "attempts": lambda row: row.activity.attempts,
-    "failures": lambda row: row.activity.failure_rate,
-    "p50": lambda row: row.activity.run.percentile(50),
-    "p95": lambda row: row.activity.run.percentile(95),
-    "p99": lambda row: row.activity.run.percentile(99),
-    "wait": lambda row: row.activity.wait.percentile(95),
+    "failures": lambda row: row.activity.failure_rate or 0,
+    "p50": lambda row: row.activity.run.percentile(50) or 0,
+    "p95": lambda row: row.activity.run.percentile(95) or 0,
+    "p99": lambda row: row.activity.run.percentile(99) or 0,
+    "wait": lambda row: row.activity.wait.percentile(95) or 0,
 }
 
 
 def index(page: Page) -> Response:
-    period, order = period_of(page.request.args), page.request.args.get("sort") or "attempts"
-    if order not in _ORDERS:
-        raise ConfigError(f"sort={brief(order)}: use one of {', '.join(_ORDERS)}")
+    period = period_of(page.request.args)
     summaries = {each.name: each for each in page.app.history_by("task", PERIODS[period])} if page.has_history else {}
     counts: defaultdict[str, Counter[str]] = defaultdict(Counter)
-    for count in page.counts:
-        counts[count.task].update({count.state: count.jobs, "overdue": count.overdue})
+    for count in page.all_counts:
+        if count.state is State.FAILED or not count.state.final:
+            counts[count.task][count.state] += count.jobs
+    for due in page.counts:
+        counts[due.task]["overdue"] += due.overdue
+    retrying = Counter(job.task for job in page.retrying)
+    seen = {*counts, *summaries}
     rows = []
-    for name in {*counts, *summaries, *page.app.tasks, *(task for worker in page.workers for task in worker.tasks)}:
+    for name in (names := page.task_names(sorted(seen, key=lambda name: (-counts[name].total(), name)))):
         own = counts[name]
         waiting = own[State.QUEUED] + own[State.HELD] + own["overdue"]
-        rows.append(TaskRow(name, waiting, own[State.HELD], own[State.RUNNING], summaries.get(name)))
-    rows.sort(key=lambda row: (-(_ORDERS[order](row) or 0), row.name))
-    return page.render("tasks.html", tasks=rows, period=period, order=order)
+        rows.append(
+            TaskRow(name, waiting, own[State.HELD], own[State.RUNNING], retrying[name], own[State.FAILED], summaries.get(name))
+        )
+    rows, order = forms.sorted_rows(page.request.args, rows, _ORDERS, "attempts")
+    return page.render("tasks.html", tasks=rows, period=period, order=order, omitted=len(seen - names))

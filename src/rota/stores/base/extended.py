@@ -236,12 +236,26 @@ class ExtendedStore(Store, HistoryStore, WorkflowStore, Protocol):
         """
         ...
 
+    def scan_from(
+        self, which: Filter, start: str | None, *, oldest_first: bool = False, attempted: bool = False
+    ) -> Iterator[tuple[str, bool]]:
+        """Like `scan`, in either direction from `start`. With `attempted`, an unfinished job must have used an attempt."""
+        ...
+
     def error_types(self, ids: Sequence[str]) -> dict[str, str]:
         """Return the exception type of each job's last unsuccessful attempt, by id. Jobs without one are left out."""
         ...
 
     def failures(self, limit: int) -> list[FailedJob]:
         """Return up to `limit` failed jobs, most recently failed first."""
+        ...
+
+    def retrying(self, limit: int) -> list[FailedJob]:
+        """Return up to `limit` waiting jobs whose last attempt failed and that have not been retried by hand since.
+
+        Reads no finished job. A store without an index for them may examine only the `limit` scheduled jobs that are due first,
+        and as many that are due already.
+        """
         ...
 
     def prepare_steps(self, worker: str, job: str, claim: int) -> None:

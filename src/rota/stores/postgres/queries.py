@@ -29,7 +29,7 @@ _TYPES = {
     **dict.fromkeys(("names", "queues", "states", "workers"), "text[]"),
     **dict.fromkeys(("entries", "ranges", "held_ranges"), "jsonb"),
     **dict.fromkeys(("position", "expires", "expires_at", "max_due", "max_bytes", "first_due", "first_expiry"), "bigint"),
-    **dict.fromkeys(("count", "records_starts", "at_most_once"), "boolean"),
+    **dict.fromkeys(("count", "records_starts", "at_most_once", "attempted"), "boolean"),
     "listener": "bigint",
     "rowids": "text[]",
     "ids": "uuid[]",

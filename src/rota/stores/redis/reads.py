@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import chain, islice
 
 from msgspec import msgpack
 
@@ -61,6 +62,20 @@ def failures(client: Client, limit: int) -> list[FailedJob]:
     return list(found.values())
 
 
+def retrying(client: Client, limit: int) -> list[FailedJob]:
+    examined = max(limit, MAX_PER_SCRIPT)
+    ids = {
+        id
+        for states in ([State.SCHEDULED], [State.QUEUED, State.HELD])
+        for id in islice(chain.from_iterable(_index_pages(client, states, None)), examined)
+    }
+    return [
+        FailedJob(canonical_id(id), task, queue, failed_at, kind, error[:MAX_ERROR_LENGTH])
+        for batch in batched(sorted(ids, reverse=True))
+        for id, task, queue, failed_at, kind, error in _failures(client.run("retrying", batch, 4 * MAX_ERROR_LENGTH))[1]
+    ][:limit]
+
+
 def _count_overdue(client: Client, scheduled: Mapping[Group, int], now: Micros) -> Counter[tuple[str, str, State]]:
     """Count the due jobs of each group. Those beyond `_MAX_COUNTED` are attributed in proportion to the unexamined jobs."""
     counted: Counter[tuple[str, str, State]] = Counter()
@@ -76,12 +91,14 @@ def _count_overdue(client: Client, scheduled: Mapping[Group, int], now: Micros) 
     return counted
 
 
-def scan(client: Client, which: Filter, before: str | None) -> Iterator[tuple[list[str], set[str]]]:
+def scan(
+    client: Client, which: Filter, before: str | None, oldest_first: bool, attempted: bool
+) -> Iterator[tuple[list[str], set[str]]]:
     """Yield batches of ids and those that match. Scans all jobs while many match, then changes to the state indexes."""
-    argument = ([state.value for state in which.states] or None, which.queue, which.task)
+    argument = ([state.value for state in which.states] or None, which.queue, which.task, None, None, attempted)
     step, may_use_indexes = _FIRST_STEP, which != Filter()
     while True:
-        ids, matching = _scanned(client.run("scan", argument, before, step))
+        ids, matching = _scanned(client.run("scan", argument, before, step, None, oldest_first))
         yield ids, set(matching)
         if len(ids) < step:
             return
@@ -90,8 +107,10 @@ def scan(client: Client, which: Filter, before: str | None) -> Iterator[tuple[li
             may_use_indexes = False
             if (states := _indexed_states(client, which)) is not None:
                 break
-    indexed = {id for ids in _index_pages(client, states, which.queue) for id in ids if id < before}
-    for batch in batched(sorted(indexed, reverse=True)):
+    indexed = {
+        id for ids in _index_pages(client, states, which.queue) for id in ids if (id > before if oldest_first else id < before)
+    }
+    for batch in batched(sorted(indexed, reverse=not oldest_first)):
         yield batch, set(_scanned(client.run("scan", argument, None, None, batch))[1])
 
 

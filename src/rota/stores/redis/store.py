@@ -384,8 +384,16 @@ class RedisStore:
         return stats.with_oldest(client, {group: jobs for group, jobs in stored.items() if group.state in FINAL}, now)
 
     def scan(self, which: Filter, before: str | None = None) -> Iterator[tuple[str, bool]]:
-        steps = reads.scan(self._ready(), which, None if before is None else records.compact_id(before))
+        return self.scan_from(which, before)
+
+    def scan_from(
+        self, which: Filter, start: str | None, *, oldest_first: bool = False, attempted: bool = False
+    ) -> Iterator[tuple[str, bool]]:
+        steps = reads.scan(self._ready(), which, start and records.compact_id(start), oldest_first, attempted)
         return ((records.canonical_id(id), id in matching) for ids, matching in steps for id in ids)
+
+    def retrying(self, limit: int) -> list[FailedJob]:
+        return reads.retrying(self._ready(), limit)
 
     def error_types(self, ids: Sequence[str]) -> dict[str, str]:
         return reads.error_types(self._ready(), ids)

@@ -551,6 +551,7 @@ from (
         from rota_jobs
         where :among_live and id < :before
           and (worker is null and state in :states or worker is not null and 'running' in :states)
+          and (not :attempted or claim > excused)
         order by id desc
         limit :limit
     ) as live
@@ -575,6 +576,53 @@ from (
         limit :limit
     ) as cancelled
 ) as examined
+order by id desc
+limit :limit
+
+-- name: scan_oldest
+-- The same in ascending order.
+select id, coalesce(matches and (:queue is null or queue = :queue) and (:task is null or task = :task), false)
+from (
+    select * from (
+        select id, queue, task, true as matches
+        from rota_jobs
+        where :among_live and id > :before
+          and (worker is null and state in :states or worker is not null and 'running' in :states)
+          and (not :attempted or claim > excused)
+        order by id
+        limit :limit
+    ) as live
+    union all
+    select * from (
+        select id, queue, task, state in :states from rota_history where :among_finished and id > :before order by id limit :limit
+    ) as finished
+    union all
+    select * from (
+        select id, queue, task, true
+        from rota_history
+        where not :among_finished and 'failed' in :states and state = 'failed' and id > :before
+        order by id
+        limit :limit
+    ) as failed
+    union all
+    select * from (
+        select id, queue, task, true
+        from rota_history
+        where not :among_finished and 'cancelled' in :states and state = 'cancelled' and id > :before
+        order by id
+        limit :limit
+    ) as cancelled
+) as examined
+order by id
+limit :limit
+
+-- name: retrying
+-- The newest waiting jobs whose last attempt failed, like `failures`.
+select id, task, queue, (select ended_at from rota_attempts where job = j.id and claim = j.claim),
+       (select error_type from rota_attempts where job = j.id and claim = j.claim), coalesce(substr(reason, 1, :number), '')
+from rota_jobs as j
+where claim > excused and worker is null
+  and (select error_type from rota_attempts where job = j.id and claim = j.claim) <> ''
 order by id desc
 limit :limit
 

@@ -13,6 +13,7 @@ from rota.stores.sql.database import Database
 _FIRST_STEP = 500
 """Jobs examined in the first step of a scan. Each further step is four times as large."""
 _MAX_STEP = 8_000
+_MIN_ID = "00000000-0000-0000-0000-000000000000"
 _MAX_ID = "ffffffff-ffff-ffff-ffff-ffffffffffff"
 _OLDEST_SAMPLE = 200
 """How many of the earliest finished jobs in each state are read to estimate the oldest due time."""
@@ -38,7 +39,9 @@ def finished_counts(database: Database) -> list[Count]:
     ]
 
 
-def scan(database: Database, which: Filter, before: str | None) -> Iterator[tuple[str, bool]]:
+def scan(
+    database: Database, which: Filter, before: str | None, oldest_first: bool, attempted: bool
+) -> Iterator[tuple[str, bool]]:
     states = which.states or tuple(State)
     params = {
         "states": [state.value for state in states],
@@ -46,10 +49,12 @@ def scan(database: Database, which: Filter, before: str | None) -> Iterator[tupl
         "task": which.task,
         "among_live": not FINAL.issuperset(states),
         "among_finished": State.SUCCEEDED in states,
+        "attempted": attempted,
     }
+    query, first = ("scan_oldest", _MIN_ID) if oldest_first else ("scan", _MAX_ID)
     step = _FIRST_STEP
     while True:
-        found = database.read("scan", params | {"before": before or _MAX_ID, "limit": step})
+        found = database.read(query, params | {"before": before or first, "limit": step})
         yield from ((id, bool(matches)) for id, matches in found)
         if len(found) < step:
             return

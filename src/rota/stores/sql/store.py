@@ -377,13 +377,21 @@ class SqlStore:
         return reads.finished_counts(self._database)
 
     def scan(self, which: Filter, before: str | None = None) -> Iterator[tuple[str, bool]]:
-        return reads.scan(self._database, which, before)
+        return self.scan_from(which, before)
+
+    def scan_from(
+        self, which: Filter, start: str | None, *, oldest_first: bool = False, attempted: bool = False
+    ) -> Iterator[tuple[str, bool]]:
+        return reads.scan(self._database, which, start, oldest_first, attempted)
 
     def error_types(self, ids: Sequence[str]) -> dict[str, str]:
         return {id: kind for id, kind in self._database.read("error_types", {"ids": list(ids)}) if kind}
 
     def failures(self, limit: int) -> list[FailedJob]:
         return [FailedJob(*row) for row in self._database.read("failures", {"limit": limit, "number": MAX_ERROR_LENGTH})]
+
+    def retrying(self, limit: int) -> list[FailedJob]:
+        return [FailedJob(*row) for row in self._database.read("retrying", {"limit": limit, "number": MAX_ERROR_LENGTH})]
 
     def permit_holders(self, name: str, key: str, limit: int) -> list[str]:
         return [id for (id,) in self._database.read("permit_holders", {"name": name, "key": key, "limit": limit})]

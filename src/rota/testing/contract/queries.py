@@ -94,6 +94,26 @@ class Scanning:
             assert [each for each, matches in scanner.scan(Filter((state,), "old")) if matches] == [id]
         assert [id for id, _ in scanner.scan(Filter())] == ids(everything(store))[::-1]
 
+    def test_a_scan_can_go_from_the_oldest_job(self, store: Store) -> None:
+        scanner = having(store, "scan_from")
+        _populate(store)
+        middle = everything(store)[10].id
+        for which in (Filter(), Filter((State.QUEUED, State.FAILED), "mail"), Filter((State.CANCELLED,))):
+            newer = sorted(id for id in ids(store.find(which, 100)) if id > middle)
+            assert [id for id, matches in scanner.scan_from(which, middle, oldest_first=True) if matches] == newer
+
+    def test_jobs_are_retrying_from_a_failed_attempt_until_a_manual_retry(self, store: Store) -> None:
+        scanner, worker = having(store, "retrying", "scan_from"), join(store)
+        later, retried, due = (running(store, worker) for _ in range(3))
+        for claimed, wait in ((later, MINUTE), (retried, MINUTE), (due, 0)):
+            finish(store, worker, claimed, Again(Failure("OSError", "down"), wait=wait))
+        change(store, Transition.RETRY, retried.id)
+        queued(store, delay=MINUTE)
+        assert scanner.retrying(5) == [
+            FailedJob(each.id, each.task, "default", NOW, "OSError", "down") for each in (due, later)
+        ]
+        assert [id for id, matches in scanner.scan_from(Filter(), None, attempted=True) if matches] == [due.id, later.id]
+
     def test_the_error_type_is_that_of_the_last_attempt(self, store: Store) -> None:
         scanner, worker = having(store, "scan"), join(store)
         first = running(store, worker)

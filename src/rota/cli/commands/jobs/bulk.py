@@ -44,10 +44,10 @@ class Change:
     fresh: bool = False
     """Whether a retry drops the jobs' steps."""
 
-    def apply_to_ids(self, app: Rota, ids: Sequence[str]) -> list[Changed]:
+    def apply_to_ids(self, app: Rota, ids: Sequence[str], only: Sequence[State] = ()) -> list[Changed]:
         if self.edit is not None:
-            return jobs.edit(app.store, self.edit, ids, app.now())
-        return jobs.change(app.store, self.transition, ids, app.settings.kept, app.now(), fresh=self.fresh)
+            return jobs.edit(app.store, self.edit, ids, app.now(), only)
+        return jobs.change(app.store, self.transition, ids, app.settings.kept, app.now(), only, fresh=self.fresh)
 
     def apply_to_matching(
         self, app: Rota, where: Where, on_step: Callable[[Step], object], before: str | None, started_at: int | None
@@ -76,7 +76,7 @@ def bulk_change(app: Rota, change: Change, where: Where, options: BulkOptions) -
     counts = count_matching(app, where, options.before)
     total = sum(counts.values())
     if options.dry_run:
-        _print_dry_run(change.transition, counts, options.as_json)
+        print_counts(change.transition, counts, options.as_json)
         return
     if total and not options.yes:
         fresh = FRESH if change.fresh else ""
@@ -142,7 +142,7 @@ def matching_jobs(app: Rota, where: Where, before: str | None) -> Iterator[JobRo
         before = found[-1].id
 
 
-def _print_dry_run(transition: Transition, counts: dict[State, int], as_json: bool) -> None:
+def print_counts(transition: Transition, counts: dict[State, int], as_json: bool) -> None:
     total = sum(counts.values())
     if as_json:
         write_json({"dry_run": True, "jobs": {state.value: each for state, each in counts.items()}, "total": total})

@@ -12,15 +12,18 @@ from rota._utils.ids import is_id
 from rota.admin.followers import retry_with_followers
 from rota.admin.jobs import where
 from rota.admin.records import changed_record
+from rota.admin.search import Search
 from rota.app import Rota
 from rota.cli.commands.jobs.bulk import PAST_TENSE, BulkOptions, Change, bulk_change, report_stranded
 from rota.cli.commands.jobs.filters import filter_options, filter_options_with, given_filters, resolve_id
 from rota.cli.commands.jobs.followers import print_dry_run, retry_matching
+from rota.cli.commands.jobs.found import change_found
 from rota.cli.loader.options import app_or_url_options, open_existing_app
 from rota.cli.output.console import echo
 from rota.cli.output.json import write_json
 from rota.cli.params import duration, timestamp
 from rota.model import FINAL, TRANSITIONS, UNFINISHED, Changed, State, Transition
+from rota.model.states import WAITING
 from rota.rules.options import edit_of
 
 _DEFAULT_STATES: dict[Transition, tuple[State, ...]] = {
@@ -70,6 +73,7 @@ def retry(ctx: click.Context, fresh: bool, **options: Any) -> None:
       rota jobs retry 0198c0de-0000-7000-8000-000000000000
       rota jobs retry 9f3a61 --followers
       rota jobs retry 9f3a61 --fresh
+      rota jobs retry --failing --followers --task shop.tasks.charge
       rota jobs retry --queue mail --dry-run
       rota jobs retry --status failed --task shop.tasks.send_receipt --yes
     """
@@ -172,9 +176,23 @@ def _change(
     if ids:
         change_by_ids(ctx, app, change, [resolve_id(app, id) for id in ids], dry_run, as_json, followers)
         return
-    matching = where(filters["status"] or _DEFAULT_STATES[change.transition], filters["queue"], filters["task"], filters["key"])
+    failing = [state for state in (*WAITING, State.FAILED) if filters["failing"] and state in TRANSITIONS[change.transition]]
+    matching = where(
+        filters["status"] or failing or _DEFAULT_STATES[change.transition], filters["queue"], filters["task"], filters["key"]
+    )
     options = BulkOptions(yes, dry_run, before and resolve_id(app, before), as_json)
-    if followers or stranded:
+    if filters["search"] or failing:
+        search = Search(
+            matching.states,
+            matching.queue,
+            matching.task,
+            matching.key,
+            query=filters["search"],
+            failing=bool(failing),
+            stranded=stranded,
+        )
+        change_found(app, change, search, options, followers=followers or stranded)
+    elif followers or stranded:
         retry_matching(app, matching, options, fresh=change.fresh, stranded=stranded)
     else:
         bulk_change(app, change, matching, options)

@@ -21,7 +21,7 @@ _ID_LENGTH = 36
 
 
 def filter_options(command: F) -> F:
-    """Add `--status`, `--queue`, `--task` and `--key`."""
+    """Add `--status`, `--queue`, `--task`, `--key`, `--search` and `--failing`."""
     return filter_options_with("--queue")(command)
 
 
@@ -41,6 +41,8 @@ def filter_options_with(queue: str) -> Callable[[F], F]:
                 click.option(queue, "queue", help="Only jobs on this queue."),
                 click.option("--task", help="Only jobs of this task (full name)."),
                 click.option("--key", help="Only jobs with this unique key."),
+                click.option("--search", metavar="TEXT", help="Only jobs that match words, name=value, an id or a log line."),
+                click.option("--failing", is_flag=True, help="Only jobs that have failed or wait for a retry."),
             ]
         ):
             command = option(command)
@@ -64,13 +66,15 @@ class _Statuses(click.Choice):  # type: ignore[type-arg]  # not generic in click
 
 def given_filters(ctx: click.Context) -> dict[str, Any]:
     """Return this command's filters, falling back to its parent's, as in `rota jobs --queue mail retry`."""
+    if (search := ctx.params.get("search")) is not None and not search.strip():  # it must not select every job
+        raise click.UsageError("--search is empty: pass the text to search for")
     own = _filters_of(ctx)
     inherited = {} if ctx.parent is None else _filters_of(ctx.parent)
-    return {"status": (), "queue": None, "task": None, "key": None} | inherited | own
+    return {"status": (), "queue": None, "task": None, "key": None, "search": None, "failing": False} | inherited | own
 
 
 def _filters_of(ctx: click.Context) -> dict[str, Any]:
-    return {name: ctx.params[name] for name in ("status", "queue", "task", "key") if ctx.params.get(name)}
+    return {name: ctx.params[name] for name in ("status", "queue", "task", "key", "search", "failing") if ctx.params.get(name)}
 
 
 def resolve_id(app: Rota, id: str) -> str:

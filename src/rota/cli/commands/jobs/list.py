@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Mapping
 
 import click
+from msgspec.structs import replace
 
 from rota._utils.clock import SECOND, Micros
 from rota.admin.records import (
@@ -16,6 +18,7 @@ from rota.admin.records import (
     step_record,
     waiting_record,
 )
+from rota.admin.redaction import REDACTED, Redactor
 from rota.admin.waits import SavedStep, parents_of, steps_of
 from rota.app import Rota
 from rota.cli.commands.jobs import change
@@ -53,6 +56,7 @@ _MAX_VALUE_LENGTH = 4_000
     subcommand_metavar="[COMMAND]",
 )
 @filter_options
+@click.option("--oldest-first", is_flag=True, help="List the oldest jobs first. --before then continues with newer ones.")
 @click.option("--limit", type=click.IntRange(min=1), default=50, show_default=True, help="Maximum number of jobs.")
 @click.option("--before", metavar="ID", help="List jobs older than this one. Pass a page's last id to get the next page.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON.")
@@ -64,6 +68,9 @@ def jobs(
     queue: str | None,
     task: str | None,
     key: str | None,
+    search: str | None,
+    failing: bool,
+    oldest_first: bool,
     limit: int,
     before: str | None,
     as_json: bool,
@@ -74,6 +81,7 @@ def jobs(
     Examples:
       rota jobs --url sqlite:///jobs.db
       rota jobs --status failed --queue mail --limit 20
+      rota jobs --search order_id=4711
       rota jobs --status failed --json | jq -r '.jobs[].id'
       rota jobs show 0198c0de-0000-7000-8000-000000000000
       rota jobs retry --status failed --queue mail
@@ -81,14 +89,24 @@ def jobs(
     if ctx.invoked_subcommand is not None:
         return
     app = open_existing_app(ctx)
-    found = app.jobs(status=status, queue=queue, task=task, key=key, limit=limit, before=before and resolve_id(app, before))
+    found = app.jobs(
+        status=status,
+        queue=queue,
+        task=task,
+        key=key,
+        limit=limit,
+        before=before and resolve_id(app, before),
+        search=search,
+        failing=failing,
+        oldest_first=oldest_first,
+    )
     rows = [job.row for job in found]
     next_id = rows[-1].id if len(rows) == limit else None
     if as_json:
         write_json({"jobs": [job_record(row) for row in rows], "next": next_id})
         return
     if not rows:
-        echo("no jobs" if not given_filters(ctx)["status"] and not (queue or task or key or before) else "no matching jobs")
+        echo("no jobs" if not any(given_filters(ctx).values()) and not before else "no matching jobs")
         return
     _print_table(app, rows)
     if next_id is not None and screen_width() is not None:
@@ -96,8 +114,24 @@ def jobs(
 
 
 def _print_table(app: Rota, rows: list[JobRow]) -> None:
-    now = current_time(app)
-    write_table(_COLUMNS, [_cells(row, now) for row in rows])
+    now, redactor = current_time(app), Redactor(app.tasks)
+    write_table(_COLUMNS, [_cells(_redacted(row, redactor), now) for row in rows])
+
+
+def _redacted(row: JobRow, redactor: Redactor) -> JobRow:
+    """Return the job with placeholders for its secrets."""
+    return replace(
+        row,
+        args=_masked(row.args, redactor.arguments(row)),
+        context=row.context and _masked(row.context, redactor.payload(row.context)),
+        result=row.result and _masked(row.result, redactor.result(row)),
+    )
+
+
+def _masked(stored: str, redacted: object) -> str:
+    """Return the redacted value as JSON, or the stored text if it has no secret."""
+    text = json.dumps(redacted, ensure_ascii=False, separators=(",", ":"))
+    return text if REDACTED in text else stored
 
 
 def _cells(row: JobRow, now: Micros) -> dict[str, Cell | str]:
@@ -127,7 +161,7 @@ def _details(row: JobRow) -> str:
 def show(ctx: click.Context, id: str, as_json: bool) -> None:
     """Show a job's arguments, propagated context, parents, steps, attempts with their tracebacks, progress and result.
 
-    ID is the job's id, or at least its last four characters, as shown in log lines.
+    ID is the job's id, or at least its last four characters, as shown in log lines. Only --json shows secret arguments.
 
     \b
     Examples:
@@ -144,7 +178,7 @@ def show(ctx: click.Context, id: str, as_json: bool) -> None:
         write_json(job_record(row) | {"attempts": [attempt_record(each) for each in attempts]} | workflow)
         return
     names = {worker.id: worker.name for worker in app.workers()}
-    _print_job(row, names, current_time(app), target_arguments(ctx))
+    _print_job(_redacted(row, Redactor(app.tasks)), names, current_time(app), target_arguments(ctx))
     _print_parents(row, parents, links, predecessor)
     _print_steps(steps, earlier)
     for each in attempts:
@@ -233,7 +267,8 @@ def _print_steps(steps: list[SavedStep], earlier: int) -> None:
         elif step.until is not None:
             lines.append(f"{step.name}: sleep until {iso_timestamp(step.until)}")
         else:
-            lines.append(f"{step.name} = {preview(step.value or 'null', 200)}")
+            value = step.value or "null"
+            lines.append(f"{step.name} = {preview(_masked(value, Redactor().step(step.name, value)), 200)}")
     for index, line in enumerate(lines):
         _print_field("steps" if index == 0 else "", line)
 

@@ -9,14 +9,7 @@ fetch(ids)
 for _, id in ipairs(ids) do
   local job = load(id)
   if job then
-    local reason = job[REASON]
-    if reason == true then reason = call('HGET', texts_key(id), REASON) end
-    reason = reason or ''
-    local length = max_bytes
-    while length < #reason and reason:byte(length + 1) >= 0x80 and reason:byte(length + 1) < 0xc0 do
-      length = length + 1 -- to the end of a UTF-8 character
-    end
-    reply[#reply + 1] = record(id, job[TASK], job[QUEUE], job[FINISHED], last_error_type(id), reason:sub(1, length))
+    reply[#reply + 1] = record(id, job[TASK], job[QUEUE], job[FINISHED], last_error_type(id), short_reason(id, job, max_bytes))
   end
 end
 return done(array(2) .. pack(#ids) .. list(reply))

@@ -1,9 +1,10 @@
 -- flags: read-only
--- Examine jobs, newest first: [now, filter, before, scan_count, ids]. Takes the given ids, or else the next `scan_count` ids that
--- sort before `before` (if not nil). Returns the ids examined and those that match the filter.
+-- Examine jobs: [now, filter, start, scan_count, ids, oldest_first]. Takes the given ids, or else the next `scan_count` ids
+-- after `start` (if not nil) in that direction. Returns the ids examined and those that match the filter.
 
-local filter, before, scan_count, ids = unpack(input, 2, 5)
-ids = ids or call('ZREVRANGEBYLEX', ALL, before and '(' .. before or '+', '-', 'LIMIT', 0, scan_count)
+local filter, start, scan_count, ids, oldest_first = unpack(input, 2, 6)
+if oldest_first then ids = call('ZRANGEBYLEX', ALL, start and '(' .. start or '-', '+', 'LIMIT', 0, scan_count) end
+ids = ids or call('ZREVRANGEBYLEX', ALL, start and '(' .. start or '+', '-', 'LIMIT', 0, scan_count)
 local matches, found = matching(filter), {}
 fetch(ids)
 for _, id in ipairs(ids) do

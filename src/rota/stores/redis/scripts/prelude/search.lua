@@ -4,9 +4,9 @@
 local function exclusive_bound(timestamp) return string.format('(%.0f', timestamp) end
 
 -- Return a function that maps a fetched id to the job and its packed form if it matches the filter: [states, queue, task, key,
--- worker], any of which may be nil. Most non-matching jobs are rejected without decoding.
+-- worker, attempted], any of which may be nil. Most non-matching jobs are rejected without decoding.
 local function matching(filter)
-  local states, queue, task, key, worker = unpack(filter, 1, 5)
+  local states, queue, task, key, worker, attempted = unpack(filter, 1, 6)
   local needles = {} -- packed values that every matching job contains
   for _, needle in pairs({task = task, queue = queue, worker = worker}) do needles[#needles + 1] = pack(needle) end
   local allowed = {}
@@ -19,7 +19,8 @@ local function matching(filter)
     end
     local job = load(id)
     if (not states or allowed[job[STATE]]) and (not task or job[TASK] == task) and (not queue or job[QUEUE] == queue)
-      and (not key or job[KEY] == key) and (not worker or job[WORKER] == worker) then
+      and (not key or job[KEY] == key) and (not worker or job[WORKER] == worker)
+      and (not attempted or FINAL[job[STATE]] or job[CLAIM] > job[EXCUSED]) then
       return job, packed
     end
   end
@@ -48,4 +49,13 @@ end
 local function last_error_type(id)
   local attempt = call('LRANGE', attempts_key(id), -1, -1)[1]
   return attempt and cmsgpack.unpack(attempt)[7] or ''
+end
+
+-- Return the first `length` bytes of a job's reason, up to the end of a UTF-8 character.
+local function short_reason(id, job, length)
+  local reason = job[REASON]
+  if reason == true then reason = call('HGET', texts_key(id), REASON) end
+  reason = reason or ''
+  while length < #reason and reason:byte(length + 1) >= 0x80 and reason:byte(length + 1) < 0xc0 do length = length + 1 end
+  return reason:sub(1, length)
 end

@@ -1,0 +1,75 @@
+"""What a change of jobs would do besides the obvious, for its confirmation."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+
+from msgspec import Struct
+
+from rota._utils.clock import Micros
+from rota.admin.followers import cancelled_followers
+from rota.admin.search import is_retrying
+from rota.model import JobRow, State, Transition
+from rota.model.starts import INTERRUPTED_PREFIX
+from rota.stores.base import Store
+from rota.stores.fallback import extended
+
+_MAX_FOLLOWERS = 1_000
+"""The most followers that are read."""
+
+
+class Effects(Struct, frozen=True):
+    """Numbers of jobs among those examined. `None` means that there may be such jobs among the others."""
+
+    partial: bool
+    """Whether the numbers are lower bounds."""
+    followers: int = 0
+    """For a retry, the cancelled followers that it can revive. Otherwise the unfinished jobs that wait for these."""
+    early: int | None = 0
+    """The jobs that have not failed and would run before they are due."""
+    succeeded: int | None = 0
+    interrupted: int = 0
+    """The jobs that run at most once and were interrupted, so they may have done their work."""
+    keyed: int = 0
+    in_sequence: int = 0
+
+
+def effects_of(
+    store: Store,
+    transition: Transition,
+    jobs: Sequence[JobRow],
+    now: Micros,
+    *,
+    partial: bool = False,
+    possible: Collection[State] = (),
+) -> Effects:
+    """Examine these jobs. With `partial` they are a sample, and the others may be in the `possible` states."""
+    if transition is Transition.EDIT:
+        return Effects(partial)
+    if transition is not Transition.RETRY:
+        waiting = _waiting_followers(store, jobs)
+        return Effects(partial or waiting >= _MAX_FOLLOWERS, waiting)
+    finished = [job for job in jobs if job.state.final]
+    edges, causes = cancelled_followers(store, [job.id for job in finished], _MAX_FOLLOWERS)
+    later = [job for job in jobs if job.state is State.SCHEDULED and job.earliest > now]
+    types = extended(store).error_types([job.id for job in later]) if later else {}
+    early = sum(not is_retrying(job, types.get(job.id)) for job in later)
+    succeeded = sum(job.state is State.SUCCEEDED for job in jobs)
+    return Effects(
+        partial or len(edges) >= _MAX_FOLLOWERS,
+        followers=len(causes),
+        early=early or (None if State.SCHEDULED in possible else 0),
+        succeeded=succeeded or (None if State.SUCCEEDED in possible else 0),
+        interrupted=sum((job.reason or "").startswith(INTERRUPTED_PREFIX) for job in finished),
+        keyed=sum(job.key is not None for job in finished),
+        in_sequence=sum(job.sequence is not None for job in finished),
+    )
+
+
+def _waiting_followers(store: Store, jobs: Sequence[JobRow]) -> int:
+    flows, ids = extended(store), [job.id for job in jobs if not job.state.final]
+    found: set[str] = set()
+    for parent in flows.followed(ids) if ids else ():
+        if len(found) < _MAX_FOLLOWERS:
+            found.update(flows.followers(parent, _MAX_FOLLOWERS - len(found)))
+    return sum(not job.state.final for job in store.get(list(found.difference(ids)))) if found else 0

@@ -1,0 +1,122 @@
+"""Parses the text of a search into terms, and tests jobs against them."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from typing import Any
+
+from msgspec import Struct
+
+from rota.codec.values import brief
+from rota.errors import ConfigError
+from rota.model import JobRow
+
+MAX_LENGTH = 2_000
+_STRING = r""""(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'"""
+_TERM = re.compile(
+    rf"""(?:\{{?"(?P<key>[\w.-]+)":\s*|(?P<name>[^\W\d][\w.-]*)\s?=\s?)"""
+    rf"""(?P<value>{_STRING}|\[[^][]*]|\{{[^{{}}]*}}|[^\s,}}]+)[,}}]*|(?P<phrase>{_STRING})(?=[\s,]|$),?|(?P<word>\S+)"""
+)
+_ID = re.compile(r"""(?:(\w+)["']?\s?[=:]\s?["']?)?\b([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})\b""", re.IGNORECASE)
+_ID_SUFFIX = re.compile(r"[0-9a-f-]{6,36}")
+_LOG_LINE = re.compile(r"(?:^|\s)\[([0-9a-f]{6})(?:, [^][]*)?]\s*$")
+_FIELDS = {"id": "id", "task": "task", "queue": "queue", "key": "key", "sequence": "sequence", "status": "state"}
+
+
+class Hidden(str):
+    """Text that replaces a value. No search matches it."""
+
+
+class Term(Struct, frozen=True):
+    """One condition of a search."""
+
+    pattern: re.Pattern[str]
+    """Finds the term in a text."""
+    value: str
+    name: str | None = None
+    """The argument or field that must equal `value`."""
+
+
+class Query(Struct, frozen=True):
+    """A parsed search."""
+
+    terms: Sequence[Term]
+    ids: Sequence[str] = ()
+    """The job ids in the text. If such a job exists, it is the result."""
+
+
+def parse_query(text: str) -> Query:
+    """Parse a search. Raises `ConfigError` if it is too long.
+
+    >>> [(term.name, term.value) for term in parse_query('order_id=4711, to="Ada L" timeout').terms]
+    [('order_id', '4711'), ('to', 'Ada L'), (None, 'timeout')]
+    """
+    if len(text) > MAX_LENGTH:
+        raise ConfigError(f"search={brief(text)}: search for at most {MAX_LENGTH:,} characters")
+    ids = [id.lower() for name, id in _ID.findall(text) if name.lower() in ("", "id", "job", "job_id")]
+    if line := _LOG_LINE.search(text):
+        return Query([_term(line[1], "id")], ids)
+    terms = []
+    for found in _TERM.finditer(text):
+        if name := found["key"] or found["name"]:
+            terms.append(_term(_unquoted(found["value"]), name, found[0].rstrip(",}")))
+        else:
+            terms.append(_term(_unquoted(found["phrase"]) if found["phrase"] else found["word"].rstrip(",:…") or found["word"]))
+    return Query(terms, ids)
+
+
+def matches(query: Query, job: JobRow, values: Any, error_type: str = "") -> bool:
+    """Return whether a job matches every term. `values` has its redacted arguments and context."""
+    pairs = list(_pairs("", values))
+    error = f"{error_type}: {job.reason or ''}"
+    own = (job.task, job.queue, job.key or "", job.sequence or "", error)
+    text = "\n".join([*own, *(f"{name}\n{value}" for name, value in pairs)])
+    for term in query.terms:
+        is_id = term.name in (None, "id") and job.id.endswith(term.value) and _ID_SUFFIX.fullmatch(term.value)
+        is_equal = (term.name, term.value) in pairs or (term.name in _FIELDS and getattr(job, _FIELDS[term.name]) == term.value)
+        if not (is_id or is_equal or term.pattern.search(text) or _has_json(term, values)):
+            return False
+    return True
+
+
+def _term(value: str, name: str | None = None, typed: str | None = None) -> Term:
+    """A number never matches a part of a longer one, and `name=value` matches in a text only as whole words."""
+    if name is not None:
+        return Term(re.compile(rf"(?<![\w.-]){re.escape(typed or f'{name}={value}')}(?![.-]?\w)"), value, name)
+    start, end = (r"(?<!\d)" if value[:1].isdigit() else ""), (r"(?!\d)" if value[-1:].isdigit() else "")
+    return Term(re.compile(start + re.escape(value) + end, re.IGNORECASE), value)
+
+
+def _unquoted(text: str) -> str:
+    if len(text) < 2 or text[0] != text[-1] or text[0] not in "\"'":
+        return {"True": "true", "False": "false", "None": "null"}.get(text, text)
+    with suppress(ValueError):
+        return str(json.loads(text)) if text[0] == '"' else text[1:-1]
+    return text[1:-1]
+
+
+def _pairs(name: str, value: Any) -> Iterator[tuple[str, str]]:
+    """Yield each visible value as text, with the nearest name above it."""
+    if isinstance(value, dict):
+        for key, item in value.items():
+            if isinstance(item, dict | list | Hidden):
+                yield "", key
+            yield from _pairs(key, item)
+    elif isinstance(value, list):
+        for item in value:
+            yield from _pairs(name, item)
+    elif not isinstance(value, Hidden):
+        yield name, value if isinstance(value, str) else str(value) if type(value) is int else json.dumps(value)
+
+
+def _has_json(term: Term, values: Any) -> bool:
+    """Return whether the term names a list or an object, and an argument equals it."""
+    if term.name is None or not term.value.startswith(("[", "{")):
+        return False
+    with suppress(ValueError, RecursionError):
+        wanted = json.loads(term.value)
+        return any(isinstance(each, dict) and each.get(term.name) == wanted for each in values)
+    return False

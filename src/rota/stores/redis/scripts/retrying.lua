@@ -1,0 +1,18 @@
+-- flags: read-only
+-- Return those of these jobs that wait after a failed attempt: [now, ids, max_bytes]. The reply is like that of `failures`.
+
+local ids, max_bytes = unpack(input, 2, 3)
+local reply = {}
+fetch(ids)
+for _, id in ipairs(ids) do
+  local packed = job_cache[id]
+  local job = packed and select(2, plain_header(packed)) ~= 0 and load(id)
+  if job and job[CLAIM] > job[EXCUSED] and job[STATE] ~= 'running' and not FINAL[job[STATE]] then
+    local last = call('LRANGE', attempts_key(id), -1, -1)[1]
+    local attempt = last and cmsgpack.unpack(last) or {}
+    if (attempt[7] or '') ~= '' then
+      reply[#reply + 1] = record(id, job[TASK], job[QUEUE], attempt[4], attempt[7], short_reason(id, job, max_bytes))
+    end
+  end
+end
+return done(array(2) .. pack(#ids) .. list(reply))

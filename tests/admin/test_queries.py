@@ -1,0 +1,82 @@
+"""The text that a search takes, and the values that it never sees."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import NamedTuple
+
+import pytest
+
+from rota import Rota
+from rota.admin.redaction import Redactor
+from rota.errors import ConfigError
+from support.apps import app, memory
+
+__all__ = ["app", "memory"]
+
+
+class Login(NamedTuple):
+    user: str
+    password: str
+
+
+@dataclass
+class Server:
+    logins: list[Login] | None
+
+
+def test_a_search_takes_what_lists_logs_and_errors_show(memory: Rota) -> None:
+    @memory.task(name="shop.ship", retry=False)
+    def ship(order_id: int, to: str, tags: list[str], rush: bool = False, token: str = "") -> None:
+        if rush:
+            raise TimeoutError("no reply after timeout=5, giving up")
+
+    job = ship.using(key="order:a", sequence="tenant 7").enqueue(4711, "Ada Lovelace", ["gift", "eu"], True, "hunter2")
+    for order in (14711, 47110):
+        ship.enqueue(order, "Ada", ["gift"])
+    memory.drain()
+    for text in (
+        *("4711", "order_id=4711", "order_id = 4711", '{"order_id":4711,"to":"Ada Lovelace"}', "lovelace", "tags=eu"),
+        *('order_id=4711, to="Ada Lovelace", tags=["gift", "eu"], rush=true', "to = 'Ada Lovelace'", "rush=True"),
+        *("TimeoutError: no reply after timeout=5, giving up", "status=failed", "order:a", 'sequence="tenant 7"'),
+        *(job.id, f"shop.ship {job.id[-8:]}", f"12:00:01 error: failed shop.ship: no reply  [{job.id[-6:]}, 3.0 ms, given up]"),
+        f'{{"level":"error","id":"{job.id}","message":"failed"}}',
+    ):
+        assert [each.id for each in memory.jobs(search=text)] == [job.id], text
+    for text in ("471", "order_id=471", "to=ada", "order=4711", "hunter2", "token=hunter2", "redacted", "4711 grace"):
+        assert memory.jobs(search=text) == [], text
+    with pytest.raises(ConfigError, match="at most 2,000 characters"):
+        memory.jobs(search="x" * 2_001)
+
+
+def test_an_unnamed_argument_is_found_by_its_parameter(memory: Rota) -> None:
+    job = memory.send("ship", 4711)
+    memory.task(name="ship")(lambda order_id: None)
+    assert [each.id for each in memory.jobs(search="order_id=4711")] == [job.id]
+
+
+def test_jobs_are_listed_oldest_first_in_pages(app: Rota) -> None:
+    jobs = [app.send("ship", number % 2) for number in range(6)]
+    jobs[2].cancel()
+    page = app.jobs(oldest_first=True, limit=4)
+    assert [job.id for job in page + app.jobs(oldest_first=True, before=page[-1].id)] == [job.id for job in jobs]
+    assert [job.id for job in app.jobs(oldest_first=True, status="queued", search="0 task=ship")] == [jobs[0].id, jobs[4].id]
+
+
+def test_named_tuples_and_header_pairs_are_redacted_and_token_counts_are_not(memory: Rota) -> None:
+    @memory.task(name="call", keep_result=True)
+    def call(login: Login, server: Server, headers: list[object], max_tokens: int, tokens: list[str]) -> Login:
+        return login
+
+    login, headers = Login("ada", "s1"), [["Authorization", "s2"], ["Accept", "*"], {"name": "X-Api-Key", "value": "s3"}]
+    job = call.enqueue(login, Server([login]), headers, 256, ["s4"])
+    memory.drain()
+    redactor, hidden = Redactor(memory.tasks), "[redacted]"
+    assert redactor.arguments(job.refresh().row) == {
+        "login": ["ada", hidden],
+        "server": {"logins": [["ada", hidden]]},
+        "headers": [["Authorization", hidden], ["Accept", "*"], {"name": "X-Api-Key", "value": hidden}],
+        "max_tokens": 256,
+        "tokens": hidden,
+    }
+    assert redactor.result(job.row) == ["ada", hidden]

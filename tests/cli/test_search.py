@@ -1,0 +1,50 @@
+"""Finding and changing jobs with `--search` and `--failing`, and the secrets that listings leave out."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner, Result
+
+from rota import Rota
+from rota.cli.group import rota
+from support.app_helpers import states
+
+
+@pytest.fixture
+def app(tmp_path: Path) -> Iterator[Rota]:
+    with Rota(f"sqlite:///{tmp_path}/jobs.db") as app:
+        yield app
+
+
+def run(app: Rota, *args: str, input: str | None = None) -> Result:
+    return CliRunner().invoke(rota, ["--url", app.url, *args], input=input)
+
+
+def test_a_search_lists_and_changes_the_same_jobs(app: Rota) -> None:
+    jobs = [app.send("ship", order_id=order) for order in (4711, 14711)]
+    assert [job["id"] for job in json.loads(run(app, "jobs", "--search", "4711", "--json").output)["jobs"]] == [jobs[0].id]
+    assert run(app, "jobs", "cancel", "--search", " ", "--yes").exit_code == 2
+    assert "would cancel 1 job" in run(app, "jobs", "cancel", "--search", "order_id=4711", "--dry-run").output
+    assert jobs[0].id in run(app, "jobs", "--search", "order_id=4711", "cancel", input="y\n").output
+    assert states(*jobs) == ["cancelled", "queued"]
+
+
+def test_failing_jobs_are_retried_with_their_followers(app: Rota) -> None:
+    charge = app.task(name="charge", retry=600)(lambda: 1 / 0)
+    retrying, failed, later = charge.enqueue(), charge.using(max_attempts=1).enqueue(), charge.using(delay="1d").enqueue()
+    follower = charge.using(after=failed).enqueue()
+    app.drain()
+    assert "retried 2 of 2 jobs, and 1 follower" in run(app, "jobs", "retry", "--failing", "--followers", "--yes").output
+    assert states(retrying, failed, later, follower) == ["queued", "queued", "scheduled", "scheduled"]
+
+
+def test_listings_hide_secrets_and_json_hides_the_message_of_a_celery_job(app: Rota) -> None:
+    job = app.send("login", kwargs={"password": "hunter2"}, secret_envelope="raw message")
+    for command in (["jobs"], ["jobs", "show", job.id]):
+        shown, printed = run(app, *command).output, run(app, *command, "--json").output
+        assert ("hunter2" in shown, "raw message" in shown, "redacted" in shown) == (False, False, True)
+        assert ("hunter2" in printed, "raw message" in printed) == (True, False)

@@ -1,0 +1,166 @@
+"""What the pages show and do while something is wrong."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+from werkzeug.test import Client
+
+from dashboard.shop import Shop, client_of, elements, follow, listed, submit, text
+from rota import Rota, Snooze, Task
+from rota.admin import search
+from rota.dashboard import Dashboard
+from rota.dashboard.server import standalone
+from rota.dashboard.views import jobs as job_views
+from rota.errors import ConfigError
+from support.app_helpers import states
+
+
+def flaky(app: Rota, name: str, broken: list[bool], **options: Any) -> Task[..., None, None]:
+    @app.task(name=name, **options)
+    def task(order: int) -> None:
+        if broken:
+            raise KeyError("customer_name")
+
+    return task
+
+
+def test_a_task_whose_jobs_wait_for_retries_is_named_everywhere(app: Rota) -> None:
+    jobs = flaky(app, "receipt", [True], retry=600).enqueue_many([(1,), (2,)])
+    flaky(app, "other", []).enqueue(1)
+    app.drain()
+    client = client_of(app)
+    overview = client.get("/")
+    assert "receipt is failing (2 of 2 attempts in 15 minutes): KeyError: 'customer_name' (2 jobs)" in text(overview)
+    assert "Retrying 2" in text(overview)
+    assert "<details open><summary>Traceback" in follow(client, overview, "Traceback").text
+    for path in ("/failures", "/?task=receipt"):
+        assert "KeyError: 'customer_name' receipt 2 0" in text(client.get(path))
+    assert "receipt is failing" not in text(client.get("/?task=other"))
+    assert listed(client.get("/jobs?state=retrying")) == [jobs[1].id, jobs[0].id]
+
+
+def test_the_overview_is_green_only_without_failed_jobs(memory: Rota) -> None:
+    broken = [True]
+    task, client = flaky(memory, "receipt", broken, retry=False), client_of(memory)
+    job = task.enqueue(0)
+    memory.drain()
+    broken.clear()
+    task.enqueue_many([(1,)] * 30)
+    memory.drain()
+    page = text(client.get("/"))
+    assert ("1 job failed or retrying" in page, "No problems" in page, "is failing" in page) == (True, False, False)
+    job.retry()
+    memory.drain()
+    assert "No problems" in text(client.get("/"))
+
+
+def test_retry_all_takes_what_failed_and_nothing_that_is_due_later(app: Rota) -> None:
+    @app.task(name="mail", retry=600, max_attempts=3)
+    def mail(subject: str) -> None:
+        raise Snooze(600) if subject == "snoozes" else KeyError(subject)
+
+    retrying, failed = mail.enqueue("receipt"), mail.using(max_attempts=1).enqueue("receipt")
+    others = mail.enqueue("snoozes"), mail.using(delay="30d").enqueue("trial")
+    app.drain()
+    client = client_of(app)
+    warned = follow(client, client.get("/jobs?state=scheduled"), "Run all now")
+    assert "2 jobs never failed and would run early" in text(warned)
+    assert "Retry 2 jobs?" in text(follow(client, client.get("/jobs"), "Retry all failing"))
+    assert "Retried 2 jobs." in text(submit(client, follow(client, client.get("/failures"), "Retry all")))
+    assert states(retrying, failed, *others) == ["queued", "queued", "scheduled", "scheduled"]
+    assert "No failed jobs" in text(client.get("/failures"))
+
+
+@pytest.mark.parametrize("selected", [False, True])
+def test_a_retry_revives_the_followers(app: Rota, selected: bool) -> None:
+    broken = [True]
+    charge, ship = flaky(app, "charge", broken, retry=False), flaky(app, "ship", [])
+    charges = charge.enqueue_many([(1,), (2,)])
+    shipments = [ship.using(after=each).enqueue(0) for each in charges]
+    shipments.append(ship.using(after=shipments).enqueue(0))
+    app.drain()
+    broken.clear()
+    client = client_of(app)
+    page = follow(client, client.get("/failures"), "Retry all")
+    if selected:
+        page = client.get("/jobs/change", query_string={"action": "retry", "id": [each.id for each in charges]})
+    assert "3 followers were cancelled because of these jobs" in text(page)
+    assert any(each.get("name") == "followers" and "checked" in each for _, each in elements(page))
+    assert "Retried 2 jobs and 3 followers." in text(submit(client, page, followers="1"))
+    app.drain()
+    assert set(states(*charges, *shipments)) == {"succeeded"}
+
+
+def test_followers_that_were_left_cancelled_are_reported_and_revived(app: Rota) -> None:
+    broken = [True]
+    charge, ship = flaky(app, "charge", broken, retry=False), flaky(app, "ship", [])
+    parent, unwanted = charge.enqueue(1), ship.enqueue(2)
+    follower = ship.using(after=parent).enqueue(1)
+    unwanted.cancel()
+    app.drain()
+    broken.clear()
+    parent.retry()
+    app.drain()
+    client = client_of(app)
+    assert "stranded jobs of ship are still cancelled" in text(client.get("/"))
+    assert "Retried 1 job." in text(submit(client, follow(client, client.get("/failures"), "Revive followers"), followers="1"))
+    assert states(follower, unwanted) == ["queued", "cancelled"]
+
+
+def test_a_confirmation_shows_its_jobs_and_who_waits_for_them(memory: Rota) -> None:
+    parents = [memory.send("charge", order_id=order) for order in (4711, 14711, 47110)]
+    memory.named("ship").using(after=parents[0]).enqueue()
+    client = client_of(memory)
+    page = follow(client, client.get("/jobs?q=4711"), "Cancel all")
+    assert "Cancel 1 job?" in text(page)
+    assert f"{parents[0].id[-8:]} order_id=4711" in text(page)
+    assert "1 other job waits for these" in text(page)
+    submit(client, page)
+    assert states(*parents) == ["cancelled", "queued", "queued"]
+
+
+def test_a_search_carries_its_matches_through_bounded_steps(memory: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(search, "MAX_LOADED", 10)
+    monkeypatch.setattr(job_views, "SEARCH_SECONDS", 0)
+    jobs = memory.named("receipt").enqueue_many([("wanted" if number in (0, 20) else number,) for number in range(25)])
+    client = client_of(memory)
+    page = client.get("/jobs?q=wanted")
+    assert ("Searched 10 of 25 jobs so far" in text(page), listed(page)) == (True, [jobs[20].id])
+    page = follow(client, follow(client, page, "Search older jobs"), "Search older jobs")
+    assert ("data-continue" in page.text, listed(page)) == (False, [jobs[20].id, jobs[0].id])
+
+
+def test_an_id_leads_to_its_job(shop: Shop, client: Client) -> None:
+    assert client.get(f"/jobs?q=+{shop.held.id.upper()}").location == f"./jobs/{shop.held.id}"
+
+
+def test_lists_sort_both_ways(shop: Shop, client: Client) -> None:
+    assert listed(follow(client, client.get("/jobs"), "Oldest first")) == [job.id for job in shop.jobs]
+    for path, label, first, last in (("/tasks", "Task", "add", "report"), ("/queues", "Waiting", "mail", "reports")):
+        page = follow(client, client.get(path), label)
+        orders = [
+            text(each).index(f" {first} ") < text(each).index(f" {last} ") for each in (page, follow(client, page, label))
+        ]
+        assert orders == [True, False]
+
+
+def test_stray_task_names_leave_room_for_declared_ones(shop: Shop, client: Client) -> None:
+    with shop.app.together():
+        for number in range(150):
+            shop.app.send(f"a{number}")
+    page = text(client.get("/tasks"))
+    assert ("Not shown: 50 further tasks" in page, " greet " in page) == (True, True)
+    assert text(client.get("/")).count("unknown-task") == 5
+
+
+def test_the_standalone_dashboard_has_a_prefix_and_a_health_url(memory: Rota) -> None:
+    dashboard = Dashboard(memory, authorize=lambda request: request.authorization and "viewer")
+    client = Client(standalone(dashboard, "/ops/rota/"))
+    for path, status in (("/ops/rota/queues", 200), ("/queues", 200), ("/ops/rotation", 404)):
+        assert client.get(path, auth=("ada", "")).status_code == status
+    assert client.get("/ops/rota", auth=("ada", "")).location == "./rota/"
+    assert [client.get(path).status_code for path in ("/healthz", "/ops/rota/healthz", "/")] == [200, 200, 403]
+    with pytest.raises(ConfigError, match="pass a path such as /rota"):
+        standalone(dashboard, "https://example.org/rota")
