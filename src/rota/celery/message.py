@@ -19,6 +19,13 @@ from kombu.utils import json as kombu_json
 
 ENVELOPE = "secret_envelope"
 """The argument with the rest of the message. It repeats other arguments as text, so its name has the dashboard hide it."""
+_NO_CALLBACKS = {"callbacks": None, "errbacks": None, "chain": None, "chord": None}
+
+
+def _default_headers() -> dict[str, Any]:
+    """Return the headers of a call without options. A job does not store them."""
+    unset = dict.fromkeys(("shadow", "eta", "expires", "group", "group_index", "parent_id", "stamped_headers"))
+    return {**unset, "lang": "py", "retries": 0, "timelimit": [None, None], "replaced_task_nesting": 0, "stamps": {}}
 
 
 class Message(msgspec.Struct, frozen=True):
@@ -57,16 +64,19 @@ class Message(msgspec.Struct, frozen=True):
 
     def arguments(self) -> dict[str, Any]:
         """Return the job's arguments. `args` and `kwargs` are plain JSON if the body is, and otherwise Celery's summaries."""
-        envelope = {"headers": self.headers, "properties": self.properties, "type": self.content_type, "coding": self.encoding}
+        defaults = _default_headers()
+        headers = {name: value for name, value in self.headers.items() if name not in defaults or value != defaults[name]}
+        envelope = {"headers": headers, "properties": self.properties, "type": self.content_type, "coding": self.encoding}
         if parts := self._json_parts():
             args, kwargs, embed = parts
-            envelope["embed"] = json.dumps(embed)
+            if embed != _NO_CALLBACKS:
+                envelope["embed"] = json.dumps(embed)
         else:
             args, kwargs = (
                 str(self.headers.get(name)).encode(errors="replace").decode() for name in ("argsrepr", "kwargsrepr")
             )
             envelope["body"] = base64.b64encode(self.body).decode()
-        return {"id": self.id, "args": args, "kwargs": kwargs, ENVELOPE: kombu_json.dumps(envelope)}
+        return {"id": self.id, "args": args, "kwargs": kwargs, ENVELOPE: kombu_json.dumps(envelope, separators=(",", ":"))}
 
     @classmethod
     def of(cls, arguments: Mapping[str, Any]) -> Message:
@@ -75,8 +85,9 @@ class Message(msgspec.Struct, frozen=True):
         if "body" in envelope:
             body = base64.b64decode(envelope["body"])
         else:
-            body = f"[{json.dumps(arguments['args'])}, {json.dumps(arguments['kwargs'])}, {envelope['embed']}]".encode()
-        return cls(envelope["headers"], envelope["properties"], envelope["type"], envelope["coding"], body)
+            embed = envelope.get("embed") or json.dumps(_NO_CALLBACKS)
+            body = f"[{json.dumps(arguments['args'])}, {json.dumps(arguments['kwargs'])}, {embed}]".encode()
+        return cls(_default_headers() | envelope["headers"], envelope["properties"], envelope["type"], envelope["coding"], body)
 
     def request(self, celery: Any, hostname: str, *, redelivered: bool = False) -> Any:
         """Return Celery's `Request`. Raises `ContentDisallowed` unless the application accepts the body's serializer."""

@@ -11,7 +11,7 @@ from math import isfinite
 from typing import NamedTuple
 from uuid import UUID
 
-from msgspec import UnsetType
+from msgspec import Raw, UnsetType
 
 from rota.codec.dates import Real
 from rota.codec.subclasses import as_builtin
@@ -89,7 +89,7 @@ def check_finite(value: object, path: str) -> None:
 def _has_non_finite(value: object) -> bool:
     if isinstance(value, float):
         return not isfinite(value)
-    if type(value) in EXACT_TYPES:
+    if type(value) in EXACT_TYPES or type(value) is Raw:
         return False
     if isinstance(value, dict):
         return any(map(_has_non_finite, value)) or any(map(_has_non_finite, value.values()))

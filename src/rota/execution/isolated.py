@@ -11,6 +11,7 @@ import errno
 import logging
 import os
 import signal
+import sys
 import threading
 import time
 from collections.abc import Callable, Sequence
@@ -21,10 +22,11 @@ from msgspec.structs import replace
 
 from rota._utils.clock import SECOND, monotonic
 from rota._utils.memory import resident
+from rota._utils.wakeup import ready
 from rota.codec import failure_of
 from rota.errors import ConfigError
 from rota.execution.attempt import Attempt, classify_error, conclude, not_started, timed_out
-from rota.execution.isolated_main import STOP, JobRequest, serve
+from rota.execution.isolated_main import STOP, JobRequest, Setting, serve
 from rota.execution.log_relay import LogSettings, RecordData, log_forwarded
 from rota.execution.process_tree import kill_tree
 from rota.execution.task_loader import TaskSource, source_of
@@ -66,6 +68,8 @@ class Child:
         self._ready = False
         """Whether the process is known to be waiting for a job."""
         self._jobs = 0
+        self._setting: Setting | None = None
+        """What the process was last sent."""
 
     @property
     def started(self) -> bool:
@@ -146,8 +150,8 @@ class Child:
         self.request_exit()
         try:
             with suppress(EOFError, OSError):
-                while (ready := self._poll(0.01)) or monotonic() < deadline:
-                    if ready and (message := self._pipe.recv())[0] == "log":
+                while (has_message := self._poll(0.01)) or monotonic() < deadline:
+                    if has_message and (message := self._pipe.recv())[0] == "log":
                         _log(None, message[2])
                     if monotonic() > deadline + _POLL_INTERVAL:
                         break
@@ -178,7 +182,7 @@ class Child:
             atexit.unregister(self._kill_tree)
             self._process.join()
             self._process.close()
-        self._pipe = self._process = None
+        self._pipe = self._process = self._setting = None
         self._exiting = self._ready = False
         self._jobs = 0
 
@@ -223,10 +227,12 @@ class Child:
         assert self._pipe is not None
         while (end := _reason_to_kill(attempt, start_deadline)) is None:
             if self._check_ready():
-                request: JobRequest = (source_of(attempt.task), _as_of_now(attempt), attempt.worker, LogSettings.current())
+                setting = (source_of(attempt.task), attempt.worker, LogSettings.current())
+                request: JobRequest = (_as_of_now(attempt), None if setting == self._setting else setting)
                 self._ready = False
                 self._jobs += 1
                 self._pipe.send(request)
+                self._setting = setting
                 break
         return end
 
@@ -244,7 +250,8 @@ class Child:
         """Return whether the process sent a message. Raises `EOFError` if it exited without one."""
         assert self._pipe is not None
         assert self._process is not None
-        if self._pipe.poll(timeout):
+        # `Connection.poll` builds a selector for each call.
+        if self._pipe.poll(timeout) if sys.platform == "win32" else ready([self._pipe.fileno()], timeout=timeout)[0]:
             return True
         # A process that the task started may keep the pipe open, so EOF alone does not detect an exit.
         if self._process.is_alive() or self._pipe.poll(0):
@@ -271,7 +278,7 @@ class Child:
                 attempt.result = payload
             case "first":
                 attempt.count_as_first()
-            case "waiting":
+            case "waited_at":
                 attempt.waited_at = monotonic()
             case "wrapped":
                 attempt.wrapped = True

@@ -33,21 +33,39 @@ SendMessage = Callable[[str, str, object], None]
 """Sends a message to the worker: its kind, the job's id and a payload."""
 
 
-JobRequest = tuple[TaskSource, Claimed, str, LogSettings]
-"""What a process needs to run a job: the task's source, the job, the worker's id and its log settings."""
+Setting = tuple[TaskSource, str, LogSettings]
+"""What a process needs to run a job: the task's source, the worker's id and its log settings."""
+JobRequest = tuple[Claimed, Setting | None]
+"""A job, and its setting unless that is the previous job's."""
 
 STOP = "stop"
 """The message that asks the running job to begin no further step."""
 
-_FORWARDED = frozenset({"progress", "finishing", "result"})
 _runtimes: set[Runtime] = set()
 """The runtimes of the apps whose jobs this process has run. `multiprocessing` skips their `atexit` functions."""
+
+
+def _forwarded(name: str, unset: object) -> Any:
+    """Return a property that wraps this slot of `Attempt` and sends each value but `unset` to the worker."""
+    slot = getattr(Attempt, name)
+
+    def set_and_send(attempt: _ForwardingAttempt, value: object) -> None:
+        slot.__set__(attempt, value)
+        if value and value != unset:
+            attempt._send(name, attempt.job.id, value)
+
+    return property(slot.__get__, set_and_send)
 
 
 class _ForwardingAttempt(Attempt):
     """An attempt that sends its progress and `finish_within` state to the worker before they take effect."""
 
     __slots__ = ("_pipe", "_send")
+
+    progress = _forwarded("progress", None)
+    finishing = _forwarded("finishing", False)
+    result = _forwarded("result", None)
+    waited_at = _forwarded("waited_at", -math.inf)
 
     def __init__(
         self, job: Claimed, task: Task[..., Any, Any], worker: str, send: SendMessage, pipe: Connection[Any, Any]
@@ -66,13 +84,6 @@ class _ForwardingAttempt(Attempt):
         super().count_as_first()
         self._send("first", self.job.id, None)
 
-    def __setattr__(self, name: str, value: object) -> None:
-        super().__setattr__(name, value)
-        if name in _FORWARDED and value:
-            self._send(name, self.job.id, value)
-        elif name == "waited_at" and value != -math.inf:
-            self._send("waiting", self.job.id, None)
-
 
 def serve(pipe: Connection[Any, Any], start_method: str | None, preload: Sequence[TaskSource] = ()) -> None:
     """Load the `preload` tasks, then run jobs until the worker sends `None`.
@@ -80,7 +91,7 @@ def serve(pipe: Connection[Any, Any], start_method: str | None, preload: Sequenc
     `start_method` is the worker's default for `multiprocessing`.
     """
     import multiprocessing
-    from multiprocessing.reduction import ForkingPickler
+    import pickle
 
     for number in {signal.SIGINT, signal.SIGTERM, TERMINATE}:
         install_handler(number, _ignore_signal)
@@ -90,7 +101,7 @@ def serve(pipe: Connection[Any, Any], start_method: str | None, preload: Sequenc
     send_lock = threading.Lock()  # several threads of a task may report progress at once
 
     def send(kind: str, job: str, payload: object) -> None:
-        data = ForkingPickler.dumps((kind, job, payload))  # outside the lock: pickling may run finalizers that log
+        data = pickle.dumps((kind, job, payload))  # outside the lock: pickling may run finalizers that log
         with send_lock:
             pipe.send_bytes(data)
 
@@ -107,7 +118,10 @@ def serve(pipe: Connection[Any, Any], start_method: str | None, preload: Sequenc
             break
         if request is None:
             break
-        _perform(request, pipe, send, forwarder, start_method)
+        job, changed = request
+        if changed is not None:
+            setting = changed
+        _perform(job, setting, pipe, send, forwarder, start_method)
     for runtime in _runtimes:
         runtime.close()
     caller_loop.close()
@@ -121,7 +135,8 @@ def _stop_executors() -> None:
 
 
 def _perform(
-    request: JobRequest,
+    job: Claimed,
+    setting: Setting,
     pipe: Connection[Any, Any],
     send: SendMessage,
     forwarder: Forwarder,
@@ -129,7 +144,7 @@ def _perform(
 ) -> None:
     import multiprocessing
 
-    source, job, worker, log_settings = request
+    source, worker, log_settings = setting
     stack = ExitStack()
     try:
         task = load_task(source)

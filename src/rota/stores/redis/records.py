@@ -118,8 +118,8 @@ _encode = msgpack.Encoder().encode
 
 _MAX_EXACT = 2**53
 """Integers up to this value are exact in Lua, whose numbers are doubles."""
-_MAX_PLAIN_ARGS = 250
-"""Arguments of up to this many characters are always stored inline."""
+_MAX_INLINE = 1000
+"""Arguments of up to this many bytes are stored inline, as in `scripts/prelude/base.lua`."""
 
 
 def compact_id(id: str) -> str:
@@ -136,7 +136,8 @@ def is_plain(job: NewJob) -> bool:
     """Return whether a job can take the fast path: no unique key, expiry or link, and no text that may go out of line."""
     simple = job.key is None and job.context is None and job.expires is None and job.expires_at is None
     simple = simple and not job.after and job.sequence is None
-    return simple and len(job.args) <= _MAX_PLAIN_ARGS and exact_digits(job.run_at) is None
+    most_bytes = len(job.args) * (1 if job.args.isascii() else 4)
+    return simple and most_bytes <= _MAX_INLINE and exact_digits(job.run_at) is None
 
 
 def plain_header(job: NewJob) -> bytes:
