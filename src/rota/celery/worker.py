@@ -8,7 +8,8 @@ import os
 import sys
 import time
 import traceback
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from functools import partial
 from multiprocessing.util import Finalize
 from typing import Any
@@ -73,6 +74,13 @@ class Sender:
 
 def run(celery: Any, options: Options) -> int:
     """Run a worker until it is stopped, and return its exit status. Raises `ConfigError` for what it cannot run."""
+    with configured(celery, options) as worker:
+        return worker.run()
+
+
+@contextmanager
+def configured(celery: Any, options: Options) -> Iterator[Worker]:
+    """Set up this process and yield a worker that has not started."""
     sender = _set_up(celery, options)
     if refused := list(checks.refusals(celery, options.pool, with_beat=options.beat)):
         raise ConfigError("; ".join(refused))
@@ -101,7 +109,7 @@ def run(celery: Any, options: Options) -> int:
     worker._limit_isolated(options.max_tasks_per_child, options.max_memory_per_child and options.max_memory_per_child * 1024)
     with rota:
         try:
-            return worker.run()
+            yield worker
         finally:
             signals.worker_shutdown.send(sender=sender)
 

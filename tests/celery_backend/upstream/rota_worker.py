@@ -1,13 +1,15 @@
 """A pytest plugin that gives Celery's integration tests a Rota worker in place of Celery's own."""
 
+import os
 import subprocess
 import sys
 import time
 from contextlib import contextmanager
 
 import celery.contrib.testing.worker
+from celery._state import _set_task_join_will_block
 
-import rota.celery  # noqa: F401
+from rota.celery.worker import Options, configured
 
 
 @contextmanager
@@ -24,4 +26,21 @@ def start_worker(app, **_):
             worker.kill()
 
 
-celery.contrib.testing.worker.start_worker = start_worker
+@contextmanager
+def start_worker_in_process(app, **_):
+    unset = dict.fromkeys(("app", "logfile", "time_limit", "soft_time_limit", "max_tasks_per_child", "max_memory_per_child"))
+    empty = {"queues": [], "exclude_queues": [], "include": [], "custom": {}}
+    app.conf.update(worker_redirect_stdouts=False, worker_hijack_root_logger=False)
+    options = Options(hostname="rota@pytest", pool="threads", concurrency=2, loglevel="INFO", beat=False, **unset, **empty)
+    for name in [name for name, task in app.tasks.items() if task.time_limit or task.soft_time_limit]:
+        del app.tasks[name]  # a pool of threads refuses them, and these tests call none
+    with configured(app, options) as worker:
+        _set_task_join_will_block(False)
+        worker.start()
+        try:
+            yield worker
+        finally:
+            worker.stop()
+
+
+celery.contrib.testing.worker.start_worker = start_worker_in_process if "IN_PROCESS" in os.environ else start_worker
