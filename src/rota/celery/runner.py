@@ -197,6 +197,8 @@ class Runner:
         elif failure.message.startswith("timed out after"):
             limit = message.time_limit or task.time_limit or self._celery.conf.task_time_limit
             _fail(self._request(task, message), TimeLimitExceeded(limit))
+        elif failure.type.endswith("BadKey"):
+            _fail(self._request(task, message), ConfigError(failure.message))
         else:
             _fail(self._request(task, message), WorkerLostError(failure.reason))
 

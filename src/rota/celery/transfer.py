@@ -15,6 +15,7 @@ from rota.celery.message import Message
 from rota.celery.publisher import enqueue, latest
 from rota.celery.revocations import revocations_at
 from rota.celery.settings import required_url, settings_of, store_url
+from rota.celery.values import values_at
 
 _NOT_TASKS = "left, because they are not tasks of protocol 2"
 
@@ -22,6 +23,8 @@ _NOT_TASKS = "left, because they are not tasks of protocol 2"
 def from_broker(celery: Any, broker: str, queues: Sequence[str]) -> Counter[str]:
     """Enqueue the broker's messages as jobs, and return how many went where."""
     url, settings = required_url(celery), settings_of(celery.conf.broker_transport_options)
+    if (old := store_url(broker)) is not None:
+        return Counter({"results, revocations and retries copied; `rota move` copies the jobs": _copy_values(old, url)})
     counts: Counter[str] = Counter()
     with _connect(celery, broker) as connection:
         others = []
@@ -74,8 +77,18 @@ def to_broker(celery: Any, broker: str, queues: Sequence[str]) -> Counter[str]:
     return counts
 
 
+def _copy_values(source: str, target: str) -> int:
+    """Copy what the target lacks, so that a second run overwrites nothing newer. Return how many values that were."""
+    values, copied = values_at(target), 0
+    for key, value, keep in values_at(source).dump():
+        if values.get([key]) == [None]:
+            values.set(key, value, keep)
+            copied += 1
+    return copied
+
+
 def _connect(celery: Any, broker: str) -> Any:
     if store_url(broker) is not None:
-        raise ConfigError("the other broker is a Rota store too: use `rota move`")
+        raise ConfigError("the other broker is a Rota store too: use `rota move`, and then this command with --from")
     options = {**celery.conf.broker_transport_options, "confirm_publish": True}
     return celery.connection_for_write(broker, transport_options=options)

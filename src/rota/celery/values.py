@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import math
+import re
 import time
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from functools import cache
 from typing import Any, Protocol
 
@@ -24,6 +25,8 @@ class Values(Protocol):
     def delete(self, key: str) -> None: ...
     def increment(self, key: str) -> int: ...
     def expire(self, key: str, keep: float) -> None: ...
+    def dump(self) -> Iterator[tuple[str, bytes, float | None]]:
+        """Yield each key with its value and the seconds for which it is still kept. A count is in decimal digits."""
 
 
 @cache
@@ -53,6 +56,18 @@ class _RedisValues:
     def expire(self, key: str, keep: float) -> None:
         self._redis.send(b"EXPIRE", self._key(key), b"%d" % math.ceil(keep))
 
+    def dump(self) -> Iterator[tuple[str, bytes, float | None]]:
+        prefix, cursor = self._key(""), b"0"
+        pattern = re.sub(rb"[][*?\\]", rb"\\\g<0>", prefix) + b"*"
+        while True:
+            cursor, keys = self._redis.send(b"SCAN", cursor, b"MATCH", pattern, b"COUNT", b"1000")
+            for key in keys:
+                left = int(self._redis.send(b"PTTL", key))
+                if (value := self._redis.send(b"GET", key)) is not None:
+                    yield key.removeprefix(prefix).decode(), value, None if left == -1 else max(left, 1) / 1000
+            if cursor == b"0":
+                return
+
     def _key(self, key: str) -> bytes:
         return bytes(self._redis.key(f"celery:{key}"))
 
@@ -74,10 +89,11 @@ class _SqlValues:
 
     def set(self, key: str, value: bytes, keep: float | None) -> None:
         now = time.time()
+        count = int(value) if len(value) < 19 and value.isdigit() else None  # as on Redis, a number can be incremented
         self._run(
-            "insert into rota_celery (key, value, expires) values (?, ?, ?) "
-            "on conflict (key) do update set value = excluded.value, expires = excluded.expires",
-            *(key, value, math.inf if keep is None else now + keep),
+            "insert into rota_celery (key, value, count, expires) values (?, ?, ?, ?) "
+            "on conflict (key) do update set value = excluded.value, count = excluded.count, expires = excluded.expires",
+            *(key, value, count, math.inf if keep is None else now + keep),
         )
         if now - self._swept_at > _SWEEP_INTERVAL:
             self._swept_at = now
@@ -96,6 +112,14 @@ class _SqlValues:
 
     def expire(self, key: str, keep: float) -> None:
         self._run("update rota_celery set expires = ? where key = ?", time.time() + keep, key)
+
+    def dump(self) -> Iterator[tuple[str, bytes, float | None]]:
+        last = ""
+        query = "select key, value, count, expires from rota_celery where key > ? and expires > ? order by key limit 500"
+        while rows := self._run(query, last, now := time.time()):
+            last = rows[-1][0]
+            for key, value, count, expires in rows:
+                yield key, value if count is None else b"%d" % count, None if math.isinf(expires) else expires - now
 
     def _run(self, query: str, *params: object) -> list[Any]:
         raise NotImplementedError

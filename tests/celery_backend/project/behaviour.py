@@ -22,7 +22,7 @@ from opentelemetry import trace
 from shop import app, events, native
 
 from rota import ConfigError, NotSupported, RotaError
-from rota.celery import beat, checks
+from rota.celery import beat, checks, transfer
 from rota.celery.values import values_at
 
 ROTA = (sys.executable, "-m", "rota", "celery")
@@ -250,6 +250,8 @@ def test_native_tasks_and_limits_share_the_worker(worker):
     assert shop.double.enqueue(4).wait(120).result() == 8
     assert get(shop.limited.delay(tenant="a")) != worker.pid
     assert any("shop.limited" in each.name for each in native.limits())
+    with pytest.raises(ConfigError, match="tenant"):
+        get(shop.limited.delay("the key function finds no keyword"))
 
 
 def test_beat(worker):
@@ -270,6 +272,18 @@ def test_results_expire_and_can_be_forgotten():
     assert kept.state == "STARTED"
     kept.forget()
     assert kept.state == "PENDING"
+
+
+def test_results_and_counts_follow_a_move_of_the_store(tmp_path):
+    own, old, new = app.conf.broker_url, f"sqlite:///{tmp_path}/old.db", f"sqlite:///{tmp_path}/new.db"
+    values_at(old).set("revoked:gone", b"1.5", 600)
+    assert [values_at(old).increment("parts") for _ in range(2)] == [1, 2]
+    subprocess.run([*ROTA[:-1], "move", "--from", old, "--to", new], check=True)
+    subprocess.run([*ROTA, "-A", "shop", "move", "--from", f"rota+{old}"], check=True)
+    assert values_at(own.removeprefix("rota+")).increment("parts") == 3
+    transfer.from_broker(Celery(broker=f"rota+{new}", set_as_current=False), own, [])
+    assert values_at(new).increment("parts") == 4
+    assert [(value, keep < 601) for key, value, keep in values_at(new).dump() if key == "revoked:gone"] == [(b"1.5", True)]
 
 
 def test_what_cannot_work_is_refused_at_the_call():
