@@ -53,6 +53,8 @@ from rota.tasks.named_task import NamedTask
 from rota.tasks.outputs import outputs
 from rota.tasks.parents import Parent
 from rota.tasks.resources import Resource
+from rota.tasks.saved_steps import Step
+from rota.tasks.streams import StreamItem
 from rota.tasks.task import BoundTask, Task
 
 __all__ = [
@@ -92,10 +94,12 @@ __all__ = [
     "Snooze",
     "SoftTimeout",
     "State",
+    "Step",
     "StepFailed",
     "StoreError",
     "StoreSealed",
     "StoreUnavailable",
+    "StreamItem",
     "Task",
     "Transition",
     "WaitTimeout",

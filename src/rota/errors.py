@@ -94,7 +94,7 @@ class SoftTimeout(RotaError):
 
 
 class WaitTimeout(RotaError, TimeoutError):
-    """The job did not finish within the timeout."""
+    """The job did not finish, or the signal did not come, within the timeout."""
 
 
 class ResultError(RotaError):

@@ -31,6 +31,7 @@ EXAMPLES = {
     "after": {"after": PARENT},
     "when": {"when": "ended", "after": PARENT},
     "sequence": {"sequence": "s"},
+    "halt": {"halt": True, "sequence": "s"},
     "timeout": {"timeout": 60},
 }
 """For each option: a value that is not the default, with the options that it needs."""

@@ -16,13 +16,13 @@ from rota.admin.health import Stats
 from rota.admin.queues import Queue
 from rota.admin.redaction import CELERY_ENVELOPE, REDACTED
 from rota.admin.schedules import Schedule
-from rota.admin.waits import SavedStep
 from rota.codec.pending import readable_payload
 from rota.model import AttemptRow, Changed, JobRow, Migration, State, TransferLock, Waiting, WorkerRow
 from rota.model.workflows import NEVER
 from rota.rules.explain import Explanation
 from rota.rules.health import Problem
 from rota.rules.limit_status import LimitStatus
+from rota.tasks.saved_steps import SavedStep
 
 Record = dict[str, Any]
 
@@ -56,8 +56,9 @@ def job_record(row: JobRow) -> Record:
         "worker": row.worker,
         "cancelling": row.cancelling,
         "held_by": None if row.held_by is None else {"limit": row.held_by[0], "key": _partition_key(row.held_by[1])},
-        "waits_for": row.waits if row.blocked else None,
+        "waits_for": (row.waits or 0) if row.blocked else None,
         "sequence": row.sequence,
+        "halt": row.halt,
     }
 
 
@@ -158,6 +159,8 @@ def explanation_record(explanation: Explanation) -> Record:
         "paused_until": None if explanation.pause is None else iso_timestamp(explanation.pause.until),
         "moved": None if explanation.seal is None else _transfer_record(explanation.seal),
         "wait": wait and {"jobs": waiting_record(wait.jobs), "step": wait.step, "predecessor": wait.predecessor},
+        "signals": [] if wait is None else wait.signals,
+        "halted_by": wait and wait.halted_by,
     }
 
 

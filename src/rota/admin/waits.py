@@ -2,17 +2,12 @@
 
 from __future__ import annotations
 
-from typing import Literal
-
-from msgspec import Struct
-
 from rota._utils.clock import Micros
-from rota.codec.step_errors import decode_error
 from rota.model import AFTER, JobRow, Link, State, Waiting
-from rota.rules.steps import ERROR, ONCE, split_name
-from rota.rules.waits import Wait, gathered, wake_time
-from rota.stores.base import Store, WorkflowStore
+from rota.rules.waits import Wait
+from rota.stores.base import Store
 from rota.stores.fallback import extended
+from rota.tasks.saved_steps import SavedStep, describe, step_links
 
 MAX_STEPS = 100
 """The most steps of a job that are described."""
@@ -20,28 +15,13 @@ _MAX_LINKS = 200
 """The most links in which unfinished parents are looked for."""
 
 
-class SavedStep(Struct, frozen=True):
-    """A step of a job."""
-
-    name: str
-    kind: Literal["step", "sleep", "gather", "error"]
-    value: str | None = None
-    """The value of a `step`, as JSON."""
-    until: Micros | None = None
-    """When a `sleep` ends."""
-    jobs: Waiting | None = None
-    """The counts of the jobs of a `gather`."""
-    error: str | None = None
-    """The class and message of an `error`, which the step raised and the task caught."""
-
-
 def steps_of(store: Store, job: JobRow) -> tuple[list[SavedStep], int]:
     """Return the job's last steps in the order in which they were saved, and the number of earlier ones."""
     if not job.claim:
         return [], 0
     flows = extended(store)
-    saved = [step for step in flows.steps(job.id) if split_name(step.name)[1] != ONCE]
-    return [_described(flows, step) for step in saved[-MAX_STEPS:]], max(0, len(saved) - MAX_STEPS)
+    saved = step_links(flows, job.id)
+    return [describe(flows, step) for step in saved[-MAX_STEPS:]], max(0, len(saved) - MAX_STEPS)
 
 
 def parents_of(store: Store, job: JobRow) -> tuple[Waiting | None, list[Link], Link | None]:
@@ -58,31 +38,25 @@ def parents_of(store: Store, job: JobRow) -> tuple[Waiting | None, list[Link], L
 
 
 def wait_of(store: Store, job: JobRow, now: Micros) -> Wait | None:
-    """Return the jobs that a job waits for, or the step in which it sleeps."""
+    """Return the jobs or signals that a job waits for, or the step in which it sleeps."""
     if job.state is not State.SCHEDULED:
         return None
-    if not job.blocked:
-        asleep = [step for step in steps_of(store, job)[0] if step.until is not None and step.until > now]
-        return Wait(step=asleep[-1].name) if asleep else None
+    steps = steps_of(store, job)[0]
+    signals = [step.name for step in steps if step.pending] if job.listening else []
+    if not (job.blocked or (job.listening and any(step.jobs and step.jobs.open for step in steps))) or signals:
+        asleep = [step.name for step in steps if step.kind == "sleep" and (step.until or 0) > now]
+        return Wait(signals=signals) if signals else Wait(step=asleep[-1]) if asleep else None
     counts, links, predecessor = parents_of(store, job)
     broken = next((link.parent for link in links if link.strict and link.outcome not in (None, State.SUCCEEDED)), None)
     name = None
     if counts is None or not counts.open:
-        for step in steps_of(store, job)[0]:
+        for step in steps:
             if step.jobs is not None and step.jobs.open:
                 name, counts, links = step.name, step.jobs, extended(store).links(job.id, _MAX_LINKS, step.name)
                 break
     unfinished = list(dict.fromkeys(link.parent for link in links if link.parent and link.outcome is None))
     ahead = None if predecessor is None or predecessor.outcome is not None else predecessor.parent
+    head = None if job.sequence is None or job.listening else extended(store).halted_job(job.sequence)
+    if head is not None:
+        return Wait(counts, name, unfinished, broken, ahead, halted_by=head.id, halt_reason=head.reason)
     return Wait(counts, name, unfinished, broken, ahead)
-
-
-def _described(flows: WorkflowStore, step: Link) -> SavedStep:
-    name, tag = split_name(step.name)
-    if tag == ERROR:
-        return SavedStep(name, "error", error=decode_error(step.result or "").summary)
-    if (until := wake_time(step)) is not None:
-        return SavedStep(step.name, "sleep", until=until)
-    if gathered(step) and (jobs := flows.waiting([step.job], step.name).get(step.job)) is not None:
-        return SavedStep(step.name, "gather", jobs=jobs)
-    return SavedStep(name, "step", '{"jobs":0}' if gathered(step) == 0 else step.result)

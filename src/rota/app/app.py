@@ -810,6 +810,14 @@ class Rota:
 
     acancel = async_variant(cancel)
 
+    def signal(self, id: str, name: str, value: object = None, *, connection: UserConnection | None = None) -> bool:
+        """Send a job the value that its `receive(name)` returns, and return whether it is the first; see `Job.signal`."""
+        return self._client.signal(id, name, value, connection)
+
+    async def asignal(self, id: str, name: str, value: object = None, *, connection: UserConnection | None = None) -> bool:
+        """Async version of `signal`, for async connections."""
+        return await self._client.asignal(id, name, value, connection)
+
     def retry(self, id: str, *, followers: bool = False, fresh: bool = False) -> Job[Any]:
         """Queue a job to run now, with a full set of attempts; see `Job.retry`."""
         return Job[Any](self._client, id).retry(followers=followers, fresh=fresh)

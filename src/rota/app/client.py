@@ -17,6 +17,7 @@ from rota.admin.jobs import change, edit
 from rota.app.batcher import AsyncBatcher
 from rota.app.defaults import TaskDefaults
 from rota.app.schedules import ScheduleEdit
+from rota.app.signals import Signal
 from rota.app.step_scope import StepScope
 from rota.app.together import Together, parents_together
 from rota.errors import ArgumentsError, ConfigError, JobNotFound, NotSupported, ResultError
@@ -27,7 +28,7 @@ from rota.rules.explain import Explanation
 from rota.rules.options import Options
 from rota.rules.schedules import Timing, timing_of
 from rota.rules.suggestions import did_you_mean
-from rota.stores.base import Store, WorkflowStore
+from rota.stores.base import SignalStore, Store, WorkflowStore
 from rota.stores.base.waiter import Waiter
 from rota.stores.fallback import check_options, checked_jobs, extended, implements
 from rota.stores.shared.batches import has_options
@@ -271,17 +272,32 @@ class Client:
         """Return where links and steps are kept. Raises `NotSupported` if the store lacks them."""
         return self.eager_workflows if self.app.eager else extended(self.app.store, needs="save_step")
 
+    def signal_store(self) -> SignalStore:
+        """The same for signals and streams."""
+        return self.eager_workflows if self.app.eager else extended(self.app.store, needs="signal")
+
+    def link_store(self) -> WorkflowStore:
+        """Return where to read links and steps. A store that lacks them has none."""
+        return self.eager_workflows if self.app.eager else extended(self.app.store)
+
+    def signal(self, id: str, name: str, value: object, connection: object) -> bool:
+        self._check_not_inserting()
+        return Signal(self, id, name, value, self._connection_or_scope(connection)).send()
+
+    async def asignal(self, id: str, name: str, value: object, connection: object) -> bool:
+        return await Signal(self, id, name, value, self._connection_or_scope(connection)).asend()
+
     def waiting(self, id: str) -> Waiting | None:
         if not is_id(id):
             return None
-        return (self.eager_workflows if self.app.eager else extended(self.app.store)).waiting([id]).get(id)
+        return self.link_store().waiting([id]).get(id)
 
     def waiter(self, id: str) -> Waiter:
         """Does no I/O, so a coroutine may call it."""
         return extended(self.app.store).waiter(id) if self.app.lazy_store.is_open else Waiter()
 
     def parent(self, link: Link) -> Parent:
-        return Parent(link, self._parent_result)
+        return Parent(link, self._parent_result, self.link_store)
 
     def _parent_result(self, link: Link) -> Any:
         """Return a parent's result from the link's copy, from the job, or from what was kept when it was pruned or retried."""

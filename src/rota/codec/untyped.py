@@ -42,6 +42,28 @@ def encode_untyped(args: tuple[Any, ...], kwargs: Mapping[str, Any], limit: int)
     return payload.decode()
 
 
+def encode_value(value: object, path: str, limit: int) -> str:
+    """Encode one value in the same way. `path` names it in errors."""
+    try:
+        payload = encode_json(_apply_registrations(value) if REGISTERED else value)
+    except Exception as error:  # noqa: BLE001  # a value's own code may raise anything
+        raise encoding_error(value, path, error) from user_cause(error)
+    check_size(payload, limit, path)
+    _check_decodable(b'{"":%b}' % payload)
+    if any(marker in payload for marker in _NON_FINITE_MARKERS):
+        check_finite(value, path)
+    return payload.decode()
+
+
+def raw_json(text: str) -> msgspec.Raw:
+    """Return JSON that a person typed as a value that is stored unchanged, so that its numbers keep their digits."""
+    try:
+        msgspec.json.decode(text)
+    except (msgspec.DecodeError, UnicodeEncodeError, RecursionError) as error:
+        raise ArgumentsError(f'the value is not JSON ({error}): a string needs double quotes, as in "yes"') from None
+    return msgspec.Raw(text.strip().encode())
+
+
 def _apply_registrations(value: object) -> object:
     """Encode registered types first: msgspec would write a dataclass or an enum in its own way, without calling the hook."""
     if registration := registration_of(value):

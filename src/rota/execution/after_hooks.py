@@ -12,6 +12,8 @@ from rota.errors import StoreError
 from rota.execution.attempt import Attempt
 from rota.execution.before_hooks import HookLoop, handle_hook_error
 from rota.model import Again, Cancelled, Claimed, Failed, JobRow, Lost, Outcome, Released, Snoozed, State, Succeeded
+from rota.stores.base import Store, WorkflowStore
+from rota.stores.fallback import extended
 from rota.tasks.current_job import CurrentJob, enter
 from rota.tasks.hooks import FailedAttempt, Hook, Hooks, When
 
@@ -64,26 +66,26 @@ class AfterHooks:
             case _:
                 assert_never(outcome)
 
-    def lost(self, jobs: Sequence[Lost], get: Callable[[Sequence[str]], list[JobRow]], only: list[Hook] | None = None) -> None:
+    def lost(self, jobs: Sequence[Lost], store: Store, only: list[Hook] | None = None) -> None:
         """Call the failure hooks for attempts whose worker was lost, except for jobs that ended as cancelled.
 
-        `get` fetches the jobs from the store. They may already be running again, or be deleted. `only` replaces the
+        The jobs may already be running again, or be deleted. `only` replaces the
         hooks of their task.
         """
         failed = [job for job in jobs if job.state is not State.CANCELLED and self._hooks.of(When.FAILURE, job.task)]
         try:
-            rows = {row.id: row for row in get([job.id for job in failed])} if failed else {}
+            rows = {row.id: row for row in store.get([job.id for job in failed])} if failed else {}
         except StoreError:  # call the hooks without the stored details
             rows = {}
         for job in failed:
-            self._lost(job, rows.get(job.id), self._hooks.of(When.FAILURE, job.task) if only is None else only)
+            self._lost(job, store, rows.get(job.id), self._hooks.of(When.FAILURE, job.task) if only is None else only)
 
-    def _lost(self, job: Lost, row: JobRow | None, hooks: list[Hook]) -> None:
+    def _lost(self, job: Lost, store: Store, row: JobRow | None, hooks: list[Hook]) -> None:
         final = job.state is State.FAILED
         message = f"worker lost: the lease of {job.who} ran out"
         failed = FailedAttempt("WorkerLost", message, "", final, lost=True, wait=None if final else 0)
         claimed = _claimed(job, row)
-        self._call(hooks, CurrentJob(claimed, _LostAttempt()), failed, claimed.context)
+        self._call(hooks, CurrentJob(claimed, _LostAttempt(store)), failed, claimed.context)
 
     def _call(self, hooks: list[Hook], job: CurrentJob, argument: object, context: str | None) -> None:
         for hook in hooks:
@@ -120,6 +122,12 @@ class _LostAttempt:
     progress: str | None = None
     started_at: int | None = None
     worker = ""
+
+    def __init__(self, store: Store) -> None:
+        self._store = store
+
+    def link_store(self) -> WorkflowStore:
+        return extended(self._store)
 
 
 def _result(attempt: Attempt, outcome: Succeeded) -> Any:

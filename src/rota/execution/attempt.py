@@ -33,6 +33,7 @@ from rota.model.control import Abandon, Halt, Snooze, Suspend, find_job_control
 from rota.model.jobs import EXPIRED
 from rota.rules.options import timeout_in
 from rota.rules.outcomes import End, Interrupted, Raised, Stopped, decide
+from rota.stores.base import WorkflowStore
 from rota.tasks.current_job import CurrentJob, enter
 from rota.tasks.events import Event, log_event, log_failed_attempt
 from rota.tasks.task import Task
@@ -232,6 +233,9 @@ class Attempt:
                 self._steps = Steps(self)
             return self._steps
 
+    def link_store(self) -> WorkflowStore:
+        return self.task.client.link_store()
+
     def must_stop(self) -> bool:
         """Return whether no further step may begin."""
         if self.task.at_most_once and self.stop == SHUTDOWN and not self.interrupted:
@@ -259,9 +263,13 @@ class Attempt:
 
     def finish_within(self, connection: object, result: object) -> None:
         """See `CurrentJob.finish_within`."""
+        if self._steps is not None:
+            self._steps.flush_before_finish()
         self.task.client.finish_within(connection, self.worker, *self._finishing(result))
 
     async def afinish_within(self, connection: object, result: object) -> None:
+        if self._steps is not None and self._steps.writer is not None:
+            await in_new_thread(self._steps.flush_before_finish)
         await self.task.client.afinish_within(connection, self.worker, *self._finishing(result))
 
     def _finishing(self, result: object) -> tuple[Completion, str | None]:
@@ -330,6 +338,8 @@ async def aperform(attempt: Attempt) -> Outcome:
         finally:
             if copies is not None:
                 copies.__exit__(*sys.exc_info())
+            if attempt._steps is not None and attempt._steps.writer is not None:
+                await in_new_thread(attempt._steps.end_streams)
         _check_returned(attempt, value)
     except BaseException as error:  # noqa: BLE001  # as above; a cancellation arrives here too
         return _failed(attempt, error)
@@ -356,7 +366,7 @@ def classify_error(attempt: Attempt, error: BaseException) -> End:
     if reason == TIMED_OUT:
         return timed_out(attempt)
     if (steps := attempt._steps) is not None:
-        error = steps.halt or error
+        error = steps.last_halt() or error
         if attempt.task.at_most_once and _is_outage(control := find_job_control(error)):
             return Interrupted(str(control))  # the task did not ask to run again
         if isinstance(error, Halt):
@@ -470,6 +480,8 @@ def _call(attempt: Attempt, args: tuple[Any, ...], kwargs: dict[str, Any]) -> ob
     finally:
         if copies is not None:
             copies.__exit__(*sys.exc_info())
+        if attempt._steps is not None:
+            attempt._steps.end_streams()
 
 
 def _wrapped(attempt: Attempt, job: CurrentJob, args: tuple[Any, ...], kwargs: dict[str, Any]) -> object:

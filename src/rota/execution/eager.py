@@ -81,6 +81,15 @@ class EagerJobClient:
     def waiter(self, id: str) -> Waiter:
         return Waiter()
 
+    def link_store(self) -> EagerWorkflows:
+        return self._app.eager_workflows
+
+    def signal(self, id: str, name: str, value: object, connection: object) -> bool:
+        return self._app.eager_workflows.signal(id, name, "")
+
+    async def asignal(self, id: str, name: str, value: object, connection: object) -> bool:
+        return self.signal(id, name, value, connection)
+
     def explain(self, id: str) -> Explanation:
         return explain(self._row, self._row.finished_at or self._row.due)
 

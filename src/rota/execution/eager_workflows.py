@@ -9,20 +9,22 @@ from contextlib import contextmanager
 from msgspec.structs import replace
 
 from rota._utils.clock import Micros
-from rota.errors import JobNotFound
+from rota.errors import JobNotFound, NotSupported
 from rota.model import AFTER, JobRow, Link, NewJob, State, Waiting
+from rota.stores.base.gates import Gate
 
 _MAX_OUTCOMES = 100_000
 """How many finished jobs are remembered as possible parents."""
 
 
 class EagerWorkflows:
-    """Keeps the outcomes of eager jobs and the links of the running ones. Implements `rota.stores.base.WorkflowStore`."""
+    """Keeps the outcomes and links of the latest eager jobs. Implements `rota.stores.base.SignalStore`."""
 
     def __init__(self, run: Callable[[NewJob], object]) -> None:
         self._run = run
         self._outcomes: OrderedDict[str, JobRow] = OrderedDict()
         self._links: dict[str, list[Link]] = {}
+        self._running: set[str] = set()
 
     def check_parents(self, jobs: Sequence[NewJob]) -> None:
         """Raise `JobNotFound` unless each parent has finished, or comes earlier among these jobs."""
@@ -35,19 +37,22 @@ class EagerWorkflows:
 
     @contextmanager
     def running(self, job: NewJob) -> Iterator[str | None]:
-        """Keep a job's links during the block. Yield the reason to cancel it, if a parent that it needs did not succeed."""
+        """Let a job save steps during the block. Yield the reason to cancel it, if a parent that it needs did not succeed."""
         links = [self._link(job.id, AFTER, n, each.parent, each.strict, each.output) for n, each in enumerate(job.after, 1)]
         failed = next((link for link in links if link.strict and link.outcome is not State.SUCCEEDED), None)
         self._links[job.id] = links
+        self._running.add(job.id)
         try:
             yield None if failed is None else f"job {failed.parent} {failed.outcome}: {failed.reason}"
         finally:
-            del self._links[job.id]
+            self._running.discard(job.id)
+            if not links or job.id not in self._outcomes:
+                del self._links[job.id]
 
     def finished(self, row: JobRow) -> None:
         self._outcomes[row.id] = replace(row, args="{}", context=None)
         if len(self._outcomes) > _MAX_OUTCOMES:
-            self._outcomes.popitem(last=False)
+            self._links.pop(self._outcomes.popitem(last=False)[0], None)
 
     def rows(self, id: str) -> list[JobRow]:
         """Return the finished job with this id, without its arguments, if it is remembered."""
@@ -59,7 +64,7 @@ class EagerWorkflows:
         return sorted(rest, key=lambda link: (link.name, link.n))[:limit]
 
     def steps(self, job: str) -> list[Link]:
-        return [link for link in self._links.get(job, ()) if link.parent is None]
+        return [link for link in self._links.get(job, ()) if link.parent is None and not link.n]
 
     def followers(self, parent: str, limit: int, after: str | None = None) -> list[str]:
         found = (job for job, links in list(self._links.items()) if any(link.parent == parent for link in links))
@@ -83,13 +88,31 @@ class EagerWorkflows:
         children: Sequence[NewJob] = (),
         now: Micros | None = None,
     ) -> bool:
-        if (links := self._links.get(job)) is None:
+        if job not in self._running:
             return False
+        links = self._links[job]
         links.append(Link(job, name, 0, outcome=State.SUCCEEDED, result=result))
         for n, child in enumerate(children, 1):
             self._run(child)
             links.append(self._link(job, name, n, child.id, strict=False, output=True))
         return True
+
+    def require(self, gate: Gate) -> None:
+        pass
+
+    def signal(self, job: str, name: str, value: str, now: Micros | None = None) -> bool:
+        raise NotSupported(
+            "eager mode runs a job when it is enqueued, so no signal can reach it: use rota.testing.fresh_store(app)"
+        )
+
+    def add_links(self, worker: str, job: str, claim: int, links: Sequence[Link], *, durable: bool) -> bool:
+        if job in self._running:
+            self._links[job] += links
+        return job in self._running
+
+    def last_items(self, job: str) -> list[Link]:
+        """An eager job runs only once."""
+        return []
 
     def _link(self, job: str, name: str, n: int, parent: str, strict: bool, output: bool) -> Link:
         row = self._outcomes[parent]

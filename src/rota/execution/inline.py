@@ -318,7 +318,7 @@ def _rescue_orphans(config: InlineConfig, worker: str, after: AfterHooks, histor
         log_event([lost(job) for job in lost_jobs])
         if history is not None:
             history.lost(lost_jobs)
-        after.lost(lost_jobs, store.get)
+        after.lost(lost_jobs, store)
         if lost_jobs:
             relay = HookRelay(store, config.hooks, config.tasks, config.clocks.now)
             relay.add(lost_jobs)

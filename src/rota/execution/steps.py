@@ -1,4 +1,4 @@
-"""Durable steps of one attempt: `step`, `sleep` and `gather` of `CurrentJob`."""
+"""Durable steps of one attempt: `step`, `sleep`, `gather`, `receive` and `emit` of `CurrentJob`."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from dataclasses import dataclass, field
 from datetime import datetime
+from functools import partial
 from typing import TYPE_CHECKING, Any, NoReturn, Protocol, cast
 
 import msgspec
@@ -25,21 +26,36 @@ from rota.codec import Signature
 from rota.codec.dates import unfaked
 from rota.codec.json_values import check_size, encode_json
 from rota.codec.step_errors import TYPES, SavedError, decode_error, encode_error, restore_error, save_error
+from rota.codec.typed import value_decoder
+from rota.codec.untyped import encode_value
 from rota.codec.values import brief
-from rota.errors import ArgumentsError, ConfigError, JobFailed, StoreError, StoreUnavailable
+from rota.errors import (
+    ArgumentsError,
+    ConfigError,
+    JobFailed,
+    LeaseLost,
+    NotSupported,
+    StoreError,
+    StoreUnavailable,
+    WaitTimeout,
+)
 from rota.execution.caught_errors import Origin, being_handled, is_cancellation, is_running
 from rota.execution.inputs import each_link, suspended_if_unavailable
-from rota.model import AFTER, Claimed, Link, NewJob, State
+from rota.execution.streams import MAX_PAYLOADS, StreamWriter
+from rota.model import AFTER, NEVER, Claimed, Link, NewJob, State, Transition, Waiting
 from rota.model.control import Abandon, Halt, Suspend
 from rota.model.workflows import Joined
 from rota.rules.dependencies import MISSING
-from rota.rules.options import check_name
-from rota.rules.steps import ERROR, ONCE, Match, call_keys, match_calls, split_name, stored_name
-from rota.stores.base import WorkflowStore
+from rota.rules.options import check_flag, check_name
+from rota.rules.steps import ERROR, GATHER, ONCE, SIGNAL, Match, call_keys, match_calls, split_name, stored_name
+from rota.stores.base import SignalStore, WorkflowStore
+from rota.stores.base.extended import Locked
+from rota.stores.base.gates import SIGNALS
 from rota.stores.fallback import extended, implements
 from rota.tasks.children import Children, children_of
 from rota.tasks.parents import Parent
-from rota.tasks.steps import StepScope
+from rota.tasks.saved_steps import read_signal
+from rota.tasks.steps import StepScope, Timeout
 from rota.tasks.task import Task
 
 if TYPE_CHECKING:  # it imports asyncio
@@ -51,6 +67,8 @@ _SAVE_SECONDS = 30.0
 """How long saving a step is retried while the store is locked or full. Its function has already run by then."""
 _OUTAGE_SECONDS = 3600.0
 """The same while the store cannot be read either."""
+_FINISH_SECONDS = 2.0
+"""How long `finish_within` waits for the emitted items. On SQLite, its own transaction may keep them from being written."""
 _MIN_SLEEP: Micros = SECOND // 100
 _START_OVER = "retry it with fresh=True (--fresh) to start over"
 _MAX_AFTER = 100
@@ -64,6 +82,10 @@ class GatherFailed(JobFailed, Abandon):
     """A job of a `gather` did not succeed. Uncaught, this fails the job at once: another attempt would find the same."""
 
 
+class SignalTimeout(WaitTimeout, Abandon):
+    """The signal of a `receive` did not come in time. Uncaught, this fails the job at once."""
+
+
 class StepAttempt(Protocol):
     """What steps need of `rota.execution.attempt.Attempt`, which documents it."""
 
@@ -72,6 +94,8 @@ class StepAttempt(Protocol):
     worker: str
     interrupted: bool
     stop_noticed: bool
+    finishing: bool
+    ended: int | None
 
     @property
     def stops_for_good(self) -> bool: ...
@@ -84,6 +108,7 @@ class StepAttempt(Protocol):
 class _Call:
     """What the steps inside a step's function have done."""
 
+    step: str
     halted: bool = False
     tries: dict[str, int] = field(default_factory=dict)
 
@@ -128,6 +153,7 @@ class Steps:
         self._saved_errors: list[tuple[BaseException, str]] = []
         self._suspensions: dict[str, Origin] = {}
         self._halt: Halt | None = None
+        self.writer: StreamWriter | None = None
 
     def step(
         self, name: str, function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any], connection: object = None
@@ -149,6 +175,8 @@ class Steps:
                     value.close()  # otherwise Python warns that it was never awaited
                 self._fail(ConfigError(f"the function of the step {name!r} is async: write `await job.astep(…)`"))
             new = self._new_step(name, codec, value, caught)
+            if self.writer is not None and scope.in_block and not scope.locks_store():
+                self.flush()
             with self._calling(name):
                 scope.save(new)
             return new.value
@@ -176,6 +204,8 @@ class Steps:
                     if inspect.isawaitable(value):
                         value = await value
                 new = self._new_step(name, codec, value, caught)
+                if self.writer is not None and scope.in_block and not await scope.alocks_store():
+                    await in_new_thread(self.flush)
                 with self._calling(name):
                     await scope.asave(new)
             return new.value
@@ -188,13 +218,62 @@ class Steps:
         with self._waiting(name) as caught:
             await in_new_thread(lambda: self._sleep(name, until, caught))
 
-    def gather(self, name: str, task: object, calls: Iterable[Sequence[Any]]) -> list[Any]:
+    def gather(self, name: str, task: object, calls: Iterable[Sequence[Any]], timeout: Timeout, fail_fast: bool) -> list[Any]:
         with self._waiting(name) as caught:
-            return self._gather(name, task, calls, caught)
+            return self._gather(name, task, calls, timeout, fail_fast, caught)
 
-    async def agather(self, name: str, task: object, calls: Iterable[Sequence[Any]]) -> list[Any]:
+    async def agather(
+        self, name: str, task: object, calls: Iterable[Sequence[Any]], timeout: Timeout, fail_fast: bool
+    ) -> list[Any]:
         with self._waiting(name) as caught:
-            return await in_new_thread(lambda: self._gather(name, task, calls, caught))
+            return await in_new_thread(lambda: self._gather(name, task, calls, timeout, fail_fast, caught))
+
+    def receive(self, name: str, kind: object, timeout: Timeout) -> Any:
+        with self._waiting(name) as caught:
+            return self._receive(name, kind, timeout, caught)
+
+    async def areceive(self, name: str, kind: object, timeout: Timeout) -> Any:
+        with self._waiting(name) as caught:
+            return await in_new_thread(lambda: self._receive(name, kind, timeout, caught))
+
+    def emit(self, name: str, value: object) -> None:
+        text = encode_value(value, f"the item of the stream {check_name('stream', name)!r}", self._client.max_payload)
+        if self._attempt.ended is not None:
+            raise LeaseLost(f"the attempt of job {self._job.id} ({self._job.task}) has ended: emit from the task function")
+        writer = self.writer or self._open_writer()
+        if writer.refused:
+            self._lose()
+        writer.add(name, text, calls[-1].step if (calls := _calls.get()) else None)
+
+    async def aemit(self, name: str, value: object) -> None:
+        if self.writer is None:
+            await in_new_thread(self._open_writer)
+        self.emit(name, value)
+
+    def flush(self) -> None:
+        """Write the emitted items, or end the run."""
+        if self.writer is not None:
+            self._persist(self.writer.flush)
+
+    def flush_before_finish(self) -> None:
+        """Let the emitted items be written before the task's own transaction finishes the job."""
+        if self.writer is not None and not self.writer.wait(_FINISH_SECONDS):
+            log.warning(
+                "job %s (%s) loses the last items of its streams: emit them before the transaction of finish_within begins",
+                *(self._job.id, self._job.task),
+            )
+
+    def end_streams(self) -> None:
+        """Write the last items. A failure is kept in `halt`, so that it hides no error of the task."""
+        if self.writer is not None:
+            try:
+                with suppress(Halt):
+                    if not self._attempt.finishing:
+                        self.flush()
+                with suppress(StoreError):  # the task's transaction may have rolled back
+                    self.writer.flush()
+            finally:
+                self.writer.close()
 
     def after(self, step: str | None) -> Iterator[Parent]:
         name = AFTER if step is None else check_name("step", step)
@@ -216,6 +295,14 @@ class Steps:
         first = next(iter(list(self._suspensions.values())), None)
         return self._halt or (None if first is None else cast(Suspend, first.error))
 
+    def last_halt(self) -> Halt | Suspend | None:
+        """Like `halt`, once the task function has ended. Of concurrent waits, one that listens must not wait for the others."""
+        halt, waits = self.halt, [cast(Suspend, each.error) for each in list(self._suspensions.values())]
+        if not isinstance(halt, Suspend) or halt.__cause__ is not None or not any(each.listens for each in waits):
+            return halt
+        timed = [each.wait for each in waits if not each.parked]
+        return Suspend(min(timed, default=0), str(halt), parked=not timed, listens=True)
+
     def why_final(self, error: BaseException) -> str | None:
         """If every replay would raise this error again, return the advice for the job's reason."""
         if isinstance(error, BaseExceptionGroup) and (found := next(filter(None, map(self.why_final, error.exceptions)), None)):
@@ -236,8 +323,7 @@ class Steps:
                 self._find_committed()
 
     def _sleep(self, name: str, until: Duration | datetime, caught: list[_Error]) -> None:
-        # The job was due, so the store's clock has passed that time even if this machine's has not.
-        now = max(self._client.app.now() or machine_now(), self._job.due)
+        now = self._now()
         wake = to_timestamp(until, "until") if isinstance(until, datetime) else now + to_duration(until, "until")
         if (saved := self._prepare(name, caught).get(name)) is None:
             self._check_not_stopped()
@@ -247,11 +333,93 @@ class Steps:
         if wake > now and not self._client.app.eager:
             raise Suspend(max(wake - now, _MIN_SLEEP), f"sleeps in the step {name!r}")
 
-    def _gather(self, name: str, task: object, calls: Iterable[Sequence[Any]], caught: list[_Error]) -> list[Any]:
-        children = children_of(task, self._client)
+    def _now(self) -> Micros:
+        """The job was due, so the store's clock has passed that time even if this machine's has not."""
+        return max(self._client.app.now() or machine_now(), self._job.due)
+
+    def _deadline(self, timeout: Timeout) -> Micros:
+        if isinstance(timeout, datetime):
+            return min(to_timestamp(timeout, "timeout"), NEVER)
+        return NEVER if timeout is None else self._now() + to_duration(timeout, "timeout")
+
+    def _begin_wait(self, name: str, deadline: Micros) -> Micros:
+        """Save the deadline of a wait under this stored name, or return the one that an earlier run saved."""
+        if (saved := (self._saved or {}).get(name)) is not None:
+            return self._fields(name, saved, "until", "wait")["until"]
+        self._check_not_stopped()
+        with suspended_if_unavailable():
+            self._signal_store().require(SIGNALS)
+        self._save(name, msgspec.json.encode({"until": deadline}).decode())
+        return deadline
+
+    def _listen_until(self, deadline: Micros, reason: str) -> None:
+        """Suspend the job unless the deadline has passed."""
+        if deadline == NEVER:
+            raise Suspend(0, reason, parked=True, listens=True)
+        if (left := deadline - self._now()) > 0 and not self._client.app.eager:
+            raise Suspend(max(left, _MIN_SLEEP), reason, listens=True)
+
+    def _receive(self, name: str, kind: object, timeout: Timeout, caught: list[_Error]) -> Any:
+        deadline, stored, store = self._deadline(timeout), stored_name(name, SIGNAL), self._signal_store()
+        if self._client.app.eager and deadline == NEVER:
+            raise NotSupported(
+                f"eager mode cannot wait for the signal {name!r}: pass a timeout, or use rota.testing.fresh_store(app)"
+            )
+        try:
+            decode = value_decoder(kind, f"the signal {name!r}")
+        except ArgumentsError as error:
+            self._fail(Abandon(str(error)))
+        self._prepare(name, caught)
+        if (saved_error := self._saved_error(name)) is not None:
+            self._raise_again(name, saved_error)
+        if self._tries[name]:
+            self._fail(Abandon(f"the wait for the signal {name!r} has timed out for good: wait again under another name"))
+        deadline = self._begin_wait(stored, deadline)
+        with suspended_if_unavailable():
+            if (signal := read_signal(store, self._job.id, stored)) is None:
+                self._listen_until(deadline, f"waits for the signal {name!r}")
+                self._time_out(store, name)
+                signal = read_signal(store, self._job.id, stored)
+        if signal is None:  # a fresh retry has dropped it
+            self._lose()
+        if signal.result is None:
+            with self._calling(name):
+                raise SignalTimeout(f"the signal {name!r} did not come in time")
+        try:
+            return decode(signal.result)
+        except ArgumentsError as error:
+            self._fail(Abandon(f"{error}; {_START_OVER}, and send the signal again"))
+
+    def _time_out(self, store: SignalStore, name: str) -> None:
+        """Store the timeout in the signal's place, unless the signal is first."""
+        self._check_not_stopped()
+        link = Link(self._job.id, stored_name(name, SIGNAL), 1, outcome=State.CANCELLED)
+        try:
+            held = store.add_links(self._attempt.worker, self._job.id, self._job.claim, [link], durable=True)
+        except Locked:
+            raise Suspend(SECOND, f"an open transaction has sent the signal {name!r}", listens=True) from None
+        if not held:
+            self._lose()
+
+    def _open_writer(self) -> StreamWriter:
+        job, store = self._job, self._client.signal_store()
+        with suspended_if_unavailable():
+            last = self._signal_store().last_items(job.id) if job.claim > 1 else []
+        write = partial(store.add_links, self._attempt.worker, job.id, job.claim, durable=False)
+        with self._lock:
+            self.writer = self.writer or StreamWriter(job, last, MAX_PAYLOADS * self._client.max_payload, write)
+            return self.writer
+
+    def _gather(
+        self, name: str, task: object, calls: Iterable[Sequence[Any]], timeout: Timeout, fail_fast: bool, caught: list[_Error]
+    ) -> list[Any]:
+        children, deadline = children_of(task, self._client), self._deadline(timeout)
+        listens = check_flag("fail_fast", fail_fast) or timeout is not None
         saved = self._prepare(name, caught).get(name)
         if (error := self._saved_error(name)) is not None:
             self._raise_again(name, error)
+        if listens:
+            deadline = self._begin_wait(stored_name(name, GATHER), deadline)
         if saved is None:
             self._check_not_stopped()
             with children.created(calls) as (jobs, values):
@@ -263,12 +431,14 @@ class Steps:
         with suspended_if_unavailable():
             counts = store.waiting([self._job.id], name).get(self._job.id)
             if counts is not None and counts.open:
-                raise Suspend(0, f"waits for {counts.open:,} of the {counts.total:,} jobs of the step {name!r}", parked=True)
+                self._wait_for_children(name, counts, deadline if listens else None, fail_fast)
             calls = calls if saved is None else list(calls)
             positions = None if saved is None else self._match(name, saved, children, calls)
             links = [] if counts is None else list(each_link(store, self._job.id, name))
             if positions is not None:
-                self._replace_missing(name, children, [(links[at], call) for at, call in zip(positions, calls, strict=True)])
+                matched = [(links[at], call) for at, call in zip(positions, calls, strict=True)]
+                if replaced := self._replace_missing(name, children, matched):  # a gather that listens waits in its next run
+                    raise Suspend(0, f"waits for {replaced:,} jobs of the step {name!r}", parked=not listens)
             with self._calling(name):
                 if failed := [link for link in links if link.outcome is not State.SUCCEEDED]:
                     raise GatherFailed(
@@ -279,8 +449,24 @@ class Steps:
                     )
                 return [children.result(links[at]) for at in (range(len(links)) if positions is None else positions)]
 
-    def _replace_missing(self, name: str, children: Children, calls: list[tuple[Link, Sequence[Any]]]) -> None:
-        """Enqueue the calls again whose jobs a manual retry found pruned or deleted, and wait for them.
+    def _wait_for_children(self, name: str, counts: Waiting, deadline: Micros | None, fail_fast: bool) -> None:
+        """Suspend the job, or cancel the unfinished jobs of its gather and raise. Return if there are none after all."""
+        jobs = f"{counts.open:,} of the {counts.total:,} jobs of the step {name!r}"
+        if deadline is None:
+            raise Suspend(0, f"waits for {jobs}", parked=True)
+        links = each_link(self._reader(), self._job.id, name) if fail_fast and counts.failed else ()
+        failed = next((each for each in links if each.outcome not in (None, State.SUCCEEDED) and each.reason != MISSING), None)
+        if failed is None:
+            self._listen_until(deadline, f"waits for {jobs}")
+        if unfinished := [each.parent or "" for each in each_link(self._reader(), self._job.id, name) if each.outcome is None]:
+            self._check_not_stopped()
+            self._client.change(Transition.CANCEL, unfinished)
+            why = "the timeout has passed" if failed is None else f"job {failed.parent} {failed.outcome}: {failed.reason}"
+            with self._calling(name):
+                raise GatherFailed(f"{jobs} were cancelled, because {why}")
+
+    def _replace_missing(self, name: str, children: Children, calls: list[tuple[Link, Sequence[Any]]]) -> int:
+        """Enqueue the calls again whose jobs a manual retry found pruned or deleted, and return how many.
 
         Nothing is known of what those jobs did, so a call is not repeated if it could lead to a job that runs at most once.
         """
@@ -290,7 +476,7 @@ class Steps:
             or self._client.may_run_at_most_once(children.task)
             or not implements(self._client.workflow_store(), "replace_children")
         ):
-            return
+            return 0
         self._check_not_stopped()
         with children.created(list(missing.values())) as (jobs, _):
             new = dict(zip(missing, jobs, strict=True))
@@ -298,7 +484,7 @@ class Steps:
                 self._attempt.worker, self._job.id, self._job.claim, name, new, self._client.app.now()
             ):
                 self._lose()
-        raise Suspend(0, f"waits for {len(new):,} jobs of the step {name!r}", parked=True)
+        return len(new)
 
     def _match(self, name: str, saved: str, children: Children, calls: Iterable[Sequence[Any]]) -> list[int]:
         """Return the index of each call's job. Fail the job unless these are the calls that an earlier run enqueued."""
@@ -358,7 +544,7 @@ class Steps:
 
     @contextmanager
     def _waiting(self, name: str) -> Iterator[list[_Error]]:
-        """Begin a sleep or a gather, and yield the errors to save first. Concurrent ones may begin after one has suspended."""
+        """Begin a step that waits, and yield the errors to save first. Concurrent ones may begin after one has suspended."""
         with self._using(name):
             for origin in list(self._suspensions.values()):
                 if origin.was_caught(self._attempt.task.function, waits=True):
@@ -375,7 +561,7 @@ class Steps:
     @contextmanager
     def _calling(self, name: str) -> Iterator[None]:
         """Remember the error of a step's function. A function that was stopped or suspended has neither error nor value."""
-        call = _Call()
+        call = _Call(name)
         token = _calls.set((*_calls.get(), call))
         try:
             yield
@@ -463,6 +649,11 @@ class Steps:
         """Return the store to read. A job that runs at most once cannot be suspended for an outage, so it waits."""
         store = self._client.workflow_store()
         return cast(WorkflowStore, _Patient(store, self._attempt)) if self._attempt.task.at_most_once else store
+
+    def _signal_store(self) -> SignalStore:
+        """Like `_reader`. Raises `NotSupported` if the store lacks signals."""
+        self._client.signal_store()
+        return cast(SignalStore, self._reader())
 
     def _find_committed(self) -> None:
         if self._postponed and self._saved is not None:
@@ -565,11 +756,18 @@ class Steps:
 
     def _write(self, name: str, text: str, children: Sequence[NewJob] = ()) -> None:
         job, store = self._job, self._client.workflow_store()
+        self.flush()
+        self._persist(
+            lambda: store.save_step(self._attempt.worker, job.id, job.claim, name, text, children, self._client.app.now())
+        )
+
+    def _persist(self, write: Callable[[], bool]) -> None:
+        """Repeat a write until the store takes it. `write` returns whether the attempt still owns the job."""
         began = locked_since = monotonic()
         wait = 0.05
         while True:
             try:
-                held = store.save_step(self._attempt.worker, job.id, job.claim, name, text, children, self._client.app.now())
+                held = write()
                 break
             except StoreUnavailable as error:
                 if self._attempt.interrupted:

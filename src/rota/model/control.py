@@ -64,12 +64,13 @@ class Snooze(JobControl):
 
 
 class Suspend(BaseException):
-    """Raised by `sleep` and `gather` to end the attempt until the job can continue. `except Exception` does not catch it."""
+    """Raised by a step that waits, to end the attempt until the job can continue. `except Exception` does not catch it."""
 
-    def __init__(self, wait: Micros, reason: str, parked: bool = False) -> None:
+    def __init__(self, wait: Micros, reason: str, parked: bool = False, listens: bool = False) -> None:
         super().__init__(reason)
         self.wait = wait
         self.parked = parked
+        self.listens = listens
 
 
 class Halt(BaseException):

@@ -42,6 +42,8 @@ class NewJob(Struct, frozen=True, gc=False):
     """The jobs that must finish before this one starts. Needs `Feature.WORKFLOWS`, as does `sequence`."""
     sequence: str | None = None
     """Jobs with the same sequence run one after another, in the order of their inserts."""
+    halt: bool = False
+    """Whether the job keeps its place in its sequence if it fails, until it is retried or deleted."""
 
     @property
     def expiring(self) -> bool:
@@ -157,6 +159,15 @@ class JobRow(Struct, frozen=True):
     not_before: Micros | None = None
     """For a job that waits for other jobs: its own due time, which applies once they have finished."""
     sequence: str | None = None
+    halt: bool = False
+    """Whether the job keeps its place in its sequence if it fails."""
+    listening: bool = False
+    """Whether its last run ended in a wait that a signal or one of its children can end before `due`."""
+
+    @property
+    def halted(self) -> bool:
+        """Whether the job has failed, and the later jobs of its sequence wait until it is retried or deleted."""
+        return self.halt and self.state is State.FAILED
 
     @property
     def attempt(self) -> int:
@@ -165,8 +176,8 @@ class JobRow(Struct, frozen=True):
 
     @property
     def blocked(self) -> bool:
-        """Whether the job waits for other jobs, so that `due` is not a real time."""
-        return self.due == NEVER and self.waits is not None
+        """Whether the job waits for other jobs, or for a signal without a timeout, so that `due` is not a real time."""
+        return self.due == NEVER and (self.waits is not None or self.listening)
 
     @property
     def earliest(self) -> Micros:

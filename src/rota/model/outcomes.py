@@ -66,6 +66,8 @@ class Snoozed(Struct, frozen=True):
     """Whether it waits for the jobs that its steps enqueued. If they have all been counted, it is queued immediately."""
     reason: str | None = None
     """What a suspended job waits for. It is logged, and not stored."""
+    listens: bool = False
+    """Whether a signal, a child that fails or its last child ends the wait early. If it is `parked`, nothing else does."""
 
 
 class Released(Struct, frozen=True):

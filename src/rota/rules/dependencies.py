@@ -5,9 +5,9 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable
 
-from rota.errors import JobNotFound
+from rota.errors import JobNotFound, MoveRefused
 from rota.model import ExportedJob, JobRow, Link, State
-from rota.rules.steps import ERROR, ONCE, stored_name
+from rota.rules.steps import ERROR, GATHER, ONCE, SIGNAL, STREAM, split_name, stored_name
 
 DELETED = "deleted"
 """The reason in a link whose parent was deleted before it finished."""
@@ -58,18 +58,32 @@ def unknown_parent(job: str, parent: str) -> JobNotFound:
     )
 
 
+def signal_refused(job: str, state: State | None) -> JobNotFound | MoveRefused:
+    """Return the error for a signal to a job that has finished or, without a state, does not exist."""
+    if state is None:
+        return JobNotFound(f"no job {job} to signal: it never existed, was deleted, or is past retention")
+    return MoveRefused(f"job {job} has finished ({state}), so it cannot receive a signal: retry it first, or enqueue another")
+
+
 def parent_ids(links: Iterable[Link]) -> list[str]:
     """Return the ids of the parents and children that these links lead to, in order. A predecessor is neither."""
     return sorted({link.parent for link in links if link.parent is not None and link.n})
+
+
+def uses_signals(exported: ExportedJob) -> bool:
+    """Return whether a job needs the features of `rota.stores.base.extended.SignalStore`."""
+    return exported.job.halt or any(split_name(link.name)[1] in (SIGNAL, GATHER, STREAM) for link in exported.links)
 
 
 def uncounted(exported: ExportedJob) -> list[Link]:
     """Return the links with an outcome that an imported job still has to count.
 
     An export shows only how many there are. Counting a link matters only if it cancels the job or leads to an earlier job of
-    its sequence, so those come first.
+    its sequence, so those come first. It does not show whether a signal has woken its job either, and a needless wake is
+    harmless.
     """
     parents = [link for link in exported.links if link.parent is not None]
     ended = [link for link in parents if link.outcome is not None]
     ended.sort(key=lambda link: (not link.strict or link.outcome is State.SUCCEEDED, link.n))
-    return ended[: max(0, (exported.job.waits or 0) - (len(parents) - len(ended)))]
+    signals = [link for link in exported.links if exported.job.listening and link.n and split_name(link.name)[1] == SIGNAL]
+    return signals + ended[: max(0, (exported.job.waits or 0) - (len(parents) - len(ended)))]

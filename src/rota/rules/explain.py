@@ -95,7 +95,12 @@ def explain(
 def _dependencies(job: JobRow, wait: Wait | None) -> list[str]:
     if wait is None:
         return []
-    return wait_sentences(wait, job.sequence) if job.blocked else [f"It sleeps in the step {wait.step!r}."]
+    if wait.signals:
+        return [
+            f"It waits for the signal {name!r}: send it with rota jobs signal {job.id} {quote(name)} JSON."
+            for name in wait.signals
+        ]
+    return wait_sentences(wait, job.sequence) if job.blocked or wait.jobs else [f"It sleeps in the step {wait.step!r}."]
 
 
 def _sentences(
@@ -133,7 +138,8 @@ def _sentences(
         case State.RUNNING:
             return [_running(job, now, workers), "Its cancellation was requested." if job.cancelling else ""]
         case State.FAILED:
-            return [_finished(job, now), f"Fix the cause, then run it again with rota jobs retry {job.id}."]
+            halts = f"It halts the sequence {job.sequence!r} until it is retried or deleted." if job.halted else ""
+            return [_finished(job, now), halts, f"Fix the cause, then run it again with rota jobs retry {job.id}."]
         case State.CANCELLED if job.reason == EXPIRED:
             return [_finished(job, now), f"It did not start in time. To run it anyway, use rota jobs retry {job.id}."]
         case State.CANCELLED if (cause := first_cause(job)) is not None:
@@ -153,7 +159,7 @@ def _locked_sentences(
     paused = "" if pause is None else f"{_describe_pause(pause, now)}."
     match job.state:
         case State.SCHEDULED if job.blocked:
-            return [why, "It waits for other jobs.", _due(job, now), paused]
+            return [why, f"It waits for {'other jobs' if job.waits else 'a signal'}.", _due(job, now), paused]
         case State.SCHEDULED:
             return [why, _due(job, now) if job.due > now else _waiting(job, now), _last_attempt(job), paused]
         case State.QUEUED:
@@ -172,6 +178,8 @@ def _locked_sentences(
 def _due(job: JobRow, now: Micros) -> str:
     if job.blocked:
         return f"It starts at {_format_time(job.earliest)} at the earliest." if job.earliest > now else ""
+    if job.due > now and job.listening:
+        return f"It waits until {_format_time(job.due)} at the latest, for another {_format_duration(job.due - now)}."
     if job.due > now:
         return f"It is due at {_format_time(job.due)}, in {_format_duration(job.due - now)}."
     return (

@@ -64,6 +64,7 @@ class Options(Struct, frozen=True, kw_only=True):
     sequence: str | None = None
     timeout: Micros | None = None
     """Replaces the task's timeout."""
+    halt: bool = False
 
 
 class _Context(Struct):
@@ -96,6 +97,8 @@ def apply(base: Options, given: Mapping[str, Any]) -> Options:
     options = structs.replace(base, **changes)
     if options.replace or options.max_delay is not None:
         _check_debounce(options, given.get("key_until"))
+    if options.halt and options.sequence is None:
+        raise ConfigError("halt=True makes the later jobs of a sequence wait if this one fails: pass a sequence with it")
     return options
 
 
@@ -127,7 +130,7 @@ def _fields(name: str, value: Any) -> dict[str, Any]:
             return {"expires": None, "expires_at": max(0, min(to_timestamp(value, name), _LATEST_EXPIRY))}
         case "expires":
             return {"expires": check_expires(value), "expires_at": None}
-        case "replace":
+        case "replace" | "halt":
             return {name: check_flag(name, value)}
         case "timeout":
             return {name: check_timeout(name, value)}
@@ -214,7 +217,7 @@ def new_job(id: str, task: str, args: str, context: str | None, options: Options
     return NewJob(
         id, task, options.queue, args, options.priority, options.run_at, options.delay, options.max_attempts, options.key,
         options.key_waiting or options.replace, context, options.expires, expires_at, options.replace, options.max_delay,
-        options.after or (), options.sequence,
+        options.after or (), options.sequence, options.halt,
     )  # fmt: skip
 
 

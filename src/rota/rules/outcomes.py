@@ -58,7 +58,7 @@ def decide(end: End, job: Claimed, policy: RetryPolicy, dice: float, limits: Seq
         case Raised(Snooze() as snooze, _):
             return Snoozed(snooze.wait)
         case Raised(Suspend() as suspend, _):
-            return Snoozed(suspend.wait, suspend.parked, str(suspend))
+            return Snoozed(suspend.wait, suspend.parked, str(suspend), suspend.listens)
         case Raised(Abandon(), failure):
             return Failed(failure)
         case Raised(Retry() as retry, failure) if retry.limit:

@@ -13,6 +13,12 @@ from rota._utils.clock import SECOND, Micros
 
 ERROR = "error"
 """The tag of a step's caught error."""
+SIGNAL = "signal"
+"""The tag of a wait for a signal, whose link 1 is the signal or, with the outcome `cancelled`, its timeout."""
+GATHER = "gather"
+"""The tag of the wait of a gather that has a timeout or fails fast. It is as long as `SIGNAL`, which the stores rely on."""
+STREAM = "stream"
+"""The tag of a stream, whose items are the links from 1 up."""
 ONCE = "once"
 """The tag of a mark on a gather whose jobs run at most once. The other tags name the type of a value."""
 _SEPARATOR = "\x1f"

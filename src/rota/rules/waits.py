@@ -18,7 +18,7 @@ _GATHER = re.compile(r'\{"jobs":(\d{1,10})(\}$|,"task )')
 
 
 class Wait(Struct, frozen=True):
-    """The jobs or the step that a job waits for."""
+    """The jobs, the signals or the step that a job waits for."""
 
     jobs: Waiting | None = None
     """The counts of its parents, or of the jobs of `step`."""
@@ -30,6 +30,12 @@ class Wait(Struct, frozen=True):
     """The id of a parent that had to succeed and did not."""
     predecessor: str | None = None
     """The id of the unfinished job before it in its sequence."""
+    signals: list[str] = []
+    """The names of the signals that it waits for."""
+    halted_by: str | None = None
+    """The id of the failed job that has halted its sequence."""
+    halt_reason: str | None = None
+    """Why that job failed."""
 
 
 def wait_sentences(wait: Wait, sequence: str | None) -> list[str]:
@@ -49,8 +55,11 @@ def wait_sentences(wait: Wait, sequence: str | None) -> list[str]:
         names = f": {', '.join(listed)}{more}" if listed else ""
         amount = "1 job" if jobs.total == 1 else f"{jobs.open:,} of {jobs.total:,} jobs"
         sentences.append(f"It waits for {amount}{step}{ended}{names}.")
-    if wait.predecessor is not None:
+    if wait.predecessor not in (None, wait.halted_by):
         sentences.append(f"It waits for job {wait.predecessor}, which is before it in the sequence {sequence!r}.")
+    if (head := wait.halted_by) is not None:
+        sentences.append(f"The sequence {sequence!r} is halted, because job {head} failed: {wait.halt_reason}.")
+        sentences.append(f"Fix the cause and use rota jobs retry {head}, or skip that job with rota jobs delete {head}.")
     return sentences or ["The jobs that it waited for have finished: the next worker to poll releases it."]
 
 

@@ -30,14 +30,15 @@ _FEATURE_OF = {method: feature for feature in reversed(Feature) for method in fe
 
 _EMPTY: dict[str, type] = {
     **dict.fromkeys(("links", "steps", "followers", "unsettled_counts", "locked_jobs", "rooms"), list),
-    **dict.fromkeys(("schedule_keys", "stored_schedules"), list),
-    **dict.fromkeys(("kept_outcome", "full_disk", "sealed", "require", "retire"), type(None)),
+    **dict.fromkeys(("schedule_keys", "stored_schedules", "last_items"), list),
+    **dict.fromkeys(("kept_outcome", "halted_job", "full_disk", "sealed", "require", "retire"), type(None)),
     "waiting": dict,
     "waiter": Waiter,
 }
 """The methods whose replacement does nothing, each with the type of its empty result."""
 
 _REFUSALS = {
+    "signal": "the store {url} does not support signals, streams and gathers that end early: use SQLite, Postgres or Redis",
     "dialect": "the store {url} cannot join your transaction: enqueue without a connection",
     "dump": "jobs cannot be moved from or to {url}: this store does not support transfers",
     "permit_holders": "{url} cannot list the jobs of a limit: its store lacks permit_holders() and held_jobs()",
@@ -75,6 +76,8 @@ def check_options(store: Store, job: NewJob) -> None:
     ):
         if used and not supports(store, feature):
             raise NotSupported(f"the store {store.url} does not support `{name}`: omit it for {job.task}, or use another store")
+    if job.halt and not implements(store, "signal"):
+        raise NotSupported(f"the store {store.url} does not support `halt`: omit it for {job.task}, or use another store")
 
 
 def checked_jobs(store: Store, jobs: Iterable[NewJob]) -> Iterable[NewJob]:

@@ -10,10 +10,13 @@ import msgspec
 from msgspec import UNSET
 
 from rota._utils.clock import Micros, to_datetime
+from rota._utils.threads import in_new_thread
 from rota.codec import clean
 from rota.errors import LeaseLost
 from rota.model import Claimed, Progress
+from rota.stores.base import WorkflowStore
 from rota.tasks.metadata import metadata_of, schedule_of
+from rota.tasks.saved_steps import Step, read_steps
 from rota.tasks.steps import StepMethods, StepRunner
 
 _MAX_PROGRESS = 1e300
@@ -31,6 +34,10 @@ class Stoppable(Protocol):
     progress: str | None
     started_at: Micros | None
     worker: str
+
+    def link_store(self) -> WorkflowStore:
+        """Return where the job's steps are kept."""
+        ...
 
 
 @runtime_checkable
@@ -150,6 +157,13 @@ class CurrentJob(StepMethods):
             if isinstance(number, bool) or not isinstance(number, int | float) or not abs(number) <= _MAX_PROGRESS:
                 raise ValueError(f"progress({done!r}, {total!r}): done and total must be finite numbers")
         self._attempt.progress = msgspec.json.encode(Progress(done, total, clean(note, _MAX_NOTE_LENGTH))).decode()
+
+    def steps(self) -> list[Step]:
+        """Return the job's saved steps, oldest first. A hook may call this too."""
+        return read_steps(self._attempt.link_store(), self.id)
+
+    async def asteps(self) -> list[Step]:
+        return await in_new_thread(self.steps)
 
     def finish_within(self, connection: object, *, result: object = UNSET) -> None:
         """Transactional completion: mark the job as succeeded in the transaction that is open on this connection.

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import AsyncIterator, Callable, Iterator, Sequence
 from contextlib import suppress
 from datetime import datetime, timedelta
-from typing import Any, Generic, Protocol, Self, TypeVar, cast
+from typing import Any, Generic, Protocol, Self, TypeVar, cast, overload
 
 import msgspec
 
@@ -17,10 +17,13 @@ from rota.codec.values import brief, describe_type
 from rota.errors import JobFailed, JobNotFound, MoveRefused, ResultNotKept, WaitTimeout
 from rota.model import TRANSITIONS, AttemptRow, Changed, Edit, JobRow, Progress, State, Transition, Waiting
 from rota.rules.explain import Explanation
-from rota.rules.options import check_flag, edit_of
+from rota.rules.options import UserConnection, check_flag, edit_of
+from rota.stores.base import WorkflowStore
 from rota.stores.base.waiter import Waiter
 from rota.tasks.current_job import attempt_of, running_job
 from rota.tasks.outputs import Output
+from rota.tasks.saved_steps import Step, read_steps
+from rota.tasks.streams import StreamItem, StreamReader
 
 R_co = TypeVar("R_co", covariant=True)
 T = TypeVar("T")
@@ -41,6 +44,9 @@ class JobClient(Protocol):
     def explain(self, id: str) -> Explanation: ...
     def waiting(self, id: str) -> Waiting | None: ...
     def waiter(self, id: str) -> Waiter: ...
+    def link_store(self) -> WorkflowStore: ...
+    def signal(self, id: str, name: str, value: object, connection: object) -> bool: ...
+    async def asignal(self, id: str, name: str, value: object, connection: object) -> bool: ...
     async def in_thread(self, call: Callable[[], T], *, may_wait: bool = False) -> T: ...
 
 
@@ -224,6 +230,114 @@ class Job(Generic[R_co]):
 
     async def aattempts(self) -> list[AttemptRow]:
         return await self._client.in_thread(self.attempts)
+
+    def steps(self) -> list[Step]:
+        """Return the job's saved steps, oldest first. Raises `JobNotFound`."""
+        return read_steps(self._client.link_store(), self.refresh().id)
+
+    async def asteps(self) -> list[Step]:
+        return await self._client.in_thread(self.steps)
+
+    def signal(self, name: str, value: object = None, *, connection: UserConnection | None = None) -> bool:
+        """Send the value that the job's `receive(name)` returns. It is kept if the job does not wait for it yet.
+
+        Returns false if another signal of this name came first, or the wait has timed out. With `connection`, or inside
+        `app.within`, the signal is part of that transaction. Raises `MoveRefused` if the job has finished, and `JobNotFound`.
+
+        >>> from rota import Rota, current_job
+        >>> app = Rota("memory://")
+        >>> @app.task
+        ... def publish() -> None:
+        ...     print("approved by", current_job().receive("approval", str, timeout="3d"))
+        >>> job = publish.enqueue()
+        >>> _ = app.drain()
+        >>> job.signal("approval", "Ada"), job.signal("approval", "Bob")
+        (True, False)
+        >>> _ = app.drain()
+        approved by Ada
+        >>> app.close()
+        """
+        self._row = None
+        return self._client.signal(self.id, name, value, connection)
+
+    async def asignal(self, name: str, value: object = None, *, connection: UserConnection | None = None) -> bool:
+        self._row = None
+        return await self._client.asignal(self.id, name, value, connection)
+
+    @overload
+    def stream(self, name: str, kind: type[T], /, *, after: int = 0, follow: bool = True) -> Iterator[StreamItem[T]]: ...
+    @overload
+    def stream(self, name: str, kind: object = ..., /, *, after: int = 0, follow: bool = True) -> Iterator[StreamItem[Any]]: ...
+    def stream(self, name: str, kind: object = Any, /, *, after: int = 0, follow: bool = True) -> Iterator[StreamItem[Any]]:
+        """Yield the items that the job emits under this name, as `n, value`, in order, until it has finished.
+
+        `after` resumes behind that item, and `follow=False` ends with the items that are stored now. Values are decoded to
+        `kind`, or else are plain JSON data. Raises `JobNotFound` if the job is gone, and `ResultError` for a value that does
+        not fit.
+
+        >>> from rota import Rota, current_job
+        >>> app = Rota("memory://")
+        >>> @app.task
+        ... def answer() -> None:
+        ...     for word in ("one", "two", "three"):
+        ...         current_job().emit("words", word)
+        >>> job = answer.enqueue()
+        >>> _ = app.drain()
+        >>> list(job.stream("words", after=1))
+        [(2, 'two'), (3, 'three')]
+        >>> app.close()
+        """
+        reader = StreamReader(self._client.link_store, self.id, name, kind, after)
+
+        def items() -> Iterator[StreamItem[Any]]:
+            page, ended = self._read_page(reader, follow)
+            yield from page
+            if not ended:
+                with self._client.waiter(self.id) as waiter:
+                    for interval, must_read in reader.pauses():
+                        if reader.more or waiter.sleep(interval) or must_read:
+                            page, ended = self._read_page(reader, follow)
+                            yield from page
+                            if ended:
+                                return
+
+        return items()
+
+    @overload
+    def astream(self, name: str, kind: type[T], /, *, after: int = 0, follow: bool = True) -> AsyncIterator[StreamItem[T]]: ...
+    @overload
+    def astream(
+        self, name: str, kind: object = ..., /, *, after: int = 0, follow: bool = True
+    ) -> AsyncIterator[StreamItem[Any]]: ...
+    def astream(
+        self, name: str, kind: object = Any, /, *, after: int = 0, follow: bool = True
+    ) -> AsyncIterator[StreamItem[Any]]:
+        """Async version of `stream`."""
+        reader = StreamReader(self._client.link_store, self.id, name, kind, after)
+
+        async def items() -> AsyncIterator[StreamItem[Any]]:
+            page, ended = await self._client.in_thread(lambda: self._read_page(reader, follow))
+            for item in page:
+                yield item
+            if not ended:
+                with self._client.waiter(self.id) as waiter:
+                    for interval, must_read in reader.pauses():
+                        if reader.more or await waiter.asleep(interval) or must_read:
+                            page, ended = await self._client.in_thread(lambda: self._read_page(reader, follow))
+                            for item in page:
+                                yield item
+                            if ended:
+                                return
+
+        return items()
+
+    def _read_page(self, reader: StreamReader, follow: bool) -> tuple[Iterator[StreamItem[Any]], bool]:
+        """Return the next items, and whether they are the last. A job that is deleted in between must not seem complete."""
+        final = self._reload(committed=True).row.state.final
+        page = reader.read()
+        if final and not reader.more:
+            self._reload(committed=True)
+        return page, (final or not follow) and not reader.more
 
     def explain(self) -> Explanation:
         """Explain why the job is waiting, where it runs, or how it ended. Print the result or read its fields.

@@ -1,4 +1,4 @@
-"""The methods of `CurrentJob` for durable steps and for the jobs that it waited for."""
+"""The methods of `CurrentJob` for durable steps, signals and streams, and for the jobs that it waited for."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager
 from datetime import datetime, timedelta
-from typing import Any, ParamSpec, Protocol, TypeVar
+from typing import Any, ParamSpec, Protocol, TypeVar, overload
 
 from rota._utils.threads import in_new_thread
 from rota.model.workflows import Joined
@@ -17,6 +17,8 @@ from rota.tasks.parents import Parent
 P = ParamSpec("P")
 R = TypeVar("R")
 R_co = TypeVar("R_co", covariant=True)
+Timeout = float | timedelta | str | datetime | None
+"""A duration, an aware `datetime`, or `None` for no limit."""
 
 
 class Gatherable(Protocol[R_co]):
@@ -36,8 +38,16 @@ class StepRunner(Protocol):
     ) -> Any: ...
     def sleep(self, name: str, until: float | timedelta | str | datetime) -> None: ...
     async def asleep(self, name: str, until: float | timedelta | str | datetime) -> None: ...
-    def gather(self, name: str, task: object, calls: Iterable[Sequence[Any]]) -> list[Any]: ...
-    async def agather(self, name: str, task: object, calls: Iterable[Sequence[Any]]) -> list[Any]: ...
+    def gather(
+        self, name: str, task: object, calls: Iterable[Sequence[Any]], timeout: Timeout, fail_fast: bool
+    ) -> list[Any]: ...
+    async def agather(
+        self, name: str, task: object, calls: Iterable[Sequence[Any]], timeout: Timeout, fail_fast: bool
+    ) -> list[Any]: ...
+    def receive(self, name: str, kind: object, timeout: Timeout) -> Any: ...
+    async def areceive(self, name: str, kind: object, timeout: Timeout) -> Any: ...
+    def emit(self, name: str, value: object) -> None: ...
+    async def aemit(self, name: str, value: object) -> None: ...
     def after(self, step: str | None) -> Iterator[Parent]: ...
 
 
@@ -165,13 +175,57 @@ class StepMethods(ABC):
         """Async version of `sleep`."""
         await self._steps().asleep(name, until)
 
-    def gather(self, name: str, task: Gatherable[R], calls: Iterable[Sequence[Any]]) -> list[R]:
+    @overload
+    def receive(self, name: str, kind: type[R], /, *, timeout: Timeout = None) -> R: ...
+    @overload
+    def receive(self, name: str, kind: object = ..., /, *, timeout: Timeout = None) -> Any: ...
+    def receive(self, name: str, kind: object = Any, /, *, timeout: Timeout = None) -> Any:
+        """Free the slot until `Job.signal` sends a value under this name, and return it, decoded to the type `kind`.
+
+        The task function then runs again from its start, as after `sleep`. Raises `WaitTimeout` once `timeout` has passed since
+        the first call, in this run and in every later one; uncaught, that fails the job at once. So does a value that does not
+        fit `kind`. Eager mode times out immediately, and needs a `timeout`.
+        """
+        return self._steps().receive(name, kind, timeout)
+
+    @overload
+    async def areceive(self, name: str, kind: type[R], /, *, timeout: Timeout = None) -> R: ...
+    @overload
+    async def areceive(self, name: str, kind: object = ..., /, *, timeout: Timeout = None) -> Any: ...
+    async def areceive(self, name: str, kind: object = Any, /, *, timeout: Timeout = None) -> Any:
+        """Async version of `receive`."""
+        return await self._steps().areceive(name, kind, timeout)
+
+    def emit(self, name: str, value: object) -> None:
+        """Append a value to the job's stream with this name, for `Job.stream`. It is written in the background.
+
+        Call it inside a step, or every replay emits the value again. Raises `PayloadTooLarge` if the value exceeds
+        `max_payload`, or the job's streams would exceed ten times that.
+        """
+        self._steps().emit(name, value)
+
+    async def aemit(self, name: str, value: object) -> None:
+        """Async version of `emit`, whose first call in a run reads the store."""
+        await self._steps().aemit(name, value)
+
+    def gather(
+        self,
+        name: str,
+        task: Gatherable[R],
+        calls: Iterable[Sequence[Any]],
+        *,
+        timeout: Timeout = None,
+        fail_fast: bool = False,
+    ) -> list[R]:
         """Enqueue one job of `task` for each tuple of arguments, free the slot until all have finished, and return the results.
 
         The jobs are enqueued once, atomically. When they have finished, the task function runs again from its start, and this
         call returns their results in the order of `calls`. If one did not succeed it raises `JobFailed`, which fails the job
         unless it is caught; `after(name)` then has each outcome. Cancelling this job cancels them. Every run must pass the
         same calls, in any order; otherwise the job fails.
+
+        Once `timeout` has passed since the first call or, with `fail_fast`, one job has not succeeded, the unfinished jobs are
+        cancelled and this raises `JobFailed`.
 
         `task` needs `keep_result=True` unless it returns `None`. It may have options from `using`, except `key`, `sequence`,
         `after` and `connection`.
@@ -190,11 +244,19 @@ class StepMethods(ABC):
         14
         >>> app.close()
         """
-        return self._steps().gather(name, task, calls)
+        return self._steps().gather(name, task, calls, timeout, fail_fast)
 
-    async def agather(self, name: str, task: Gatherable[R], calls: Iterable[Sequence[Any]]) -> list[R]:
+    async def agather(
+        self,
+        name: str,
+        task: Gatherable[R],
+        calls: Iterable[Sequence[Any]],
+        *,
+        timeout: Timeout = None,
+        fail_fast: bool = False,
+    ) -> list[R]:
         """Async version of `gather`. `calls` is read in another thread."""
-        return await self._steps().agather(name, task, calls)
+        return await self._steps().agather(name, task, calls, timeout, fail_fast)
 
     def after(self, step: str | None = None) -> Iterator[Parent]:
         """Yield the jobs that this one waited for, with their outcomes, reading them from the store in pages.

@@ -67,6 +67,7 @@ class Configurable(Generic[U_co]):
         when: Literal["succeeded", "ended"] | None = None,
         sequence: str | None = None,
         timeout: float | timedelta | str | None = None,
+        halt: bool | None = None,
     ) -> U_co:
         """Return this task with different options for the jobs that it enqueues. Omitted options keep their values.
 
@@ -84,7 +85,8 @@ class Configurable(Generic[U_co]):
 
         `after` is a job, or a list of jobs or ids, that must succeed first. If one does not, this job is cancelled. With
         `when="ended"`, it runs however they end. Jobs with the same `sequence`, of any task, run one after another in the order
-        in which they were enqueued, also through retries.
+        in which they were enqueued, also through retries. If a job with `halt=True` fails, the later ones wait until it is
+        retried, in its place, or deleted.
 
         `timeout` replaces the task's timeout for each attempt of the job.
 

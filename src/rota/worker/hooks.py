@@ -131,9 +131,9 @@ class HookThread:
                 self._called_at = monotonic()
                 try:
                     if isinstance(event, list):
-                        after.lost(event, self._store.get)
+                        after.lost(event, self._store)
                     elif isinstance(event, Notice):
-                        after.lost(event.jobs, self._store.get, event.remaining(self._app.hooks))
+                        after.lost(event.jobs, self._store, event.remaining(self._app.hooks))
                     else:
                         after.ended(event[0], event[1].outcome)
                         event[0].free_error()

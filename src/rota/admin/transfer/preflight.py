@@ -7,6 +7,7 @@ from collections.abc import Callable
 from rota.admin.transfer.endpoints import Endpoint
 from rota.errors import ConfigError, NotSupported, StoreError
 from rota.model import ExportedJob, Filter, TransferLock
+from rota.rules.dependencies import uses_signals
 from rota.stores.base import Store
 from rota.stores.fallback import extended, implements
 from rota.stores.shared.transfer_lock import abandoned_error, check_acquirable
@@ -15,6 +16,7 @@ _SAMPLE_SIZE = 100
 _LOCATIONS = "file, schema or prefix"
 _FEATURES: dict[str, tuple[str, Callable[[ExportedJob], object]]] = {
     "save_step": ("dependencies, steps or sequences", lambda each: each.links or each.job.sequence),
+    "signal": ("signals, streams or halting sequences", uses_signals),
     "cancel_expired": ("expiry", lambda each: each.job.expires_at),
     "debounce": ("debounce", lambda each: each.job.replaced is not None),
     "record_starts": ("at_most_once", lambda each: each.start and each.start.at_most_once),

@@ -41,6 +41,7 @@ from rota.tasks.job import Job
 @click.option("--after", multiple=True, metavar="ID", help="Wait until this job has succeeded. Can be repeated.")
 @click.option("--when", type=click.Choice(["succeeded", "ended"]), help="How the jobs of --after must end. Default: succeeded.")
 @click.option("--sequence", help="Run after all earlier jobs of this sequence.")
+@click.option("--halt", is_flag=True, help="With --sequence: if the job fails, later ones wait until it is retried or deleted.")
 @click.option("--timeout", type=duration, help="Maximum duration of an attempt. Default: the task's.")
 @click.option("--max-attempts", type=click.IntRange(min=1), help="Maximum attempts, including the first. Default: the task's.")
 @click.option("--json", "as_json", is_flag=True, help="Print the job as JSON.")

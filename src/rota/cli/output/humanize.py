@@ -28,7 +28,7 @@ def job_timing(row: JobRow, now: Micros) -> str:
     if row.finished_at is not None:
         return f"{elapsed(row.finished_at, now)} ago"
     if row.blocked:
-        return f"after {plural(row.waits or 1)}"
+        return f"after {plural(row.waits)}" if row.waits else "after a signal"
     if row.state is State.SCHEDULED and row.due > now:  # once it is due, the next worker to poll queues it
         return f"in {elapsed(now, row.due)}"
     if row.state is State.RUNNING and row.claimed_at is not None:

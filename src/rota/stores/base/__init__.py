@@ -4,7 +4,7 @@ Terms:
 
 - role: a protocol for one part of a store. `Store` combines the roles, and `ExtendedStore` adds all newer operations.
 - partition: the share of a limit that belongs to one key. A running job holds a permit in each of its partitions.
-- link: a record that ties a job to a parent that it waits for, or that saves one of its steps.
+- link: a record that ties a job to a parent that it waits for, or that saves one of its steps, signals or stream items.
 - follower: a job that has a link to a given parent.
 - history: the time series of outcomes and queue depth. The SQL table `rota_history` is unrelated: it holds finished jobs.
 
@@ -17,7 +17,7 @@ Some released names differ from the terms in the docs:
 
 from rota.stores.base.admin import JobAdmin
 from rota.stores.base.channel import WorkerChannel
-from rota.stores.base.extended import ExtendedStore, HistoryStore, WorkflowStore
+from rota.stores.base.extended import ExtendedStore, HistoryStore, SignalStore, WorkflowStore
 from rota.stores.base.features import Feature, supports
 from rota.stores.base.jobs import JobQueue
 from rota.stores.base.lifecycle import Lifecycle
@@ -37,6 +37,7 @@ __all__ = [
     "LimitStore",
     "Limits",
     "ScheduleStore",
+    "SignalStore",
     "Store",
     "TransferStore",
     "WorkerChannel",

@@ -17,6 +17,7 @@ from rota.model import (
     HistoryRange,
     HistoryRow,
     Inserted,
+    JobRow,
     KeptOutcome,
     Link,
     NewJob,
@@ -123,7 +124,43 @@ class WorkflowStore(Protocol):
         ...
 
 
-class ExtendedStore(Store, HistoryStore, WorkflowStore, Protocol):
+class SignalStore(WorkflowStore, Protocol):
+    """The methods for signals and streams, which eager mode also implements. With them, a store follows these rules.
+
+    - A job that was snoozed with `listens` is queued early when a signal to it is committed, one of its children does not
+      succeed, or the last of them finishes. If that happens while it runs, it is queued as soon as it is snoozed so. A caller's
+      transaction may leave this to `promote`. No other waiting job is affected.
+    - A manual retry of a finished job drops its waits that have no signal, with their timeouts, unless the job had caught the
+      error and gone on. If that is the wait of a gather, the job does not wait for its children before it runs.
+    - A retry that drops a job's steps drops its signals and items too. The last item of a stream stays without its result.
+    - A job with `halt` that fails is always kept, and never pruned. It counts as unfinished for the later jobs of its sequence,
+      and a manual retry leaves it in its place.
+    - The first signal, item or job with `halt` shuts out older workers (`ExtendedStore.require`).
+    """
+
+    def require(self, gate: Gate) -> None: ...
+
+    def signal(self, job: str, name: str, value: str, now: Micros | None = None) -> bool:
+        """Store link 1 of this name and wake the job, unless that link exists. Return whether it did. Durable on return.
+
+        Raises `JobNotFound`, or `MoveRefused` if the job has finished.
+        """
+        ...
+
+    def add_links(self, worker: str, job: str, claim: int, links: Sequence[Link], *, durable: bool) -> bool:
+        """Store those of these links without parents that do not exist, atomically, and wake the job's waiters.
+
+        Returns false, and changes nothing, unless the worker holds this claim of the job. Raises `Locked` after a brief wait
+        for a transaction that has stored one of them.
+        """
+        ...
+
+    def last_items(self, job: str) -> list[Link]:
+        """Return the last link of each of a job's streams."""
+        ...
+
+
+class ExtendedStore(Store, HistoryStore, SignalStore, Protocol):
     """The interface of the built-in stores. Methods that no `Feature` names may change in any release.
 
     A custom store may implement any part, and must not inherit from this class. `rota.stores.fallback` supplies the rest.
@@ -266,6 +303,10 @@ class ExtendedStore(Store, HistoryStore, WorkflowStore, Protocol):
         """Count the running attempt as the job's first. Changes nothing unless the worker holds this claim."""
         ...
 
+    def halted_job(self, sequence: str) -> JobRow | None:
+        """Return the failed job that the other jobs of this sequence wait for, if there is one."""
+        ...
+
     def kept_outcome(self, parent: str) -> KeptOutcome | None:
         """Return how a job with followers had ended when it was last pruned, deleted or retried."""
         ...
@@ -327,7 +368,7 @@ class ExtendedStore(Store, HistoryStore, WorkflowStore, Protocol):
         ...
 
     def waiter(self, id: str) -> Waiter:
-        """Return a waiter that is woken when the job has finished or no longer exists. Does no I/O in the calling thread."""
+        """Return a waiter that is woken when the job has finished, is gone or has new items. Does no I/O in this thread."""
         ...
 
     def full_disk(self) -> str | None:

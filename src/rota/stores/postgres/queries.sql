@@ -301,9 +301,11 @@ select id from done
 
 -- name: fail
 -- Move failed or cancelled jobs to the history and record the attempt, if their claim is current:
--- [claim, took, state, reason, outcome, type, message, trace] by id.
+-- [claim, took, state, reason, outcome, type, message, trace, only with halt] by id.
 with done as (
-    delete from rota_jobs where {current_claims} returning *, :ends -> (id::text) as entry
+    delete from rota_jobs
+    where {current_claims} and (halt or (:ends -> (id::text)) ->> 8 is null)
+    returning *, :ends -> (id::text) as entry
 ), recorded as (
     insert into rota_attempts (job, {attempt_columns})
     select id, claim, claim - excused, worker, :now, entry ->> 4, (entry ->> 1)::bigint, entry ->> 5, entry ->> 6, entry ->> 7
@@ -313,12 +315,18 @@ with done as (
 from done as j
 returning id
 
+-- fragment: listens
+(:ends -> (id::text)) ->> 12 = 'true'
+
+-- fragment: parks
+((:ends -> (id::text)) ->> 10 = 'true' and (waits > 0 or {listens}))
+
 -- name: put_back
 -- Requeue or schedule jobs and record the attempt, if their claim is current. A job whose cancellation was requested is
 -- cancelled instead. The rows are locked first, so that all parts of the query agree about a concurrent cancellation.
--- [claim, took, wait, reason, outcome, type, message, trace, excuse, looks, parked, keeps start] by id.
+-- [claim, took, wait, reason, outcome, type, message, trace, excuse, looks, parked, keeps start, listens] by id.
 -- A job without a wait keeps its due time.
--- A parked job is due `:never` if it has links to wait for.
+-- A parked job is due `:never` if it has links to wait for, or listens. One that listens and was woken is queued.
 with owned as materialized (
     select id, claim, excused, cancelling, :ends -> (id::text) as entry
     from rota_jobs
@@ -326,10 +334,13 @@ with owned as materialized (
     for update
 ), requeued as (
     update rota_jobs
-    set state = case when ((:ends -> (id::text)) ->> 2)::bigint > 0 or ((:ends -> (id::text)) ->> 10 = 'true' and waits > 0)
-                     then 'scheduled' else 'queued' end,
-        due = case when (:ends -> (id::text)) ->> 10 = 'true' and waits > 0 then :never
+    set state = case when woken and {listens} then 'queued'
+                     when ((:ends -> (id::text)) ->> 2)::bigint > 0 or {parks} then 'scheduled' else 'queued' end,
+        due = case when woken and {listens} then :now
+                   when {parks} then :never
                    else coalesce(:now + ((:ends -> (id::text)) ->> 2)::bigint, due) end,
+        listening = nullif({listens}, false),
+        woken = null,
         reason = (:ends -> (id::text)) ->> 3,
         excused = excused + ((:ends -> (id::text)) ->> 8)::integer,
         looks = ((:ends -> (id::text)) ->> 9)::integer,
@@ -482,7 +493,7 @@ state
 -- The oldest jobs in a final state that finished more than `age` ago, and not before `since`, with their finish times.
 select id, finished_at
 from rota_history
-where state = :state and finished_at >= :since and finished_at < :now - :age
+where state = :state and finished_at >= :since and finished_at < :now - :age and ({is_halted}) is not true
 order by finished_at
 limit :limit
 for update skip locked

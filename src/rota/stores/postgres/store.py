@@ -17,6 +17,7 @@ from rota.model import (
     Changed,
     Edit,
     Inserted,
+    Link,
     NewJob,
     ScheduleChange,
     ScheduledRun,
@@ -153,6 +154,12 @@ class PostgresStore(SqlStore):
 
     def edit(self, edit: Edit, ids: Sequence[str], now: Micros | None = None, only: Collection[State] = ()) -> list[Changed]:
         return self._patiently(lambda store: store.edit(edit, ids, now, only))
+
+    def signal(self, job: str, name: str, value: str, now: Micros | None = None) -> bool:
+        return self._patiently(lambda store: store.signal(job, name, value, now))
+
+    def add_links(self, worker: str, job: str, claim: int, links: Sequence[Link], *, durable: bool) -> bool:
+        return self._try(lambda store: store.add_links(worker, job, claim, links, durable=durable), _BRIEF)
 
     def locked_jobs(self, id: str | None = None) -> list[LockedJob]:
         [(_, may_lock)] = self._database.read("may", {"schema": self._database.schema_name, "table": "rota_jobs"})

@@ -13,6 +13,10 @@ returning id
 -- No-op in the caller's transaction: its lock would keep the job's worker from writing any outcome. The links stay new.
 select 1 where false
 
+-- name: lock_halted
+-- Keep those of these jobs that are halted from being retried or deleted, except the ones that are locked, and return their ids.
+select id from rota_history where id in :ids and halt and state || '' = 'failed' for share skip locked
+
 -- name: await_briefly_locked
 -- If any of these jobs is unfinished, wait for about as long as a claim holds its locks, and return a row.
 select 1 from pg_sleep(case when exists (select 1 from rota_jobs where id in :ids) then 0.005 else 0 end)
@@ -23,14 +27,15 @@ where exists (select 1 from rota_jobs where id in :ids)
 -- whose parent is gone keeps the outcome that it had. With `count`, one that has ended and cancels nothing is counted.
 insert into rota_links as l (job, name, n, parent, is_strict, output, stage, outcome, reason, result)
 select (link ->> 0)::uuid, link ->> 1, (link ->> 2)::integer, (link ->> 3)::uuid, (link ->> 4)::boolean, (link ->> 5)::boolean,
-       case when (link ->> 6)::boolean then 'open'
+       case when (link ->> 6)::boolean and (h.state is null or (link ->> 2)::integer = 0) then 'open'
+            when (link ->> 2)::integer = 0 and {is_halted} then 'new'
             when (select true from rota_jobs where id = (link ->> 3)::uuid) then 'new'
             when :count and (link ->> 2)::integer > 0
                  and (h.state = 'succeeded' or (h.state is not null and not (link ->> 4)::boolean)) then 'counted'
             else 'ended' end,
        h.state, case when h.state <> 'succeeded' then h.reason end, case when (link ->> 5)::boolean then h.result end
 from jsonb_array_elements(:entries) as link
-left join lateral (select state, reason, result from rota_history where id = (link ->> 3)::uuid offset 0) as h on true
+left join lateral (select state, reason, result, halt from rota_history where id = (link ->> 3)::uuid offset 0) as h on true
 on conflict (job, name, n) do update
 set parent = excluded.parent, stage = excluded.stage,
     outcome = case when excluded.stage in ('new', 'open') then null else coalesce(excluded.outcome, l.outcome) end,
@@ -80,10 +85,12 @@ select current_setting('transaction_isolation'),
 from (select pg_typeof(null::rota_jobs)::oid::integer as scope) as store
 
 -- name: last_tickets
--- The last unfinished job of each of these sequences that has one, and its ticket.
+-- The halted job and the last unfinished job of each of these sequences, with their tickets.
 select s.name, last.id, last.ticket
 from unnest(:names) as s (name)
 cross join lateral (select id, ticket from rota_jobs where sequence = s.name order by ticket desc limit 1) as last
+union all
+select sequence, id, ticket from rota_history where {is_halted} and sequence in :names
 
 -- name: set_tickets
 -- Give these jobs their places: [sequence, ticket] by id.

@@ -70,6 +70,9 @@ class Fields(Struct, array_like=True, frozen=True, gc=False):
     linked: bool | None = None
     start_claim: int | None = None
     at_most_once: bool | None = None
+    halt: bool | None = None
+    listening: bool | None = None
+    woken: bool | None = None
 
 
 Texts = list[str] | None
@@ -168,7 +171,7 @@ def encode_job(job: NewJob) -> tuple[object, ...]:
     """Encode one new job as a script argument."""
     head = (compact_id(job.id), job.task, job.queue, job.args, job.priority, job.run_at, job.delay, job.max_attempts)
     after = [(compact_id(link.parent), link.strict, link.output) for link in job.after] or None
-    options = (job.expires, job.expires_at, job.replace, job.max_delay, after, job.sequence)
+    options = (job.expires, job.expires_at, job.replace, job.max_delay, after, job.sequence, job.halt or None)
     return (*head, job.key, job.key_waiting, job.context, exact_digits(job.run_at), *options)
 
 
@@ -189,7 +192,7 @@ def encode_completions(completions: Sequence[Completion]) -> tuple[object, list[
 
 
 def _encode_completion(end: Completion) -> tuple[object, ...]:
-    """Return [id, claim, outcome, took, keep, wait, excuse, looks, reason, result, type, message, trace, keeps start].
+    """Return [id, claim, outcome, took, keep, wait, excuse, looks, reason, result, type, message, trace, keeps start, listens].
 
     Values at the end are omitted if they are not set.
     """
@@ -215,8 +218,8 @@ def _encode_completion(end: Completion) -> tuple[object, ...]:
             return (*head, "cancelled", end.took, end.keep, None, None, None, text, None, None, text)
         case Again(failure, wait):
             return (*head, "again", end.took, True, wait, 0, 0, storable(failure.reason), None, *_failure_fields(failure))
-        case Snoozed(wait, parked):
-            return (*head, "snoozed", end.took, True, -1 if parked else wait, 1, 0)
+        case Snoozed(wait, parked, _, listens):
+            return (*head, "snoozed", end.took, True, -1 if parked else wait, 1, 0, *[None] * 6, listens)
         case Released(reason, wait, looks, keeps_position, withdraws_start):
             text = storable(reason)
             release = (None if keeps_position else wait, 1, looks, text, None, None, text, None, not withdraws_start)
@@ -329,6 +332,8 @@ def row(reply: JobReply) -> JobRow:
         waits=job.waits,
         not_before=job.not_before,
         sequence=job.sequence,
+        halt=bool(job.halt),
+        listening=bool(job.listening),
     )
     if reply.claim is None:
         return row

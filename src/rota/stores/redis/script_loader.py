@@ -22,8 +22,12 @@ _PRELUDE = (
 _COMMENT = re.compile(r"--[^\n]*\n?")
 _DEFINITION = re.compile(r"^local (?:function )?(\w+(?:, \w+)*)", re.MULTILINE)
 """Matches the names that a prelude block defines."""
-_NUMBERS = re.compile(r"^local ([A-Z_]+(?:, [A-Z_]+)*) = (\d+(?:, \d+)*)(?: --.*)?$", re.MULTILINE)
-"""Matches a definition of integer constants."""
+_VALUE = re.compile(r"\d+|(?:base \.\. )?'[^']*'")
+"""Matches an integer, a string or the name of a key."""
+_CONSTANTS = re.compile(
+    rf"^local ([A-Z_]+(?:, [A-Z_]+)*) = ((?:(?:{_VALUE.pattern})(?:, |(?= --|$)))+)(?: --.*)?$", re.MULTILINE
+)
+"""Matches a definition of constants with such values."""
 _CONSTANT = re.compile(r"--.*|'(?:\\.|[^'\\])*'|\b[A-Z_]+\b")
 """Matches the name of a constant. It also matches comments and strings, so that names in those are passed over."""
 _STAGE = re.compile(r"^(?=-- stage: )", re.MULTILINE)
@@ -51,7 +55,7 @@ def script(name: str) -> Script:
     parts = _blocks()[:2]
     for stage in _STAGE.split(own):
         parts += [*(block for block in _prelude_for(stage, guards) if block not in parts), stage]
-    text = _inline_numbers("\n\n".join(parts)).encode()
+    text = _inline_constants("\n\n".join(parts)).encode()
     return Script(name, text, sha1(text, usedforsecurity=False).hexdigest().encode())
 
 
@@ -64,12 +68,13 @@ def _guards(name: str, text: str) -> frozenset[str]:
     return _GUARDS.difference(*(_FLAGS[flag] for flag in flags))
 
 
-def _inline_numbers(text: str) -> str:
-    """Replace integer constants by their values, because Lua allows a script only 200 local variables."""
+def _inline_constants(text: str) -> str:
+    """Replace constants by their values, because Lua allows a script only 200 local variables."""
     values: dict[str, str] = {}
-    for names, numbers in _NUMBERS.findall(text):
-        values.update(zip(names.split(", "), numbers.split(", "), strict=True))
-    return _CONSTANT.sub(lambda found: values.get(found[0], found[0]), _NUMBERS.sub("", text))
+    for names, defined in _CONSTANTS.findall(text):
+        expressions = [value if value.isdigit() else f"({value})" for value in _VALUE.findall(defined)]
+        values.update(zip(names.split(", "), expressions, strict=True))
+    return _CONSTANT.sub(lambda found: values.get(found[0], found[0]), _CONSTANTS.sub("", text))
 
 
 def _prelude_for(text: str, guards: frozenset[str]) -> list[str]:

@@ -434,6 +434,18 @@ class RedisStore:
     ) -> bool:
         return workflows.save_step(self._ready(), worker, job, claim, name, result, children, now)
 
+    def signal(self, job: str, name: str, value: str, now: Micros | None = None) -> bool:
+        return workflows.signal(self._ready(), job, name, value, now)
+
+    def add_links(self, worker: str, job: str, claim: int, links: Sequence[Link], *, durable: bool) -> bool:
+        return workflows.add_links(self._ready(), worker, job, claim, links)
+
+    def last_items(self, job: str) -> list[Link]:
+        return workflows.last_items(self._ready(), job)
+
+    def halted_job(self, sequence: str) -> JobRow | None:
+        return next((row for row in self.get(workflows.first_in_sequence(self._ready(), sequence)) if row.halted), None)
+
     def reset_attempts(self, worker: str, job: str, claim: int) -> None:
         self._ready().run("reset_attempts", worker, records.compact_id(job), claim)
 

@@ -9,7 +9,7 @@ from msgspec import msgpack
 from rota._utils.clock import Micros
 from rota.errors import StoreError
 from rota.model import AttemptRow, ExportedJob, Start, TaskRow, TransferLock
-from rota.rules.dependencies import parent_ids
+from rota.rules.dependencies import parent_ids, uses_signals
 from rota.stores.redis import records, workflows
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client
 from rota.stores.redis.records import JobReply
@@ -83,7 +83,7 @@ def _exported(client: Client, reply: JobReply, attempts: Sequence[records.Attemp
 
 
 def _encode_job(exported: ExportedJob) -> tuple[object, ...]:
-    """Return [id, fields, attempts, links, ticket, kept], with the field order of `scripts/prelude/base.lua`."""
+    """Return [id, fields, attempts, links, ticket, kept, uses signals], with the field order of `scripts/prelude/base.lua`."""
     job, start = exported.job, exported.start
     return (
         records.compact_id(job.id),
@@ -93,12 +93,14 @@ def _encode_job(exported: ExportedJob) -> tuple[object, ...]:
             *(exported.looks or None, job.context, job.result, job.reason, job.progress, job.cancelling or None, job.held_by),
             *(exported.places or None, records.exact_digits(job.due), job.expires_at, job.replaced, job.max_due),
             *(job.waits, job.not_before, job.sequence, bool(exported.links) or None),
-            *(() if start is None else (start.claim, start.at_most_once or None)),
+            *((None, None) if start is None else (start.claim, start.at_most_once or None)),
+            *(job.halt or None, job.listening or None),
         ),
         [_attempt(each) for each in exported.attempts],
         workflows.encode_links(exported),
         exported.ticket,
         [(records.compact_id(each.id), each.task, each.state, each.result, each.reason) for each in exported.kept],
+        uses_signals(exported),
     )
 
 

@@ -15,7 +15,7 @@ _STEP = 250
 """Jobs changed per script call. Changing a job takes longer than reading it."""
 
 _state_changes = msgpack.Decoder(list[tuple[State | None, State | None]]).decode
-_pruned = msgpack.Decoder(tuple[int, bool]).decode
+_pruned = msgpack.Decoder(tuple[int, bool, int]).decode
 _counts = msgpack.Decoder(list[int]).decode
 
 
@@ -53,8 +53,10 @@ def prune(client: Client, ages: Mapping[State, Micros], limit: int, now: Micros 
     """
     deleted, left = dict.fromkeys(ages, 0), limit
     for state, age in ages.items():
+        offset = 0
         while state in FINAL and left > 0:
-            count, more = _pruned(client.run("prune", state.value, age, min(left, MAX_PER_SCRIPT), now=now))
+            count, more, halted = _pruned(client.run("prune", state.value, age, min(left, MAX_PER_SCRIPT), offset, now=now))
+            offset += halted
             deleted[state] += count
             left -= count
             if not more:

@@ -9,8 +9,9 @@ from itertools import islice
 from msgspec import msgpack
 
 from rota._utils.clock import Micros
-from rota.model import AFTER, Count, ExportedJob, KeptOutcome, Link, NewJob, State, Waiting
-from rota.rules.dependencies import uncounted
+from rota.model import Count, ExportedJob, KeptOutcome, Link, NewJob, State, Waiting
+from rota.rules.dependencies import signal_refused, uncounted
+from rota.rules.steps import STREAM, split_name
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
 from rota.stores.redis.insert import SECONDS_PER_JOB, transaction
 from rota.stores.redis.records import canonical_id, compact_id, encode_job
@@ -21,6 +22,7 @@ Counters = dict[str, dict[str, int]]
 
 _link = msgpack.Decoder(tuple[str | None, bool, bool, State | None, str | tuple[str] | None, str | None]).decode
 _counters = msgpack.Decoder(list[list[str]]).decode
+_signalled = msgpack.Decoder(tuple[bool, State | None]).decode
 _KEPT_PER_SCRIPT = 100
 """Each may have a large result."""
 
@@ -29,7 +31,8 @@ _unsettled = msgpack.Decoder(tuple[bool, list[tuple[str, str, str, Micros, int]]
 
 
 def links(client: Client, job: str, limit: int, name: str | None, after: tuple[str, int] | None) -> list[Link]:
-    if limit == 1 and after is not None and after[0] == name and after[1] >= 0:  # a chain's read, in one round trip
+    if limit == 1 and after is not None and after[0] == name and after[1] >= 0 and split_name(after[0])[1] != STREAM:
+        # The read of a chain or a signal, in one round trip. Only a stream has gaps.
         return list(_read_links(client, job, [(after[0], after[1] + 1)]))
     [counters] = _read_counters(client, [job])
     places = _places(counters, sorted(counters if name is None else counters.keys() & {name}), after)
@@ -90,14 +93,41 @@ def save_step(
     return msgpack.decode(transaction(client, "save_step", calls(), SECONDS_PER_JOB * len(children))[0], type=bool)
 
 
+def signal(client: Client, job: str, name: str, value: str, now: Micros | None) -> bool:
+    stored, state = _signalled(client.run("signal", compact_id(job), name, value, now=now))
+    if state is None or state.final:
+        raise signal_refused(job, state)
+    return stored
+
+
+def add_links(client: Client, worker: str, job: str, claim: int, new: Sequence[Link]) -> bool:
+    entries = [(link.name, link.n, link.outcome, link.result) for link in new]
+    return msgpack.decode(client.run("add_links", worker, compact_id(job), claim, entries), type=bool)
+
+
+def last_items(client: Client, job: str) -> list[Link]:
+    [counters] = _read_counters(client, [job])
+    return list(
+        _read_links(client, job, [(name, each["last"]) for name, each in counters.items() if split_name(name)[1] == STREAM])
+    )
+
+
+def first_in_sequence(client: Client, sequence: str) -> list[str]:
+    """Return the id of a sequence's first job, if it has one."""
+    members = client.send(b"ZRANGE", client.key(f"sequence:{sequence}"), b"0", b"0")
+    assert isinstance(members, list)
+    return [canonical_id(member.decode()) for member in members]
+
+
 def exported_links(client: Client, job: str) -> tuple[Link, ...]:
     """Return all links of a job in the order of `ExportedJob.links`."""
     [counters] = _read_counters(client, [job])
-    return tuple(_read_links(client, job, _places(counters, [AFTER, *_step_names(counters)], None)))
+    others = sorted(name for name, each in counters.items() if "order" not in each)
+    return tuple(_read_links(client, job, _places(counters, [*others, *_step_names(counters)], None)))
 
 
 def ticket(client: Client, job: str, sequence: str) -> int | None:
-    """Return an unfinished job's place in its sequence."""
+    """Return an unfinished or halted job's place in its sequence."""
     score = client.send(b"ZSCORE", client.key(f"sequence:{sequence}"), compact_id(job).encode())
     return int(float(score)) if isinstance(score, bytes | float) else None
 
@@ -162,11 +192,11 @@ def _read_counters(client: Client, ids: Sequence[str]) -> Iterator[Counters]:
 
 
 def _step_names(counters: Counters) -> list[str]:
-    return sorted(counters.keys() - {AFTER}, key=lambda name: counters[name]["order"])
+    return sorted((name for name, each in counters.items() if "order" in each), key=lambda name: counters[name]["order"])
 
 
 def _places(counters: Counters, names: Iterable[str], after: tuple[str, int] | None) -> Iterator[tuple[str, int]]:
-    """Yield the name and number of each link that may exist. Only link 0 of `AFTER` can be missing."""
+    """Yield the name and number of each link that may exist. Link 0 and deleted items can be missing."""
     for name in names:
         if after is None or name >= after[0]:
             first = after[1] + 1 if after is not None and name == after[0] else 0

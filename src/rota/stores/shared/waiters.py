@@ -28,7 +28,7 @@ _RETRY_DELAY = 5.0
 
 
 class JobWatch(Protocol):
-    """Reports that jobs have finished. One thread owns it, and closes it after a `RotaError`."""
+    """Reports that jobs have finished or have new items. One thread owns it, and closes it after a `RotaError`."""
 
     def add(self, ids: Collection[str]) -> Collection[str]:
         """Watch these jobs, and return those that have already finished or do not exist. Idempotent."""

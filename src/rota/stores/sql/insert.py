@@ -8,7 +8,7 @@ from itertools import chain, groupby
 from rota._utils.clock import Micros
 from rota.model import Inserted, NewJob
 from rota.stores.base.dialect import Steps
-from rota.stores.base.gates import EXPIRY, WORKFLOWS, Gate
+from rota.stores.base.gates import EXPIRY, Gate
 from rota.stores.shared.batches import MAX_CHARACTERS, MAX_JOBS, chunked, has_options, is_linked
 from rota.stores.shared.collisions import IdCollision, check_repeats, identity
 from rota.stores.sql import rows
@@ -59,7 +59,7 @@ def insert_steps(jobs: Iterable[NewJob], now: Micros | None, *, raised: Gate | N
         linker = Linker()
         for chunk in chain([first, second or []], chunks):
             results += yield from _insert_chunk_steps(list(linker.detach(chunk)), now, raised is None)
-        yield from linker.steps(results, callers=True, gate=raised != WORKFLOWS)
+        yield from linker.steps(results, callers=True, raised=raised)
     except Exception:
         yield "back_to_mark", {}
         raise

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from functools import cache, partial
+from operator import itemgetter
 from typing import NamedTuple, TypeVar
 
 from msgspec.structs import replace
@@ -14,8 +15,9 @@ from rota.errors import ConfigError, StoreUnavailable
 from rota.model import Dependency, Inserted, NewJob, State
 from rota.model.workflows import AFTER
 from rota.rules.dependencies import AT_MOST_ONCE, CAUGHT, MISSING, unknown_parent
+from rota.rules.steps import GATHER, SIGNAL, STREAM, stored_name
 from rota.stores.base.dialect import Steps, postgres_state
-from rota.stores.base.gates import WORKFLOWS
+from rota.stores.base.gates import SIGNALS, WORKFLOWS, Gate
 from rota.stores.shared.batches import MAX_JOBS, is_linked
 from rota.stores.sql.database import Run, run_steps
 from rota.stores.sql.gate import require_steps
@@ -26,6 +28,8 @@ T = TypeVar("T")
 _LOCK_TRIES = 4
 """How often an insert tries to lock a parent before it leaves that to `promote`."""
 _DEADLOCK = "40P01"
+TAGS = {tag: stored_name("", tag) for tag in (SIGNAL, GATHER, STREAM)}
+"""The parameters by which queries recognise the names with these tags."""
 _is_id = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}").fullmatch
 
 
@@ -46,13 +50,16 @@ class Linker:
 
     def __init__(self) -> None:
         self._linked: dict[str, tuple[tuple[Dependency, ...], str | None]] = {}
+        self._halting: set[str] = set()
 
     def detach(self, jobs: Iterable[NewJob]) -> Iterator[NewJob]:
         """Yield the jobs without their parents and sequences."""
         for job in jobs:
             if is_linked(job):
                 self._linked.setdefault(job.id, (job.after, job.sequence))
-                yield replace(job, after=(), sequence=None)
+                if job.halt:
+                    self._halting.add(job.id)
+                yield replace(job, after=(), sequence=None, halt=False)
             else:
                 yield job
 
@@ -62,12 +69,13 @@ class Linker:
             run_steps(run, self.steps(results, callers=False))
         return results
 
-    def steps(self, results: Sequence[Inserted], *, callers: bool, gate: bool = True) -> Steps[None]:
+    def steps(self, results: Sequence[Inserted], *, callers: bool, raised: Gate | None = None) -> Steps[None]:
         """Link the jobs that were added. `results` are in the order of the call. If this raises, roll the insert back."""
         if not self._linked:
             return
-        if gate:
-            yield from require_steps(WORKFLOWS)
+        gate = SIGNALS if self._halting else WORKFLOWS
+        if raised is None or raised.schema < gate.schema:
+            yield from require_steps(gate)
         order: dict[str, int] = {}
         for result in results:
             if not result.existed:
@@ -77,6 +85,8 @@ class Linker:
             added.update(id for (id,) in (yield "adopt_linked", {"ids": batch}))
         ids = sorted(added, key=order.__getitem__)
         links = yield from _join_sequences({id: name for id in ids if (name := self._linked[id][1]) is not None})
+        for batch in batches([id for id in ids if id in self._halting]):
+            yield "set_halt", {"ids": batch}
         for id in ids:
             for n, each in enumerate(self._linked[id][0], 1):
                 # A parent that comes later could form a cycle.
@@ -106,6 +116,7 @@ def retry_finished(run: Run, finished: Mapping[str, State], now: Micros | None, 
     retried: list[str] = []
     sequences: dict[str, str] = {}
     links: list[NewLink] = []
+    listening: set[str] = set()
     level = dict(finished)
     while level:
         names = run("finished_sequences", {"ids": list(level)})
@@ -114,7 +125,9 @@ def retry_finished(run: Run, finished: Mapping[str, State], now: Micros | None, 
         ids = sorted(moved)
         retried += ids
         sequences |= {id: name for id, name in names if id in moved}
-        run("delete_steps", {"ids": [id for id in ids if fresh or level[id] is State.SUCCEEDED]})
+        delete_steps(run, [id for id in ids if fresh or level[id] is State.SUCCEEDED])
+        waits = run("delete_waits", {"ids": ids, "name": CAUGHT} | TAGS)
+        listening.update(id for id, name in waits if name.endswith(TAGS[GATHER]))
         run("delete_predecessors", {"ids": ids})
         reopened = [new_link(*row) for row in run("reopen_links", {"ids": ids, "name": CAUGHT})]
         links += reopened
@@ -127,12 +140,22 @@ def retry_finished(run: Run, finished: Mapping[str, State], now: Micros | None, 
         level = _lock_repeated(run, [link.parent for link in reopened if (link.job, link.name) in repeated])
     if links:
         run("restore_outcomes", {"ids": retried})
-    run_steps(run, _put_links(links + run_steps(run, _join_sequences(sequences)), (), callers=False))
+    all_links = links + run_steps(run, _join_sequences(sequences))
+    run_steps(run, _put_links(all_links, (), callers=False))
     if links:
         run("mark_missing_children", {"ids": retried, "reason": MISSING})
     if linked := [row[0] for row in run("linked_jobs", {"ids": retried})]:
-        run_steps(run, _begin_waiting(linked))
+        listening.difference_update(link.job for link in all_links if link.name == AFTER)
+        run("count_waits", {"ids": linked})
+        run("begin_waiting", {"ids": [id for id in linked if id not in listening]})
     return retried
+
+
+def delete_steps(run: Run, ids: list[str]) -> None:
+    """Delete the steps, signals and items of these jobs."""
+    if ids:
+        run("delete_steps", {"ids": ids} | TAGS)
+        run("clear_streams", {"ids": ids} | TAGS)
 
 
 def reopen_followers(run: Run, retried: list[str]) -> list[str]:
@@ -235,7 +258,8 @@ def _join_sequences(sequences: Mapping[str, str]) -> Steps[list[NewLink]]:
         )
     last: dict[str, tuple[str | None, int]] = {}
     for batch in batches(names):
-        last |= {name: (id, ticket) for name, id, ticket in (yield "last_tickets", {"names": batch})}
+        found = yield "last_tickets", {"names": batch}
+        last |= {name: (id, ticket) for name, id, ticket in sorted(found, key=itemgetter(2))}
     links: list[NewLink] = []
     for batch in batches(list(sequences)):
         places: dict[str, tuple[str, int]] = {}

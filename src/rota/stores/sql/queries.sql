@@ -295,6 +295,7 @@ update rota_jobs set cancelling = true where id in :ids
 update rota_jobs
 set state = case when waits > 0 and due = :never then state else 'queued' end, excused = claim, looks = 0,
     not_before = case when not_before is not null then :now end,
+    listening = case when waits > 0 and due = :never then listening end,
     due = case when waits > 0 and due = :never then due
                when state in ('queued', 'held') and due < :now then due else :now end
 where id in :ids
@@ -313,7 +314,9 @@ delete from rota_attempts where job in :ids
 
 -- name: prunable
 -- How many jobs in a final state finished more than `age` ago.
-select count(*) from rota_history where {final_state} = :state and finished_at < :now - :age
+select count(*) - (select count(*) from rota_history where {is_halted} and :state = 'failed' and finished_at + 0 < :now - :age)
+from rota_history
+where {final_state} = :state and finished_at < :now - :age
 
 -- name: existing_ids
 -- Those of these ids that are in the store.
@@ -462,20 +465,21 @@ select id, started, at_most_once from rota_jobs where id in :ids and (at_most_on
 -- Import unfinished jobs.
 insert into rota_jobs (id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, args, key, worker,
                        claimed_at, reason, progress, cancelling, held_limit, held_key, key_waiting, context, expires_at,
-                       replaced, max_due, waits, not_before, sequence, looks, ticket)
+                       replaced, max_due, waits, not_before, sequence, looks, ticket, halt, listening)
 select {row.id}, {row.task}, {row.queue}, case {row.state} when 'running' then 'queued' else {row.state} end, {row.priority},
        {row.due}, {row.created_at}, {row.claim}, {row.excused}, {row.max_attempts}, {row.args}, {row.key}, {row.worker},
        {row.claimed_at}, {row.reason}, {row.progress}, {row.cancelling}, {held_by}, {row.key_waiting}, {row.context},
-       {row.expires_at}, {row.replaced}, {row.max_due}, {row.waits}, {row.not_before}, {row.sequence}, {row.looks}, {row.ticket}
+       {row.expires_at}, {row.replaced}, {row.max_due}, {row.waits}, {row.not_before}, {row.sequence}, {row.looks}, {row.ticket},
+       nullif({row.halt}, false), nullif({row.listening}, false)
 from {each_job}
 
 -- name: load_finished
 -- Import finished jobs.
 insert into rota_history (id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, args, key, worker,
-                          claimed_at, finished_at, took, result, reason, progress, key_waiting, context, sequence)
+                          claimed_at, finished_at, took, result, reason, progress, key_waiting, context, sequence, halt, ticket)
 select {row.id}, {row.task}, {row.queue}, {row.state}, {row.priority}, {row.due}, {row.created_at}, {row.claim}, {row.excused},
        {row.max_attempts}, {row.args}, {row.key}, {row.worker}, {row.claimed_at}, {row.finished_at}, {row.took}, {row.result},
-       {row.reason}, {row.progress}, {row.key_waiting}, {row.context}, {row.sequence}
+       {row.reason}, {row.progress}, {row.key_waiting}, {row.context}, {row.sequence}, nullif({row.halt}, false), {row.ticket}
 from {each_job}
 
 -- name: load_start

@@ -155,7 +155,7 @@ def completion_calls(worker: str, completions: Sequence[Completion], now: Micros
             succeed[completion.id] = entry if dropped is None else (*entry, _storable(dropped))
             continue
         match completion.outcome:
-            case Failed(failure) if completion.keep:
+            case Failed(failure):
                 fail[completion.id] = (
                     completion.claim,
                     completion.took,
@@ -163,7 +163,11 @@ def completion_calls(worker: str, completions: Sequence[Completion], now: Micros
                     _storable(failure.reason),
                     "failed",
                     *_failure_fields(failure),
+                    *(() if completion.keep else (True,)),  # only the store knows whether it halts its sequence
                 )
+                if not completion.keep:
+                    drop[completion.id] = (completion.claim,)
+                    dropped_outcomes[completion.id] = ("failed", _storable(failure.reason))
             case Cancelled(reason) if completion.keep:
                 text = _storable(reason)
                 fail[completion.id] = (completion.claim, completion.took, "cancelled", text, "cancelled", None, text, None)
@@ -171,9 +175,6 @@ def completion_calls(worker: str, completions: Sequence[Completion], now: Micros
                 drop[completion.id] = (completion.claim,)
                 if result is not None or why is not None:
                     dropped_outcomes[completion.id] = ("succeeded", why and _storable(why), result)
-            case Failed(failure):
-                drop[completion.id] = (completion.claim,)
-                dropped_outcomes[completion.id] = ("failed", _storable(failure.reason))
             case Cancelled(reason):
                 drop[completion.id] = (completion.claim,)
                 dropped_outcomes[completion.id] = ("cancelled", _storable(reason))
@@ -188,8 +189,8 @@ def completion_calls(worker: str, completions: Sequence[Completion], now: Micros
                     0,
                     0,
                 )
-            case Snoozed(wait, parked):
-                snooze = (0 if parked else wait, None, "snoozed", None, None, None, 1, 0, parked)
+            case Snoozed(wait, parked, _, listens):
+                snooze = (0 if parked else wait, None, "snoozed", None, None, None, 1, 0, parked, False, listens)
                 requeue[completion.id] = (completion.claim, completion.took, *snooze)
             case Released(reason, delay, looks, keeps_position, withdraws_start):
                 due_in = None if keeps_position else delay
@@ -271,7 +272,9 @@ def find_params(where: Filter, limit: int, before: str | None) -> Params:
 def job(row: Row) -> JobRow:
     *fields, cancelling, limit, key, key_waiting, context = row[:_COMMON_COLUMNS]
     fields[3] = State(row[3])
-    fields += [bool(cancelling), None if limit is None else (limit, key), bool(key_waiting), context, *row[_COMMON_COLUMNS:]]
+    *rest, halt, listening = row[_COMMON_COLUMNS:]
+    fields += [bool(cancelling), None if limit is None else (limit, key), bool(key_waiting), context, *rest]
+    fields += [bool(halt), bool(listening)]
     return JobRow(*fields)
 
 

@@ -1,4 +1,4 @@
-"""Resolves dependencies: counts the links whose parents have finished, and queues or cancels the jobs that waited."""
+"""Counts the links whose parents have finished and the new signals, and queues or cancels the jobs that waited."""
 
 from __future__ import annotations
 
@@ -60,7 +60,7 @@ def settle_if_pending(database: Database, now: Micros | None) -> None:
 
 
 def _round(send: Send, commit: Send, limit: int, now: Micros | None) -> tuple[Settlement, bool]:
-    run = _one_by_one(send)
+    run = one_by_one(send)
     pending = [
         _Pending(address, new_link(*link), stage, State(outcome or State.CANCELLED), reason if outcome else DELETED)
         for address, *link, stage, outcome, reason in run("lock_pending_links", {"limit": limit})
@@ -95,18 +95,25 @@ def _count(send: Send, ended: Sequence[_Pending], now: Micros | None) -> tuple[S
     cancelled: dict[str, list[str]] = {}
     for id, reason in reasons.items():
         cancelled.setdefault(reason, []).append(id)
-    waits = Counter(each.link.job for each in counted if each.link.job in locked and each.link.job not in reasons)
-    _, _, released, *_ = send(
+    live = [each for each in counted if each.link.job in locked and each.link.job not in reasons]
+    waits = Counter(each.link.job for each in live if each.link.parent is not None)
+    # A signal or a child that did not succeed wakes its job. Any other child does so only if it was the last.
+    own = [each for each in live if each.link.name != AFTER]
+    urgent = {each.link.job for each in own if each.link.parent is None or each.outcome is not State.SUCCEEDED}
+    woken = [(ids, count) for ids, count in ((urgent, False), ({each.link.job for each in own} - urgent, True)) if ids]
+    _, _, *results = send(
         [
             ("set_stage", {"rowids": [each.address for each in counted], "stage": "counted"}),
             ("subtract_waits", {"ids": list(waits), "entries": as_json(dict(waits))}),
             ("release_linked", {"ids": list(waits), "now": now}),
+            *(("wake", {"ids": list(ids), "count": count, "now": now}) for ids, count in woken),
             *(("finalize", {"ids": ids, "state": "cancelled", "reason": text, "now": now}) for text, ids in cancelled.items()),
         ]
     )
-    _delete_orphans(_one_by_one(send), jobs - locked - busy)
+    _delete_orphans(one_by_one(send), jobs - locked - busy)
     relinked = [NewLink(id, AFTER, 0, other) for id, other in earlier.items()]
-    return Settlement(len(counted), sum(bool(queued) for (queued,) in released)), relinked
+    queued = {id for rows in results[: 1 + len(woken)] for id, is_queued in rows if is_queued}
+    return Settlement(len(counted), len(queued)), relinked
 
 
 def _cancel_children(run: Run, links: Sequence[NewLink], now: Micros | None) -> list[NewLink]:
@@ -126,6 +133,8 @@ def _open(run: Run, links: Sequence[NewLink]) -> int:
         return 0
     parents = {link.parent for link in links}
     awaited = {id for (id,) in run("await_unlocked", {"ids": list(parents)})}
+    if predecessors := [link.parent for link in links if link.n == 0 and link.parent not in awaited]:
+        awaited.update(id for (id,) in run("lock_halted", {"ids": predecessors}))
     run("put_links", {"entries": links_json(links, awaited), "count": False})
     busy = {id for (id,) in run("unfinished_ids", {"ids": list(parents - awaited)})} if parents != awaited else set()
     return sum(link.parent not in busy for link in links)
@@ -137,5 +146,5 @@ def _delete_orphans(run: Run, jobs: set[str]) -> None:
         run("delete_links", {"ids": list(gone)})
 
 
-def _one_by_one(send: Send) -> Run:
+def one_by_one(send: Send) -> Run:
     return lambda query, params: send([(query, params)])[0]

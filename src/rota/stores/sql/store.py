@@ -70,14 +70,15 @@ from rota.stores.base.extended import LockedJob
 from rota.stores.base.gates import AT_MOST_ONCE, Gate
 from rota.stores.base.waiter import Waiter
 from rota.stores.shared.waiters import Waiters
-from rota.stores.sql import migrate, reads, rows, transfer, transitions, workflows
+from rota.stores.sql import migrate, reads, rows, signals, transfer, transitions, workflows
 from rota.stores.sql import schedules as sql_schedules
 from rota.stores.sql.channel import SqlChannel, finish_result, round_trip_calls
 from rota.stores.sql.database import Database, Run, run_steps
 from rota.stores.sql.gate import require_steps
 from rota.stores.sql.limits.admit import admit_jobs, reserve_starts
+from rota.stores.sql.links import TAGS
 from rota.stores.sql.recount import recount
-from rota.stores.sql.settle import settle, settle_if_pending
+from rota.stores.sql.settle import one_by_one, settle, settle_if_pending
 
 _PARTITIONS_PER_JOB = 20
 """Idle partitions to delete per job of the prune limit. They are small, and every new partition key creates one."""
@@ -430,6 +431,23 @@ class SqlStore:
         now: Micros | None = None,
     ) -> bool:
         return self._database.transaction(lambda run: workflows.save_step(run, worker, job, claim, name, result, children, now))
+
+    def signal(self, job: str, name: str, value: str, now: Micros | None = None) -> bool:
+        return self._database.transaction(
+            lambda run: run_steps(run, signals.signal_steps(job, name, value, now, may_lock=True))
+        )
+
+    def add_links(self, worker: str, job: str, claim: int, links: Sequence[Link], *, durable: bool) -> bool:
+        add = partial(signals.add_links, worker=worker, job=job, claim=claim, links=links)
+        if durable:
+            return self._database.transaction(add)
+        return self._database.fast_transaction(lambda send, _: add(one_by_one(send)))
+
+    def last_items(self, job: str) -> list[Link]:
+        return [workflows.link(row) for row in self._database.read("last_items", {"job_id": job} | TAGS)]
+
+    def halted_job(self, sequence: str) -> JobRow | None:
+        return next(map(rows.job, self._database.read("halted_job", {"name": sequence})), None)
 
     def prepare_steps(self, worker: str, job: str, claim: int) -> None:
         self._database.transaction(lambda run: run_steps(run, workflows.mark_steps(worker, job, claim)))

@@ -8,9 +8,9 @@ from msgspec.structs import astuple
 
 from rota._utils.clock import Micros
 from rota.model import FINAL, AttemptRow, ExportedJob, Failure, LimitState, Link, Permits, Start, State
-from rota.rules.dependencies import parent_ids, uncounted
+from rota.rules.dependencies import parent_ids, uncounted, uses_signals
 from rota.stores.base.dialect import Params, Row
-from rota.stores.base.gates import AT_MOST_ONCE, EXPIRY, WORKFLOWS
+from rota.stores.base.gates import AT_MOST_ONCE, EXPIRY, SIGNALS, WORKFLOWS
 from rota.stores.sql import rows
 from rota.stores.sql.database import Run, run_steps
 from rota.stores.sql.gate import require_steps
@@ -92,7 +92,7 @@ def load(run: Run, jobs: Sequence[ExportedJob], now: Micros | None) -> int:
             fields = {"job_id": kept.id, "task": kept.task, "state": kept.state.value}
             run("load_kept_outcome", fields | {"reason": kept.reason, "result": kept.result})
         run("adopt_linked", {"ids": [exported.job.id for exported in linked]})
-        run_steps(run, require_steps(WORKFLOWS))
+        run_steps(run, require_steps(SIGNALS if any(map(uses_signals, linked)) else WORKFLOWS))
     return len(new)
 
 
@@ -141,7 +141,7 @@ def _links(exported: ExportedJob) -> Iterable[tuple[object, ...]]:
             stage = "ended" if (each.name, each.n) in ended else "counted"
         else:
             stage = "abandoned" if each.name and exported.job.state is State.CANCELLED else "new"
-        yield (*astuple(each), stage, position if each.parent is None else None)
+        yield (*astuple(each), stage, position if each.parent is None and not each.n else None)
 
 
 def _attempt(exported: ExportedJob, attempt: AttemptRow) -> tuple[object, ...]:

@@ -15,7 +15,7 @@ from rota.stores.base.dialect import Params, Row
 from rota.stores.shared.completion import visible_state, was_requeued
 from rota.stores.sql import rows
 from rota.stores.sql.database import Run, run_steps
-from rota.stores.sql.links import reopen_followers, retry_finished
+from rota.stores.sql.links import delete_steps, reopen_followers, retry_finished
 from rota.stores.sql.rows import as_json
 from rota.stores.sql.transactional import attempt_state
 
@@ -165,7 +165,8 @@ def _retry(run: Run, waiting: list[str], finished: Mapping[str, State], now: Mic
     """Retry these locked jobs, and return those that were not refused."""
     children = run("unfinished_children", {"ids": [*waiting, *finished]}) if fresh else []
     if fresh and (linked := [id for (id,) in run("linked_jobs", {"ids": waiting})]):
-        for query in ("delete_steps", "count_waits", "release_linked"):
+        delete_steps(run, linked)
+        for query in ("count_waits", "release_linked"):
             run(query, {"ids": linked, "now": now})
     if waiting:
         run("retry_waiting", {"ids": waiting, "now": now})

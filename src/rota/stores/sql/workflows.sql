@@ -34,11 +34,11 @@ limit :limit
 select {link_columns} from rota_links where job = :job_id and position is not null order by job, position
 
 -- name: dump_links
--- The links of these jobs: those to their parents, and then each step with the links to its children.
+-- The links of these jobs: those to their parents, their streams and early signals, and then each step with its own links.
 select {link_columns}
 from rota_links as l
 where job in :ids
-order by job, coalesce((select position from rota_links where job = l.job and name = l.name and n = 0), 0), n
+order by job, coalesce((select position from rota_links where job = l.job and name = l.name and n = 0), 0), name, n
 
 -- name: link_sizes
 -- The approximate size of each of these jobs' links.
@@ -52,6 +52,8 @@ group by job
 -- name: dump_tickets
 -- The places of these jobs in their sequences.
 select id, ticket from rota_jobs where id in :ids and sequence is not null
+union all
+select id, ticket from rota_history where id in :ids and halt and state || '' = 'failed'
 
 -- name: followers
 -- A page of the jobs that have a link to a parent. An abandoned link may outlast its job.
@@ -92,7 +94,7 @@ select job || '', parent || '' from rota_links where job in :ids and n > 0 and s
 -- name: count_waits
 -- Count the links that these jobs, which have no worker, must wait for.
 update rota_jobs
-set waits = (select count(*) from rota_links where job = rota_jobs.id and stage <> 'counted')
+set waits = (select count(*) from rota_links where job = rota_jobs.id and stage <> 'counted' and parent is not null)
 where id in :ids
 
 -- name: begin_waiting
@@ -107,10 +109,11 @@ update rota_jobs
 set state = case when not_before > :now then 'scheduled' else 'queued' end,
     due = case when not_before > :now then not_before else :now end, not_before = null
 where id in :ids and waits = 0 and due = :never and worker is null
-returning state = 'queued'
+returning id, state = 'queued'
 
 -- name: end_new_links
--- Copy the outcomes of these finished jobs, which are about to be deleted, to the links that do not have them yet.
+-- Copy the outcomes of these finished jobs, which are about to be deleted, to the links that do not have them yet. Only the
+-- link to a halted job is open.
 update rota_links
 set stage = 'ended',
     (outcome, reason, result) = (
@@ -118,7 +121,7 @@ set stage = 'ended',
         from rota_history as h
         where id = parent
     )
-where parent in :ids and stage = 'new'
+where parent in :ids and stage || '' in ('new', 'open')
 
 -- name: delete_links
 -- Delete the links of these finished jobs. An abandoned link is deleted once its parent has been cancelled.
@@ -129,8 +132,10 @@ delete from rota_links where job in :ids and stage <> 'abandoned'
 update rota_jobs set cancelling = true where id in :ids and waits > 0
 
 -- name: delete_steps
--- Delete the steps of these jobs, and the links to their children.
-delete from rota_links where job in :ids and name > ''
+-- Delete the steps of these jobs, the links to their children, their signals, and their items except the last of each stream.
+delete from rota_links as l
+where job in :ids and name > ''
+  and not ({is_item} and n = (select max(n) from rota_links where job = l.job and name = l.name))
 
 -- name: lock_claim
 -- Whether this claim is current. The job is locked until the transaction ends.
@@ -156,15 +161,18 @@ where id in :ids and (sequence is not null or (select true from rota_links where
 order by id
 
 -- name: finished_sequences
--- The sequences of these finished jobs, in the order in which they were enqueued.
-select id, sequence from rota_history where id in :ids and sequence is not null order by created_at, id
+-- The sequences of these finished jobs, in the order in which they were enqueued. A halted job has not left its own.
+select id, sequence
+from rota_history
+where id in :ids and sequence is not null and not coalesce({is_halted}, false)
+order by created_at, id
 
 -- name: reopen_links
 -- Lock the links of these jobs that a retry has to look at again, and return them. A link that has succeeded is left alone if
 -- its parent has the same outcome as then, and its result was not dropped. So is one of a gather whose error was caught.
 update rota_links as l
 set stage = 'new'
-where job in :ids and n > 0 and (stage <> 'counted' or outcome is null or outcome <> 'succeeded' or coalesce(
+where job in :ids and n > 0 and parent is not null and (stage <> 'counted' or outcome is null or outcome <> 'succeeded' or coalesce(
     (select true from rota_jobs where id = l.parent),
     (select state <> 'succeeded' or {result_differs} from rota_history where id = l.parent),
     (select outcome <> 'succeeded' or {result_differs} from rota_links where parent = l.parent and job = {no_job}),
@@ -232,20 +240,31 @@ select distinct job, name from rota_links where job in :ids and name > '' and st
 select parent from rota_links where job in :ids and name = '' and n > 0 and stage || '' in ('new', 'open')
 
 -- name: wait_again
--- Make these jobs, which have no worker, wait if they do not already.
+-- Make these jobs, which have no worker, wait if they do not already. One that listens keeps its deadline.
 update rota_jobs
 set state = 'scheduled', not_before = due, due = :never, held_limit = null, held_key = null
-where id in :ids and waits > 0 and due <> :never
+where id in :ids and waits > 0 and due <> :never and listening is null
 
 -- name: delete_predecessors
 -- Delete the links of these jobs to their predecessors in a sequence.
 delete from rota_links where job in :ids and name = '' and n = 0
 
 -- name: predecessors
--- The nearest earlier unfinished job in the sequence of each of these jobs, if there is one.
-select id, (select e.id from rota_jobs as e where e.sequence = j.sequence and e.ticket < j.ticket order by e.ticket desc limit 1)
+-- The nearest earlier unfinished or halted job in the sequence of each of these jobs, if there is one. A halted job is the first.
+select id, coalesce(
+    (select e.id from rota_jobs as e where e.sequence = j.sequence and e.ticket < j.ticket order by e.ticket desc limit 1),
+    (select id from rota_history where {is_halted} and sequence = j.sequence and ticket < j.ticket order by ticket desc limit 1)
+)
 from rota_jobs as j
 where id in :ids and sequence is not null
+
+-- name: halted_job
+-- The job that has halted a sequence.
+select {finished_columns} from rota_history where {is_halted} and sequence = :name order by ticket limit 1
+
+-- name: set_halt
+-- Make these jobs halt their sequences if they fail.
+update rota_jobs set halt = true where id in :ids
 
 -- name: followed
 -- Those of these jobs that have a link from a job that was enqueued after them, or that gathered them.
@@ -310,6 +329,7 @@ with ended as (
     where j.id = e.job and j.worker is null and j.due + 0 = :never and (e.broken > 0 or (
         e.links >= j.waits and coalesce(j.not_before, 0) <= :now
         and (select true from rota_jobs where sequence = j.sequence and ticket < j.ticket limit 1) is null
+        and (select true from rota_history where {is_halted} and sequence = j.sequence limit 1) is null
     ))
     union all
     select id, queue, task, expires_at

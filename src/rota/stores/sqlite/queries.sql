@@ -176,20 +176,23 @@ from {current_claims}
 
 -- name: fail
 -- Move failed or cancelled jobs to the history and record the attempt, if their claim is current:
--- [claim, took, state, reason, outcome, type, message, trace] by id.
+-- [claim, took, state, reason, outcome, type, message, trace, only with halt] by id.
 select json_group_array(json_array(j.id)) as packed
-from {current_claims};
-{record_attempt};
+from {current_claims} and {is_kept};
+{record_attempt} and {is_kept};
 {insert_history} json_extract(e.value, '$[2]'), due, :now, json_extract(e.value, '$[1]'), null, json_extract(e.value, '$[3]')
-from {current_claims};
-delete from rota_jobs where rowid in (select j.rowid from {current_claims})
+from {current_claims} and {is_kept};
+delete from rota_jobs where rowid in (select j.rowid from {current_claims} and {is_kept})
+
+-- fragment: is_kept
+(j.halt or json_extract(e.value, '$[8]') is null)
 
 -- name: put_back
 -- Requeue or schedule jobs and record the attempt, if their claim is current. A job whose cancellation was requested is
 -- cancelled instead.
--- [claim, took, wait, reason, outcome, type, message, trace, excuse, looks, parked, keeps start] by id.
+-- [claim, took, wait, reason, outcome, type, message, trace, excuse, looks, parked, keeps start, listens] by id.
 -- A job without a wait keeps its due time.
--- A parked job is due `:never` if it has links to wait for.
+-- A parked job is due `:never` if it has links to wait for, or listens. One that listens and was woken is queued.
 select json_group_array(json_array(j.id)) as packed
 from {current_claims};
 {record_attempt};
@@ -197,9 +200,13 @@ from {current_claims};
 from {current_claims} and j.cancelling;
 delete from rota_jobs where rowid in (select j.rowid from {current_claims} and j.cancelling);
 update rota_jobs
-set state = case when requeued.wait > 0 or (requeued.parked and waits > 0) then 'scheduled' else 'queued' end,
-    due = case when requeued.parked and waits > 0 then :never else coalesce(:now + requeued.wait, due) end,
-    reason = requeued.reason,
+set state = case when woken and requeued.listens then 'queued'
+                 when requeued.wait > 0 or (requeued.parked and (waits > 0 or requeued.listens)) then 'scheduled'
+                 else 'queued' end,
+    due = case when woken and requeued.listens then :now
+               when requeued.parked and (waits > 0 or requeued.listens) then :never
+               else coalesce(:now + requeued.wait, due) end,
+    reason = requeued.reason, listening = nullif(requeued.listens, false), woken = null,
     excused = excused + requeued.excuse, looks = requeued.looks, worker = null, claimed_at = null,
     expires_at = case when requeued.unstarted then expires_at end,
     at_most_once = case when requeued.keeps_start then at_most_once end
@@ -207,7 +214,8 @@ from (
     select key as id, json_extract(value, '$[0]') as claim, json_extract(value, '$[2]') as wait,
            json_extract(value, '$[3]') as reason, json_extract(value, '$[8]') as excuse, json_extract(value, '$[9]') as looks,
            json_extract(value, '$[4]') = 'released' and json_extract(value, '$[1]') = 0 as unstarted,
-           json_extract(value, '$[10]') as parked, json_extract(value, '$[11]') as keeps_start
+           json_extract(value, '$[10]') as parked, json_extract(value, '$[11]') as keeps_start,
+           json_extract(value, '$[12]') as listens
     from json_each(:ends)
 ) as requeued
 where rota_jobs.id = requeued.id and worker = :worker and rota_jobs.claim = requeued.claim
@@ -262,7 +270,7 @@ select json_group_array(json_array(id, finished_at)) as packed
 from (
     select id, finished_at
     from rota_history
-    where {final_state} = :state and finished_at >= :since and finished_at < :now - :age
+    where {final_state} = :state and finished_at >= :since and finished_at < :now - :age and not coalesce({is_halted}, false)
     order by finished_at
     limit :limit
 )

@@ -1,4 +1,4 @@
-"""Finds the jobs that have finished in SQLite, by reading after each commit."""
+"""Finds the jobs that have finished or have new items in SQLite, by reading after each commit."""
 
 from __future__ import annotations
 
@@ -20,15 +20,17 @@ class SqliteWatch:
     def __init__(self, read: Run, commits: Watch) -> None:
         self._read = read
         self._commits = commits
-        self._ids: set[str] = set()
+        self._writes: dict[str, int | None] = {}
+        """The watched jobs, each with the number of writes to its streams that was last seen."""
         self._paused_until = 0.0
 
     def add(self, ids: Collection[str]) -> Collection[str]:
-        self._ids.update(ids)
-        return self._finished(ids)
+        self._writes = dict.fromkeys(ids) | self._writes
+        return self._changed(ids)
 
     def remove(self, ids: Collection[str]) -> None:
-        self._ids.difference_update(ids)
+        for id in ids:
+            self._writes.pop(id, None)
 
     def wait(self, timeout: float, wakeup: Wakeup) -> Collection[str]:
         if (pause := self._paused_until - monotonic()) > 0:
@@ -37,13 +39,16 @@ class SqliteWatch:
         if not self._commits.wait(timeout, wakeup):
             return ()
         began = monotonic()
-        if not (finished := self._finished(self._ids)):
+        if not (changed := self._changed(list(self._writes))):
             now = monotonic()
             self._paused_until = now + max(_MIN_PAUSE, _PAUSE_FACTOR * (now - began))
-        return finished
+        return changed
 
     def close(self) -> None:
         self._commits.close()
 
-    def _finished(self, ids: Collection[str]) -> set[str]:
-        return set(ids).difference(id for (id,) in self._read("unfinished_ids", {"ids": list(ids)}))
+    def _changed(self, ids: Collection[str]) -> list[str]:
+        found = {row[0]: row[1] for row in self._read("stream_writes", {"ids": list(ids)})}
+        changed = [id for id in ids if id not in found or found[id] != self._writes[id]]
+        self._writes |= found
+        return changed

@@ -14,6 +14,10 @@ select json_group_array(json_array(id)) as packed
 from rota_jobs
 where id in :ids
 
+-- name: lock_halted
+-- No-op: `put_links` needs no lock to open a link to a halted job.
+select 1 where false
+
 -- name: await_briefly_locked
 -- No-op.
 select 1 where false
@@ -24,7 +28,8 @@ select 1 where false
 insert into rota_links (job, name, n, parent, is_strict, output, stage, outcome, reason, result)
 select json_extract(value, '$[0]'), json_extract(value, '$[1]'), json_extract(value, '$[2]'), json_extract(value, '$[3]'),
        json_extract(value, '$[4]'), json_extract(value, '$[5]'),
-       case when json_extract(value, '$[6]') then 'open'
+       case when h.id is null and json_extract(value, '$[6]') then 'open'
+            when json_extract(value, '$[2]') = 0 and {is_halted} then 'open'
             when :count and json_extract(value, '$[2]') > 0
                  and (h.state = 'succeeded' or (h.state is not null and not json_extract(value, '$[4]'))) then 'counted'
             else 'ended' end,
@@ -62,10 +67,15 @@ update rota_jobs set waits = waits - counted.value from json_each(:entries) as c
 select 'read committed'
 
 -- name: last_tickets
--- The last unfinished job of each of these sequences that has one, and its ticket.
-select json_group_array(json_array(j.sequence, j.id, j.ticket)) as packed
-from json_each(:names) as s cross join rota_jobs as j
-where j.rowid = (select rowid from rota_jobs where sequence = s.value order by ticket desc limit 1)
+-- The halted job and the last unfinished job of each of these sequences, with their tickets.
+select json_group_array(json_array(sequence, id, ticket)) as packed
+from (
+    select j.sequence, j.id, j.ticket
+    from json_each(:names) as s cross join rota_jobs as j
+    where j.rowid = (select rowid from rota_jobs where sequence = s.value order by ticket desc limit 1)
+    union all
+    select sequence, id, ticket from rota_history where {is_halted} and sequence in :names
+)
 
 -- name: set_tickets
 -- Give these jobs their places: [sequence, ticket] by id.

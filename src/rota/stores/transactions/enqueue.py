@@ -15,12 +15,20 @@ from rota.errors import NotSupported, StoreError
 from rota.model import Inserted, NewJob, TaskRow
 from rota.stores.base import Store
 from rota.stores.base.dialect import Steps
-from rota.stores.base.gates import EXPIRY, WORKFLOWS, Gate
+from rota.stores.base.gates import EXPIRY, SIGNALS, WORKFLOWS, Gate
 from rota.stores.fallback import check_options, extended
 from rota.stores.shared.batches import is_linked, peek
 from rota.stores.sql import rows
 from rota.stores.sql.insert import insert_steps
-from rota.stores.transactions import ConnectionAdapter, WrongDatabase, arun_steps, async_adapter, run_steps, sync_adapter
+from rota.stores.transactions import (
+    AsyncConnectionAdapter,
+    ConnectionAdapter,
+    WrongDatabase,
+    arun_steps,
+    async_adapter,
+    run_steps,
+    sync_adapter,
+)
 from rota.stores.transactions.locks import aconnection_lock, connection_lock
 
 log = logging.getLogger("rota")
@@ -58,9 +66,7 @@ def insert_through(
 ) -> list[Inserted]:
     """Like `insert`, without the fallback for another database. `first` is the first of the jobs, which share its options."""
     with connection_lock(adapter.native):
-        if gate := _gate_for(first, jobs, adapter.system):
-            raised, may_raise = run_steps(store, adapter, _gate_steps(store, gate))
-            gate = gate if raised or _raise_gate(store, gate, may_raise) else None
+        gate = raise_before(store, adapter, _gate_for(first, jobs))
         return run_steps(store, adapter, insert_steps(jobs, now(), raised=gate))
 
 
@@ -105,11 +111,7 @@ async def ainsert(
     if first is not None:
         check_options(opened, first)
     async with aconnection_lock(adapter.native):
-        if gate := _gate_for(first, jobs, adapter.system):
-            from asyncio import to_thread
-
-            raised, may_raise = await arun_steps(opened, adapter, _gate_steps(opened, gate))
-            gate = gate if raised or await to_thread(_raise_gate, opened, gate, may_raise) else None
+        gate = await araise_before(opened, adapter, _gate_for(first, jobs))
         return await arun_steps(opened, adapter, insert_steps(jobs, now(), raised=gate))
 
 
@@ -120,15 +122,33 @@ def declared_steps(store: Store, name: str) -> Steps[list[TaskRow] | None]:
     return [rows.task(row) for row in (yield "declared", {"name": name})]
 
 
-def _gate_for(first: NewJob | None, jobs: Iterable[NewJob], system: str) -> Gate | None:
-    """Return the gate to raise before the insert, if any.
+def raise_before(store: Store, adapter: ConnectionAdapter, gate: Gate | None) -> Gate | None:
+    """Raise a gate outside the caller's transaction and return it, or return `None` if that transaction has to raise it.
 
-    The caller's transaction raises the gate itself for the later jobs of an iterator, and on SQLite, where it may hold the only
-    write lock.
+    It has to on SQLite, where it may hold the only write lock.
     """
-    if first is None or system != "postgresql":
+    if gate is None or adapter.system != "postgresql":
+        return None
+    raised, may_raise = run_steps(store, adapter, _gate_steps(store, gate))
+    return gate if raised or _raise_gate(store, gate, may_raise) else None
+
+
+async def araise_before(store: Store, adapter: AsyncConnectionAdapter, gate: Gate | None) -> Gate | None:
+    if gate is None or adapter.system != "postgresql":
+        return None
+    from asyncio import to_thread
+
+    raised, may_raise = await arun_steps(store, adapter, _gate_steps(store, gate))
+    return gate if raised or await to_thread(_raise_gate, store, gate, may_raise) else None
+
+
+def _gate_for(first: NewJob | None, jobs: Iterable[NewJob]) -> Gate | None:
+    """Return the gate to raise before the insert, if any. The caller's transaction raises it for an iterator's later jobs."""
+    if first is None:
         return None
     known = jobs if isinstance(jobs, list) else [first]
+    if any(job.halt for job in known):
+        return SIGNALS
     return WORKFLOWS if any(map(is_linked, known)) else EXPIRY if any(job.expiring for job in known) else None
 
 

@@ -119,6 +119,7 @@ def _as_row(new: NewJob, now: Micros) -> JobRow:
         key=new.key,
         key_waiting=new.key_waiting,
         sequence=new.sequence,
+        halt=new.halt,
         parents=new.after,
     )
 

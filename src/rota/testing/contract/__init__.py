@@ -51,7 +51,8 @@ from rota.testing.contract.queries import BoundedCounts, JobsOfLimits, Scanning
 from rota.testing.contract.races import Races
 from rota.testing.contract.schedules import Schedules, StoredSchedules
 from rota.testing.contract.search import Searching
-from rota.testing.contract.sequences import Sequences
+from rota.testing.contract.sequences import HaltingSequences, Sequences
+from rota.testing.contract.signals import Signals
 from rota.testing.contract.starts import Starts
 from rota.testing.contract.stats import Overview
 from rota.testing.contract.steps import JobSteps
@@ -79,6 +80,8 @@ class StoreContract(
     CurrentOutcomes,
     JobSteps,
     Sequences,
+    HaltingSequences,
+    Signals,
     Claiming,
     ManyQueues,
     Outcomes,

@@ -7,10 +7,12 @@ from functools import partial
 import pytest
 
 from rota._utils.clock import SECOND
-from rota.model import Filter, NewJob, State, Succeeded, Transition
+from rota.model import Failed, Filter, NewJob, State, Succeeded, Transition
 from rota.model.workflows import AFTER
-from rota.stores.base import Store
+from rota.stores.base import ExtendedStore, Store
 from rota.testing.contract.helpers import (
+    BROKEN,
+    MINUTE,
     NOW,
     OUTCOMES,
     change,
@@ -27,6 +29,7 @@ from rota.testing.contract.helpers import (
 )
 from rota.testing.contract.races import concurrently
 from rota.testing.contract.workflow_helpers import after, is_waiting, run_all, settle
+from rota.testing.contract.workflow_transfer import reload
 
 
 class Sequences:
@@ -137,3 +140,80 @@ class Sequences:
         for jobs in producers:
             own = [job.id for job in jobs]
             assert [id for id in order if id in own] == own
+
+
+def _halted(store: ExtendedStore, worker: str, *, keep: bool = True) -> list[str]:
+    """Return a job that has halted its sequence, one that was behind it then, and one that was enqueued afterwards."""
+    head = running(store, worker, sequence="s", halt=True)
+    second = queued(store, sequence="s")
+    assert finish(store, worker, head, Failed(BROKEN), keep=keep)
+    ids = [head.id, second, queued(store, sequence="s")]
+    assert run_all(store, worker) == []
+    assert store.halted_job("s") == row(store, head.id)
+    return ids
+
+
+class HaltingSequences:
+    @pytest.mark.parametrize("keep", [True, False])
+    def test_failed_job_is_kept_and_retried_in_its_place(self, store: Store, keep: bool) -> None:
+        store = having(store, "signal")
+        worker = join(store)
+        jobs = _halted(store, worker, keep=keep)
+        other = running(store, worker)
+        finish(store, worker, other, Failed(BROKEN), now=NOW + 1)
+        assert store.prune({State.FAILED: 0}, 1, NOW + MINUTE) == {State.FAILED: 1}
+        change(store, Transition.RETRY, jobs[0])
+        finish(store, worker, claim(store, worker)[0], Failed(BROKEN))
+        assert run_all(store, worker) == []
+        change(store, Transition.RETRY, jobs[0])
+        assert run_all(store, worker) == [[id] for id in jobs]
+        assert store.halted_job("s") is None
+
+    def test_deleting_the_failed_job_continues_the_sequence(self, store: Store) -> None:
+        store = having(store, "signal")
+        worker = join(store)
+        head, second, third = _halted(store, worker)
+        change(store, Transition.CANCEL, second)
+        assert run_all(store, worker) == []
+        change(store, Transition.DELETE, head)
+        assert run_all(store, worker) == [[third]]
+
+    def test_failed_job_halts_an_empty_sequence_but_not_its_followers(self, store: Store) -> None:
+        store = having(store, "signal")
+        worker = join(store)
+        head = running(store, worker, sequence="s", halt=True)
+        finish(store, worker, head, Failed(BROKEN))
+        later, follower = queued(store, sequence="s"), queued(store, after=after(head.id, strict=False))
+        assert run_all(store, worker) == [[follower]]
+        change(store, Transition.RETRY, head.id)
+        assert run_all(store, worker) == [[head.id], [later]]
+
+    def test_cancelled_job_does_not_halt(self, store: Store) -> None:
+        store = having(store, "signal")
+        head, second = queued(store, sequence="s", halt=True), queued(store, sequence="s")
+        change(store, Transition.CANCEL, head)
+        change(store, Transition.RETRY, head)
+        assert row(store, head).halt
+        assert run_all(store, join(store)) == [[second], [head]]
+
+    @pytest.mark.parametrize("move", [Transition.RETRY, Transition.DELETE])
+    def test_no_job_is_stranded_by_a_concurrent_change_of_the_head(self, store: Store, move: Transition) -> None:
+        store = having(store, "signal")
+        worker = join(store)
+        head, later = running(store, worker, sequence="s", halt=True), new(sequence="s")
+        queued(store, sequence="s")
+        finish(store, worker, head, Failed(BROKEN))
+        concurrently(
+            store, [lambda own: put(own, later), lambda own: own.promote(10, NOW), lambda own: change(own, move, head.id)]
+        )
+        rounds = run_all(store, worker)
+        assert ([len(each) for each in rounds], rounds[-1]) == ([1] * (2 + (move is Transition.RETRY)), [later.id])
+
+    def test_imported_sequence_stays_halted(self, store: Store) -> None:
+        store = having(store, "signal", "dump")
+        worker = join(store)
+        jobs = _halted(store, worker)
+        reload(store)
+        assert run_all(store, worker) == []
+        change(store, Transition.RETRY, jobs[0])
+        assert run_all(store, worker) == [[id] for id in jobs]

@@ -19,11 +19,12 @@ from rota.admin.records import (
     waiting_record,
 )
 from rota.admin.redaction import REDACTED, Redactor
-from rota.admin.waits import SavedStep, parents_of, steps_of
+from rota.admin.waits import parents_of, steps_of
 from rota.app import Rota
 from rota.cli.commands.jobs import change
 from rota.cli.commands.jobs.explain import explain
 from rota.cli.commands.jobs.filters import filter_options, given_filters, resolve_id
+from rota.cli.commands.jobs.signal import signal
 from rota.cli.loader.options import app_or_url_options, current_time, open_existing_app, target_arguments
 from rota.cli.output.console import echo, styled
 from rota.cli.output.humanize import COLOURS, elapsed, job_timing, plural, short_id
@@ -35,6 +36,7 @@ from rota.codec.text import clean
 from rota.codec.text import show as preview
 from rota.model import AttemptRow, JobRow, Link, State, Waiting
 from rota.rules.prefetch import is_starting
+from rota.tasks.saved_steps import SavedStep
 
 _COLUMNS = (
     Column("id"),
@@ -199,7 +201,7 @@ def _print_job(row: JobRow, names: Mapping[str, str], now: int, target: str) -> 
         _print_field("held by", f"{row.held_by[0]}{f', key {row.held_by[1]}' if row.held_by[1] else ''}")
     _print_field("attempts", f"{row.attempt} of {row.max_attempts}")
     if row.blocked:
-        _print_field("waits for", plural(row.waits or 1))
+        _print_field("waits for", plural(row.waits) if row.waits else "a signal")
     timestamps = {
         "enqueued": row.created_at,
         "due": None if row.blocked else row.due,
@@ -247,7 +249,12 @@ def _print_arguments(row: JobRow) -> None:
 
 def _print_parents(row: JobRow, parents: Waiting | None, links: list[Link], predecessor: Link | None) -> None:
     if row.sequence is not None:
-        _print_field("sequence", row.sequence + ("" if predecessor is None else f", after {predecessor.parent}"))
+        _print_field(
+            "sequence",
+            row.sequence
+            + (", halts it if it fails" if row.halt else "")
+            + ("" if predecessor is None else f", after {predecessor.parent}"),
+        )
     if parents is None:
         return
     _print_field("parents", _format_counts(parents))
@@ -262,6 +269,9 @@ def _print_steps(steps: list[SavedStep], earlier: int) -> None:
     for step in steps:
         if step.jobs is not None:
             lines.append(f"{step.name}: gather of {_format_counts(step.jobs)}")
+        elif step.kind == "signal":
+            waits = "awaited" if step.until is None else f"awaited until {iso_timestamp(step.until)}"
+            lines.append(f"{step.name}: signal {waits if step.pending else step.error or preview(step.value or '', 200)}")
         elif step.error is not None:
             lines.append(f"{step.name}: caught {step.error}")
         elif step.until is not None:
@@ -321,4 +331,5 @@ def _print_attempt(row: AttemptRow, names: Mapping[str, str]) -> None:
 
 
 jobs.add_command(explain)
+jobs.add_command(signal)
 change.add_to(jobs)

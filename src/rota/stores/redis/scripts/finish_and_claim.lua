@@ -3,8 +3,8 @@
 -- skip_paused, handover, skip_tasks, offer].
 --
 -- `succeeded` is [ids, claims, tooks, results] for successful attempts whose jobs are kept. Every other completion is in `ends`
--- as [id, claim, outcome, took, keep, wait, excuse, looks, reason, result, kind, message, trace, keeps_start]. A cooldown is
--- [name, key, duration]. With `handover`, only jobs that take over the freed permits are claimed. Returns the ids of stale
+-- as [id, claim, outcome, took, keep, wait, excuse, looks, reason, result, kind, message, trace, keeps_start, listens]. A
+-- cooldown is [name, key, duration]. With `handover`, only jobs that take over the freed permits are claimed. Returns the ids of stale
 -- completions, whether to promote, the claimed jobs and, after a handover, the partition of each.
 --
 -- `offer` is [queues, skip_paused] to make an offer, true to keep the current one, and false to withdraw it.
@@ -75,8 +75,9 @@ end
 local bytes_left = max_bytes and max_bytes > 0 and max_bytes or math.huge
 caller_promotes = true
 
-local function finish(id, job, outcome, took, keep, wait, excuse, looks, reason, result, kind, message, trace, keeps_start)
-  if FINAL[outcome] and not keep then
+local function finish(id, job, outcome, took, keep, wait, excuse, looks, reason, result, kind, message, trace, keeps_start,
+                      listens)
+  if FINAL[outcome] and not keep and not (job[HALT] and outcome == 'failed') then
     unindex_job(id, job)
     delete_job(id, job, outcome, result, reason)
     return
@@ -92,7 +93,7 @@ local function finish(id, job, outcome, took, keep, wait, excuse, looks, reason,
     job[LOOKS] = looks > 0 and looks or nil
     if outcome ~= 'released' or took > 0 then job[EXPIRES] = nil end -- it has started
     if not keeps_start then job[AT_MOST_ONCE] = nil end
-    requeue(id, job, reason, wait)
+    requeue(id, job, reason, listens and job[WOKEN] and 0 or wait, listens)
   end
 end
 
@@ -104,7 +105,7 @@ local function finish_rest()
     local id, claim = ended[1], ended[2]
     local job = load(id)
     if job and job[STATE] == 'running' and job[WORKER] == worker and job[CLAIM] == claim then
-      finish(id, job, unpack(ended, 3, 14))
+      finish(id, job, unpack(ended, 3, 15))
     else
       if not job then drop_missing_running(worker, id) end
       stale[#stale + 1] = id

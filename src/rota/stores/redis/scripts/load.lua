@@ -1,6 +1,6 @@
 -- flags: allocates-memory, skips-transfer-lock
--- Import jobs from another store, all or none: [now, lock_id, jobs], where a job is [id, fields, attempts, links, ticket, kept].
--- Existing ids are left unchanged.
+-- Import jobs from another store, all or none: [now, lock_id, jobs], where a job is [id, fields, attempts, links, ticket, kept,
+-- uses_signals]. Existing ids are left unchanged.
 -- Returns the number of new jobs; or the id of an unfinished job that holds a needed unique key; or nil if the
 -- store does not have this lock.
 
@@ -26,7 +26,7 @@ end
 -- `promote` looks at the parents, because they may be loaded later. They are marked as awaited now, in case one ends first.
 local function load_links(id, job, links, ticket, kept)
   require_version(WORKFLOWS_VERSION)
-  if job[SEQUENCE] and not FINAL[job[STATE]] then call('ZADD', sequence_key(job[SEQUENCE]), ticket or 0, id) end
+  if job[SEQUENCE] and holds_place(job) then call('ZADD', sequence_key(job[SEQUENCE]), ticket or 0, id) end
   for _, each in ipairs(kept) do call('HSET', kept_key(each[1]), 'outcome', record(unpack(each, 2, 5))) end
   for _, each in ipairs(links) do
     local name, n, link, uncounted = unpack(each)
@@ -39,10 +39,11 @@ end
 
 local added = 0
 for _, each in ipairs(jobs) do
-  local id, job, attempts, links, ticket, kept = unpack(each, 1, 6)
+  local id, job, attempts, links, ticket, kept, uses_signals = unpack(each, 1, 7)
   if fresh[id] then
     fresh[id] = nil
     if job[EXPIRES] then require_version(EXPIRY_VERSION) end
+    if uses_signals then require_version(SIGNALS_VERSION) end
     if job[AT_MOST_ONCE] then require_version(AT_MOST_ONCE_VERSION) end
     for _, field in ipairs({ARGS, CONTEXT, RESULT, REASON, PROGRESS}) do set_text(id, job, field, job[field]) end
     if not FINAL[job[STATE]] then acquire_key(id, job) end

@@ -1,11 +1,11 @@
 -- flags: none
--- Delete up to `limit` jobs that reached a final state more than `age` ago: [now, state, age, limit]. Returns how many were
--- deleted, and whether there may be more.
+-- Delete up to `limit` jobs that reached a final state more than `age` ago: [now, state, age, limit, offset]. Returns how
+-- many were deleted, whether there may be more, and how many were passed over because they are halted.
 
-local state, age, limit = input[2], input[3], input[4]
+local state, age, limit, offset = unpack(input, 2, 5)
 local key = finished_key(state)
-local ids = call('ZRANGEBYSCORE', key, '-inf', exclusive_bound(now - age), 'LIMIT', 0, limit)
-local deleted, plain_keys = 0, {}
+local ids = call('ZRANGEBYSCORE', key, '-inf', exclusive_bound(now - age), 'LIMIT', offset, limit)
+local deleted, plain_keys, halted = 0, {}, {}
 fetch(ids)
 local followers_keys = {}
 for number, id in ipairs(ids) do followers_keys[number] = followers_key(id) end
@@ -14,6 +14,8 @@ for _, id in ipairs(ids) do
   local job = load(id)
   if not job then
     drop_missing(id)
+  elseif is_halted(job) then
+    halted[#halted + 1] = {job[FINISHED], id}
   elseif job[STATE] == state then
     if job[PLAIN] and job[CLAIM] == 1 then -- it has no attempt records, texts or links, so one command deletes all such jobs
       keep_outcome(id, job[TASK], state, job[RESULT], job[REASON])
@@ -28,5 +30,6 @@ for _, id in ipairs(ids) do
   end
 end
 if #plain_keys > 0 then call('DEL', unpack(plain_keys)) end
-if #ids > 0 then call('ZREMRANGEBYRANK', key, 0, #ids - 1) end
-return done(record(deleted, #ids == limit))
+if #ids > 0 then call('ZREMRANGEBYRANK', key, offset, offset + #ids - 1) end
+for _, each in ipairs(halted) do call('ZADD', key, unpack(each)) end
+return done(record(deleted, #ids == limit, #halted))

@@ -22,7 +22,7 @@ local function link_parent(id, job, name, n, parent, strict, output)
   if cancels or not link[OUTCOME] then job[WAITS] = (job[WAITS] or 0) + 1 end
 end
 
--- Link a job to the unfinished job before it in its sequence, in place of any earlier such link. Returns whether there is one.
+-- Link a job to the unfinished or halted job before it in its sequence, in place of any earlier link. Returns whether there is one.
 local function link_predecessor(id, job)
   local key, field = sequence_key(job[SEQUENCE]), link_field('', 0)
   while true do
@@ -30,10 +30,12 @@ local function link_predecessor(id, job)
     if not rank or rank == 0 then return false end
     local before = call('ZRANGE', key, rank - 1, rank - 1)[1]
     local other = load(before)
-    if other and not FINAL[other[STATE]] then
+    if other and holds_place(other) then
       local old = load_link(id, field)
       if old then remove_link(id, field, old) end
-      link_parent(id, job, '', 0, before, false, false)
+      await_parent(before)
+      add_link(id, '', 0, {before, false, false})
+      job[LINKED], job[WAITS] = true, (job[WAITS] or 0) + 1
       return true
     end
     call('ZREM', key, before) -- its key was deleted, or an older process ended it
@@ -43,23 +45,34 @@ end
 local function join_sequence(id, job)
   local key = sequence_key(job[SEQUENCE])
   call('ZADD', key, (tonumber(call('ZREVRANGE', key, 0, 0, 'WITHSCORES')[2]) or 0) + 1, id)
-  link_predecessor(id, job)
+  return link_predecessor(id, job)
 end
 
 -- Link a new, unindexed job. `after` is a list of [parent, strict, output].
 local function link_new_job(id, job, after, sequence)
-  require_version(WORKFLOWS_VERSION)
+  require_version(job[HALT] and SIGNALS_VERSION or WORKFLOWS_VERSION)
   job[SEQUENCE] = sequence
   if sequence then join_sequence(id, job) end
   for n, each in ipairs(after or {}) do link_parent(id, job, '', n, each[1], each[2], each[3]) end
   if job[WAITS] then make_waiting(job) end
 end
 
--- Delete a job's steps, and stop waiting for their children. Returns the children that had not finished.
+-- The ends of the names with these tags of `rota.rules.steps`, which are equally long.
+local SIGNAL, GATHER, STREAM = '\31signal\0310', '\31gather\0310', '\31stream\0310'
+
+local function tag_of(field) return link_name(field):sub(-#SIGNAL) end
+
+-- Delete a job's steps, signals and items, and stop waiting for its children. Returns the children that had not finished. The
+-- last item of a stream stays without its value, so that no number is used twice.
 local function drop_steps(id, job)
   local counts, unfinished = link_counts_key(id), {}
   each_link(id, function (field, link)
-    if link_name(field) == '' then return end
+    local name = link_name(field)
+    if name == '' then return end
+    if tag_of(field) == STREAM and field == link_field(name, call('HGET', counts, name .. '\0last')) then
+      link[LINK_RESULT] = nil
+      return save_link(id, field, link)
+    end
     remove_link(id, field, link)
     if not link[PARENT] then return end
     local pending = call('ZREM', LINK_WORK, COUNT .. id .. field, ARM .. id .. field, RETRY_CHILD .. id .. field) > 0
@@ -67,7 +80,7 @@ local function drop_steps(id, job)
     if pending or not link[OUTCOME] then job[WAITS] = (job[WAITS] or 0) > 1 and job[WAITS] - 1 or nil end
   end)
   for _, field in ipairs(call('HKEYS', counts)) do
-    if link_name(field) ~= '' then call('HDEL', counts, field) end
+    if link_name(field) ~= '' and tag_of(field) ~= STREAM then call('HDEL', counts, field) end
   end
   return unfinished
 end
@@ -91,17 +104,32 @@ local function restore_outcome(id, field, link)
   end
 end
 
+-- Delete a retried job's wait and its timeout, unless a signal came or the error was caught. Returns whether it did.
+local function drop_wait(id, name)
+  local signal = load_link(id, link_field(name, 1))
+  if signal and signal[OUTCOME] == 'succeeded' then return false end
+  if load_link(id, link_field(name:sub(1, -#SIGNAL - 1) .. CAUGHT, 0)) then return false end
+  call('HDEL', links_key(id), link_field(name, 0), link_field(name, 1))
+  call('HDEL', link_counts_key(id), name .. '\0order', name .. '\0last')
+  return true
+end
+
 -- The links that this script has reopened, each as [kind of work, job, field].
 local reopened_links = {}
 
 -- Make a finished, unindexed job that is retried wait again for the parents that have not succeeded. They are looked at later, by
--- `arm_reopened_links` or `promote`, because they may be retried too.
+-- `arm_reopened_links` or `promote`, because they may be retried too. Returns whether the job must wait before it runs.
 local function link_again(id, job)
   if job[LINKED] and job[STATE] == 'succeeded' then drop_steps(id, job) end
+  local listens, has_parents = false, false
   each_link(id, function (field, link)
     call('ZREM', LINK_WORK, COUNT .. id .. field)
     if field == link_field('', 0) then return remove_link(id, field, link) end
-    if not link[PARENT] then return end
+    if not link[PARENT] then
+      local tag = tag_of(field)
+      if (tag == SIGNAL or tag == GATHER) and drop_wait(id, link_name(field)) and tag == GATHER then listens = true end
+      return
+    end
     if link[OUTCOME] and call('HEXISTS', links_key(id), link_field(link_name(field) .. CAUGHT, 0)) == 1 then return end
     local repeats = link_name(field) ~= '' and call('HEXISTS', links_key(id), link_field(link_name(field) .. RUNS_ONCE, 0)) == 0
     local parent, kind = load(link[PARENT]), repeats and RETRY_CHILD or ARM
@@ -118,9 +146,15 @@ local function link_again(id, job)
       add_link_work(kind, id, field)
       reopened_links[#reopened_links + 1] = {kind, id, field}
     end
-    job[WAITS] = (job[WAITS] or 0) + 1
+    job[WAITS], has_parents = (job[WAITS] or 0) + 1, has_parents or link_name(field) == ''
   end)
-  if job[SEQUENCE] then join_sequence(id, job) end
+  if is_halted(job) then -- its successor's link is still open
+    call('HSET', AWAITED, id, 1)
+    any_awaited = true
+  elseif job[SEQUENCE] and join_sequence(id, job) then
+    has_parents = true
+  end
+  return job[WAITS] ~= nil and (has_parents or not listens)
 end
 
 -- Return whether a job, or one that it waits for, has a predecessor. Only then can it be waiting for its own follower.
@@ -179,7 +213,7 @@ local function reopen_followers()
     local id, field, link = unpack(each)
     local job = load(id)
     unindex_job(id, job)
-    if not is_waiting(job) then make_waiting(job) end
+    if not (is_waiting(job) or job[LISTENING]) then make_waiting(job) end
     if call('ZREM', LINK_WORK, COUNT .. id .. field) == 0 then job[WAITS] = (job[WAITS] or 0) + 1 end
     set_outcome(id, field, link)
     await_parent(link[PARENT])

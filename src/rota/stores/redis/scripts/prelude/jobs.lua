@@ -159,6 +159,7 @@ end
 -- Delete an unindexed job with its texts, attempts and links. An unfinished job ends with this outcome, by default cancelled.
 local function delete_job(id, job, outcome, result, reason)
   if not FINAL[job[STATE]] then end_workflow(id, job, outcome or 'cancelled', result, outcome and reason or 'deleted') end
+  if is_halted(job) then end_halt(id, job) end
   if outcome then
     keep_outcome(id, job[TASK], outcome, result, reason)
   elseif FINAL[job[STATE]] then
@@ -199,15 +200,15 @@ local function finish_job(id, job, state, reason, took)
 end
 
 -- Requeue a running job and save it. It is due after `wait`, or keeps its position in the queue if `wait` is nil. A `wait` of
--- -1 lasts until its links are counted.
-local function requeue(id, job, reason, wait)
+-- -1 lasts until its links are counted or, if it `listens`, until it is woken.
+local function requeue(id, job, reason, wait, listens)
   unindex_job(id, job)
   set_text(id, job, REASON, reason)
-  job[WORKER], job[CLAIMED] = nil, nil
+  job[WORKER], job[CLAIMED], job[LISTENING], job[WOKEN] = nil, nil, listens or nil, nil
   if not job[AT_MOST_ONCE] then job[START_CLAIM] = nil end
   job[STATE] = wait and wait > 0 and 'scheduled' or 'queued'
   if wait then job[DUE] = now + math.max(wait, 0) end
-  if wait == -1 and (job[WAITS] or 0) > 0 then make_waiting(job) end
+  if wait == -1 and (listens or (job[WAITS] or 0) > 0) then make_waiting(job) end
   index_job(id, job)
   save(id, job)
 end

@@ -1,11 +1,16 @@
 -- The links of jobs to their parents and steps; see `rota.stores.base.extended`.
 
-local WORKFLOWS_VERSION, SHARED_RESULTS_VERSION = 3, 4
+local WORKFLOWS_VERSION, SHARED_RESULTS_VERSION, SIGNALS_VERSION = 3, 4, 5
 
 -- The due time of a job that waits for its parents. It is exact as a Lua number.
 local NEVER = 253370764800 * 1000000
 
 local function is_waiting(job) return job[DUE] == NEVER and (job[WAITS] or 0) > 0 end
+
+local function is_halted(job) return job[HALT] and job[STATE] == 'failed' end
+
+-- Return whether a job that has a sequence is still in it.
+local function holds_place(job) return not FINAL[job[STATE]] or is_halted(job) end
 
 -- A job's links are a hash, whose fields are the link's name, NUL and its number. Each value is an array of these fields. A
 -- shared result is an array of its digest.
@@ -13,7 +18,8 @@ local PARENT, STRICT, OUTPUT, OUTCOME, LINK_RESULT, LINK_REASON = 1, 2, 3, 4, 5,
 
 local function links_key(id) return base .. ':links:' .. id end
 
--- For each name of a job's links: the name, NUL and `order` (of steps), `last` (number), `total`, `succeeded` or `failed`.
+-- For each name of a job's links: the name, NUL and `order` (of steps), `last` (number), `total`, `succeeded` or `failed`. The
+-- empty name also has `steps`, the highest order so far.
 local function link_counts_key(id) return base .. ':link_counts:' .. id end
 
 -- The links to a parent, in lexicographic order. Each member is the follower's id and the link's field.
@@ -23,7 +29,7 @@ local function followers_key(id) return base .. ':followers:' .. id end
 -- reason], and the other fields are large results by their digests.
 local function kept_key(id) return base .. ':kept:' .. id end
 
--- The unfinished jobs of a sequence, by their place in it.
+-- The unfinished and halted jobs of a sequence, by their place in it.
 local function sequence_key(name) return base .. ':sequence:' .. name end
 
 -- The unfinished jobs that a link or a process waits for.
@@ -141,8 +147,9 @@ local function add_link(id, name, n, link)
   if link[PARENT] then
     call('HINCRBY', counts, name .. '\0total', 1)
     count_outcome(id, field, link[OUTCOME], 1)
-  else
-    call('HSET', counts, name .. '\0order', call('HLEN', links_key(id)))
+  elseif n == 0 then
+    local order = math.max(call('HLEN', links_key(id)), (tonumber(call('HGET', counts, '\0steps')) or 0) + 1)
+    call('HSET', counts, name .. '\0order', order, '\0steps', order)
   end
 end
 
@@ -176,10 +183,13 @@ end
 -- The first links to parents that have succeeded in this script, each as [job, field]. A predecessor in a sequence is left out.
 local succeeded_links = {}
 
+-- Wake the processes that wait for a job or read its streams. They poll if the user may not publish.
+local function publish(id) redis.pcall('PUBLISH', WAKEUP_CHANNEL .. ':job:' .. id, '') end
+
 -- Copy a parent's outcome to the links that wait for it. A `result` or `reason` of `true` is stored out of line.
 local function end_links(parent, outcome, result, reason)
   if not is_anything_awaited() or call('HDEL', AWAITED, parent) == 0 then return end
-  redis.pcall('PUBLISH', WAKEUP_CHANNEL .. ':job:' .. parent, '') -- for `Job.wait`, which polls if the user may not publish
+  publish(parent)
   if result == true then result = call('HGET', texts_key(parent), RESULT) end
   if reason == true then reason = call('HGET', texts_key(parent), REASON) end
   for _, member in ipairs(call('ZRANGE', followers_key(parent), 0, -1)) do
@@ -198,14 +208,22 @@ end
 -- Apply the end of an unfinished job to its followers, its sequence and the children of its steps.
 local function end_workflow(id, job, outcome, result, reason)
   end_links(id, outcome, result, reason)
-  if job[SEQUENCE] then call('ZREM', sequence_key(job[SEQUENCE]), id) end
+  if job[SEQUENCE] and not (job[HALT] and outcome == 'failed') then call('ZREM', sequence_key(job[SEQUENCE]), id) end
   if not job[LINKED] then return end
-  if is_waiting(job) then job[DUE] = job[NOT_BEFORE] or now end
-  job[WAITS], job[NOT_BEFORE] = nil, nil
+  if is_waiting(job) or (job[LISTENING] and job[DUE] == NEVER) then job[DUE] = job[NOT_BEFORE] or now end
+  job[WAITS], job[NOT_BEFORE], job[LISTENING], job[WOKEN] = nil, nil, nil, nil
   if outcome ~= 'cancelled' then return end
   each_link(id, function (field, link)
     if link[PARENT] and not link[OUTCOME] and link_name(field) ~= '' then add_link_work(ABANDON, id, link[PARENT]) end
   end)
+end
+
+-- Let the successor of a halted job that is being deleted go on.
+local function end_halt(id, job)
+  call('ZREM', sequence_key(job[SEQUENCE]), id)
+  call('HSET', AWAITED, id, 1)
+  any_awaited = true
+  end_links(id, 'failed', nil, job[REASON])
 end
 
 -- Make an unindexed job wait for its links. Its due time, if still to come, applies afterwards.

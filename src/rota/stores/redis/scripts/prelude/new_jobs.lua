@@ -33,7 +33,7 @@ end
 -- Insert a job given as `records.encode_job` returns it, unless its id exists or its key is held. Returns the key's holder.
 local function add_one(new)
   local id, task, queue, args, priority, run_at, delay, max_attempts, key, key_waiting, context, exact = unpack(new, 1, 12)
-  local expires, expires_at, replace, max_delay, after, sequence = unpack(new, 13, 18)
+  local expires, expires_at, replace, max_delay, after, sequence, halt = unpack(new, 13, 19)
   if load(id) then return nil end
   if expires or expires_at then require_version(EXPIRY_VERSION) end
   local job = {}
@@ -41,6 +41,7 @@ local function add_one(new)
   job[CREATED], job[DUE], job[EXACT], job[KEY], job[KEY_WAITING] = now, run_at or now + delay, exact, key, key_waiting or nil
   job[EXPIRES] = expires_at or expires and job[DUE] + expires
   job[REPLACED], job[MAX_DUE] = replace and 0 or nil, max_delay and now + max_delay
+  job[HALT] = halt
   local taken = key_holder(job)
   if taken and replace then taken = replace_holder(taken, job, args, context, not expires_at and expires, max_delay) end
   if taken then return taken end

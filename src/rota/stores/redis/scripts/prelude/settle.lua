@@ -11,8 +11,19 @@ local function cancel_reason(link)
   return summary .. ': ' .. (cause or reason)
 end
 
--- Count one link of a job, which it releases if it was `waiting` only for that. Returns whether this queued the job.
-local function count_down(id, job, waiting)
+-- Queue an unsaved job if it listens, or mark it if it runs. Returns whether this queued it.
+local function wake(id, job)
+  if job[STATE] == 'running' then job[WOKEN] = true end
+  if not (job[LISTENING] and job[STATE] == 'scheduled') then return false end
+  unindex_job(id, job)
+  job[STATE], job[DUE], job[NOT_BEFORE] = 'queued', now, nil
+  index_job(id, job)
+  return true
+end
+
+-- Count one link of a job, which it releases if it was `waiting` only for that. The last link wakes the job, and so does one
+-- that has `failed`. Returns whether this queued the job.
+local function count_down(id, job, waiting, failed)
   job[WAITS] = (job[WAITS] or 0) > 1 and job[WAITS] - 1 or nil
   local released = waiting and not job[WAITS]
   if released then
@@ -21,8 +32,9 @@ local function count_down(id, job, waiting)
     job[STATE] = job[DUE] > now and 'scheduled' or 'queued'
     index_job(id, job)
   end
+  local woken = (failed or not job[WAITS]) and wake(id, job)
   save(id, job)
-  return released and job[STATE] == 'queued'
+  return woken or released and job[STATE] == 'queued'
 end
 
 -- Count `succeeded_links` without waiting for `promote`, so that the worker which finished a parent can claim its follower.
@@ -46,13 +58,18 @@ end
 local function count_link(id, field)
   local job, link = load(id), load_link(id, field)
   if not job or FINAL[job[STATE]] or not link or not link[OUTCOME] then return false end
+  if not link[PARENT] then -- an imported signal
+    local woken = wake(id, job)
+    save(id, job)
+    return woken
+  end
   if link[STRICT] and link[OUTCOME] ~= 'succeeded' then
     cancel_job(id, job, cancel_reason(link))
     return false
   end
   local waiting = is_waiting(job)
   if field == link_field('', 0) and job[SEQUENCE] then link_predecessor(id, job) end
-  return count_down(id, job, waiting)
+  return count_down(id, job, waiting, link[OUTCOME] ~= 'succeeded')
 end
 
 -- Make a link wait for its parent, which with `retry` is first retried if it left no result. Returns whether that queued it.

@@ -20,15 +20,14 @@ local function retry_job(id, job, fresh)
   unindex_job(id, job)
   local children = fresh and job[LINKED] and drop_steps(id, job) or {}
   waiting = waiting and job[WAITS] ~= nil
-  if not waiting then job[NOT_BEFORE] = nil end
+  if not waiting then job[NOT_BEFORE], job[LISTENING] = nil, nil end
   if FINAL[state] then
     keep_outcome(id, job[TASK], state, job[RESULT], job[REASON])
     if not was_retried[id] then retried_jobs[#retried_jobs + 1], was_retried[id] = id, true end
     set_text(id, job, RESULT, nil)
     set_text(id, job, PROGRESS, nil)
     job[WORKER], job[CLAIMED], job[FINISHED], job[TOOK] = nil, nil, nil, nil
-    if job[LINKED] or job[SEQUENCE] then link_again(id, job) end
-    waiting = job[WAITS] ~= nil
+    waiting = (job[LINKED] or job[SEQUENCE]) and link_again(id, job)
   end
   if FINAL[state] or state == 'scheduled' or job[DUE] > now then job[DUE] = now end
   job[STATE], job[EXCUSED], job[LOOKS] = 'queued', job[CLAIM], nil

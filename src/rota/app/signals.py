@@ -1,0 +1,77 @@
+"""Sends a signal to a job, in the caller's transaction if there is one."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import TYPE_CHECKING
+
+from rota._utils.ids import is_id
+from rota.app.together import Together
+from rota.codec.untyped import encode_value
+from rota.errors import NotSupported
+from rota.rules.dependencies import signal_refused
+from rota.rules.options import check_name
+from rota.rules.steps import SIGNAL, stored_name
+from rota.stores.base.dialect import Steps
+from rota.stores.base.gates import SIGNALS, Gate
+from rota.stores.sql.signals import signal_steps
+from rota.stores.transactions import WrongDatabase, arun_steps, async_adapter, run_steps, sync_adapter
+from rota.stores.transactions.enqueue import araise_before, raise_before
+from rota.stores.transactions.locks import aconnection_lock, connection_lock
+from rota.tasks.job import not_found
+from rota.tasks.saved_steps import read_signal
+
+if TYPE_CHECKING:
+    from rota.app.client import Client
+
+
+class Signal:
+    """One signal to one job. Both methods return whether it is the first."""
+
+    def __init__(self, client: Client, job: str, name: str, value: object, connection: object) -> None:
+        if Together.of(client) is not None:
+            raise NotSupported("a signal cannot be part of app.together(): send it after the block, or use app.within()")
+        if not is_id(job):
+            raise not_found(job)
+        self._client = client
+        self._job = job
+        self._name = stored_name(check_name("signal", name), SIGNAL)
+        self._value = encode_value(value, f"the value of the signal {name!r}", client.max_payload)
+        self._connection = None if client.app.eager else connection
+
+    def send(self) -> bool:
+        if self._connection is None:
+            return self._send_alone()
+        adapter, store = sync_adapter(self._connection, "signal"), self._client.app.lazy_store.open_for_transaction()
+        try:
+            with connection_lock(adapter.native):
+                return run_steps(store, adapter, self._steps(adapter.system, raise_before(store, adapter, SIGNALS)))
+        except (WrongDatabase, NotSupported):
+            after_commit: Callable[[Callable[[], object]], None] | None = getattr(adapter, "after_commit", None)
+            if after_commit is None:
+                raise
+        # A Django transaction in another database. A refusal that is certain comes while it can still roll back.
+        state = next((row.state for row in store.get([self._job])), None)
+        if state is not None and state.final:
+            raise signal_refused(self._job, state)
+        if read_signal(self._client.signal_store(), self._job, self._name) is not None:
+            return False
+        after_commit(self._send_alone)
+        return True
+
+    async def asend(self) -> bool:
+        client = self._client
+        if self._connection is None:
+            return await client.in_thread(self._send_alone, may_wait=True)
+        adapter = async_adapter(self._connection, "signal")
+        store = await client.in_thread(client.app.lazy_store.open_for_transaction)
+        async with aconnection_lock(adapter.native):
+            return await arun_steps(store, adapter, self._steps(adapter.system, await araise_before(store, adapter, SIGNALS)))
+
+    def _send_alone(self) -> bool:
+        return self._client.signal_store().signal(self._job, self._name, self._value, self._client.app.now())
+
+    def _steps(self, system: str, raised: Gate | None) -> Steps[bool]:
+        """On Postgres, a lock on the job would keep its worker from writing until the caller commits."""
+        now = self._client.app.now()
+        return signal_steps(self._job, self._name, self._value, now, may_lock=system == "sqlite", gate=raised is None)

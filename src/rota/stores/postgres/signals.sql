@@ -1,0 +1,12 @@
+-- Postgres's queries for signals and streams.
+
+-- name: add_links
+-- Store those of a job's links without parents that do not exist: [name, n, outcome, result].
+insert into rota_links (job, name, n, is_strict, output, stage, outcome, result)
+select :job_id, link ->> 0, (link ->> 1)::integer, false, false, 'counted', link ->> 2, link ->> 3
+from jsonb_array_elements(:entries) as link
+on conflict do nothing
+
+-- name: announce_items
+-- Notify the processes that watch a job.
+select pg_notify('rota_watch_' || listener, job::text) from rota_watches where job = :job_id

@@ -1,0 +1,41 @@
+"""Stores signals and the items of streams in a SQL database."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from rota._utils.clock import Micros
+from rota.model import Link, State
+from rota.rules.dependencies import signal_refused
+from rota.stores.base.dialect import Steps
+from rota.stores.base.gates import SIGNALS
+from rota.stores.sql.database import Run, run_steps
+from rota.stores.sql.gate import require_steps
+from rota.stores.sql.rows import as_json
+from rota.stores.sql.workflows import claim_params
+
+
+def signal_steps(job: str, name: str, value: str, now: Micros | None, *, may_lock: bool, gate: bool = True) -> Steps[bool]:
+    """Store a signal. Unless the transaction `may_lock` the job and finds it unlocked, `promote` wakes it afterwards."""
+    if not (yield "insert_signal", {"ids": [job], "name": name, "result": value}):
+        state = next((State(state) for (state,) in (yield "job_state", {"ids": [job]})), None)
+        if state is None or state.final:
+            raise signal_refused(job, state)
+        return False
+    if gate:
+        yield from require_steps(SIGNALS)
+    if may_lock and any(locked for _, _, locked in (yield "lock_linked", {"ids": [job]})):
+        yield "wake", {"ids": [job], "count": False, "now": now}
+        yield "count_signal", {"job_id": job, "name": name}
+    yield "notify", {}
+    return True
+
+
+def add_links(run: Run, worker: str, job: str, claim: int, links: Sequence[Link]) -> bool:
+    if not run("lock_claim", claim_params(worker, job, claim)):
+        return False
+    run("mark_steps", claim_params(worker, job, claim))
+    run_steps(run, require_steps(SIGNALS))
+    run("add_links", {"job_id": job, "entries": as_json([(link.name, link.n, link.outcome, link.result) for link in links])})
+    run("announce_items", {"job_id": job})
+    return True

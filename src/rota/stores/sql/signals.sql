@@ -1,0 +1,59 @@
+-- The named queries for signals and streams, whose links have numbers from 1 up and no parent.
+
+-- name: insert_signal
+-- Store a signal to an unfinished job, unless it has that signal or its timeout. It takes no lock on the job. The link is pending
+-- until the job has been woken.
+insert into rota_links (job, name, n, is_strict, output, stage, outcome, result)
+select id, :name, 1, false, false, 'ended', 'succeeded', :result from rota_jobs where id in :ids
+on conflict do nothing
+returning 1
+
+-- name: count_signal
+-- Note that a signal has woken its job.
+update rota_links set stage = 'counted' where job = :job_id and name = :name and n = 1
+
+-- name: job_state
+-- The state of a job.
+select {job_state} from rota_jobs where id in :ids
+union all
+select state from rota_history where id in :ids
+
+-- name: wake
+-- Queue those of these locked jobs that listen, mark those that run, and return whether each is queued. With `count`, only
+-- those that have no link left to count. It also makes the jobs' links end with them.
+update rota_jobs
+set state = case when {is_listening} then 'queued' else state end,
+    due = case when {is_listening} then :now else due end,
+    not_before = case when {is_listening} then null else not_before end,
+    woken = case when worker is not null then true end,
+    waits = coalesce(waits, 0)
+where id in :ids and (not :count or (waits = 0 and (worker is not null or {is_listening})))
+returning id, worker is null and listening and state = 'queued'
+
+-- fragment: is_listening
+(listening and state || '' = 'scheduled' and worker is null)
+
+-- name: last_items
+-- The last link of each of a job's streams.
+select {link_columns}
+from rota_links
+where job = :job_id and (name, n) in (select name, max(n) from rota_links where job = :job_id and {is_item} group by name)
+
+-- fragment: is_item
+name like '%' || :stream
+
+-- name: delete_waits
+-- Delete the waits of these jobs that got no signal, with their timeouts, unless the error was caught. Return their names.
+delete from rota_links as l
+where job in :ids and (name like '%' || :signal or name like '%' || :gather)
+  and (select true from rota_links where job = l.job and name = l.name and n = 1 and outcome = 'succeeded') is null
+  and (
+      select true
+      from rota_links
+      where job = l.job and name = substr(l.name, 1, length(l.name) - length(:signal)) || :name and n = 0
+  ) is null
+returning job, name
+
+-- name: clear_streams
+-- Delete the values of these jobs' items. `delete_steps` leaves the last of each stream, so that no number is used twice.
+update rota_links set result = null where job in :ids and {is_item}

@@ -1,0 +1,18 @@
+-- SQLite's queries for signals and streams.
+
+-- name: add_links
+-- Store those of a job's links without parents that do not exist: [name, n, outcome, result].
+insert into rota_links (job, name, n, is_strict, output, stage, outcome, result)
+select :job_id, json_extract(value, '$[0]'), json_extract(value, '$[1]'), false, false, 'counted', json_extract(value, '$[2]'),
+       json_extract(value, '$[3]')
+from json_each(:entries)
+where true
+on conflict do nothing
+
+-- name: announce_items
+-- Let the processes that watch a job see that it has new items.
+update rota_jobs set stream_writes = coalesce(stream_writes, 0) + 1 where id = :job_id
+
+-- name: stream_writes
+-- Those of these jobs that are unfinished, each with a number that changes when it has new items.
+select id, stream_writes from rota_jobs where id in :ids

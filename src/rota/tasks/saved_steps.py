@@ -1,0 +1,88 @@
+"""`Step`: a saved step of a job, as seen from outside its task function."""
+
+from __future__ import annotations
+
+from datetime import datetime
+from typing import Any, Literal
+
+import msgspec
+from msgspec import Struct
+
+from rota._utils.clock import Micros, to_datetime
+from rota.codec.step_errors import TYPES, decode_error
+from rota.model import Link, State, Waiting
+from rota.rules.steps import ERROR, GATHER, ONCE, SIGNAL, split_name
+from rota.rules.waits import gathered, wake_time
+from rota.stores.base import WorkflowStore
+
+Kind = Literal["step", "sleep", "gather", "signal", "error"]
+
+
+class Step(Struct, frozen=True):
+    """A saved step of a job, as returned by `Job.steps`."""
+
+    name: str
+    kind: Kind
+    """An `error` is one that the step raised and the task caught. The same name may follow with a later try."""
+    value: Any = None
+    """The value of a `step` or a `signal`. A type that needs its annotation, such as a dataclass, is plain JSON data."""
+    children: Waiting | None = None
+    """The counts of the jobs of a `gather`."""
+    until: datetime | None = None
+    """When a `sleep` ends, or a `signal` times out."""
+    error: str | None = None
+    """The class and message of an `error`, or "timed out" for a `signal`."""
+    pending: bool = False
+    """Whether a `signal` has neither come nor timed out."""
+
+
+class SavedStep(Struct, frozen=True):
+    """A `Step` with its value as JSON and its time as a timestamp."""
+
+    name: str
+    kind: Kind
+    value: str | None = None
+    until: Micros | None = None
+    jobs: Waiting | None = None
+    error: str | None = None
+
+    @property
+    def pending(self) -> bool:
+        return self.kind == "signal" and self.value is None and self.error is None
+
+
+def read_steps(store: WorkflowStore, job: str) -> list[Step]:
+    """Return a job's steps in the order in which they were saved."""
+    steps = []
+    for link in step_links(store, job):
+        saved = describe(store, link)
+        value = None if saved.value is None else msgspec.json.decode(saved.value, type=TYPES.get(split_name(link.name)[1], Any))
+        until = None if saved.until is None else to_datetime(saved.until)
+        steps.append(Step(saved.name, saved.kind, value, saved.jobs, until, saved.error, saved.pending))
+    return steps
+
+
+def step_links(store: WorkflowStore, job: str) -> list[Link]:
+    """Return the links of a job's steps, without the marks on its gathers."""
+    return [step for step in store.steps(job) if split_name(step.name)[1] not in (ONCE, GATHER)]
+
+
+def describe(store: WorkflowStore, step: Link) -> SavedStep:
+    name, tag = split_name(step.name)
+    if tag == ERROR:
+        return SavedStep(name, "error", error=decode_error(step.result or "").summary)
+    if tag == SIGNAL:
+        signal = read_signal(store, step.job, step.name)
+        timed_out = signal is not None and signal.outcome is not State.SUCCEEDED
+        value = None if signal is None else signal.result
+        return SavedStep(name, "signal", value, wake_time(step), error="timed out" if timed_out else None)
+    if (until := wake_time(step)) is not None:
+        return SavedStep(step.name, "sleep", until=until)
+    if gathered(step) and (jobs := store.waiting([step.job], step.name).get(step.job)) is not None:
+        return SavedStep(step.name, "gather", jobs=jobs)
+    return SavedStep(name, "step", '{"jobs":0}' if gathered(step) == 0 else step.result)
+
+
+def read_signal(store: WorkflowStore, job: str, name: str) -> Link | None:
+    """Return the signal with this stored name, or its timeout."""
+    return next(iter(store.links(job, 1, name, (name, 0))), None)

@@ -1,0 +1,94 @@
+"""`StreamItem`, and the reader behind `Job.stream`."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from typing import Any, Generic, Self, TypeVar
+
+import msgspec
+
+from rota.codec.typed import value_decoder
+from rota.codec.values import brief
+from rota.errors import ArgumentsError, ConfigError, ResultError
+from rota.rules.options import MAX_INT32, check_name
+from rota.rules.steps import STREAM, stored_name
+from rota.stores.base import WorkflowStore
+
+T = TypeVar("T")
+
+_PAGE = 200
+_POLL = 0.04
+"""Seconds between reads while the store does not watch the job."""
+_READ_EVERY = 25
+"""After this many such intervals, the reader looks even though it was not woken."""
+
+
+class StoredItem(msgspec.Struct, array_like=True, frozen=True, gc=False):
+    """The result of a stream's link."""
+
+    claim: int
+    step: str | None
+    total: int
+    """The size of all the job's items up to this one."""
+    value: msgspec.Raw
+
+
+decode_item = msgspec.json.Decoder(StoredItem).decode
+
+
+class StreamItem(tuple[int, T], Generic[T]):
+    """An item of a stream, as yielded by `Job.stream`. It unpacks as `n, value`."""
+
+    claim: int
+    """Which run of the job emitted it. A step that is repeated emits its items again, with a higher `claim`."""
+    step: str | None
+    """The innermost step in which it was emitted."""
+
+    def __new__(cls, pair: tuple[int, T], claim: int = 1, step: str | None = None) -> Self:
+        item = super().__new__(cls, pair)
+        item.claim, item.step = claim, step
+        return item
+
+    @property
+    def n(self) -> int:
+        """Its number in the stream, from 1 up. Pass it as `after` to resume."""
+        return self[0]
+
+    @property
+    def value(self) -> T:
+        return self[1]
+
+
+class StreamReader:
+    """Reads one stream in pages."""
+
+    def __init__(self, store: Callable[[], WorkflowStore], job: str, name: str, kind: object, after: int) -> None:
+        if isinstance(after, bool) or not isinstance(after, int) or not 0 <= after <= MAX_INT32:
+            raise ConfigError(f"after={brief(after)}: pass the number of the last item that you have, or 0")
+        self._store = store
+        self._job = job
+        self._name = stored_name(check_name("stream", name), STREAM)
+        self._decode = value_decoder(kind, f"an item of the stream {name!r}")
+        self._after = after
+        self._pauses = 0
+        self.more = False
+        """Whether the last page was full."""
+
+    def read(self) -> Iterator[StreamItem[Any]]:
+        """Read the next page now, and return its items, which are decoded one by one."""
+        links = self._store().links(self._job, _PAGE, self._name, (self._name, self._after))
+        self.more, self._after = len(links) == _PAGE, links[-1].n if links else self._after
+        return (self._item(link.n, link.result) for link in links if link.result is not None)
+
+    def pauses(self) -> Iterator[tuple[float, bool]]:
+        """Yield the seconds of each sleep, and whether a read must follow it in any case."""
+        while True:
+            self._pauses += 1
+            yield _POLL, self._pauses <= 2 or self._pauses % _READ_EVERY == 0  # at first, the store may not be watching yet
+
+    def _item(self, n: int, text: str) -> StreamItem[Any]:
+        stored = decode_item(text)
+        try:
+            return StreamItem((n, self._decode(bytes(stored.value).decode())), stored.claim, stored.step)
+        except ArgumentsError as error:
+            raise ResultError(f"job {self._job}, item {n}: {error}") from None
