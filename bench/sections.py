@@ -218,6 +218,14 @@ SECTIONS = (
         unit="Worker",
     ),
     Section(
+        "Jobs that wait for signals",
+        "One worker runs 20,000 jobs in a store in which 100,000 others wait for a signal, and in a store without those.\n"
+        "The figures are medians of five such pairs. CPU time is that of the worker and the server.",
+        "signals",
+        rota_only=(Figure("Jobs per second", "signals rate", RATIO), Figure("CPU time per job", "signals cpu", RATIO)),
+        unit="Multiple of the store without them",
+    ),
+    Section(
         "Measured costs",
         "The server's own CPU time and bytes for a job with one integer argument, from its enqueue to its completion.\n"
         "*One at a time* is 200 `enqueue` calls per second to eight workers, so every job is claimed and completed alone.\n"

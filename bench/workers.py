@@ -87,6 +87,12 @@ class Run:
                 self._tallies[path] = open_slots(path)
         return list(self._tallies.values())
 
+    def forget_tallies(self) -> None:
+        """Count from zero again. No worker may be running."""
+        self._tallies.clear()
+        for path in self.folder.glob("*.tally"):
+            path.unlink()
+
     def started(self) -> int:
         """Return the number of jobs that the task functions have counted."""
         return sum(slots[STARTED] for slots in self.tallies())

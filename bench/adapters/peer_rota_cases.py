@@ -13,7 +13,7 @@ from typing import Any
 import script
 import tally
 
-from rota import Cron, Limit, Rota
+from rota import Cron, Limit, Rota, current_job
 
 JOBS_PER_KEY = 10
 
@@ -56,12 +56,34 @@ function, options = CASES[os.environ["BENCH_CASE"]]
 task = app.task(**options)(function)
 
 
+def ask() -> None:
+    tally.body()
+    current_job().receive("answer", timeout="3d")
+
+
+if function is empty and not options:  # the only case that runs beside waiting jobs
+    app.task(name="ask")(ask)
+
+
 def setup() -> None:
     app.store.open()
 
 
 def fill(jobs: int) -> None:
     task.enqueue_many((number,) for number in range(jobs))
+
+
+def fill_waiting(jobs: int) -> None:
+    """Enqueue jobs that wait for a signal."""
+    app.named("ask").enqueue_many([()] * jobs)
+
+
+def await_waiting(jobs: int) -> None:
+    """Return once no job is left but that many scheduled ones."""
+    while app.jobs(status=["queued", "running"], limit=1):
+        time.sleep(0.2)
+    if (found := sum(each.jobs for each in app.store.counts() if each.state == "scheduled")) != jobs:
+        raise SystemExit(f"{found} jobs wait instead of {jobs}")
 
 
 def fill_queues(jobs: int, queues: int) -> None:

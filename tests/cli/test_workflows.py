@@ -8,7 +8,7 @@ from collections.abc import Iterator
 import pytest
 
 from cli.conftest import Call
-from rota import Rota, outputs
+from rota import Rota, current_job, outputs
 from support.workflows import Flow
 
 
@@ -111,3 +111,18 @@ def test_a_fresh_retry_drops_the_steps(flow: Flow, call: Call, by_id: bool) -> N
     call("jobs", "retry", "--fresh", *([job.id] if by_id else ["--status", "cancelled", "--yes"]))
     flow.app.drain()
     assert flow.ran == [2, 3, 2, 3]
+
+
+def test_a_signal_is_sent_once_and_shown(flow: Flow, call: Call) -> None:
+    job = flow.app.task(name="ask", keep_result=True)(lambda: current_job().receive("approval")).enqueue()
+    flow.app.drain()
+    assert "after a signal" in call("jobs")
+    assert "approval: signal awaited" in call("jobs", "show", job.id)
+    assert call.json("jobs", "explain", job.id)["signals"] == ["approval"]
+    assert "a string needs double quotes" in call.result("jobs", "signal", job.id, "approval", "yes").stderr
+    assert call.json("jobs", "signal", job.id[-6:], "approval", '{"ok": true}')["sent"]
+    assert "another signal came first" in call.result("jobs", "signal", job.id, "approval").stderr
+    assert not call.json("jobs", "signal", job.id, "approval", status=1)["sent"]
+    flow.app.drain()
+    assert job.result() == {"ok": True}
+    assert "has finished" in call.result("jobs", "signal", job.id, "approval").stderr

@@ -1,4 +1,7 @@
-"""Random task functions have the same effects under failures, kills, cancels, timeouts and shutdowns as when run straight."""
+"""Random task functions have the same effects under failures, kills, cancels, timeouts and shutdowns as when run straight.
+
+Signals arrive at random points, racing their timeouts and the faults. The straight run gets those that `signal` accepted.
+"""
 
 import asyncio
 import itertools
@@ -8,7 +11,7 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from rota import Abandon, JobFailed, current_job
+from rota import Abandon, JobFailed, WaitTimeout, current_job
 from rota.execution.attempt import CANCELLED, SHUTDOWN, TIMED_OUT
 from rota.tasks.current_job import attempt_of
 
@@ -20,6 +23,7 @@ def blocks(in_try, depth=2):
         st.tuples(st.just("poll"), st.integers(1, 2)),
         st.tuples(st.sampled_from(["sleep", "swallowed sleep"])),
         st.tuples(st.just("gather"), st.lists(st.integers(-1 if in_try else 0, 3), max_size=3)),
+        st.tuples(st.just("receive"), st.sampled_from([0, 60, 150])),
     )
     if depth:
         inner = blocks(in_try, depth - 1)
@@ -28,6 +32,8 @@ def blocks(in_try, depth=2):
 
 
 FAULTS = st.dictionaries(st.integers(0, 30), st.sampled_from(["fail", "kill", "cancel", "timeout", "shutdown"]), max_size=6)
+SIGNALS = st.dictionaries(st.integers(0, 30), st.integers(0, 3), max_size=12)
+"""By point, which of the signals that the program names is sent there, counted from the one that it waited for last."""
 
 
 class Refused(Exception):
@@ -55,8 +61,9 @@ class World:
 class Straight:
     """The methods of `CurrentJob` as plain calls."""
 
-    def __init__(self):
+    def __init__(self, accepted):
         self.world, self.children = World(), []
+        self.accepted, self.signals = accepted, []
 
     def between(self):
         pass
@@ -73,18 +80,42 @@ class Straight:
             raise JobFailed
         return [n * n for n in numbers]
 
+    async def receive(self, name, timeout):
+        self.signals.append(name)
+        if name not in self.accepted:
+            raise WaitTimeout
+        [value] = self.accepted[name]
+        return value
+
 
 class Durable:
     """The same through the running job, with a fault at each of the chosen points."""
 
-    def __init__(self, app, child, faults, is_async):
+    def __init__(self, app, child, faults, is_async, sends, signals):
         self.world, self.children = World(), []
         self.app, self.child, self.faults, self.is_async = app, child, faults, is_async
         self.points = itertools.count()
         self.late = []
+        self.sends, self.signals, self.awaited, self.accepted = sends, signals, 0, {}
+
+    def send(self, job, point):
+        if self.signals and point in self.sends:
+            name = self.signals[(self.awaited + self.sends[point] // 2) % len(self.signals)]
+            if self.app.signal(job.id, name, f"sent at {point}"):
+                self.accepted.setdefault(name, []).append(f"sent at {point}")
+
+    async def receive(self, name, timeout):
+        job, self.awaited = current_job(), self.signals.index(name)
+        try:
+            return await job.areceive(name, str, timeout=timeout) if self.is_async else job.receive(name, str, timeout=timeout)
+        finally:
+            self.between()  # also after the job has found no signal, and before it is suspended
 
     def between(self, after_effect=False):
-        job, fault = current_job(), self.faults.get(next(self.points))
+        job, point = current_job(), next(self.points)
+        fault = self.faults.get(point)
+        if self.app.get(job.id).status == "running":
+            self.send(job, point)
         if fault == "kill":
             self.app.store.expire(job.worker, self.app.now())
             self.app.store.lost(10, self.app.now())
@@ -142,6 +173,11 @@ async def run(job, block, path, seen):
                 await job.sleep(name)
         elif kind == "gather":
             seen.append(str(await job.gather(name, *parts)))
+        elif kind == "receive":
+            try:
+                seen.append(await job.receive(name, *parts))
+            except WaitTimeout:
+                seen.append(await job.step(f"{name} give up"))
         elif kind == "loop":
             for turn in range(2):
                 await run(job, parts[0], f"{name}/{turn}", seen)
@@ -186,20 +222,24 @@ def test_a_job_with_steps_has_the_effects_of_a_straight_run(clocked, clock, exam
         return await run(current["job"], current["program"], "", [])
 
     @settings(max_examples=examples, deadline=None, database=None, suppress_health_check=list(HealthCheck))
-    @given(blocks(False), FAULTS, st.booleans())
-    def check(program, faults, is_async):
-        straight, durable = Straight(), Durable(clocked, child, faults, is_async)
-        expected = asyncio.run(run(straight, program, "", []))
+    @given(blocks(False), FAULTS, SIGNALS, st.booleans())
+    def check(program, faults, sends, is_async):
+        asyncio.run(run(trial := Straight({}), program, "", []))
+        durable = Durable(clocked, child, faults, is_async, sends, trial.signals)
         current.update(job=durable, program=program)
         job = (awaiting if is_async else blocking).enqueue()
-        for _ in range(1000):
+        for turn in range(1000):
             if clocked.run_one() is None:
+                waits = [step.name for step in job.steps() if step.kind == "signal"]
+                assert not (job.row.listening and waits[-1] in durable.accepted), "a signal did not wake the job"
+                durable.send(job, turn)
                 clock.forward(61)
             if job.refresh().status == "cancelled":
                 job.retry()
             elif job.status.final:
                 break
         clocked.drain()
+        expected = asyncio.run(run(straight := Straight(durable.accepted), program, "", []))
         assert (job.result(), durable.world.effects, durable.late) == (expected, straight.world.effects, [])
         assert sorted(durable.children) == sorted(straight.children)
 

@@ -30,9 +30,9 @@ class Decision:
 
 
 @pytest.fixture
-def timed(app):
-    app.clock = Clock()
-    return app
+def timed(store_url):
+    with Rota(store_url, clock=Clock()) as app:
+        yield app
 
 
 def declare_ask(app, **options):

@@ -18,7 +18,9 @@ class Parent:
 
     __slots__ = ("_read_result", "_store", "id", "reason", "status")
 
-    def __init__(self, link: Link, read_result: Callable[[Link], Any], store: Callable[[], WorkflowStore]) -> None:
+    def __init__(
+        self, link: Link, read_result: Callable[[Link], Any], store: Callable[[], WorkflowStore] | None = None
+    ) -> None:
         self.id = link.parent or ""
         self.status = link.outcome
         """How it ended. `None` only for a job of a `gather` that is still waited for."""
@@ -35,7 +37,7 @@ class Parent:
 
     def steps(self) -> list[Step]:
         """Return its saved steps, oldest first. They are deleted with that job."""
-        return read_steps(self._store(), self.id)
+        return [] if self._store is None else read_steps(self._store(), self.id)
 
     async def asteps(self) -> list[Step]:
         return await in_new_thread(self.steps)

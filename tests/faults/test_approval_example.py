@@ -1,0 +1,56 @@
+"""`examples/approval` in a browser, with a worker that is killed while it writes."""
+
+import os
+import socket
+import subprocess
+import sys
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+
+import httpx
+
+from rota import Rota
+
+DRAFT = "Our autumn tea is back, and this year it comes in a tin that you can refill at the counter."
+
+
+@contextmanager
+def running(*arguments, environment, **options):
+    command = [sys.executable, "-m", *arguments]
+    with subprocess.Popen(command, env=os.environ | environment, cwd=Path(__file__).parents[2], **options) as process:
+        try:
+            yield
+        finally:
+            process.kill()
+
+
+def test_each_side_effect_happens_once_across_a_kill_and_a_reload(page, tmp_path):
+    from playwright.sync_api import expect
+
+    url, outbox = f"sqlite:///{tmp_path / 'jobs.db'}", tmp_path / "outbox.txt"
+    environment = {"ROTA_URL": url, "OUTBOX": str(outbox)}
+    worker = ("rota", "worker", "--app", "examples.approval.tasks:app")
+    with Rota(url) as app, socket.create_server(("127.0.0.1", 0)) as listener, ExitStack() as processes:
+        app.migrate()
+        site, fd = f"http://127.0.0.1:{listener.getsockname()[1]}", listener.fileno()
+        server = ("uvicorn", "examples.approval.web:web", "--fd", str(fd))
+        processes.enter_context(running(*server, environment=environment, pass_fds=[fd]))
+        with running(*worker, environment=environment | {"WORD_DELAY": "600"}):
+            page.goto(site, timeout=60_000)
+            page.get_by_role("button", name="Write a post").click()
+            expect(page.locator("#draft")).to_have_text("Our", timeout=60_000)
+        [job] = app.jobs()
+        app.store.expire(job.row.worker)  # instead of waiting for its lease
+        processes.enter_context(running(*worker, environment=environment | {"WORD_DELAY": "0"}))
+        expect(page.get_by_role("status")).to_have_text("awaiting approval", timeout=60_000)
+        expect(page.locator("#draft")).to_have_text(DRAFT)
+        page.reload()
+        page.get_by_role("button", name="Approve").click()
+        expect(page.get_by_role("status")).to_have_text("published")
+        expect(page.locator("#draft")).to_have_text(DRAFT)
+        last = list(job.stream("page"))[-1]
+        with httpx.Client(base_url=f"{site}/posts/{job.id}/", timeout=60, trust_env=False) as client:
+            assert client.post("decision", json={"ok": False}).status_code == 409
+            resumed = client.get("events", headers={"Last-Event-ID": str(last.n - 1)}).text
+    assert (resumed.count("id: "), resumed.endswith("event: end\ndata: succeeded\n\n")) == (1, True)
+    assert outbox.read_text().splitlines() == [f"writing: {job.id}", f"awaiting approval: {job.id}", f"published: {DRAFT}"]

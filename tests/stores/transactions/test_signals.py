@@ -1,0 +1,83 @@
+"""Signals in the caller's transaction."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import suppress
+from typing import Any
+
+import psycopg
+import pytest
+
+from rota import Job, JobNotFound, current_job
+from stores.transactions.conftest import Shop
+from stores.transactions.drivers import Own, Undone
+from support.workers import eventually, working
+
+
+def ask(shop: Shop, timeout: float | None = None) -> Any:
+    return shop.app.task(name="ask", keep_result=True)(lambda: current_job().receive("answer", timeout=timeout))
+
+
+@pytest.mark.slow
+def test_a_signal_commits_and_rolls_back_with_the_transaction(shop: Shop, on: Callable[..., None]) -> None:
+    job = ask(shop).enqueue()
+    shop.app.drain()
+
+    async def use(own: Own) -> None:
+        async def send(job: Job[Any], value: int) -> bool:
+            with shop.app.within(own.connection):
+                return job.signal("answer", value) if own.blocking else await job.asignal("answer", value)
+
+        with suppress(Undone):
+            async with own.transaction():
+                assert await send(job, 1)
+                raise Undone
+        async with own.transaction():
+            await own.run(shop.order(7))
+            assert [await send(job, 2), await send(job, 3)] == [True, False]
+
+    on(use)
+    shop.app.drain()
+    assert (job.result(), shop.found()[0]) == (2, [7])
+
+
+@pytest.mark.parametrize("commits", [True, False])
+def test_an_open_sender_postpones_the_timeout_and_locks_nothing(postgres_shop: Shop, commits: bool) -> None:
+    job = ask(postgres_shop, timeout=0).enqueue()
+    with psycopg.connect(postgres_shop.url) as connection:
+        assert job.signal("answer", 1, connection=connection)
+        assert postgres_shop.app.run_one().kind == "snoozed"
+        if not commits:
+            connection.rollback()
+    eventually(lambda: postgres_shop.app.drain() and job.refresh().status.final)
+    assert job.status == ("succeeded" if commits else "failed")
+
+
+def test_a_commit_wakes_an_idle_worker(postgres_shop: Shop) -> None:
+    job = ask(postgres_shop).enqueue()
+    with working(postgres_shop.app, poll=600):
+        eventually(lambda: job.refresh().status == "scheduled" and postgres_shop.app.workers()[0].asleep)
+        with psycopg.connect(postgres_shop.url) as connection:
+            job.signal("answer", 1, connection=connection)
+        assert job.wait(30).result() == 1
+
+
+def test_a_job_takes_a_signal_in_the_transaction_that_enqueues_it(postgres_shop: Shop) -> None:
+    task = ask(postgres_shop)
+    with psycopg.connect(postgres_shop.url) as connection, postgres_shop.app.within(connection):
+        job = task.enqueue()
+        job.signal("answer", 1)
+    postgres_shop.app.drain()
+    assert job.result() == 1
+
+
+def test_a_signal_to_a_job_that_is_deleted_before_the_commit_is_deleted_too(postgres_shop: Shop) -> None:
+    job = ask(postgres_shop).enqueue()
+    with psycopg.connect(postgres_shop.url) as connection:
+        job.signal("answer", 1, connection=connection)
+        job.delete()
+        with pytest.raises(JobNotFound):
+            job.signal("other", connection=connection)
+    postgres_shop.app.drain()
+    assert postgres_shop.app.store.links(job.id, 10) == []
