@@ -63,3 +63,11 @@ def sample(app: Rota, waiting: int) -> None:
     cell = json.encode(Cell(depth=Depth(waiting))).decode()
     app.store.put_history(HistoryRow(INDEX, 0, json.encode(Index({"default": now})).decode()))
     app.store.put_history(HistoryRow(series_name(MINUTE, ("default",)), now, cell))
+
+
+def test_a_halted_sequence_is_reported(clocked: Rota) -> None:
+    post = clocked.task(name="post", retry=False)(lambda amount: 1 / amount)
+    head, _ = post.using(sequence="account:7", halt=True).enqueue_many([(0,), (1,)])
+    clocked.drain()
+    [problem] = clocked.check(jobs=True, ignore="failing")
+    assert (problem.name, problem.job, problem.text.endswith("or delete it")) == ("sequence", head.id, True)

@@ -8,7 +8,7 @@ import pytest
 from werkzeug.test import TestResponse
 
 from dashboard.shop import client_of, elements, post, submit, text
-from rota import Rota, outputs
+from rota import Rota, current_job, outputs
 from support.workflows import Flow
 
 
@@ -93,3 +93,18 @@ def test_a_retry_keeps_a_sequence_in_order_and_reports_cancelled_followers(memor
     assert "Retried 3 jobs. 1 follower stays cancelled: revive it with `rota jobs retry" in text(page)
     memory.drain()
     assert flow.ran == [1, 2, 3]
+
+
+def test_an_operator_sends_the_signal_that_a_job_waits_for(memory: Rota) -> None:
+    job = memory.task(name="ask", keep_result=True)(lambda: current_job().receive("<b>approval")).enqueue()
+    memory.drain()
+    client = client_of(memory)
+    assert "Send signal" not in text(client_of(memory, "viewer").get(f"/jobs/{job.id}"))
+    assert "Send the signal <b>approval" in text(client.get(f"/jobs/{job.id}"))
+    assert "after a signal" in text(client.get("/jobs"))
+    for value, message in (("yes", "is not JSON"), ('{"password": "hunter2"}', "Sent the signal"), ("", "came first")):
+        response = post(client, "/jobs/signal", {"id": job.id, "name": "<b>approval", "value": value})
+        assert message in text(response)
+    assert ("Received" in text(response), "hunter2" in response.text) == (True, False)
+    memory.drain()
+    assert job.result() == {"password": "hunter2"}

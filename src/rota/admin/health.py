@@ -132,7 +132,7 @@ def check_jobs(
     found = rules.failing_tasks(failing.failed, retrying, {each.name: each.activity for each in recent}, current)
     if has_history:
         found += _backlogs(store, unfinished_counts(store, now) if counts is None else counts, current)
-    found += map(rules.stuck_sequence, _sequence_heads(store, retrying))
+    found += map(rules.stuck_sequence, [*_sequence_heads(store, retrying), *_sequence_heads(store, failing.failed[::-1])])
     found += rules.stranded_followers(stranded_jobs(store))
     return [problem for problem in found if problem.name not in ignore]
 
@@ -167,7 +167,7 @@ def _sequence_heads(store: Store, failing: Sequence[FailedJob]) -> list[JobRow]:
     jobs = store.get([job.id for job in failing[-_MAX_EXAMINED:]]) if failing else []
     heads = (
         job
-        for job in [job for job in jobs if job.sequence is not None][: 5 * _MAX_TRENDS]
+        for job in [job for job in jobs if job.sequence is not None and (job.halted or not job.state.final)][: 5 * _MAX_TRENDS]
         if (followers := extended(store).followers(job.id, _MAX_TRENDS))
         and any(each.blocked and each.sequence == job.sequence for each in store.get(followers))
     )

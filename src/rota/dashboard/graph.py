@@ -81,7 +81,7 @@ def _box(node: Node, x: int, y: int) -> Box:
         share = None if progress is None else progress.share
         detail = first.state.capitalize() + ("" if share is None else f", {percent(share)}")
         if first.row is not None and first.row.blocked:
-            detail = f"Waits for {plural(first.row.waits or 1)}"
+            detail = f"Waits for {plural(first.row.waits) if first.row.waits else 'a signal'}"
         title = f"{name} {first.id[-8:]}: {detail}"
     label = name if len(name) <= _LABEL_LENGTH else f"…{name[1 - _LABEL_LENGTH :]}"
     return Box(x, y, first.id, first.row is not None, tone, label, detail, title, share)

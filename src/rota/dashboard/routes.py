@@ -14,6 +14,7 @@ ROUTES = Map(
         Rule("/jobs", endpoint=jobs.index, methods=["GET"]),
         Rule("/jobs/change", endpoint=bulk.confirm, methods=["GET"]),
         Rule("/jobs/change", endpoint=bulk.change, methods=["POST"]),
+        Rule("/jobs/signal", endpoint=jobs.signal, methods=["POST"]),
         Rule("/jobs/<id>", endpoint=jobs.show, methods=["GET"]),
         Rule("/failures", endpoint=failures.index, methods=["GET"]),
         Rule("/workers", endpoint=workers.index, methods=["GET"]),

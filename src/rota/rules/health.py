@@ -223,7 +223,7 @@ def stuck_sequence(head: JobRow) -> Problem:
     """Report the sequence whose later jobs wait for this one, which failed."""
     text = (
         f"sequence {head.sequence!r} stands still behind a job of {head.task} that failed "
-        f"({one_line(head.reason or 'no message')[:200]}): fix and retry that job, or cancel it"
+        f"({one_line(head.reason or 'no message')[:200]}): fix and retry that job, or {'delete' if head.halted else 'cancel'} it"
     )
     return Problem(ProblemKind.SEQUENCE, text, task=head.task, queue=head.queue, job=head.id)
 

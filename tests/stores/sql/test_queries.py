@@ -15,6 +15,7 @@ FOLDER = Path(str(files(rota.stores)))
 
 ONLY_SQLITE = {
     "first_of_queue",
+    "stream_writes",
     "first_skipping",
     "has_queued_skipping",
     "claim_waiting",

@@ -14,10 +14,11 @@ from rota.admin.explain import explanation
 from rota.admin.graph import graph_of
 from rota.admin.search import is_retrying
 from rota.admin.waits import steps_of
+from rota.codec.untyped import raw_json
 from rota.dashboard import forms
 from rota.dashboard.graph import draw, progress_of
 from rota.dashboard.page import Page
-from rota.errors import ConfigError
+from rota.errors import ArgumentsError, ConfigError, MoveRefused
 from rota.model import TRANSITIONS, State, Transition
 from rota.rules.dependencies import cancelled_by
 from rota.stores.fallback import extended
@@ -125,6 +126,21 @@ def show(page: Page, id: str) -> Response:
         earlier_steps=earlier_steps,
         revives=job.state in (State.FAILED, State.CANCELLED) and any(row and cancelled_by(row) == id for row in around),
     )
+
+
+def signal(page: Page) -> Response:
+    form = page.request.form
+    id, name = form["id"], form["name"]
+    try:
+        sent = page.app.signal(id, name, raw_json(form.get("value", "").strip() or "null"))
+    except (ArgumentsError, MoveRefused) as error:
+        return page.redirect(f"jobs/{id}" if is_id(id) else "jobs", f"Nothing was sent: {error}.", succeeded=False)
+    if not sent:
+        return page.redirect(
+            f"jobs/{id}", "Nothing was sent: another signal came first, or the wait timed out.", succeeded=False
+        )
+    page.audit("signal", f"sent the signal {name!r} to job {id}")
+    return page.redirect(f"jobs/{id}", f"Sent the signal {name!r}.")
 
 
 def actions_for(states: Iterable[State]) -> list[Transition]:

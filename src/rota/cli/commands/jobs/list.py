@@ -269,12 +269,12 @@ def _print_steps(steps: list[SavedStep], earlier: int) -> None:
     for step in steps:
         if step.jobs is not None:
             lines.append(f"{step.name}: gather of {_format_counts(step.jobs)}")
-        elif step.kind == "signal":
+        elif step.kind == "signal" and step.value is None:
             waits = "awaited" if step.until is None else f"awaited until {iso_timestamp(step.until)}"
-            lines.append(f"{step.name}: signal {waits if step.pending else step.error or preview(step.value or '', 200)}")
+            lines.append(f"{step.name}: signal {step.error or waits}")
         elif step.error is not None:
             lines.append(f"{step.name}: caught {step.error}")
-        elif step.until is not None:
+        elif step.kind == "sleep":
             lines.append(f"{step.name}: sleep until {iso_timestamp(step.until)}")
         else:
             value = step.value or "null"
