@@ -221,9 +221,10 @@ def growing_backlog(queue: str, waiting: int, depths: Sequence[int]) -> list[Pro
 
 def stuck_sequence(head: JobRow) -> Problem:
     """Report the sequence whose later jobs wait for this one, which failed."""
+    skip = "delete" if head.halted else "cancel"
     text = (
         f"sequence {head.sequence!r} stands still behind a job of {head.task} that failed "
-        f"({one_line(head.reason or 'no message')[:200]}): fix and retry that job, or {'delete' if head.halted else 'cancel'} it"
+        f"({one_line(head.reason or 'no message')[:200]}): fix and retry that job, or {skip} it"
     )
     return Problem(ProblemKind.SEQUENCE, text, task=head.task, queue=head.queue, job=head.id)
 
