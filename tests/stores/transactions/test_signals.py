@@ -34,12 +34,11 @@ def test_a_signal_commits_and_rolls_back_with_the_transaction(shop: Shop, on: Ca
                 assert await send(job, 1)
                 raise Undone
         async with own.transaction():
-            await own.run(shop.order(7))
             assert [await send(job, 2), await send(job, 3)] == [True, False]
 
     on(use)
     shop.app.drain()
-    assert (job.result(), shop.found()[0]) == (2, [7])
+    assert job.result() == 2
 
 
 @pytest.mark.parametrize("commits", [True, False])

@@ -123,6 +123,7 @@ local function link_again(id, job)
   if job[LINKED] and job[STATE] == 'succeeded' then drop_steps(id, job) end
   local listens, has_parents = false, false
   each_link(id, function (field, link)
+    if tag_of(field) == STREAM then return end
     call('ZREM', LINK_WORK, COUNT .. id .. field)
     if field == link_field('', 0) then return remove_link(id, field, link) end
     if not link[PARENT] then
