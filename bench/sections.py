@@ -184,6 +184,16 @@ SECTIONS = (
         unit="Share of the throughput with one queue",
     ),
     Section(
+        "Fair share",
+        "One worker's throughput with 30,000 empty jobs that have fairness keys.",
+        "fair",
+        rota_only=(
+            Figure("10,000 keys, against one key", "keys10000", RATIO),
+            Figure("One key, against no key", "keys1", RATIO),
+        ),
+        unit="Share of the throughput",
+    ),
+    Section(
         "Many idle workers",
         "The CPU time of all workers together while 25 jobs arrive per second. It grows if a job wakes more than one worker.\n"
         "On SQLite, all workers watch the same file.",

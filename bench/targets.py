@@ -51,7 +51,7 @@ def bounded(store: str, label: str, figure: str, at_most: float) -> Target:
 
 
 RATE_SHARES = {"rate20": 0.97, "rate100": 0.97, "rate1000": 0.9, "rate100_far": 0.9}
-SHARES = {"full": 0.88, "full_far": 0.75, "keyed": 0.8, "queues50": 0.7, "queues1000": 0.25}
+SHARES = {"full": 0.88, "full_far": 0.75, "keyed": 0.8, "queues50": 0.7, "queues1000": 0.25, "keys10000": 0.5}
 
 POSTGRES = (
     against_best("postgres", "Throughput of Django tasks vs. the best other backend", "django throughput", 5.0),

@@ -91,6 +91,12 @@ def fill_queues(jobs: int, queues: int) -> None:
         task.using(queue=f"queue-{queue}").enqueue_many((number,) for number in range(jobs // queues))
 
 
+def fill_keys(jobs: int, keys: int) -> None:
+    """Spread the jobs over this many fairness keys, or give them none."""
+    for key in range(keys) or [None]:
+        task.using(fair=key).enqueue_many((number,) for number in range(jobs // max(keys, 1)))
+
+
 def fill_large(jobs: int, size: int) -> None:
     """Enqueue jobs whose argument has `size` bytes."""
     send = partial(task.enqueue, "x" * size)

@@ -10,6 +10,7 @@ from bench.measures import (
     delivery,
     django,
     enqueue,
+    fair,
     floor,
     footprint,
     heavy,
@@ -40,6 +41,7 @@ MEASURES: tuple[Measure, ...] = (
     *workflows.MEASURES,
     *delivery.MEASURES,
     queues.MEASURE,
+    fair.MEASURE,
     herd.MEASURE,
     heavy.MEASURE,
     prune.MEASURE,
@@ -60,5 +62,5 @@ MEASURES: tuple[Measure, ...] = (
 )
 
 NAMES = tuple(dict.fromkeys(measure.name for measure in MEASURES))
-DEFAULT = ("throughput", "celery", "rate", "concurrency", "queues", "herd", "heavy", "prune")
+DEFAULT = ("throughput", "celery", "rate", "concurrency", "queues", "fair", "herd", "heavy", "prune")
 """What `make bench` measures, in about ten minutes."""

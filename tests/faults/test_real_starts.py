@@ -67,6 +67,33 @@ def test_a_rate_holds_while_workers_are_frozen_and_killed(app: Rota, fleet: Flee
     eventually(lambda: all(row.state is State.SUCCEEDED for row in app.store.get(begun)), within=60)
 
 
+def test_a_quota_in_tokens_is_used_and_never_exceeded_while_workers_are_killed(app: Rota, fleet: Fleet) -> None:
+    rate, burst, costs = 3000, 1500, (10, 40, 250)
+    names = {f"tokens={cost}": cost for cost in costs}
+
+    def starts() -> list[tuple[float, int]]:
+        return [(at, names[name]) for at, name in events(fleet, *names)]
+
+    def used_lately() -> int:
+        """Return the tokens of the last two seconds, if the first burst came before them."""
+        log = starts()
+        return sum(cost for at, cost in log if at > log[-1][0] - 2) if log and log[-1][0] - log[0][0] > 3 else 0
+
+    app.named("metered").using(max_attempts=50).enqueue_many([(cost,) for cost in costs] * 1_500)
+    workers = [fleet.program("fault_paced", "tokens", "5") for _ in range(3)]
+    for victim in workers[:2]:
+        wanted = len(starts()) + 30
+        eventually(lambda wanted=wanted: len(starts()) >= wanted, within=60)
+        victim.kill()
+        fleet.program("fault_paced", "tokens", "5")
+    eventually(lambda: used_lately() >= 0.9 * 2 * rate, within=120)
+    log = starts()
+    after = [total - at * rate for (at, _), total in zip(log, accumulate(cost for _, cost in log), strict=True)]
+    before = [ahead - cost for ahead, (_, cost) in zip(after, log, strict=True)]
+    excess = max(each - least for each, least in zip(after, accumulate(before, min), strict=True))
+    assert excess <= burst + rate * 2 * 0.1 + SLOTS * max(costs)  # the same margins as `EXCESS`
+
+
 @pytest.mark.parametrize("limit", ["rate", "concurrency"])
 def test_workers_of_the_first_release_share_a_limit_with_new_ones(app: Rota, fleet: Fleet, tmp_path: Path, limit: str) -> None:
     with ZipFile(HERE / "wheels" / "b9f8489" / "rota-0.1.0-py3-none-any.whl") as wheel:

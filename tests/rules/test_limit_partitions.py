@@ -13,7 +13,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from rota.errors import ArgumentsError
-from rota.rules.limit_partitions import KEY_LIMIT, BadKey, Partition, argument_binder, bind_arguments, key_text, partitions_of
+from rota.rules.keys import KEY_LIMIT, key_text
+from rota.rules.limit_partitions import BadKey, Partition, argument_binder, bind_arguments, partitions_of
 from rota.rules.limits import Limit, limits_of
 
 

@@ -18,6 +18,16 @@ ROOMS = '[["mail",""],["post","7"]]'
 
 BOUNDS: Mapping[str, object] = {"max_bytes": 1_000_000, "max_inline": 10_000, "skip_paused": True}
 
+BAND: Mapping[str, object] = {
+    "queue": "q1",
+    "priority": 0,
+    "since": 0,
+    "after": "a",
+    "many": 8,
+    "first_due": 0,
+    "job_id": IDS[0],
+}
+
 UNDER_LIMITS: Mapping[str, Mapping[str, object]] = {
     "worker_exists": {"worker": "w"},
     "any_partition_due": {"names": ["mail", "post"], "worker": "w", "now": None},
@@ -37,6 +47,11 @@ UNDER_LIMITS: Mapping[str, Mapping[str, object]] = {
     "partitions_with_held_jobs": {"now": None},
     "recheck_partitions": {"partitions": ROOMS, "now": None},
     "last_held_by": {"ids": IDS},
+    "next_in_turn": BAND,
+    "next_in_turn_among_held": {**BAND, "name": "mail", "key": ""},
+    "first_held_jobs": {"partitions": ROOMS, "many": 2, "worker": None},
+    "release_ids": {"ids": IDS},
+    "charge": {"entries": f'[["mail","",5,5,"{IDS[0]}",1]]', "worker": "w", "now": None},
 }
 """The same of claims under limits, and of what gives back what they took."""
 

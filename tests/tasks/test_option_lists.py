@@ -33,6 +33,7 @@ EXAMPLES = {
     "sequence": {"sequence": "s"},
     "halt": {"halt": True, "sequence": "s"},
     "timeout": {"timeout": 60},
+    "fair": {"fair": "acme"},
 }
 """For each option: a value that is not the default, with the options that it needs."""
 

@@ -80,4 +80,5 @@ def _position(store: Store, job: JobRow) -> int | None:
     queued = store.find(Filter((State.QUEUED,), queue=job.queue), _MAX_SCANNED)
     if len(queued) == _MAX_SCANNED:
         return None
-    return sum((-other.priority, other.due, other.id) < (-job.priority, job.due, job.id) for other in queued)
+    rivals = (other for other in queued if other.fair == job.fair or other.priority != job.priority)  # other keys take turns
+    return sum((-other.priority, other.due, other.id) < (-job.priority, job.due, job.id) for other in rivals)

@@ -59,6 +59,7 @@ def job_record(row: JobRow) -> Record:
         "waits_for": (row.waits or 0) if row.blocked else None,
         "sequence": row.sequence,
         "halt": row.halt,
+        "fair": row.fair,
     }
 
 
@@ -122,6 +123,8 @@ def limit_record(limit: LimitStatus) -> Record:
         "running": limit.running,
         "held": limit.held,
         "full": limit.full,
+        "burst": limit.burst,
+        "left": limit.left,
         "opens_at": iso_timestamp(limit.opens_at),
         "started_at": iso_timestamp(limit.started_at),
         "closed_until": iso_timestamp(limit.closed_until),
@@ -184,6 +187,7 @@ def worker_record(row: WorkerRow) -> Record:
         "host": row.host,
         "pid": row.pid,
         "queues": row.queues,
+        "excluded_queues": row.excluded,
         "tasks": row.tasks,
         "concurrency": row.concurrency,
         "lease": to_seconds(row.lease),

@@ -93,6 +93,11 @@ class Redactor:
         names = [name for each in declared for name in each.key_arguments or ()] or [limit.partition(" by ")[2]]
         return any(map(self.is_secret, names))
 
+    def fair_key(self, key: str) -> str:
+        """Return a fairness key for display. It is hidden if any task makes its keys from a secret argument."""
+        names = (name for task in self._tasks.values() if task.fair is not None for name in task.fair.arguments or ())
+        return REDACTED if any(map(self.is_secret, names)) else key
+
     def sentences(self, explanation: Explanation) -> list[str]:
         """Return an explanation's sentences without a secret partition key."""
         limit = explanation.room

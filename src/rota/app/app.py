@@ -64,6 +64,7 @@ from rota.stores.transactions import check_known
 from rota.stores.transactions.scope import ConnectionScope
 from rota.tasks.decorators import is_coroutine_function
 from rota.tasks.events import Event
+from rota.tasks.fairness import FairKey
 from rota.tasks.hooks import AroundHook, EnqueueHook, FailureHook, Hook, Hooks, StartHook, SuccessHook, When, wrapping_hook
 from rota.tasks.job import Job, not_found
 from rota.tasks.limits import LimitRegistry, declared_limits
@@ -185,6 +186,7 @@ class Rota:
         expires: float | timedelta | str | None = None,
         at_most_once: bool = False,
         soft_timeout: float | timedelta | str | None = None,
+        fair: Callable[..., object] | None = None,
     ) -> TaskDecorator: ...
     @hint_keywords("declaration")
     def task(
@@ -205,6 +207,7 @@ class Rota:
         expires: float | timedelta | str | None = None,
         at_most_once: bool = False,
         soft_timeout: float | timedelta | str | None = None,
+        fair: Callable[..., object] | None = None,
     ) -> Any:
         """Declare a function as a task, with `@app.task` or `@app.task(queue="mail")`.
 
@@ -220,8 +223,9 @@ class Rota:
         - `keep_result`: store the return value for `job.result()`.
         - `isolated`: run jobs in a separate process, which is killed on timeout or cancellation.
         - `concurrency`: the most jobs that run at once across all workers: a number, a `Limit` or a list of these.
-        - `rate`: a rate limit across all workers, with evenly spaced starts: a string such as `"10/m"`, a `Limit` or a list of
-          these.
+        - `rate`: a rate limit across all workers: a string such as `"10/m"`, a `Limit` or a list of these. Starts are evenly
+          spaced unless a `Limit` has a `burst`.
+        - `fair`: a function of the job's arguments that returns its tenant. Tenants with due jobs take turns.
 
         Raises `ConfigError` for an invalid option or a duplicate name.
         """
@@ -265,6 +269,7 @@ class Rota:
                 limits=_limits(task_name, function, concurrency, rate),
                 at_most_once=at_most_once,
                 soft_timeout=soft_limit,
+                fair=None if fair is None else FairKey(task_name, function, fair),
             )
             self._register(task)
             return task

@@ -115,7 +115,7 @@ class _Declared:
 
     @property
     def consumer_count(self) -> int:
-        return sum(each.queues is None or self.queue in each.queues for each in self._control.workers())
+        return sum(each.serves(self.queue) for each in self._control.workers())
 
     def __iter__(self) -> Iterator[Any]:
         return iter((self.queue, self.message_count, self.consumer_count))

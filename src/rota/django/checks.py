@@ -25,7 +25,7 @@ from rota.tasks.task import Task
 
 _WORKER_OPTIONS = (
     "queues", "concurrency", "lease", "poll", "poll_minimum", "shutdown_timeout", "name", "processes", "max_jobs", "max_memory",
-    "prestart", "wedged_after", "reload", "reload_dirs", "log_level", "log_format",
+    "prestart", "wedged_after", "reload", "reload_dirs", "log_level", "log_format", "exclude_queues",
 )  # fmt: skip
 _DEFAULT_CONCURRENCY = 8
 _DEFAULT_POOL_SIZE = 4

@@ -36,7 +36,9 @@ class Executor:
         self.rota_task = app.task(
             name=task.module_path, queue=task.queue_name, priority=int(task.priority), keep_result=True, **options
         )(function)
-        self.rota_task.signature = JsonSignature(function, must_bind=any(limit.key for limit in self.rota_task.limits))
+        self.rota_task.signature = JsonSignature(
+            function, must_bind=any(limit.key or limit.cost for limit in self.rota_task.limits)
+        )
         self.rota_task.policy = _UnlessWorkIsDone(self.rota_task.policy)
 
     def succeeded(self, job: CurrentJob, value: Any) -> None:

@@ -35,6 +35,7 @@ class RotaTask(Task):  # type: ignore[misc]
     """Rota's options from `using`."""
     at_most_once: Any = UNSET
     soft_timeout: Any = UNSET
+    fair: Any = UNSET
 
     def using(
         self,
@@ -54,6 +55,7 @@ class RotaTask(Task):  # type: ignore[misc]
         sequence: str | None = None,
         timeout: float | timedelta | str | None = None,
         halt: bool | None = None,
+        fair: object = None,
     ) -> Self:
         """Return this task with other options for its jobs. From `key` on, see `Task.using`; `after` takes results."""
         given = {name: value for name, value in locals().items() if name in CALL_OPTIONS and name != "priority"}

@@ -31,6 +31,7 @@ from rota.execution.steps import Steps
 from rota.model import SUCCEEDED, Again, Cancelled, Claimed, Completion, Failed, Failure, Outcome, Permits, Succeeded
 from rota.model.control import Abandon, Halt, Snooze, Suspend, find_job_control
 from rota.model.jobs import EXPIRED
+from rota.rules.limit_sizes import Rate
 from rota.rules.options import timeout_in
 from rota.rules.outcomes import End, Interrupted, Raised, Stopped, decide
 from rota.stores.base import WorkflowStore
@@ -39,7 +40,7 @@ from rota.tasks.events import Event, log_event, log_failed_attempt
 from rota.tasks.task import Task
 
 log = logging.getLogger("rota")
-_steps_lock = threading.Lock()
+_attempts_lock = threading.Lock()
 
 CANCELLED = "cancelled"
 TIMED_OUT = "timed out"
@@ -79,6 +80,7 @@ class Attempt:
         "remote_error",
         "reservation",
         "result",
+        "spent",
         "start_by",
         "start_error",
         "start_recorded",
@@ -105,6 +107,8 @@ class Attempt:
         self.stop_noticed = False
         """Whether the task function saw the stop request."""
         self.progress: str | None = None
+        self.spent: dict[str, int] | None = None
+        """The units that the task function reported, by limit name."""
         self.started: int | None = None
         """When the task function started, from `monotonic_ns`."""
         self.started_at: Micros | None = None
@@ -228,7 +232,7 @@ class Attempt:
 
     def steps(self) -> Steps:
         """Return the job's steps, which are read from the store on first use."""
-        with _steps_lock:
+        with _attempts_lock:
             if self._steps is None:
                 self._steps = Steps(self)
             return self._steps
@@ -251,6 +255,18 @@ class Attempt:
     def disown(self) -> None:
         """Note that the store has refused a write, because the job is no longer this attempt's."""
         self.request_stop(LOST)
+
+    def spend(self, name: str, units: int) -> None:
+        """Add to `spent`. Raises `ConfigError` unless the task has such a limit."""
+        names = [limit.name for limit in self.task.limits if isinstance(limit.size, Rate) and limit.size.is_bucket]
+        if name not in names:
+            raise ConfigError(
+                f"task {self.task.name} has no rate limit named {name!r} with a cost or a burst: "
+                + (f"pass {' or '.join(map(repr, names))}" if names else "declare one with Limit(…, name=…, cost=…)")
+            )
+        with _attempts_lock:
+            spent = self.spent or {}
+            self.spent = spent | {name: spent.get(name, 0) + units}  # assigned, so that an isolated process forwards it
 
     def count_as_first(self) -> None:
         """Note that the store counts this attempt as the job's first, because it has saved a new step."""

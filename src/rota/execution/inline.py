@@ -182,7 +182,9 @@ def _run_next(config: InlineConfig, worker: str, after: AfterHooks, history: His
     attempt, outcome = _run_job(config, worker, job)
     cooldowns, cooldown = ((), 0) if config.limits is None else config.limits.cooldowns(job, outcome)
     final = starts.final_outcome(attempt, outcome)
-    end = Completion(job.id, job.claim, final, attempt.took, is_retained(final, config.kept), permits, cooldowns, cooldown)
+    charges = config.limits.charges(job, attempt.spent) if config.limits is not None and attempt.spent else ()
+    keep = is_retained(final, config.kept)
+    end = Completion(job.id, job.claim, final, attempt.took, keep, permits, cooldowns, cooldown, charges)
     if attempt.finishing:
         end, recorded = _reconcile_completion(config, worker, attempt, end)
     else:

@@ -272,6 +272,8 @@ class Child:
                 on_start(attempt)
             case "progress":
                 attempt.progress = payload
+            case "spent":
+                attempt.spent = payload
             case "finishing":
                 attempt.finishing = True
             case "result":

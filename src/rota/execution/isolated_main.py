@@ -63,6 +63,7 @@ class _ForwardingAttempt(Attempt):
     __slots__ = ("_pipe", "_send")
 
     progress = _forwarded("progress", None)
+    spent = _forwarded("spent", None)
     finishing = _forwarded("finishing", False)
     result = _forwarded("result", None)
     waited_at = _forwarded("waited_at", -math.inf)

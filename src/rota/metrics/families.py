@@ -46,6 +46,7 @@ def _queues(snapshot: Snapshot) -> Iterator[Metric]:
     yield _gauge("rota_jobs", "Unfinished jobs.", ["queue", "state"], by_state)
     serving_all = sum(worker.queues is None for worker in snapshot.workers)
     serving = Counter(queue for worker in snapshot.workers for queue in set(worker.queues or ()))
+    serving.subtract(queue for worker in snapshot.workers if worker.queues is None for queue in worker.excluded)
     yield _gauge(
         "rota_queue_wait_seconds",
         "How long the oldest due job has waited; 0 while the queue is paused.",

@@ -1,6 +1,7 @@
 """Job states, and the records that stores, workers and apps exchange."""
 
 from rota.model.admin import (
+    Backlog,
     Changed,
     Count,
     Edit,
@@ -20,7 +21,7 @@ from rota.model.admin import (
 from rota.model.histogram import Histogram
 from rota.model.history import Activity, Depth, HistoryRange, HistoryRow
 from rota.model.jobs import AttemptRow, Inserted, JobRow, NewJob, Progress, ScheduleRow, TaskRow
-from rota.model.limits import Adopted, FastClaim, Handover, LimitRow, LimitState, Permits, Reserved, Tally
+from rota.model.limits import Adopted, Charge, FastClaim, Handover, LimitRow, LimitState, Permits, Reserved, Tally
 from rota.model.outcomes import SUCCEEDED, Again, Cancelled, Cooldown, Failed, Failure, Outcome, Released, Snoozed, Succeeded
 from rota.model.schedules import DueSchedules, ScheduleChange, ScheduledRun, ScheduleKey, ScheduleRecords, StoredSchedule
 from rota.model.starts import Start, StartResult
@@ -36,6 +37,7 @@ from rota.model.workers import (
     Promoted,
     Reaped,
     Report,
+    Rotation,
     Settled,
     WorkerRow,
 )
@@ -53,8 +55,10 @@ __all__ = [
     "Adopted",
     "Again",
     "AttemptRow",
+    "Backlog",
     "Cancelled",
     "Changed",
+    "Charge",
     "ClaimRequest",
     "Claimed",
     "Completion",
@@ -96,6 +100,7 @@ __all__ = [
     "RepairProgress",
     "Report",
     "Reserved",
+    "Rotation",
     "ScheduleChange",
     "ScheduleKey",
     "ScheduleRecords",

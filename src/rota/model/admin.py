@@ -167,6 +167,15 @@ class Count(Struct, frozen=True):
     oldest: Micros
 
 
+class Backlog(Struct, frozen=True):
+    """The queued and held jobs of one fairness key in a queue."""
+
+    key: str
+    jobs: int
+    oldest: Micros
+    """The earliest of their due times."""
+
+
 class Unfinished(Struct, frozen=True):
     """The number of unfinished jobs with one queue and state, and the due time of the oldest.
 

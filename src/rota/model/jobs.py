@@ -44,6 +44,8 @@ class NewJob(Struct, frozen=True, gc=False):
     """Jobs with the same sequence run one after another, in the order of their inserts."""
     halt: bool = False
     """Whether the job keeps its place in its sequence if it fails, until it is retried or deleted."""
+    fair: str | None = None
+    """The fairness key: in a queue and priority, the keys that have due jobs take turns."""
 
     @property
     def expiring(self) -> bool:
@@ -163,6 +165,8 @@ class JobRow(Struct, frozen=True):
     """Whether the job keeps its place in its sequence if it fails."""
     listening: bool = False
     """Whether its last run ended in a wait that a signal or one of its children can end before `due`."""
+    fair: str | None = None
+    """The fairness key."""
 
     @property
     def halted(self) -> bool:

@@ -29,7 +29,17 @@ class Reserved(Struct, frozen=True):
     now: Micros
     """When they were reserved."""
     intervals: Mapping[str, Micros]
-    """The interval of each rate limit by name, with overrides applied."""
+    """The interval of each rate limit by name, with overrides applied; see `rota.rules.admission.intervals`."""
+
+
+class Charge(Struct, frozen=True, array_like=True):
+    """The units that an attempt used under a rate limit beyond its cost. A negative number is a refund."""
+
+    name: str
+    key: str
+    units: int
+    span: Micros
+    """How much longer the partition must be kept."""
 
 
 class FastClaim(Struct, frozen=True):
@@ -70,6 +80,10 @@ class LimitRow(Struct, frozen=True):
     """When the last job started, for a rate limit."""
     closed_until: Micros | None = None
     """The end of a cooldown that a job requested."""
+    used: float | None = None
+    """The units of a rate that were in use right after the last start, or `None` for one."""
+    wanted: int | None = None
+    """The cost of a held job that cheaper ones must not overtake."""
 
 
 class LimitState(Struct, frozen=True):
@@ -83,3 +97,5 @@ class LimitState(Struct, frozen=True):
     """When `started_at` stops being relevant."""
     closed_until: Micros | None = None
     """The end of a cooldown that a job requested."""
+    used: float | None = None
+    """The units of a rate that were in use right after the last start, or `None` for one."""

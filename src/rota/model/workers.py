@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Hashable, Iterable, Mapping
 
 from msgspec import Struct
 
 from rota._utils.clock import Micros
-from rota.model.limits import FastClaim, Handover, Permits, Reserved
+from rota.model.limits import Charge, FastClaim, Handover, Permits, Reserved
 from rota.model.outcomes import Outcome
 from rota.model.states import State
 
@@ -52,6 +52,8 @@ class WorkerRow(Struct, frozen=True):
     """The limits that its claims enforce, as pairs of task and limit name, or `None` if it does not report them."""
     records_starts: bool = False
     """Whether it calls `record_starts` before the last attempt of every job."""
+    excluded: list[str] = []
+    """The queues that it leaves out although `queues` is `None`."""
 
     @property
     def crashed(self) -> bool:
@@ -70,7 +72,22 @@ class WorkerRow(Struct, frozen=True):
 
     def serves(self, queue: str) -> bool:
         """Return whether the worker claims jobs from this queue."""
-        return self.queues is None or queue in self.queues
+        return queue not in self.excluded if self.queues is None else queue in self.queues
+
+
+class Rotation(Struct):
+    """How a worker takes turns, and whose turn it is; see `rota.rules.turns`. `admit` updates it in place."""
+
+    by_key: bool = False
+    """Whether fairness keys take turns."""
+    weights: Mapping[str, int] = {}
+    """If not empty, queues take turns of this many jobs."""
+    queue_turn: tuple[str, int] | None = None
+    last_keys: dict[tuple[str, int], str] = {}
+    """The key that had the last turn, by queue and priority."""
+    keyless_positions: dict[Hashable, tuple[Micros, str]] = {}
+    """The due time and id from which a SQL store searches a band for jobs without a key, until `rescan_at`."""
+    rescan_at: float = 0.0
 
 
 class ClaimRequest(Struct, frozen=True):
@@ -110,6 +127,17 @@ class ClaimRequest(Struct, frozen=True):
     """By queue, the tasks whose jobs stay queued for other workers. Sent only with `Feature.ROLLING_DEPLOYS`."""
     held_per_job: int = 0
     """For `admit`: how many jobs the worker's last claim held for each that it took. A hint of how many to examine."""
+    rotation: Rotation | None = None
+    """For `admit`: take turns instead of the oldest jobs. Sent only to a store that has `backlogs`."""
+
+    def count_fitting(self, args: Iterable[str]) -> int:
+        """Return how many jobs with these arguments a claim takes: up to the one that reaches `max_bytes`."""
+        count = total = 0
+        for count, text in enumerate(args, 1):
+            total += len(text)
+            if 0 < self.max_bytes <= total:
+                return count
+        return count
 
     def may_be_cut(self, args: Iterable[str]) -> bool:
         """Return whether `max_bytes` may have ended a claim of jobs with these arguments. A character has up to four bytes."""
@@ -139,6 +167,8 @@ class Claimed(Struct, frozen=True, gc=False):
     """When the job was enqueued, if the store reports it."""
     expires_in: Micros | None = None
     """How long after the claim the job may still start, by the store's clock. Not positive if it has expired."""
+    fair: str | None = None
+    """The fairness key."""
 
     @property
     def attempt(self) -> int:
@@ -160,6 +190,8 @@ class Completion(Struct, frozen=True, gc=False):
     closes: Permits = ()
     """The limit partitions that start a cooldown of `closes_for`, by the store's clock."""
     closes_for: Micros = 0
+    charges: tuple[Charge, ...] = ()
+    """Corrections of the job's costs. They apply only if the claim is current, so a repeated completion changes nothing."""
 
 
 class FinishResult(Struct, frozen=True):

@@ -11,6 +11,7 @@ from operator import attrgetter
 from typing import assert_never
 
 from msgspec import Struct
+from msgspec.structs import replace
 
 from rota._utils.clock import SECOND, Micros
 from rota.rules.limit_partitions import Partition
@@ -37,6 +38,9 @@ _MAX_UNCOUNTED_PERMITS = 1_000
 _MAX_CLOCK_SKEW = 60 * SECOND
 """A start further in the future than this was written by a wrong clock, or by a test, and is ignored."""
 
+Costs = Mapping[str, Mapping[str, int]]
+"""The costs of jobs, by id and limit name."""
+
 
 class Usage(Struct, frozen=True):
     """The current usage of a limit partition. The defaults describe an unused one."""
@@ -44,9 +48,13 @@ class Usage(Struct, frozen=True):
     running: int = 0
     """The number of running jobs."""
     started_at: Micros | None = None
-    """The last start, which may be a reserved one. The current interval is added to it, so a new rate applies immediately."""
+    """The last start, which may be a reserved one. Waits count from it at the current rate, so a new one applies at once."""
     closed_until: Micros | None = None
     """The end of a cooldown that a job requested after hitting an external limit."""
+    used: float | None = None
+    """The units of a rate that were in use right after the last start, or `None` for one. Those beyond the burst are a debt."""
+    wanted: int | None = None
+    """The cost of a job that a rate holds. Cheaper jobs wait as long as that one, or they would keep it waiting forever."""
 
 
 class Candidate(Struct, frozen=True):
@@ -54,6 +62,8 @@ class Candidate(Struct, frozen=True):
 
     id: str
     instances: tuple[Partition, ...] = ()
+    costs: Mapping[str, int] | None = None
+    """The units that it uses, by the name of a rate limit. The default is one."""
 
 
 class Admitted(Struct, frozen=True):
@@ -83,7 +93,7 @@ class Admission(Struct, frozen=True):
     decisions: tuple[Decision, ...]
     """One decision per candidate, in order. They end when the slots are full, or at a job that may not be prefetched."""
     usage: Mapping[Partition, Usage]
-    """The new usage of each partition that admitted a job."""
+    """The new usage of each partition that admitted a job, or whose `wanted` has changed."""
     again_at: Micros | None
     """When to try again: the earliest time at which a partition that held or admitted a candidate regains capacity by waiting.
 
@@ -124,6 +134,8 @@ def admit(
     limit by name; a limit that is missing no longer exists and holds no jobs. A job takes a permit in all its partitions or in
     none. A held job reserves nothing: jobs that need fewer partitions may overtake it, but jobs that need the same ones cannot.
 
+    A rate is a bucket of `burst` units that refills evenly. A job needs its cost, or a full bucket if it costs more than that.
+
     If `starts` is positive, each job under a rate reserves the next free start time within `horizon`, and such jobs are
     admitted beyond `slots`, up to a total of `starts`.
 
@@ -154,9 +166,11 @@ def admit(
                 for each in partitions
                 if each.limit in sizes
             ]
-            rates = sorted((budget for budget in needed if budget.interval), key=attrgetter("interval"))
+            rates = [budget for budget in needed if isinstance(budget.size, Rate)]
         if taken >= slots and (taken >= starts or not rates):
             break
+        for budget in rates:
+            budget.expect(candidate.costs.get(budget.partition.limit, 1) if candidate.costs else 1)
         full: _PartitionBudget | None = None
         no_prefetch = False
         for budget in needed:  # a plain loop, because this runs for every job
@@ -164,11 +178,12 @@ def admit(
                 full = budget
                 break
             no_prefetch |= budget.free_for_prefetch <= 0
-        start = rates[0].next_start if rates else None
+        start = min(rates, key=_interval).next_start if rates and starts else None
         if full is None and start is not None:
             # Waiting for a slower rate would waste the fastest one's start times, which other jobs could use.
-            full = next((budget for budget in rates if budget.next_start > start), None)
+            full = min((budget for budget in rates if budget.next_start > start), key=_interval, default=None)
         if full is not None:
+            full.hold()
             opening = opens_at(full.size, full.usage, now)
             decisions.append(Held(candidate.id, full.partition, opening))
             openings.add(opening)
@@ -179,7 +194,7 @@ def admit(
         decisions.append(Admitted(candidate.id, start))
         for budget in needed:
             budget.take(now if start is None else start)
-    after = {partition: budget.usage for partition, budget in budgets.items() if budget.admitted}
+    after = {partition: budget.usage for partition, budget in budgets.items() if budget.admitted or budget.holds}
     openings |= {opens_at(sizes[partition.limit], used, now) for partition, used in after.items()}
     return Admission(tuple(decisions), after, min((at for at in openings if at is not None and at > now), default=None))
 
@@ -192,49 +207,68 @@ class _PartitionBudget:
         self.size = size
         self.admitted = 0
         """The number of jobs admitted so far."""
-        self._before = usage or _UNUSED
-        self._last_start = now
-        opening = opens_at(size, self._before, now)
+        self.holds = False
+        """Whether it has held a job that has a cost."""
+        self._usage = usage or _UNUSED
+        self._now, self._until = now, until
+        self._cost = 1
         self.interval = 0
-        """The time between reserved starts, or 0 if the partition reserves none."""
-        self.next_start = now if opening is None else opening
-        self._until = now if until is None else until
-        match size:
-            case Concurrency(most):
-                self.free = most - self._before.running if opening == now else 0
-                self.free_for_prefetch = max_prefetched(most) - self._before.running
-            case Rate() if until is None:  # never prefetched: a job must start when it is admitted
-                self.free = 1 if opening == now else 0
-                self.free_for_prefetch = 0
-            case Rate():
-                self.interval = size.interval
-                self.free = self.free_for_prefetch = starts_until(size, self.next_start, self._until)
-            case _:
-                assert_never(size)
+        """For a rate, the time in which the cost of the next job is replenished."""
+        self.next_start = now
+        self.free = self.free_for_prefetch = 0
+        if isinstance(size, Concurrency):
+            self.free = size.most - self._usage.running if opens_at(size, self._usage, now) == now else 0
+            self.free_for_prefetch = max_prefetched(size.most) - self._usage.running
 
     @property
     def usage(self) -> Usage:
-        before = self._before
-        return Usage(before.running + self.admitted, self._last_start, before.closed_until) if self.admitted else before
+        if not self.admitted:
+            return self._usage
+        started_at = self._usage.started_at if isinstance(self.size, Rate) else self._now
+        return replace(self._usage, running=self._usage.running + self.admitted, started_at=started_at)
+
+    def expect(self, cost: int) -> None:
+        """Find the start time of a job of this cost under a rate. Without a reservation it must start now, unprefetched."""
+        assert isinstance(self.size, Rate)
+        self._cost, self.interval = cost, self.size.span(cost)
+        self.next_start = next_start(self.size, self._usage, self._now, cost)
+        self.free = int(not self.holds and self.next_start <= (self._now if self._until is None else self._until))
+        self.free_for_prefetch = 0 if self._until is None else self.free
 
     def take(self, start: Micros) -> None:
         self.admitted += 1
         self.free -= 1
         self.free_for_prefetch -= 1
-        if self.interval:
-            self._last_start, self.next_start = start, start + self.interval
-            if self.next_start > self._until:
-                self.free = 0
+        if isinstance(self.size, Rate):
+            used = units_in_use(self.size, self._usage, start) + self._cost
+            self._usage = replace(self._usage, started_at=start, used=None if used == 1 else used, wanted=None)
+
+    def hold(self) -> None:
+        if isinstance(self.size, Rate) and self.size.has_costs and not self.holds:
+            self.holds = True
+            self._usage = replace(self._usage, wanted=max(self._cost, self._usage.wanted or 0))
+
+
+_interval = attrgetter("interval")
 
 
 def intervals(sizes: Mapping[str, Size]) -> dict[str, Micros]:
-    """Return the interval of each rate limit among these sizes."""
-    return {name: size.interval for name, size in sizes.items() if isinstance(size, Rate)}
+    """Return the interval of each rate limit, which sets how late a job may start.
+
+    That of a bucket counts as at least a second: its jobs start together, and a missed start wastes a job's whole cost.
+    """
+    return {name: max(size.interval, SECOND * size.is_bucket) for name, size in sizes.items() if isinstance(size, Rate)}
 
 
-def starts_until(rate: Rate, first: Micros, until: Micros) -> int:
-    """Return how many starts fit between `first` and `until`, both included."""
-    return max(0, (until - first) // rate.interval + 1)
+def starts_until(rate: Rate, usage: Usage, now: Micros, until: Micros) -> int:
+    """Return how many held jobs could start by `until`. With costs this is an estimate, and at least one if any job could."""
+    unreserved = replace(usage, wanted=None)
+    if (first := next_start(rate, unreserved, now)) > until:
+        return 0
+    if not rate.is_bucket:
+        return (until - first) // rate.interval + 1
+    units = rate.burst - units_in_use(rate, usage, first) + (until - first) * rate.starts / rate.period
+    return max(1, int(units / (usage.wanted or 1)))
 
 
 def opens_at(size: Size, usage: Usage, now: Micros) -> Micros | None:
@@ -244,7 +278,7 @@ def opens_at(size: Size, usage: Usage, now: Micros) -> Micros | None:
         case Concurrency(most):
             return None if usage.running >= most else opening
         case Rate():
-            return _next_start(size.interval, usage.started_at, opening)
+            return next_start(size, usage, now)
         case _:
             assert_never(size)
 
@@ -282,11 +316,29 @@ def poll_interval(poll: Micros, sizes: Iterable[Size], minimum: Micros = MIN_POL
     return min(poll, max(shortest, minimum, MIN_POLL_INTERVAL))
 
 
-def _next_start(interval: Micros, started_at: Micros | None, at: Micros) -> Micros:
-    """Return the first time from `at` on that is one interval after the last start, ignoring a clock that was set back."""
-    if started_at is None or started_at - at > max(interval, _MAX_CLOCK_SKEW):
+def next_start(rate: Rate, usage: Usage, now: Micros, cost: int = 1) -> Micros:
+    """Return the first time from `now` on at which a job of this cost may start. It is never before the last start.
+
+    >>> [next_start(Rate(1, 10, burst=3), Usage(started_at=0, used=2), now=0, cost=cost) for cost in (1, 2, 99)]
+    [0, 10, 20]
+    """
+    at = max(now, usage.closed_until or now)
+    if usage.started_at is None or _is_from_wrong_clock(rate, usage.started_at, at):
         return at
-    return max(at, started_at + interval)
+    spare = rate.burst - min(max(cost, usage.wanted or 0), rate.burst)
+    return max(at, usage.started_at + rate.span(max(0, (1 if usage.used is None else usage.used) - spare)))
+
+
+def units_in_use(rate: Rate, usage: Usage, at: Micros) -> float:
+    """Return how many units of a rate have not been replenished at this time."""
+    used = 1 if usage.used is None else usage.used
+    if usage.started_at is None or _is_from_wrong_clock(rate, usage.started_at, at) or at >= usage.started_at + rate.span(used):
+        return 0
+    return max(0, used - max(0, at - usage.started_at) * rate.starts / rate.period)
+
+
+def _is_from_wrong_clock(rate: Rate, started_at: Micros, at: Micros) -> bool:
+    return started_at - at > max(rate.interval, _MAX_CLOCK_SKEW)
 
 
 _UNUSED = Usage()

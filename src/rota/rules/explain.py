@@ -40,7 +40,10 @@ class Explanation(Struct, frozen=True):
     holders: list[str] = []
     """The ids of the jobs running in that partition, as far as this app can identify them."""
     ahead: int | None = None
-    """The number of queued jobs ahead of it in its queue. `None` if it is not queued, or if there are too many to count."""
+    """The number of queued jobs ahead of it in its queue, except those of other fairness keys at its priority.
+
+    `None` if it is not queued, or if there are too many to count.
+    """
     pause: PauseRow | None = None
     """The pause of its queue, if the job is waiting."""
     seal: TransferLock | None = None
@@ -125,7 +128,7 @@ def _sentences(
                 _last_attempt(job),
                 paused,
                 *full,
-                trouble or ("" if paused or stuck else _position(ahead)),
+                trouble or ("" if paused or stuck else _position(ahead) if job.fair is None else _turn(ahead)),
             ]
         case State.HELD:
             return [
@@ -240,6 +243,17 @@ def _position(ahead: int | None) -> str:
     return f"It is waiting for a free worker slot behind {_format_jobs(ahead)} with a higher priority or an earlier due time."
 
 
+def _turn(ahead: int | None) -> str:
+    text = "Its fairness key takes turns with the others in its queue"
+    if ahead is None:
+        return f"{text}, which has many jobs."
+    return (
+        f"{text}: it is behind {_format_jobs(ahead)} with that key or a higher priority."
+        if ahead
+        else f"{text}: it is that key's next job."
+    )
+
+
 def _all_stalled(job: JobRow, now: Micros, workers: Sequence[WorkerRow], stalls: Sequence[Stall]) -> bool:
     able = {
         worker.id for worker in workers if worker.lease_until > now and worker.serves(job.queue) and job.task in worker.tasks
@@ -261,7 +275,7 @@ def _unserved(job: JobRow, now: Micros, workers: Sequence[WorkerRow]) -> str:
     live = [worker for worker in workers if worker.lease_until > now]
     if not live:
         return "No worker is alive: start one with rota worker."
-    serving = [worker for worker in live if worker.queues is None or job.queue in worker.queues]
+    serving = [worker for worker in live if worker.serves(job.queue)]
     if not serving:
         return f"No live worker serves queue {job.queue!r}: start one with --queues {quote(job.queue)}."
     if not any(job.task in worker.tasks for worker in serving):
@@ -286,6 +300,11 @@ def _limit_sentences(job: JobRow, now: Micros, limit: LimitStatus | None, holder
         return [f"{was_full}. Its size is unknown without the task's code.", others]
     if not limit.full:
         return [f"{was_full}, but has capacity now: the next worker to poll queues it.", others]
+    if until and limit.left is not None:
+        quota = (
+            f"{limit.left:,} of {limit.burst:,} units are left" if limit.left >= 0 else f"it is {-limit.left:,} units in debt"
+        )
+        return [f"{name} {until}: {quota}, and it refills at {limit.size}.", others]
     if until:
         return [f"{name} {until}: starts under {limit.size} are evenly spaced.", others]
     return [f"{name}: {limit.running} of {limit.size} running{_list_holders(holders)}.", others]

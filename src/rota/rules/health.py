@@ -297,13 +297,11 @@ def _stalled(stall: Stall) -> Problem:
 
 
 def _unserved_queues(waiting: Sequence[Count], live: Sequence[WorkerRow]) -> list[Problem]:
-    if any(worker.queues is None for worker in live):
-        return []
     if waiting and not live:
         names = _join_names(sorted({repr(count.queue) for count in waiting}))
         text = f"no worker is alive, and jobs wait on {names}: start one with rota worker"
         return [Problem(ProblemKind.UNSERVED_QUEUE, text, sum(count.jobs for count in waiting))]
-    served = {queue for worker in live for queue in worker.queues or ()}
+    served = {queue for queue in {count.queue for count in waiting} if any(worker.serves(queue) for worker in live)}
     jobs: dict[str, int] = {}
     for count in waiting:
         if count.queue not in served:
@@ -322,7 +320,7 @@ def _unserved_queues(waiting: Sequence[Count], live: Sequence[WorkerRow]) -> lis
 def _unknown_tasks(unfinished: Sequence[Count], live: Sequence[WorkerRow]) -> list[Problem]:
     jobs: dict[str, int] = {}
     for count in unfinished:
-        serving = [worker for worker in live if worker.queues is None or count.queue in worker.queues]
+        serving = [worker for worker in live if worker.serves(count.queue)]
         # An unserved queue is already reported as a problem of its own.
         if serving and not any(count.task in worker.tasks for worker in serving):
             jobs[count.task] = jobs.get(count.task, 0) + count.jobs
@@ -362,7 +360,7 @@ def _unserved_schedules(stored: Sequence[StoredSchedule], live: Sequence[WorkerR
     late: dict[tuple[str, str], str] = {}
     for each in stored:
         task, queue = each.job.task, each.job.queue
-        if not any(task in worker.tasks and (worker.queues is None or queue in worker.queues) for worker in live):
+        if not any(task in worker.tasks and worker.serves(queue) for worker in live):
             unserved.setdefault((task, queue), f"{each.state.name} of {task} (queue {queue})")
         elif overdue(each.state, now):
             late[each.key] = f"{each.state.name} of {task} (due {(now - each.state.next_at) / SECOND:.0f} s ago)"

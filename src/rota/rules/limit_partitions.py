@@ -2,26 +2,21 @@
 
 from __future__ import annotations
 
-import json
-import math
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from enum import Enum
 from functools import partial
 from inspect import Parameter, Signature
-from typing import Any
-from uuid import UUID
+from typing import Any, TypeVar
 
 from msgspec import Struct
 
 from rota.codec import clean, failure_of
-from rota.codec.text import escape
-from rota.codec.values import describe_type
+from rota.codec.values import brief, describe_type
 from rota.errors import ArgumentsError
-from rota.rules.limits import Declared
+from rota.rules.keys import KEY_TYPES, fair_text, key_text
+from rota.rules.limits import Declared, Key, is_units
+from rota.rules.options import MAX_INT32
 
-KEY_LIMIT = 200
-"""The maximum length of a partition key, because stores index it."""
-
+_T = TypeVar("_T")
 
 Binder = Callable[[Sequence[Any], Mapping[str, Any]], dict[str, Any]]
 """Maps a call's positional and keyword arguments to parameter names."""
@@ -45,7 +40,7 @@ class Partition(Struct, frozen=True, order=True, cache_hash=True):
 
 
 class BadKey(ArgumentsError):
-    """A limit's key function produced no valid key for these arguments."""
+    """A key or cost function produced no valid value for these arguments."""
 
 
 def partitions_of(limits: Iterable[Declared], arguments: Mapping[str, object]) -> tuple[Partition, ...]:
@@ -61,6 +56,18 @@ def partitions_of(limits: Iterable[Declared], arguments: Mapping[str, object]) -
     return tuple(
         Partition(limit.name) if limit.key is None else Partition(limit.name, _key(limit, arguments)) for limit in limits
     )
+
+
+def costs_of(limits: Iterable[Declared], arguments: Mapping[str, object]) -> dict[str, int]:
+    """Return the units that a job uses under each limit that has a cost function, by name. Raises `BadKey`."""
+    costs = {}
+    for limit in limits:
+        if limit.cost is not None:
+            label = f"the cost of limit {limit.name!r}"
+            if not is_units(cost := _call(limit.cost, limit.cost_arguments, arguments, label, "cost")):
+                raise BadKey(f"{label} returned {brief(cost)}: return a whole number from 0 to {MAX_INT32}")
+            costs[limit.name] = int(cost)
+    return costs
 
 
 def bind_arguments(signature: Signature, args: Sequence[Any], kwargs: Mapping[str, Any]) -> dict[str, Any]:
@@ -107,73 +114,33 @@ def argument_binder(signature: Signature) -> Binder:
     return bind
 
 
-def key_text(value: object) -> str:
-    """Return a partition key as JSON that is the same for equal values, before and after a round trip through the store.
-
-    A whole `float` is written as an `int`, a list like a tuple, a UUID as a string and an enum member as its value. A long key
-    is truncated and ends in a digest. Raises `ValueError` for a value that cannot be a key.
-
-    >>> key_text((7, "acme", 2.0)), key_text("7")
-    ('[7,"acme",2]', '"7"')
-    """
-    text = _to_json(value)
-    if len(text) <= KEY_LIMIT:
-        return text
-    from hashlib import sha256  # imported late: it loads megabytes of OpenSSL, and long keys are rare
-
-    digest = sha256(text.encode()).hexdigest()[:32]
-    return f"{text[: KEY_LIMIT - len(digest) - 1]}…{digest}"
+def fair_key(key: Key, names: frozenset[str] | None, task: str, arguments: Mapping[str, object]) -> str | None:
+    """Return a job's fairness key. `names` are the arguments that the function takes. Raises `BadKey`."""
+    label = f"the fairness key of task {task}"
+    return _text(fair_text, _call(key, names, arguments, label, "key"), label)
 
 
 def _key(limit: Declared, arguments: Mapping[str, object]) -> str:
     assert limit.key is not None
-    names = arguments if limit.key_arguments is None else limit.key_arguments & arguments.keys()
+    label = f"the key of limit {limit.name!r}"
+    return _text(key_text, _call(limit.key, limit.key_arguments, arguments, label, "key"), label)
+
+
+def _call(function: Key, wanted: frozenset[str] | None, arguments: Mapping[str, object], label: str, kind: str) -> object:
+    names = arguments if wanted is None else wanted & arguments.keys()
     try:
-        value = limit.key(**{name: arguments[name] for name in names})
+        return function(**{name: arguments[name] for name in names})
     except KeyboardInterrupt:
         raise  # it is meant for the caller
     except BaseException as error:  # a key function may even call sys.exit
         failure = failure_of(error)
-        detail = (
-            f"raised {failure.type}: {clean(failure.message, 300)}; fix the key function, or pass arguments that it accepts"
-        )
-        raise BadKey(f"the key of limit {limit.name!r} {detail}") from error
+        remedy = f"fix the {kind} function, or pass arguments that it accepts"
+        raise BadKey(f"{label} raised {failure.type}: {clean(failure.message, 300)}; {remedy}") from error
+
+
+def _text(convert: Callable[[object], _T], value: object, label: str) -> _T:
     try:
-        return key_text(value)
+        return convert(value)
     except (ValueError, RecursionError) as error:
         found = error if isinstance(error, ValueError) else f"{describe_type(value)} that is nested too deeply"
-        raise BadKey(
-            f"the key of limit {limit.name!r} returned {found}: return a str, a finite number, a bool, None, a UUID, "
-            "or a tuple of these, for example str(…)"
-        ) from None
-
-
-def _to_json(value: object) -> str:
-    match value:
-        case None:
-            return "null"
-        case Enum():
-            return _to_json(value.value)
-        case bool():
-            return "true" if value else "false"
-        case int() if abs(value) >= _MAX_INT:
-            raise ValueError("a number of more than 1,000 digits")
-        case int():
-            return int.__repr__(value)
-        case float() if not math.isfinite(value):
-            raise ValueError(float.__repr__(value))
-        case float():
-            return int.__repr__(int(value)) if value.is_integer() else float.__repr__(value)
-        case str():
-            # Some stores reject control characters and lone surrogates, so these get escapes that JSON itself never writes.
-            return escape(json.dumps(value, ensure_ascii=False))
-        case UUID():
-            return f'"{value}"'
-        case tuple() | list():
-            return f"[{','.join(map(_to_json, value))}]"
-        case _:
-            raise ValueError(describe_type(value))
-
-
-_MAX_INT = 10**1_000
-"""Integers from here on are rejected, well before Python's default limit on converting them to text."""
+        raise BadKey(f"{label} returned {found}: return {KEY_TYPES}, for example str(…)") from None

@@ -1,10 +1,12 @@
 """The sizes of limits and their notation: `2` for two jobs at once, `"10/m"` for one start every six seconds.
 
-A rate limit spaces starts evenly. Unlike a token bucket, that keeps "ten a minute" true for every sliding window.
+By default a rate limit spaces starts evenly, which keeps "ten a minute" true for every sliding window. With a burst, it is a
+token bucket.
 """
 
 from __future__ import annotations
 
+import math
 import re
 from typing import assert_never
 
@@ -38,6 +40,19 @@ class Rate(Struct, frozen=True):
 
     starts: int
     period: Micros
+    burst: int = 1
+    """How many unused units can be saved up."""
+    has_costs: bool = False
+    """Whether a job may use another number of units than one. `starts` then counts units."""
+
+    @property
+    def is_bucket(self) -> bool:
+        """Whether it does more than space starts evenly."""
+        return self.burst > 1 or self.has_costs
+
+    def span(self, units: float) -> Micros:
+        """Return the time in which this many units are replenished, rounded up."""
+        return self.interval if units == 1 else min(math.ceil(units * self.period / self.starts), LONGEST)
 
     @property
     def interval(self) -> Micros:
@@ -127,7 +142,7 @@ def equivalent(one: Size, other: Size) -> bool:
     """
     match one, other:
         case Rate(), Rate():
-            return one.interval == other.interval
+            return (one.interval, one.burst) == (other.interval, other.burst)
         case _:
             return one == other
 
@@ -141,8 +156,8 @@ def describe_size(size: Size) -> str:
     match size:
         case Concurrency(most):
             return f"{most} at once"
-        case Rate():
-            return f"{size}"
+        case Rate(burst=burst):
+            return f"{size}" if burst == 1 else f"{size} with a burst of {burst}"
         case _:
             assert_never(size)
 

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import math
+
 from msgspec import Struct
 
 from rota._utils.clock import Micros
 from rota.model import LimitRow
-from rota.rules.admission import Usage, opens_at
-from rota.rules.limit_sizes import Size
+from rota.rules.admission import Usage, opens_at, units_in_use
+from rota.rules.limit_sizes import Rate, Size
+from rota.rules.limits import overridden
 
 
 class LimitStatus(Struct, frozen=True):
@@ -35,15 +38,21 @@ class LimitStatus(Struct, frozen=True):
     """When the last job started, for a rate limit."""
     closed_until: Micros | None
     """The end of a cooldown that a job requested."""
+    burst: int | None = None
+    """For a rate with a burst or costs, how many units it can save up."""
+    left: int | None = None
+    """How many of those units are available now. It is negative while a debt is paid off."""
 
 
 def limit_status(row: LimitRow, tasks: list[str], declared: Size | None, override: Size | None, now: Micros) -> LimitStatus:
     """Combine a stored partition with the declared size and the override of its limit."""
-    size = declared if override is None or (declared is not None and type(override) is not type(declared)) else override
+    size = override if declared is None else overridden(declared, override)
     closed = row.closed_until if row.closed_until is not None and row.closed_until > now else None
     opening: Micros | None = closed or now
-    if size is not None:
-        opening = opens_at(size, Usage(row.running, row.started_at, closed), now)
+    usage = Usage(row.running, row.started_at, closed, row.used, row.wanted if row.held else None)
+    if size is not None and (declared is not None or row.used is None):  # an override does not show the burst
+        opening = opens_at(size, usage, now)
+    bucket = size if isinstance(size, Rate) and size.is_bucket else None
     return LimitStatus(
         name=row.name,
         key=row.key,
@@ -57,4 +66,6 @@ def limit_status(row: LimitRow, tasks: list[str], declared: Size | None, overrid
         opens_at=opening if opening != now else None,
         started_at=row.started_at,
         closed_until=closed,
+        burst=None if bucket is None else bucket.burst,
+        left=None if bucket is None else bucket.burst - math.ceil(units_in_use(bucket, usage, now)),
     )

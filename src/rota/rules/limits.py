@@ -10,15 +10,16 @@ import inspect
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass
 from inspect import Parameter
-from typing import Literal
+from typing import Literal, TypeGuard
 
 from msgspec import Struct
+from msgspec.structs import replace
 
 from rota._utils.signatures import read_signature
 from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.rules.limit_sizes import Rate, Size, describe_size, equivalent, read_concurrency, read_rate
-from rota.rules.options import check_name
+from rota.rules.options import MAX_INT32, check_name
 
 Key = Callable[..., object]
 """A function of a job's arguments, passed by name. Jobs for which it returns the same value share a partition."""
@@ -32,8 +33,10 @@ class Limit:
       arguments that it names, or all if it takes `**kwargs`. It returns a string, a number, a bool, `None`, a UUID, an enum
       member with such a value, or a tuple of these.
     - `name`: tasks that use the same name share the limit. By default the limit is named after its task and is not shared.
+    - `burst`: for a rate, how many unused units can be saved up and then used at once. By default starts are evenly spaced.
+    - `cost`: for a rate, a function like `key` that returns how many units a job uses, such as tokens. By default it uses one.
 
-    Raises `ConfigError` for an invalid size, key or name.
+    Raises `ConfigError` for an invalid option.
 
     >>> limit = Limit(2, key=lambda tenant_id: tenant_id, name="reports")
     >>> Limit("often", name="partner")
@@ -46,6 +49,8 @@ for example '10/m' or '1/30s'; the units are s, m, h, d and w, or seconds, minut
     _: KW_ONLY
     key: Key | None = None
     name: str | None = None
+    burst: int | None = None
+    cost: Callable[..., int] | None = None
 
     def __post_init__(self) -> None:
         read = read_rate if isinstance(self.size, str) else read_concurrency
@@ -54,6 +59,17 @@ for example '10/m' or '1/30s'; the units are s, m, h, d and w, or seconds, minut
             _parameters(self.key)
         if self.name is not None:
             check_name("limit", self.name)
+        if (self.burst is not None or self.cost is not None) and not isinstance(self.size, str):
+            raise ConfigError(f"Limit({self.size}) limits concurrency: omit burst and cost, or pass a rate such as '10/m'")
+        if self.burst is not None and not (is_units(self.burst) and self.burst):
+            raise ConfigError(f"burst={brief(self.burst)}: pass a whole number from 1 to {MAX_INT32}")
+        if self.cost is not None:
+            _parameters(self.cost, "cost")
+
+
+def is_units(value: object) -> TypeGuard[int]:
+    """Return whether this is a valid number of units of a rate limit."""
+    return isinstance(value, int) and not isinstance(value, bool) and 0 <= value <= MAX_INT32
 
 
 ConcurrencyOption = int | Limit | Sequence[int | Limit]
@@ -71,6 +87,8 @@ class Declared(Struct, frozen=True):
     key: Key | None = None
     key_arguments: frozenset[str] | None = None
     """The names of the arguments passed to the key function, or `None` for all."""
+    cost: Key | None = None
+    cost_arguments: frozenset[str] | None = None
 
 
 def limits_of(
@@ -96,14 +114,19 @@ def limits_of(
         name = limit.name if limit and limit.name else _default_name(f"{kind} of {task}", key, declared)
         if name in declared:
             raise ConfigError(f"task {task} has two limits named {name!r}: keep one of them, or give one another name")
-        declared[name] = Declared(task, name, size, key, _key_arguments(name, key, task, signature) if key else None)
+        arguments = key_arguments(f"limit {name!r}: its key", key, task, signature) if key else None
+        cost = limit.cost if limit else None
+        if limit and isinstance(size, Rate):
+            size = replace(size, burst=limit.burst or 1, has_costs=cost is not None)
+        cost_arguments = key_arguments(f"limit {name!r}: its cost", cost, task, signature, "cost") if cost else None
+        declared[name] = Declared(task, name, size, key, arguments, cost, cost_arguments)
     return tuple(declared.values())
 
 
 def check_consistent(limits: Iterable[Declared]) -> None:
     """Raise `ConfigError` if limits with the same name have different sizes: the size would then depend on the job.
 
-    Also raises if only some have a key function, because they would share no partition. The key functions themselves may
+    Also raises if only some have a key function, because they would share no partition. The key and cost functions may
     differ, as the tasks' arguments do.
     """
     first: dict[str, Declared] = {}
@@ -119,12 +142,21 @@ def check_consistent(limits: Iterable[Declared]) -> None:
 def effective_sizes(limits: Iterable[Declared], overrides: Mapping[str, Size]) -> dict[str, Size]:
     """Return the size of each limit by name: its run-time override, or else its declared size.
 
-    An override of the other kind (rate or concurrency) is left over from earlier code, and is ignored.
+    An override of the other kind (rate or concurrency) is left over from earlier code, and is ignored. A rate has costs if any
+    of its tasks does.
     """
-    return {
-        limit.name: override if isinstance(override := overrides.get(limit.name), type(limit.size)) else limit.size
-        for limit in limits
-    }
+    sizes: dict[str, Size] = {}
+    for limit in limits:
+        if not (isinstance(known := sizes.get(limit.name), Rate) and known.has_costs):
+            sizes[limit.name] = overridden(limit.size, overrides.get(limit.name))
+    return sizes
+
+
+def overridden(declared: Size, override: Size | None) -> Size:
+    """Return the size that applies under an override. A rate keeps its burst."""
+    if isinstance(declared, Rate) and isinstance(override, Rate):
+        return replace(declared, starts=override.starts, period=override.period)
+    return override if isinstance(override, type(declared)) else declared
 
 
 def cooldown_limits(requested: Literal[True] | str, limits: Sequence[Declared]) -> tuple[str, ...]:
@@ -168,30 +200,32 @@ def _key_label(key: Key) -> str:
     return named or ("key" if own.startswith("<") else own)
 
 
-def _key_arguments(name: str, key: Key, task: str, signature: inspect.Signature | None) -> frozenset[str] | None:
-    """Return the names of the arguments to pass to a key function. Raises `ConfigError` if the task lacks one."""
-    parameters = _parameters(key)
+def key_arguments(
+    label: str, key: Key, task: str, signature: inspect.Signature | None, option: str = "key"
+) -> frozenset[str] | None:
+    """Return the names of the arguments to pass to the function of this option. Raises `ConfigError` if the task lacks one."""
+    parameters = _parameters(key, option)
     named = [parameter for parameter in parameters if parameter.kind in _NAMED]
     available = None if signature is None else signature.parameters
     if available is not None and not _has_var_keyword(available.values()):
         for parameter in named:
             if parameter.default is Parameter.empty and parameter.name not in available:
                 raise ConfigError(
-                    f"limit {name!r}: its key asks for {parameter.name!r}, which is not an argument of task {task}: "
+                    f"{label} asks for {parameter.name!r}, which is not an argument of task {task}: "
                     f"it has {', '.join(available) or 'none'}"
                 )
     return None if not parameters or _has_var_keyword(parameters) else frozenset(parameter.name for parameter in named)
 
 
-def _parameters(key: Key) -> list[Parameter]:
+def _parameters(key: Key, option: str = "key") -> list[Parameter]:
     """Return a key function's parameters, or none if it cannot be inspected. Raises `ConfigError` if it is not a valid key."""
     if not callable(key):
         raise ConfigError(
-            f"key={brief(key)} is not callable: pass a function of the job's arguments, "
-            "for example key=lambda tenant_id: tenant_id"
+            f"{option}={brief(key)} is not callable: pass a function of the job's arguments, "
+            f"for example {option}=lambda {'text: len(text)' if option == 'cost' else 'tenant_id: tenant_id'}"
         )
     if inspect.iscoroutinefunction(key):
-        raise ConfigError(f"key={brief(key)} is a coroutine function: pass a synchronous function")
+        raise ConfigError(f"{option}={brief(key)} is a coroutine function: pass a synchronous function")
     try:
         parameters = list(read_signature(key).parameters.values())
     except (TypeError, ValueError):
@@ -199,10 +233,11 @@ def _parameters(key: Key) -> list[Parameter]:
     for parameter in parameters:
         if parameter.kind is Parameter.POSITIONAL_ONLY and parameter.default is Parameter.empty:
             raise ConfigError(
-                f"key={brief(key)} takes {parameter.name!r} by position, but arguments are passed by name: remove the '/'"
+                f"{option}={brief(key)} takes {parameter.name!r} by position, but arguments are passed by name: remove the '/'"
             )
     if not _has_var_keyword(parameters) and not any(parameter.kind in _NAMED for parameter in parameters):
-        raise ConfigError(f"key={brief(key)} names no argument, so all jobs would have the same key: add a parameter")
+        same = "cost" if option == "cost" else "key"
+        raise ConfigError(f"{option}={brief(key)} names no argument, so all jobs would have the same {same}: add a parameter")
     return parameters
 
 

@@ -15,6 +15,7 @@ from rota._utils.ids import is_id
 from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import Dependency, Edit, NewJob
+from rota.rules.keys import KEY_TYPES, fair_text
 
 NAME_LIMIT = 200
 MAX_INT32 = 2_147_483_647
@@ -65,6 +66,7 @@ class Options(Struct, frozen=True, kw_only=True):
     timeout: Micros | None = None
     """Replaces the task's timeout."""
     halt: bool = False
+    fair: str | None = None
 
 
 class _Context(Struct):
@@ -134,6 +136,11 @@ def _fields(name: str, value: Any) -> dict[str, Any]:
             return {name: check_flag(name, value)}
         case "timeout":
             return {name: check_timeout(name, value)}
+        case "fair":
+            try:
+                return {name: fair_text(value)}
+            except (ValueError, RecursionError):
+                raise ConfigError(f"fair={brief(value)}: pass the key itself, which is {KEY_TYPES}") from None
         case "max_delay":
             return {name: to_duration(value, name)}
         case _:
@@ -217,7 +224,7 @@ def new_job(id: str, task: str, args: str, context: str | None, options: Options
     return NewJob(
         id, task, options.queue, args, options.priority, options.run_at, options.delay, options.max_attempts, options.key,
         options.key_waiting or options.replace, context, options.expires, expires_at, options.replace, options.max_delay,
-        options.after or (), options.sequence, options.halt,
+        options.after or (), options.sequence, options.halt, options.fair,
     )  # fmt: skip
 
 

@@ -30,7 +30,7 @@ _FEATURE_OF = {method: feature for feature in reversed(Feature) for method in fe
 
 _EMPTY: dict[str, type] = {
     **dict.fromkeys(("links", "steps", "followers", "unsettled_counts", "locked_jobs", "rooms"), list),
-    **dict.fromkeys(("schedule_keys", "stored_schedules", "last_items"), list),
+    **dict.fromkeys(("schedule_keys", "stored_schedules", "last_items", "backlogs"), list),
     **dict.fromkeys(("kept_outcome", "halted_job", "full_disk", "sealed", "require", "retire"), type(None)),
     "waiting": dict,
     "waiter": Waiter,
@@ -68,13 +68,14 @@ def implements(store: object, method: str) -> bool:
 
 def check_options(store: Store, job: NewJob) -> None:
     """Raise `NotSupported` if the store would ignore one of the job's options."""
-    for used, feature, name in (
-        (job.expiring, Feature.EXPIRY, "expires"),
-        (job.replace, Feature.DEBOUNCE, "replace"),
-        (job.after, Feature.WORKFLOWS, "after"),
-        (job.sequence, Feature.WORKFLOWS, "sequence"),
+    for used, method, name in (
+        (job.expiring, "cancel_expired", "expires"),
+        (job.replace, "debounce", "replace"),
+        (job.after, "links", "after"),
+        (job.sequence, "links", "sequence"),
+        (job.fair, "backlogs", "fair"),
     ):
-        if used and not supports(store, feature):
+        if used and not implements(store, method):
             raise NotSupported(f"the store {store.url} does not support `{name}`: omit it for {job.task}, or use another store")
     if job.halt and not implements(store, "signal"):
         raise NotSupported(f"the store {store.url} does not support `halt`: omit it for {job.task}, or use another store")

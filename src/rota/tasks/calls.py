@@ -66,8 +66,9 @@ def _encode_untyped(
 
 def _check_limit_keys(task: str, limits: Iterable[Declared], pending: frozenset[str]) -> None:
     for limit in limits:
-        if limit.key is not None and (read := pending if limit.key_arguments is None else pending & limit.key_arguments):
-            raise ArgumentsError(
-                f"{task}: {min(read)} cannot be a job's output, because the key of the limit {limit.name} reads it: "
-                "pass a value, or take the key from another parameter"
-            )
+        for kind, function, names in (("key", limit.key, limit.key_arguments), ("cost", limit.cost, limit.cost_arguments)):
+            if function is not None and (read := pending if names is None else pending & names):
+                raise ArgumentsError(
+                    f"{task}: {min(read)} cannot be a job's output, because the {kind} of the limit {limit.name} reads it: "
+                    f"pass a value, or take the {kind} from another parameter"
+                )

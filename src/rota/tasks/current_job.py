@@ -14,6 +14,8 @@ from rota._utils.threads import in_new_thread
 from rota.codec import clean
 from rota.errors import LeaseLost
 from rota.model import Claimed, Progress
+from rota.rules.limits import is_units
+from rota.rules.options import MAX_INT32
 from rota.stores.base import WorkflowStore
 from rota.tasks.metadata import metadata_of, schedule_of
 from rota.tasks.saved_steps import Step, read_steps
@@ -55,6 +57,13 @@ class HasSteps(Protocol):
     job: Claimed
 
     def steps(self) -> StepRunner: ...
+
+
+@runtime_checkable
+class Spender(Protocol):
+    """An attempt that can correct its cost under a rate limit."""
+
+    def spend(self, name: str, units: int) -> None: ...
 
 
 class CurrentJob(StepMethods):
@@ -164,6 +173,24 @@ class CurrentJob(StepMethods):
 
     async def asteps(self) -> list[Step]:
         return await in_new_thread(self.steps)
+
+    def spent(self, limit: str, units: int) -> None:
+        """Report how many units the attempt really used under a rate limit that has a `cost` or a `burst`. Calls add up.
+
+        The difference from the job's cost is charged or refunded when the attempt ends, however it ends. If the worker dies,
+        the cost stands. Raises `ConfigError` if the task has no such limit, and `ValueError` for an invalid number.
+
+        >>> from rota import Limit, Rota, current_job
+        >>> app = Rota("memory://")
+        >>> @app.task(rate=Limit("9000/m", name="tokens", cost=lambda text: len(text) // 4))
+        ... def summarize(text: str) -> None:
+        ...     current_job().spent("tokens", 120)
+        """
+        if not is_units(units):
+            raise ValueError(f"spent({limit!r}, {units!r}): units must be a whole number from 0 to {MAX_INT32}")
+        if not isinstance(self._attempt, Spender):
+            raise LeaseLost(f"the attempt of job {self.id} ({self.task}) has ended: call spent from the task function")
+        self._attempt.spend(limit, units)
 
     def finish_within(self, connection: object, *, result: object = UNSET) -> None:
         """Transactional completion: mark the job as succeeded in the transaction that is open on this connection.

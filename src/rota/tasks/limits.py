@@ -9,12 +9,13 @@ from typing import Any
 from rota._utils.clock import SECOND, Micros
 from rota._utils.signatures import read_signature
 from rota.errors import NotSupported
-from rota.model import Again, Claimed, Cooldown, Failed, Handover, Outcome
+from rota.model import Again, Charge, Claimed, Cooldown, Failed, Handover, Outcome
 from rota.rules.admission import poll_interval
-from rota.rules.limit_partitions import BadKey, Binder, Partition, argument_binder, partitions_of
+from rota.rules.limit_partitions import BadKey, Binder, Partition, argument_binder, costs_of, partitions_of
 from rota.rules.limit_sizes import Concurrency, Rate, Size
 from rota.rules.limits import ConcurrencyOption, Declared, RateOption, check_consistent, effective_sizes, limits_of
 from rota.stores.base import Feature, Store, supports
+from rota.stores.fallback import implements
 from rota.tasks.decorators import as_called
 from rota.tasks.task import Task
 
@@ -32,9 +33,10 @@ class _LimitedTask:
 
     task: Task[..., Any, Any]
     bind: Binder | None
-    """Maps arguments to names for the key functions; `None` if the task has no key function."""
-    partitions: tuple[Partition, ...]
+    """Maps arguments to names for the key and cost functions; `None` if the task has none."""
+    partitions: tuple[Partition, ...] | None
     """The partitions of every job of the task, if no limit is keyed."""
+    has_costs: bool
 
 
 class LimitRegistry:
@@ -42,14 +44,14 @@ class LimitRegistry:
 
     def __init__(self) -> None:
         self.key_errors: dict[str, BadKey] = {}
-        """By job id, the error of a key function that gave no usable key during a claim.
+        """By job id, the error of a key or cost function that gave no usable value during a claim.
 
         Such a job is claimed as if it had no limits. The caller that receives it removes the entry and fails the attempt with
         the error.
         """
         self._tasks: dict[str, _LimitedTask] = {}
         self._declared: dict[str, Declared] = {}
-        """The first declaration of each limit."""
+        """The first declaration of each limit, or the first that has a cost."""
         self._sizes: tuple[dict[str, Size], Mapping[str, Size]] | None = None
         """The last argument and result of `sizes`, cached because overrides rarely change."""
         self.handover = Handover((), {})
@@ -60,11 +62,13 @@ class LimitRegistry:
         """Register a task's limits. Raises `ConfigError` if they conflict with another task's."""
         check_consistent([*(self._declared[limit.name] for limit in task.limits if limit.name in self._declared), *task.limits])
         for limit in task.limits:
-            self._declared.setdefault(limit.name, limit)
+            if limit.name not in self._declared or (limit.cost is not None and self._declared[limit.name].cost is None):
+                self._declared[limit.name] = limit
         keyed = any(limit.key is not None for limit in task.limits)
-        partitions = () if keyed else partitions_of(task.limits, {})
-        bind = argument_binder(read_signature(as_called(task.function))) if keyed else None
-        self._tasks[task.name] = _LimitedTask(task, bind, partitions)
+        has_costs = any(limit.cost is not None for limit in task.limits)
+        partitions = None if keyed else partitions_of(task.limits, {})
+        bind = argument_binder(read_signature(as_called(task.function))) if keyed or has_costs else None
+        self._tasks[task.name] = _LimitedTask(task, bind, partitions, has_costs)
         self._sizes = None
         self.has_rates |= any(isinstance(limit.size, Rate) for limit in task.limits)
         passed = dict(self.handover.limits)
@@ -92,10 +96,43 @@ class LimitRegistry:
         try:
             return self.partitions(task, args)
         except BadKey as error:
-            while len(self.key_errors) >= _MAX_KEY_ERRORS:
-                self.key_errors.pop(next(iter(self.key_errors), job), None)
-            self.key_errors[job] = error
+            self._remember(job, error)
             return ()
+
+    def costs(self, job: str, task: str, args: str) -> Mapping[str, int] | None:
+        """Return a job's costs by limit name, or `None` if its arguments or a cost are invalid. Its attempt then fails."""
+        limited = self._tasks.get(task)
+        if limited is None or not limited.has_costs:
+            return {}
+        try:
+            arguments = _arguments(limited, args)
+            return None if arguments is None else costs_of(limited.task.limits, arguments)
+        except BadKey as error:
+            self._remember(job, error)
+            return None
+
+    def cost_spans(self, job: Claimed) -> dict[str, Micros]:
+        """Return the time in which each of a job's costs is replenished at the declared rate, by limit name."""
+        costs = self.costs(job.id, job.task, job.args) or {}
+        return {name: size.span(cost) for name, cost in costs.items() if isinstance(size := self._declared[name].size, Rate)}
+
+    def charges(self, job: Claimed, spent: Mapping[str, int]) -> tuple[Charge, ...]:
+        """Return `Completion.charges` for an attempt that reported these units, by limit name."""
+        partitions, costs = self.instances(job.id, job.task, job.args), self.costs(job.id, job.task, job.args)
+        self.key_errors.pop(job.id, None)
+        return tuple(
+            Charge(partition.limit, partition.key, units, size.span(max(0, units)))
+            for partition in partitions
+            if costs is not None
+            and partition.limit in spent
+            and isinstance(size := self._declared[partition.limit].size, Rate)
+            and (units := spent[partition.limit] - costs.get(partition.limit, 1))
+        )
+
+    def _remember(self, job: str, error: BadKey) -> None:
+        while len(self.key_errors) >= _MAX_KEY_ERRORS:
+            self.key_errors.pop(next(iter(self.key_errors), job), None)
+        self.key_errors[job] = error
 
     @property
     def concurrency_limits(self) -> list[tuple[str, str]]:
@@ -122,21 +159,21 @@ class LimitRegistry:
                 f"the store {store.url} does not support limits, but tasks have them ({', '.join(self._tasks)}): "
                 "use SQLite, Postgres, Valkey or Redis, or remove concurrency= and rate= from these tasks"
             )
+        buckets = [name for name, limit in self._declared.items() if isinstance(limit.size, Rate) and limit.size.is_bucket]
+        if buckets and not implements(store, "backlogs"):
+            raise NotSupported(
+                f"the store {store.url} does not support `burst` and `cost`: omit them for {buckets[0]!r}, or use another store"
+            )
 
     def partitions(self, task: str, args: str) -> tuple[Partition, ...]:
         """Like `instances`, but raises `BadKey`."""
         limited = self._tasks.get(task)
         if limited is None:
             return ()
-        if limited.bind is None:
+        if limited.partitions is not None:
             return limited.partitions
-        try:
-            by_position, named = limited.task.signature.decode(args)
-        except KeyboardInterrupt:
-            raise
-        except BaseException:  # noqa: BLE001  # the error is raised again when the attempt starts
-            return ()
-        return partitions_of(limited.task.limits, limited.bind(by_position, named))
+        arguments = _arguments(limited, args)
+        return () if arguments is None else partitions_of(limited.task.limits, arguments)
 
     def cooldowns(self, job: Claimed, outcome: Outcome) -> tuple[tuple[tuple[str, str], ...], int]:
         """Return the partitions, by name and key, that an outcome puts into cooldown, and the cooldown's duration.
@@ -161,6 +198,18 @@ class LimitRegistry:
     def tasks_of(self, name: str) -> list[str]:
         """Return the names of the tasks that have this limit."""
         return [task for task, limited in self._tasks.items() if any(limit.name == name for limit in limited.task.limits)]
+
+
+def _arguments(limited: _LimitedTask, args: str) -> dict[str, Any] | None:
+    """Return a job's arguments by name, or `None` if they cannot be decoded."""
+    assert limited.bind is not None
+    try:
+        by_position, named = limited.task.signature.decode(args)
+    except KeyboardInterrupt:
+        raise
+    except BaseException:  # noqa: BLE001  # the error is raised again when the attempt starts
+        return None
+    return limited.bind(by_position, named)
 
 
 def declared_limits(

@@ -28,6 +28,7 @@ from rota.stores.transactions import check_known
 from rota.tasks.calls import job_with_outputs
 from rota.tasks.decorators import as_called, entry_point
 from rota.tasks.enqueuer import Enqueuer
+from rota.tasks.fairness import FairKey
 from rota.tasks.hooks import AroundHook, EnqueueHook, FailureHook, StartHook, SuccessHook, When
 from rota.tasks.job import Job, of_task
 from rota.tasks.methods import Method, is_instance_of_owner, is_unbound_method, method_error
@@ -68,6 +69,7 @@ class Configurable(Generic[U_co]):
         sequence: str | None = None,
         timeout: float | timedelta | str | None = None,
         halt: bool | None = None,
+        fair: object = None,
     ) -> U_co:
         """Return this task with different options for the jobs that it enqueues. Omitted options keep their values.
 
@@ -89,6 +91,8 @@ class Configurable(Generic[U_co]):
         retried, in its place, or deleted.
 
         `timeout` replaces the task's timeout for each attempt of the job.
+
+        `fair` is the job's fairness key, such as a tenant's id. It replaces the one that the task computes.
 
         `connection` is your own connection to the store's database. The job joins the transaction that is open on it, and
         exists only if that commits. It may be a psycopg, asyncpg, sqlite3, aiosqlite or Django connection, or a SQLAlchemy
@@ -220,7 +224,8 @@ class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
         check_schedule_options(task.name, self._options, self._given)
         task._check_not_method(args)
         text = task.signature.encode(args, kwargs, task.client.max_payload)
-        return new_job("", task.name, text, task.client.capture_context(text) if with_context else None, self._options)
+        job = new_job("", task.name, text, task.client.capture_context(text) if with_context else None, self._options)
+        return job if task.fair is None else task.fair.add_to(job, args, kwargs)
 
     def _new_jobs(self, calls: Iterable[Sequence[Any]]) -> Iterator[NewJob]:
         return each_call(calls, lambda args: self._new_job(args, {}))
@@ -234,9 +239,10 @@ class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
         except TypeError as error:
             failure = error
         else:
-            return new_job(new_id(), task.name, text, task.client.capture_context(text), self._options)
+            new = new_job(new_id(), task.name, text, task.client.capture_context(text), self._options)
+            return new if task.fair is None else task.fair.add_to(new, args, kwargs)
         if job := job_with_outputs(task.client, task.name, (args, kwargs), self._options, task.signature, task.limits):
-            return job
+            return job if task.fair is None else task.fair.add_to(job, args, kwargs)
         raise failure
 
 
@@ -261,6 +267,7 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
         limits: tuple[Declared, ...] = (),
         at_most_once: bool = False,
         soft_timeout: Micros | None = None,
+        fair: FairKey | None = None,
     ) -> None:
         super().__init__(self, options)
         self._client = desk
@@ -281,6 +288,7 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
         self.at_most_once = at_most_once
         self.is_coroutine = is_coroutine
         self.limits = limits
+        self.fair = fair
         self.on_loop = is_coroutine and not isolated
         """Whether its jobs run on a worker's event loop."""
         self.signature = Signature(as_called(function), keep_result)

@@ -12,7 +12,7 @@ from typing import Any
 from msgspec import Struct
 
 from rota._utils.clock import SECOND, Micros
-from rota.rules.limit_partitions import Partition, partitions_of
+from rota.rules.limit_partitions import Partition, costs_of, partitions_of
 from rota.rules.limit_sizes import Concurrency, Rate, Size, read_size
 from rota.rules.limits import Declared, Limit, effective_sizes, limits_of
 
@@ -118,6 +118,9 @@ class DeclaredLimits:
 
     def instances(self, job: str, task: str, args: str) -> tuple[Partition, ...]:
         return partitions_of(self._limits.get(task, ()), json.loads(args)[1])
+
+    def costs(self, job: str, task: str, args: str) -> Mapping[str, int]:
+        return costs_of(self._limits.get(task, ()), json.loads(args)[1])
 
 
 def _huge(size: Size) -> Size:

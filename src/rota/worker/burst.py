@@ -19,8 +19,8 @@ CHECK_INTERVAL = 0.2
 class Burst:
     """Decides when a burst is over. Only the dispatcher thread calls `step`."""
 
-    def __init__(self, queues: Sequence[str] | None, now: Callable[[], Micros | None], stop: Callable[[], None]) -> None:
-        self._queues = queues
+    def __init__(self, serves: Callable[[str], bool], now: Callable[[], Micros | None], stop: Callable[[], None]) -> None:
+        self._serves = serves
         self._now = now
         self._stop = stop
         self._check_at = 0.0
@@ -62,7 +62,7 @@ class Burst:
             jobs = {(row.queue, row.state) for row in unfinished_counts(store) if row.task not in skipped.get(row.queue, ())}
         else:
             jobs = {(row.queue, row.state) for row in store.unfinished()}
-        served = {state for queue, state in jobs if queue not in paused and (self._queues is None or queue in self._queues)}
+        served = {state for queue, state in jobs if queue not in paused and self._serves(queue)}
         return served & {State.QUEUED, State.HELD}
 
     def _enter(self, state: str) -> None:

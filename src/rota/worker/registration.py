@@ -31,6 +31,7 @@ class Registration:
         concurrency: int,
         lease: Micros,
         version: str,
+        excluded: Sequence[str] = (),
     ) -> None:
         host = socket.gethostname()
         self.row = WorkerRow(
@@ -44,6 +45,7 @@ class Registration:
             lease=lease,
             version=version,
             limits=list(limits),
+            excluded=list(excluded),
         )
         self.needs_rejoin = False
         """Whether the store no longer knows this worker, so that the heartbeat thread must rejoin."""

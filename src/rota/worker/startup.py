@@ -97,6 +97,7 @@ def leave_store(
 
 def log_startup(app: App, store: Store, row: WorkerRow) -> None:
     queues = "all queues" if row.queues is None else "queues " + ", ".join(row.queues)
+    queues += " except " + ", ".join(row.excluded) if row.excluded else ""
     log.info(
         "worker %s (pid %d) on %s serves %s with %d slots; its tasks (%d): %s",
         row.name,

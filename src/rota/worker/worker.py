@@ -22,15 +22,17 @@ from rota._utils.text import safe_repr
 from rota._utils.version import __version__
 from rota._utils.wakeup import Wakeup
 from rota.codec import kind_and_message, message_of
-from rota.errors import ConfigError, ResourceError, SchemaMismatch
+from rota.errors import ConfigError, NotSupported, ResourceError, SchemaMismatch
 from rota.execution.attempt import Attempt
 from rota.execution.host import host_of
 from rota.execution.rescuer import Rescuer
 from rota.execution.starts import check_store
-from rota.model import WorkerRow
-from rota.rules.options import MAX_INT32, check_queues
+from rota.model import Rotation, WorkerRow
+from rota.rules.options import MAX_INT32
+from rota.rules.queue_choice import QueuesOption, choose_queues
 from rota.rules.settings import check_lease
 from rota.stores.base import Store
+from rota.stores.fallback import implements
 from rota.tasks.app_protocol import App
 from rota.tasks.current_job import running_job
 from rota.tasks.environment import Environment
@@ -69,7 +71,8 @@ _SIGNAL_CHECK_INTERVAL = 0.5
 class Worker(Generic[AppT]):
     """Runs an app's jobs in this process.
 
-    - `queues`: the queues to serve, or `None` for all.
+    - `queues`: the queues to serve, or `None` for all. With weights, as in `{"mail": 3, "reports": 1}`, they take turns.
+    - `exclude_queues`: the queues not to serve.
     - `concurrency`: the number of jobs that run at once, counting threads, coroutines and isolated processes.
     - `lease`: the time without a heartbeat after which its jobs are requeued. Heartbeats are sent three times per lease.
     - `poll`: the longest time between polls when no notification arrives.
@@ -88,7 +91,7 @@ class Worker(Generic[AppT]):
         self,
         app: AppT,
         *,
-        queues: Sequence[str] | None = None,
+        queues: QueuesOption | None = None,
         concurrency: int = 8,
         lease: float | timedelta | str = 60.0,
         poll: float | timedelta | str = 5.0,
@@ -97,17 +100,17 @@ class Worker(Generic[AppT]):
         name: str | None = None,
         burst: bool = False,
         prestart: int = 0,
+        exclude_queues: Sequence[str] | None = None,
     ) -> None:
         host_of(app).before_worker()
         self.app = app
-        self.queues = check_queues(queues)
+        self._choice = choose_queues(queues, exclude_queues)
+        self.queues = self._choice.names
         if isinstance(concurrency, bool) or not isinstance(concurrency, int) or concurrency < 1:
             raise ConfigError(f"concurrency={safe_repr(concurrency)}: must be an integer of at least 1")
         if isinstance(prestart, bool) or not isinstance(prestart, int) or prestart < 0:
             raise ConfigError(f"prestart={safe_repr(prestart)}: must be an integer of at least 0")
         self._prestart = min(prestart, concurrency)
-        if self.queues == []:
-            raise ConfigError("queues=[]: name the queues to serve, or leave it out to serve all")
         self.concurrency = concurrency = min(concurrency, MAX_INT32)
         self.shutdown_timeout = to_duration(shutdown_timeout, "shutdown_timeout") / SECOND
         poll_seconds = to_duration(poll, "poll") / SECOND
@@ -119,7 +122,7 @@ class Worker(Generic[AppT]):
         self._wakeup = Wakeup()
         limits = [] if app.limit_registry is None else app.limit_registry.concurrency_limits
         self._registration = Registration(
-            name, self.queues, list(app.tasks), limits, concurrency, check_lease(lease), __version__
+            name, self.queues, list(app.tasks), limits, concurrency, check_lease(lease), __version__, self._choice.excluded
         )
         self._slots = Slots(concurrency, self._wakeup, self._start, self._registration.owns)
         self._poll = poll_seconds
@@ -127,6 +130,10 @@ class Worker(Generic[AppT]):
             with app.lazy_store.borrow() as store:  # does not wait for an unavailable store
                 app.limit_registry.check_store(store)
             self._poll = app.limit_registry.poll_interval(poll_seconds, min_poll)
+        if self._choice.weights:
+            with app.lazy_store.borrow() as store:
+                if not implements(store, "backlogs"):
+                    raise NotSupported(f"the store {store.url} does not support queue weights: omit them, or use another store")
         if any(task.at_most_once for task in app.tasks.values()):
             with app.lazy_store.borrow() as store:
                 check_store(store, app.tasks.values())
@@ -155,7 +162,8 @@ class Worker(Generic[AppT]):
         self._signals = 0
         self._signals_handled = 0
         self._main_wakeup = Wakeup()  # wakes the main thread in `run`
-        self.burst = Burst(self.queues, app.now, lambda: self.request_stop(self.shutdown_timeout)) if burst else None
+        serves = self._registration.row.serves
+        self.burst = Burst(serves, app.now, lambda: self.request_stop(self.shutdown_timeout)) if burst else None
         self.liveness: Liveness = NullLiveness()
         """Receives liveness signals from the worker's threads. Set it before starting the worker."""
 
@@ -351,9 +359,11 @@ class Worker(Generic[AppT]):
         self._slots.starts.open(store)
         declared_queues = ["default", *(task.options.queue for task in self.app.tasks.values())]
         limits = self.app.limit_registry is not None
-        queues = QueueSet(store, self.app.now, monotonic, self.queues, declared_queues)
+        queues = QueueSet(store, self.app.now, monotonic, self.queues, declared_queues, self._choice.excluded)
         promoter = Promoter(store, self.app.now, monotonic, self._poll)
-        poller = Poller(store, self._registration, monotonic, queues, promoter, self._poll, limits)
+        by_key = any(task.fair is not None for task in self.app.tasks.values()) and implements(store, "backlogs")
+        rotation = Rotation(by_key, self._choice.weights) if by_key or self._choice.weights else None
+        poller = Poller(store, self._registration, monotonic, queues, promoter, self._poll, limits, rotation)
         sleep = self._poll if self.burst is None else min(self._poll, CHECK_INTERVAL)
         dispatcher = Dispatcher(
             self.app, store, self._slots, self._wakeup, self._registration, poller, sleep, self.liveness, self._shut_out

@@ -33,7 +33,9 @@ HEAVY = 100_000
 OF_STATES = r"all|keyed|keys|counts|scheduled|expiring|finished:(succeeded|failed|cancelled)"
 OF_LINES = r"(queued|held)(:priorities:.*|:-?\d+:.*)?"
 OF_LIMITS = r"rooms|holding|remembered|(room|looks|opens):.*"
-OF_WORKERS = r"workers|worker_limits|worker_versions|worker_starts|leases|sleepers|offers|strangers|running:.*"
+OF_WORKERS = (
+    r"workers|worker_limits|worker_versions|worker_starts|worker_exclusions|leases|sleepers|offers|strangers|running:.*"
+)
 OF_OPERATORS = r"version|tasks|declared|task_expiry|limits|pauses|history:.*"
 
 

@@ -151,13 +151,13 @@ def test_a_store_that_was_emptied_is_one_without_jobs(store: Store, keys: Redis)
 
 def test_a_newer_layout_is_refused_where_this_rota_does_not_know_it(server: RedisServer, store: Store, keys: Redis) -> None:
     worker = join(store)
-    keys.hset("{rota}:version", mapping={"version": 5, "needs": 1})
+    keys.hset("{rota}:version", mapping={"version": 99, "needs": 1})
     with closing(open_store(server.url())) as other:
         other.open()
-    keys.hset("{rota}:version", "needs", 5)
+    keys.hset("{rota}:version", "needs", 99)
     with closing(open_store(server.url())) as other:
         for refused in (other.open, other.migrate, other.pending):
-            with pytest.raises(SchemaMismatch, match=r"requires layout version 5, .* supports up to 4; install a newer Rota"):
+            with pytest.raises(SchemaMismatch, match=r"requires layout version 99, .* supports up to \d; install a newer Rota"):
                 refused()
         assert other.there()
     with pytest.raises(SchemaMismatch, match="install a newer Rota"):

@@ -162,7 +162,7 @@ def test_a_migration_that_lets_older_processes_go_on_asks_nothing_of_what_they_w
     """They write rows without the columns that they do not know, when they start as well as later."""
     harmless = re.compile(
         r"create table (?!.*\breferences\b)|create index |alter table \w+ set \(fillfactor = \d+\)$"
-        r"|alter table \w+\s+add column \w+ \w+( not null default \S+| default \S+)?$"
+        r"|alter table \w+\s+add column \w+ \w+( not null default \S+| default \S+| collate \S+| precision)?$"
         # Triggers that only count, and their table.
         r"|create trigger rota_count_\w+ after |(create|create or replace|revoke execute on) function rota_count_finished\("
         r"|(insert into|alter table) rota_finished_counts "

@@ -14,6 +14,7 @@ from rota.stores.sql import queries
 FOLDER = Path(str(files(rota.stores)))
 
 ONLY_SQLITE = {
+    "chosen_rowids",
     "first_of_queue",
     "stream_writes",
     "first_skipping",
@@ -34,6 +35,7 @@ ONLY_POSTGRES = {
     "watch",
     "unwatch",
     "prune_watches",
+    "candidates_chosen",
     "candidates_skipping",
     "claim_skipping",
     "little_memory",
@@ -76,7 +78,7 @@ ONLY_POSTGRES = {
 
 
 def names(dialect: str) -> set[str]:
-    return {name.removesuffix(queries.IN_RANGES) for name in queries.load(dialect)}
+    return {name.removesuffix(queries.IN_RANGES).removesuffix(queries.AMONG_HELD) for name in queries.load(dialect)}
 
 
 @pytest.mark.parametrize("file", sorted(file.relative_to(FOLDER).as_posix() for file in FOLDER.glob("*/*.sql")))

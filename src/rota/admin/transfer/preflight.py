@@ -17,6 +17,7 @@ _LOCATIONS = "file, schema or prefix"
 _FEATURES: dict[str, tuple[str, Callable[[ExportedJob], object]]] = {
     "save_step": ("dependencies, steps or sequences", lambda each: each.links or each.job.sequence),
     "signal": ("signals, streams or halting sequences", uses_signals),
+    "backlogs": ("fairness keys", lambda each: each.job.fair),
     "cancel_expired": ("expiry", lambda each: each.job.expires_at),
     "debounce": ("debounce", lambda each: each.job.replaced is not None),
     "record_starts": ("at_most_once", lambda each: each.start and each.start.at_most_once),

@@ -126,6 +126,8 @@ def limit_cells(limit: LimitStatus, now: Micros) -> dict[str, Cell | str]:
 
 
 def _availability(limit: LimitStatus, now: Micros) -> Cell | str:
+    if not limit.full and limit.left is not None:
+        return f"{limit.left} of {limit.burst}"
     if not limit.full:
         return "yes" if limit.size is not None else "?"
     if limit.closed_until is not None:

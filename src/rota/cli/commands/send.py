@@ -42,6 +42,7 @@ from rota.tasks.job import Job
 @click.option("--when", type=click.Choice(["succeeded", "ended"]), help="How the jobs of --after must end. Default: succeeded.")
 @click.option("--sequence", help="Run after all earlier jobs of this sequence.")
 @click.option("--halt", is_flag=True, help="With --sequence: if the job fails, later ones wait until it is retried or deleted.")
+@click.option("--fair", metavar="KEY", help="Fairness key, such as a tenant's id. Keys with due jobs take turns.")
 @click.option("--timeout", type=duration, help="Maximum duration of an attempt. Default: the task's.")
 @click.option("--max-attempts", type=click.IntRange(min=1), help="Maximum attempts, including the first. Default: the task's.")
 @click.option("--json", "as_json", is_flag=True, help="Print the job as JSON.")

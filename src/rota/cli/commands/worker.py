@@ -20,6 +20,7 @@ from rota.cli.params import comma_separated, duration, memory_size
 from rota.cli.repeats import Repeatable
 from rota.cli.signals import unblock_signals
 from rota.errors import RotaError
+from rota.rules.queue_choice import read_queues
 from rota.worker import Worker
 from rota.worker.lingering import jobs_linger
 from rota.worker.shutdown import ensure_exit
@@ -37,8 +38,10 @@ log = logging.getLogger("rota")
     "--queues",
     cls=Repeatable,
     metavar="A,B",
-    help="Comma-separated queues to take jobs from. Can be repeated. Default: all queues.",
+    help="Comma-separated queues to take jobs from. With weights, as in mail=3,reports=1, they take turns. Can be repeated. "
+    "Default: all queues.",
 )
+@click.option("--exclude-queues", cls=Repeatable, metavar="A,B", help="Comma-separated queues to leave out. Can be repeated.")
 @click.option("--concurrency", type=click.IntRange(min=1), default=8, show_default=True, help="Number of jobs run at once.")
 @click.option(
     "--lease",
@@ -128,6 +131,7 @@ log = logging.getLogger("rota")
 def worker(
     ctx: click.Context,
     queues: tuple[str, ...],
+    exclude_queues: tuple[str, ...],
     concurrency: int,
     lease: float,
     poll: float,
@@ -202,7 +206,8 @@ def worker(
             log.warning("memory:// is private to this process: the worker will not see jobs enqueued by other processes")
         instance = Worker(
             app,
-            queues=comma_separated(queues) if queues else None,
+            queues=read_queues(comma_separated(queues)) if queues else None,
+            exclude_queues=comma_separated(exclude_queues),
             concurrency=concurrency,
             lease=lease,
             poll=poll,

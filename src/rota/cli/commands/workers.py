@@ -80,7 +80,7 @@ def worker_cells(worker: WorkerRow, now: Micros) -> dict[str, Cell | str]:
         "worker": Cell(worker.name, bold=True),
         "host": worker.host,
         "pid": str(worker.pid),
-        "queues": "all" if worker.queues is None else ", ".join(worker.queues) or "none",
+        "queues": _queues(worker),
         "slots": str(worker.concurrency),
         "since": elapsed(worker.started_at, now),
         "lease": _lease_cell(worker, now),
@@ -131,3 +131,9 @@ def _format_progress(job: JobRow) -> str:
     if isinstance(done, int | float) and isinstance(total, int | float) and total:
         return f"{100 * done / total:.0f} % {note or ''}".strip()
     return f"{done} {note or ''}".strip()
+
+
+def _queues(worker: WorkerRow) -> str:
+    if worker.queues is not None:
+        return ", ".join(worker.queues) or "none"
+    return f"all except {', '.join(worker.excluded)}" if worker.excluded else "all"

@@ -16,14 +16,16 @@ from rota.codec.text import clean, one_line
 from rota.dashboard import forms
 from rota.dashboard.formats import duration
 from rota.dashboard.page import Page
-from rota.model import NEVER, PauseRow, State
+from rota.model import NEVER, Backlog, PauseRow, State
 from rota.rules.health import due_counts, since_resume
 from rota.rules.options import NAME_LIMIT
+from rota.stores.fallback import extended
 from rota.stores.shared.resumes import resume_times
 
 _WINDOW = 300
 """The seconds of history on which rates and forecasts are based."""
 _MINUTE = 60 * SECOND
+_MAX_BACKLOGS = 10
 _MAX_TRENDS = 10
 """The most queues whose depth history one page reads."""
 
@@ -58,7 +60,14 @@ _ORDERS: dict[str, Callable[[QueueRow], Any]] = {
 def index(page: Page) -> Response:
     activity = {each.name: each for each in page.app.history_by("queue", 3_600)} if page.has_history else {}
     rows, order = forms.sorted_rows(page.request.args, queue_rows(page), _ORDERS, "name")
-    return page.render("queues.html", queues=rows, order=order, activity=activity)
+    return page.render("queues.html", queues=rows, order=order, activity=activity, backlogs=_backlogs(page, rows))
+
+
+def _backlogs(page: Page, rows: list[QueueRow]) -> list[tuple[str, Backlog]]:
+    """Return the fairness keys that have the most due jobs in the longest queues, each with its queue."""
+    longest = sorted((row for row in rows if row.waiting), key=lambda row: -row.waiting)[:_MAX_BACKLOGS]
+    found = [(row.name, each) for row in longest for each in extended(page.store).backlogs(row.name, _MAX_BACKLOGS)]
+    return sorted(found, key=lambda entry: -entry[1].jobs)[:_MAX_BACKLOGS]
 
 
 def pause(page: Page) -> Response:
@@ -106,7 +115,7 @@ def queue_rows(page: Page) -> list[QueueRow]:
                 waiting=states[State.QUEUED] + states[State.HELD] + sum(count.overdue for count in counts[name]),
                 waiting_since=min((count.oldest for count in due), default=None),
                 pause=pauses.get(name),
-                workers=sum(worker.queues is None or name in worker.queues for worker in page.live_workers),
+                workers=sum(worker.serves(name) for worker in page.live_workers),
                 per_minute=_finished_per_minute(recent[name], page.now) if name in recent else 0,
                 failing=failing[name],
             )

@@ -10,6 +10,7 @@ from msgspec import Struct
 from rota._utils.clock import Micros
 from rota.errors import StoreUnavailable
 from rota.model import (
+    Backlog,
     Changed,
     Count,
     DueSchedules,
@@ -32,6 +33,7 @@ from rota.model import (
     Waiting,
 )
 from rota.model.queries import FailedJob, UnfinishedCount
+from rota.rules.admission import Costs
 from rota.rules.limit_partitions import Partition
 from rota.stores.base.gates import Gate
 from rota.stores.base.limits import Limits
@@ -237,11 +239,13 @@ class ExtendedStore(Store, HistoryStore, SignalStore, Protocol):
         """
         ...
 
-    def reserve_starts(self, jobs: Mapping[str, Sequence[Partition]], limits: Limits, now: Micros | None = None) -> Reserved:
+    def reserve_starts(
+        self, jobs: Mapping[str, Sequence[Partition]], limits: Limits, now: Micros | None = None, costs: Costs | None = None
+    ) -> Reserved:
         """Reserve new start times, in order, for claimed jobs that missed theirs. `jobs` has each one's rate partitions.
 
         A job gets none if it could not start within `rota.rules.admission.RETRY_HORIZON`. A store that has this method
-        also honours `ClaimRequest.starts`.
+        also honours `ClaimRequest.starts`. `costs` is passed only to a store that has `backlogs`.
         """
         ...
 
@@ -251,6 +255,15 @@ class ExtendedStore(Store, HistoryStore, SignalStore, Protocol):
 
     def held_jobs(self, name: str, key: str, limit: int) -> list[str]:
         """Return the ids of the first `limit` jobs that this partition holds, in claim order."""
+        ...
+
+    def backlogs(self, queue: str, limit: int) -> list[Backlog]:
+        """Return the `limit` fairness keys that have the most queued and held jobs in this queue, most first.
+
+        A store that has this method also keeps `NewJob.fair`, whose first use raises the gate `FAIR_SHARE`, and honours
+        `ClaimRequest.rotation`: both when it claims and when a partition releases held jobs. It honours the burst and
+        costs of a rate, and `Completion.charges`.
+        """
         ...
 
     def unfinished_counts(self, now: Micros | None = None) -> list[UnfinishedCount]:

@@ -19,3 +19,4 @@ WORKFLOWS = Gate(schema=16, layout=3)
 AT_MOST_ONCE = Gate(schema=17, layout=4)
 SIGNALS = Gate(schema=24, layout=5)
 """Signals, streams, gathers that can end early, and sequences that halt."""
+FAIR_SHARE = Gate(schema=25, layout=6)

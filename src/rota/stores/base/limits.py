@@ -8,7 +8,7 @@ from typing import Protocol
 from rota._utils.clock import Micros
 from rota.model import AdmissionResult, Adopted, ClaimRequest, LimitRow
 from rota.rules.limit_partitions import Partition
-from rota.rules.limit_sizes import Size
+from rota.rules.limit_sizes import Rate, Size
 
 
 class LimitStore(Protocol):
@@ -60,3 +60,15 @@ class Limits(Protocol):
     def instances(self, job: str, task: str, args: str) -> tuple[Partition, ...]:
         """Return the limit partitions of a job. Empty if its task is unknown to this app or has no limits."""
         ...
+
+    def costs(self, job: str, task: str, args: str) -> Mapping[str, int] | None:
+        """Return a job's costs by limit name, or `None` if they are invalid and it needs no partition.
+
+        Called only if a rate has costs.
+        """
+        ...
+
+
+def has_costs(sizes: Mapping[str, Size]) -> bool:
+    """Return whether a claim under these sizes must ask for `Limits.costs`."""
+    return any(isinstance(size, Rate) and size.has_costs for size in sizes.values())

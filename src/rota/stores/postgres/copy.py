@@ -23,8 +23,8 @@ _ESCAPED = {"\\": "\\\\", "\t": "\\t", "\n": "\\n", "\r": "\\r"}
 
 
 def can_copy(job: NewJob) -> bool:
-    """Return whether COPY can insert the job: it has no unique key and does not expire."""
-    return job.key is None and job.expires is None and job.expires_at is None
+    """Return whether COPY can insert the job: it has no unique key or fairness key, and does not expire."""
+    return job.key is None and job.fair is None and job.expires is None and job.expires_at is None
 
 
 def copy(session: Session, jobs: Peekable, now: Micros) -> list[NewJob]:

@@ -112,14 +112,19 @@ returning (
     select count(pg_notify(channel, ''))
     from (
         with leased as materialized (
-            select wake_channel, lease_until, queues from rota_workers where asleep and lease_until > :now order by lease_until
+            select wake_channel, lease_until, queues, excluded
+            from rota_workers
+            where asleep and lease_until > :now
+            order by lease_until
         )
         select count(*) as idle, count(wake_channel) as addressable,
-               array_agg(wake_channel) filter (where lease_until > :now and (queues is null or queues::jsonb ? :queue)) as serving
+               array_agg(wake_channel) filter (
+                   where lease_until > :now and coalesce(queues::jsonb ? :queue, not (excluded::jsonb ? :queue), true)
+               ) as serving
         from (
             select * from leased
             union all
-            select wake_channel, lease_until, queues from rota_workers where asleep and not exists (select 1 from leased)
+            select wake_channel, lease_until, queues, excluded from rota_workers where asleep and not exists (select 1 from leased)
         ) as either
     ) as w
     cross join unnest(
@@ -208,7 +213,8 @@ where before < :max_bytes
 
 -- fragment: claimed_columns
 -- The fields of `Claimed`.
-id, task, queue, args, claim, excused, max_attempts, priority, due, key, looks, context, created_at, expires_at - (select :now)
+id, task, queue, args, claim, excused, max_attempts, priority, due, key, looks, context, created_at, expires_at - (select :now),
+fair
 
 -- name: claim
 -- Claim the first queued jobs for a registered worker, with an index scan per queue. The worker's row is locked first, so that
@@ -624,7 +630,7 @@ select name, key from rota_rooms as r where {partition_is_due} order by look_at 
 -- fragment: candidate_columns
 -- What `claimed_columns` reads, as it will be after the claim, and the partition that last held the job.
 id, task, queue, args, claim + 1 as claim, excused, max_attempts, priority, due,
-case when key_waiting then null else key end as key, looks, context, created_at, expires_at, held_limit, held_key
+case when key_waiting then null else key end as key, looks, context, created_at, expires_at, fair, held_limit, held_key
 
 -- name: candidates
 -- The first queued jobs of these queues, as they will be once claimed, and the partition that last held each. The columns are
@@ -697,10 +703,10 @@ greatest(max(number) + 1, (date_part('epoch', statement_timestamp()) * 1000000):
 -- The state of these partitions: [name, key, threshold]. If a partition has more permits than its threshold, its running jobs
 -- are counted, and the ids of permit rows without a running job are returned.
 select o.part ->> 0, o.part ->> 1, r.started_at, r.closed_until, r.opens_at, r.look_at, p.taken + t.taken, c.running + t.taken,
-       c.stale_ids, :now, c.adopted
+       c.stale_ids, :now, c.adopted, r.used, r.wanted
 from jsonb_array_elements(:partitions) as o (part)
 cross join lateral (
-    select name, key, started_at, closed_until, opens_at, look_at
+    select name, key, started_at, closed_until, opens_at, look_at, used, wanted
     from rota_rooms
     where name = o.part ->> 0 and key = o.part ->> 1
     offset 0
@@ -756,16 +762,19 @@ set state = 'held', held_limit = (:held -> (id::text)) ->> 0, held_key = (:held 
 where id in :ids
 
 -- name: update_partitions
--- Update partitions: [name, key, started_at, keep_until, opens_at, look_at]. One that holds no jobs gets no recheck.
-insert into rota_rooms (name, key, started_at, keep_until, opens_at, look_at)
+-- Update partitions: [name, key, started_at, keep_until, opens_at, look_at, used, wanted]. One that holds no jobs gets no
+-- recheck. Without a start, the last one stays, with its `used`.
+insert into rota_rooms (name, key, started_at, keep_until, opens_at, look_at, used, wanted)
 select part ->> 0, part ->> 1, (part ->> 2)::bigint, (part ->> 3)::bigint, (part ->> 4)::bigint,
-       case when {holds_jobs} then (part ->> 5)::bigint end
+       case when {holds_jobs} then (part ->> 5)::bigint end, (part ->> 6)::double precision, (part ->> 7)::bigint
 from jsonb_array_elements(:partitions) as part
 on conflict (name, key) do update
 set started_at = coalesce(excluded.started_at, rota_rooms.started_at),
     keep_until = coalesce(excluded.keep_until, rota_rooms.keep_until),
     opens_at = excluded.opens_at,
-    look_at = excluded.look_at
+    look_at = excluded.look_at,
+    used = case when excluded.started_at is null then rota_rooms.used else excluded.used end,
+    wanted = excluded.wanted
 
 -- fragment: holds_jobs
 {has_held_job}
@@ -787,10 +796,8 @@ where state = 'held' and held_limit = hop.name and held_key = hop.key and queue 
 order by priority desc, due, id
 limit :many
 
--- name: release_held
--- Requeue the first `many` held jobs per queue of these partitions, and return each job's queue: [name, key]. If `worker` is
--- not null, only jobs of tasks that this worker knows are requeued. A job that `lock_holder` has locked is requeued too, to be
--- claimed after that commit, but does not count towards `many`.
+-- fragment: held_queues
+-- Defines `hop`: the queues in which these partitions hold jobs, found with a skip scan of the index.
 with recursive hop (name, key, queue) as (
     select name, key,
            (select queue from rota_jobs where state = 'held' and held_limit = p.name and held_key = p.key order by queue limit 1)
@@ -806,6 +813,12 @@ with recursive hop (name, key, queue) as (
     from hop
     where queue is not null
 )
+
+-- name: release_held
+-- Requeue the first `many` held jobs per queue of these partitions, and return each job's queue: [name, key]. If `worker` is
+-- not null, only jobs of tasks that this worker knows are requeued. A job that `lock_holder` has locked is requeued too, to be
+-- claimed after that commit, but does not count towards `many`.
+{held_queues}
 update rota_jobs
 set state = 'queued'
 where id = any(array({released}))
@@ -848,6 +861,20 @@ group by 1, 2
 order by 1, 2
 on conflict (name, key) do update set closed_until = greatest(rota_rooms.closed_until, excluded.closed_until)
 
+-- name: charge
+-- Add to the units in use of locked partitions, and mark them for a recheck: [name, key, units, span, job, claim]. A charge that
+-- names a job applies only if that claim is current.
+insert into rota_rooms as r (name, key, used, keep_until)
+select entry ->> 0, entry ->> 1, sum((entry ->> 2)::bigint), max((entry ->> 3)::bigint)
+from jsonb_array_elements(:entries) as entry
+where entry ->> 4 is null
+   or (select true from rota_jobs where id = (entry ->> 4)::uuid and worker = :worker and claim = (entry ->> 5)::integer)
+group by 1, 2
+on conflict (name, key) do update
+set used = greatest(0, coalesce(r.used, 1) + excluded.used), keep_until = r.keep_until + excluded.keep_until,
+    look_at = case when r.look_at > :now then :now else r.look_at end
+where r.started_at is not null
+
 -- name: recheck_all_partitions
 -- Mark all partitions that hold jobs for a recheck.
 with holding as materialized (
@@ -865,7 +892,7 @@ select * from (
             where p.name = r.name and p.key = r.key)
          + (select coalesce(sum(taken), 0) from rota_tallies as t where t.name = r.name and t.key = r.key) as running,
            (select count(*) from rota_jobs where state = 'held' and held_limit = r.name and held_key = r.key) as held,
-           started_at, closed_until
+           started_at, closed_until, used, wanted
     from rota_rooms as r
 ) as known
 where running > 0 or held > 0 or started_at is not null or closed_until is not null
@@ -950,14 +977,16 @@ select (entry ->> 0)::uuid, (entry ->> 1)::integer, (entry ->> 2)::integer, entr
 from jsonb_array_elements(:jobs) as entry
 
 -- name: load_partitions
--- Merge imported limit state, and return how many partitions changed: [name, key, started_at, keep_until, closed_until].
+-- Merge imported limit state, and return how many partitions changed: [name, key, started_at, keep_until, closed_until, used].
 with loaded as (
-    insert into rota_rooms (name, key, started_at, keep_until, closed_until)
-    select part ->> 0, part ->> 1, (part ->> 2)::bigint, (part ->> 3)::bigint, (part ->> 4)::bigint
+    insert into rota_rooms (name, key, started_at, keep_until, closed_until, used)
+    select part ->> 0, part ->> 1, (part ->> 2)::bigint, (part ->> 3)::bigint, (part ->> 4)::bigint,
+           (part ->> 5)::double precision
     from jsonb_array_elements(:partitions) as part
     order by 1, 2
     on conflict (name, key) do update
-    set started_at = greatest(rota_rooms.started_at, excluded.started_at),
+    set used = case when excluded.started_at > coalesce(rota_rooms.started_at, -1) then excluded.used else rota_rooms.used end,
+        started_at = greatest(rota_rooms.started_at, excluded.started_at),
         keep_until = greatest(rota_rooms.keep_until, excluded.keep_until),
         closed_until = greatest(rota_rooms.closed_until, excluded.closed_until)
     where excluded.started_at > coalesce(rota_rooms.started_at, -1)

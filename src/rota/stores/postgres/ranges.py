@@ -42,7 +42,7 @@ _MAX_HELD_RANGES = 100
 """A partition with this many ranges does without them."""
 
 _CLAIMS = {f"{query}{kind}": query for query in ("claim", "candidates") for kind in ("", "_merged", "_skipping")}
-_READING_HELD = frozenset({"hand_over", "release_held", "update_partitions"})
+_READING_HELD = frozenset({"hand_over", "release_held", "first_held_jobs", "update_partitions"})
 _ADAPTED = frozenset(
     {*_CLAIMS, *_READING_HELD, "queues", "pass_on_wakeup", "next_due", "promote", "lock_expired"}
     | {"links_pending", "lock_pending_links"}

@@ -240,7 +240,9 @@ select distinct queue from ({ranges}) as r where {range_has_job}
 state = 'scheduled' and due >= (select least(:first_due, min(due)) from {changed_jobs} where state = 'scheduled')
 
 -- fragment: may_expire_in_ranges
-expires_at >= (select least(:first_expiry, min(expires_at)) from {changed_jobs}) and worker is null
+-- With only a lower bound, the planner expects a third of the table to match, and may scan it.
+expires_at >= (select least(:first_expiry, min(expires_at)) from {changed_jobs}) and expires_at <= (select 9223372036854775807)
+and worker is null
 
 -- fragment: link_spans
 -- The spans of transaction ids that pending links can have, without overlaps.

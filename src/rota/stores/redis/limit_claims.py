@@ -13,21 +13,36 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
+from itertools import islice
 from typing import NamedTuple
 
 from msgspec import Struct, msgpack
+from msgspec.structs import astuple
 
 from rota._utils.clock import Micros
 from rota.model import AdmissionResult, Claimed, ClaimRequest, Permits, Reserved
-from rota.rules.admission import RETRY_HORIZON, intervals
+from rota.rules.admission import RETRY_HORIZON, Costs, intervals
 from rota.rules.limit_partitions import Partition
 from rota.rules.limit_sizes import Concurrency, Size, read_size
+from rota.rules.turns import by_weight
 from rota.stores.base import Limits
+from rota.stores.base.limits import has_costs
 from rota.stores.redis import records
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client
 from rota.stores.redis.limit_state import pairs_to_dict
 from rota.stores.redis.records import JobReply
 from rota.stores.shared.batches import CANDIDATE_BATCH, MAX_RECHECKS, MAX_STEPS, REQUEUE_FACTOR, first_batch
+from rota.stores.shared.rotation import advance, in_start_order
+
+
+class Found(Struct, array_like=True, frozen=True, gc=False):
+    """A queued job that a claim may take."""
+
+    id: str
+    task: str
+    args: str
+    queue: str
+    priority: int
 
 
 class Candidates(Struct, array_like=True, frozen=True):
@@ -41,8 +56,8 @@ class Candidates(Struct, array_like=True, frozen=True):
     """0 if partitions are still due for a recheck; else, if there are no candidates, the time until one has capacity."""
     due: bool
     """Whether those partitions must be rechecked before candidates are returned."""
-    jobs: list[tuple[str, str, str]]
-    """[id, task, arguments] in claim order."""
+    jobs: list[Found]
+    """The jobs in claim order. With weights, that holds only within a queue."""
 
 
 class Admission(Struct, array_like=True, frozen=True):
@@ -71,8 +86,8 @@ class LimitSnapshot(NamedTuple):
     sizes: Mapping[str, Size]
     """The effective size of each limit that the worker knows."""
 
-    encoded: Mapping[str, tuple[int | None, Micros | None]]
-    """The sizes as scripts take them: [concurrency] or [nil, interval between starts]."""
+    encoded: Mapping[str, tuple[int | None, ...]]
+    """The sizes as scripts take them: [concurrency] or [nil, interval, starts, period, burst, has costs]."""
 
 
 class Bounds(NamedTuple):
@@ -106,14 +121,17 @@ class Admitter:
         for _ in range(MAX_STEPS):
             if not self._step(request, limits, self._snapshot(limits), claims, now) or claims.starts is not None:
                 break  # after a reservation, another step would make those jobs late
-        return claims.result()
+        return claims.result(request)
 
-    def reserve_starts(self, jobs: Mapping[str, Sequence[Partition]], limits: Limits, now: Micros | None) -> Reserved:
+    def reserve_starts(
+        self, jobs: Mapping[str, Sequence[Partition]], limits: Limits, now: Micros | None, costs: Costs
+    ) -> Reserved:
         """`ExtendedStore.reserve_starts`."""
         needs = [[(partition.limit, partition.key) for partition in needed] for needed in jobs.values()]
         while True:
             snapshot = self._snapshot(limits)
-            reply = self._client.run("reserve_starts", needs, snapshot.encoded, snapshot.overrides, RETRY_HORIZON, now=now)
+            known = (snapshot.encoded, snapshot.overrides)
+            reply = self._client.run("reserve_starts", needs, *known, RETRY_HORIZON, _by_number(jobs, costs), now=now)
             present, times, reserved_at = _reserved(reply)
             if present is None:
                 starts = {id: at for id, at in zip(jobs, times, strict=True) if at is not False}
@@ -145,18 +163,23 @@ class Admitter:
             return True
         if not found.jobs:
             return claims.stop(found.next_in)
-        needs = _needs(limits, snapshot.sizes, found.jobs)
-        decided = self._decide(request, snapshot, needs, bounds, now)
+        jobs, rotation, before = found.jobs, request.rotation, len(claims.jobs)
+        if rotation is not None and rotation.weights:
+            jobs = list(islice(by_weight(jobs, rotation.weights, rotation.queue_turn), batch))
+            jobs = jobs[: request.count_fitting(job.args for job in jobs)]
+        needs, costs = _needs(limits, snapshot.sizes, jobs)
+        decided = self._decide(request, snapshot, needs, costs, bounds, now)
         if isinstance(decided, bool):
             return True  # an override changed in the meantime
         if decided is None:
             return claims.stop(None)
         claims.add(decided, needs, snapshot.sizes, bounds)
+        advance(rotation, claims.jobs[before:])
         if found.next_in == 0:  # partitions are still due for a recheck
             claims.next_in = 0
         admitted = len(decided.claimed)
         full = admitted >= bounds.left or (claims.limited and admitted >= bounds.slots)
-        all_seen = len(found.jobs) < batch and not request.may_be_cut(args for _, _, args in found.jobs)
+        all_seen = len(found.jobs) < batch and not request.may_be_cut(job.args for job in found.jobs)
         if (full or decided.examined < decided.still_queued or all_seen) and not (decided.diverted and claims.may_recheck):
             return claims.stop(claims.next_in)
         return not request.may_be_cut(job.args for job in claims.jobs)
@@ -180,6 +203,8 @@ class Admitter:
             request.max_bytes,
             request.skip_paused,
             request.skip_tasks or None,
+            _by_key(request),
+            bool(request.rotation and request.rotation.weights),
         )
         return _candidates(self._client.run("candidates", *arguments, now=now))
 
@@ -188,6 +213,7 @@ class Admitter:
         request: ClaimRequest,
         snapshot: LimitSnapshot,
         needs: Mapping[str, tuple[Partition, ...]],
+        costs: Costs,
         bounds: Bounds,
         now: Micros | None,
     ) -> Admission | bool | None:
@@ -197,7 +223,8 @@ class Admitter:
         partitions = [[(partition.limit, partition.key) for partition in needed] for needed in numbers]
         known = (snapshot.encoded, snapshot.overrides, list(snapshot.sizes))
         arguments = (request.worker, list(needs), kinds, partitions, *known, bounds.slots, bounds.at_once, bounds.left)
-        decided: Admission | bool | None = _decided(self._client.run("admit", *arguments, bounds.starts, now=now))
+        more = (bounds.starts, _by_key(request), _by_number(needs, costs))
+        decided: Admission | bool | None = _decided(self._client.run("admit", *arguments, *more, now=now))
         return decided
 
 
@@ -268,19 +295,35 @@ class _ClaimProgress:
         self.more = self.other_queues
         return False
 
-    def result(self) -> AdmissionResult:
-        # A recheck between steps may have admitted jobs of higher priority.
-        jobs = sorted(self.jobs, key=lambda job: (-job.priority, job.due, job.id))
+    def result(self, request: ClaimRequest) -> AdmissionResult:
+        jobs = in_start_order(request.rotation, self.jobs)
         return AdmissionResult(jobs, self.permits, self.held, self.reserved, self.more, self.next_in, self.starts)
 
 
-def _encode_size(size: Size) -> tuple[int | None, Micros | None]:
-    return (size.most, None) if isinstance(size, Concurrency) else (None, size.interval)
+def _by_key(request: ClaimRequest) -> bool:
+    return request.rotation is not None and request.rotation.by_key
 
 
-def _needs(limits: Limits, sizes: Mapping[str, Size], jobs: Iterable[tuple[str, str, str]]) -> dict[str, tuple[Partition, ...]]:
-    """Return the partitions that each job needs, among the limits that the worker knows."""
-    return {
-        id: tuple(partition for partition in limits.instances(records.canonical_id(id), task, args) if partition.limit in sizes)
-        for id, task, args in jobs
-    }
+def _encode_size(size: Size) -> tuple[int | None, ...]:
+    return (size.most, None) if isinstance(size, Concurrency) else (None, size.interval, *astuple(size))
+
+
+def _needs(limits: Limits, sizes: Mapping[str, Size], jobs: Iterable[Found]) -> tuple[dict[str, tuple[Partition, ...]], Costs]:
+    """Return the partitions that each job needs, among the limits that the worker knows, and the jobs' costs."""
+    needs, costs = {}, {}
+    costly = has_costs(sizes)
+    for job in jobs:
+        id = records.canonical_id(job.id)
+        partitions = limits.instances(id, job.task, job.args)
+        if costly and partitions:
+            if (own := limits.costs(id, job.task, job.args)) is None:
+                partitions = ()
+            else:
+                costs[job.id] = own
+        needs[job.id] = tuple(partition for partition in partitions if partition.limit in sizes)
+    return needs, costs
+
+
+def _by_number(ids: Iterable[str], costs: Costs) -> dict[int, Mapping[str, int]]:
+    """Key the costs by each job's position, which Lua counts from one."""
+    return {number: costs[id] for number, id in enumerate(ids, 1) if id in costs} if costs else {}

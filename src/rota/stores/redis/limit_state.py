@@ -15,8 +15,8 @@ from rota.stores.redis import records, transfer
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
 from rota.stores.shared import transfer_lock
 
-_PartitionRow = tuple[str, int | None, int | None, Micros | None, Micros | None, Micros | None]
-"""[partition, running, held, started at, keep until, closed until]. A partition is its limit's name, NUL and its key."""
+_PartitionRow = tuple[str, int | None, int | None, Micros | None, Micros | None, Micros | None, float | None, int | None]
+"""[partition, running, held, started at, keep until, closed until, used, wanted]. A partition is a name, NUL and a key."""
 _partitions = msgpack.Decoder(list[_PartitionRow]).decode
 _changed = msgpack.Decoder(int | None).decode
 
@@ -44,9 +44,9 @@ def overrides(client: Client) -> dict[str, Size]:
 def partitions(client: Client) -> list[LimitRow]:
     """`Store.rooms`. Reads in pages: each row is consistent, but the list is not a snapshot."""
     rows: list[LimitRow] = []
-    for partition, running, held, started_at, _, closed_until in _scan(client, None):
+    for partition, running, held, started_at, _, closed_until, used, wanted in _scan(client, None):
         name, _, key = partition.partition("\0")
-        rows.append(LimitRow(name, key, running or 0, held or 0, started_at, closed_until))
+        rows.append(LimitRow(name, key, running or 0, held or 0, started_at, closed_until, used, wanted))
     return rows
 
 
@@ -80,12 +80,12 @@ def dump_partitions(client: Client, after: LimitState | None, limit: int) -> lis
     """`Store.dump_rooms`."""
     rows: list[LimitState] = []
     start = None if after is None else f"{after.name}\0{after.key}"
-    for partition, _, _, started_at, keep_until, closed_until in _scan(client, start):
+    for partition, _, _, started_at, keep_until, closed_until, used, _ in _scan(client, start):
         if len(rows) == limit:
             break
         if started_at is not None or closed_until is not None:
             name, _, key = partition.partition("\0")
-            rows.append(LimitState(name, key, started_at, keep_until, closed_until))
+            rows.append(LimitState(name, key, started_at, keep_until, closed_until, used))
     return rows
 
 

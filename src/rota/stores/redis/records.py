@@ -73,6 +73,7 @@ class Fields(Struct, array_like=True, frozen=True, gc=False):
     halt: bool | None = None
     listening: bool | None = None
     woken: bool | None = None
+    fair: str | None = None
 
 
 Texts = list[str] | None
@@ -105,7 +106,7 @@ _job_reply = msgpack.Decoder(JobReply).decode
 _jobs = msgpack.Decoder(list[JobReply]).decode
 _Worker = tuple[str, str, int, list[str] | None, list[str], int, Micros, str, Micros, str | None]
 """[name, host, pid, queues, tasks, concurrency, lease, version, started at, trouble]"""
-_workers = msgpack.Decoder(list[tuple[str, _Worker, Micros, bool, list[tuple[str, str]] | None, bool]]).decode
+_workers = msgpack.Decoder(list[tuple[str, _Worker, Micros, bool, list[tuple[str, str]] | None, bool, list[str]]]).decode
 _heartbeat = msgpack.Decoder(tuple[bool, list[str], list[str], int | None]).decode
 _Rescued = tuple[str, str, str, int, str, State, str]
 """[id, task, queue, attempt, worker, state, worker's name]"""
@@ -121,6 +122,8 @@ _encode = msgpack.Encoder().encode
 
 _MAX_EXACT = 2**53
 """Integers up to this value are exact in Lua, whose numbers are doubles."""
+_COMPLETION_VALUES = 15
+"""The number of values that `_encode_completion` returns at most. A completion's charges follow them."""
 _MAX_INLINE = 1000
 """Arguments of up to this many bytes are stored inline, as in `scripts/prelude/base.lua`."""
 
@@ -138,7 +141,7 @@ def canonical_id(id: str) -> str:
 def is_plain(job: NewJob) -> bool:
     """Return whether a job can take the fast path: no unique key, expiry or link, and no text that may go out of line."""
     simple = job.key is None and job.context is None and job.expires is None and job.expires_at is None
-    simple = simple and not job.after and job.sequence is None
+    simple = simple and not job.after and job.sequence is None and job.fair is None
     most_bytes = len(job.args) * (1 if job.args.isascii() else 4)
     return simple and most_bytes <= _MAX_INLINE and exact_digits(job.run_at) is None
 
@@ -171,7 +174,7 @@ def encode_job(job: NewJob) -> tuple[object, ...]:
     """Encode one new job as a script argument."""
     head = (compact_id(job.id), job.task, job.queue, job.args, job.priority, job.run_at, job.delay, job.max_attempts)
     after = [(compact_id(link.parent), link.strict, link.output) for link in job.after] or None
-    options = (job.expires, job.expires_at, job.replace, job.max_delay, after, job.sequence, job.halt or None)
+    options = (job.expires, job.expires_at, job.replace, job.max_delay, after, job.sequence, job.halt or None, job.fair)
     return (*head, job.key, job.key_waiting, job.context, exact_digits(job.run_at), *options)
 
 
@@ -180,8 +183,9 @@ def encode_completions(completions: Sequence[Completion]) -> tuple[object, list[
     ids, claims, durations, results, rest = [], [], [], dict[int, str](), []
     for end in completions:
         outcome = end.outcome
-        if not end.keep or not isinstance(outcome, Succeeded) or outcome.reason is not None:
-            rest.append(_encode_completion(end))
+        if not end.keep or not isinstance(outcome, Succeeded) or outcome.reason is not None or end.charges:
+            values = _encode_completion(end)
+            rest.append((*values, *[None] * (_COMPLETION_VALUES - len(values)), end.charges) if end.charges else values)
             continue
         ids.append(compact_id(end.id))
         claims.append(end.claim)
@@ -291,6 +295,7 @@ def claimed(reply: JobReply) -> Claimed:
         context,  # type: ignore[arg-type]
         job.created_at,
         None if job.expires_at is None else job.expires_at - (job.claimed_at or 0),
+        job.fair,
     )
 
 
@@ -334,6 +339,7 @@ def row(reply: JobReply) -> JobRow:
         sequence=job.sequence,
         halt=bool(job.halt),
         listening=bool(job.listening),
+        fair=job.fair,
     )
     if reply.claim is None:
         return row
@@ -372,10 +378,8 @@ def attempt_row(values: Attempt) -> AttemptRow:
 def workers(reply: bytes) -> list[WorkerRow]:
     """Decode workers, oldest first."""
     rows = [
-        WorkerRow(
-            id, *values[:9], lease_until=lease_until, asleep=asleep, trouble=values[9], limits=limits, records_starts=starts
-        )
-        for id, values, lease_until, asleep, limits, starts in _workers(reply)
+        WorkerRow(id, *values[:9], lease_until, asleep, values[9], limits, starts, excluded)
+        for id, values, lease_until, asleep, limits, starts, excluded in _workers(reply)
     ]
     return sorted(rows, key=lambda worker: (worker.started_at, worker.id))
 

@@ -12,14 +12,15 @@ from msgspec import Struct
 _FOLDER = Path(__file__).with_name("scripts")
 
 _PRELUDE = (
-    *("base", "write_buffer", "waitlists", "counters", "partitions", "finalize", "links", "jobs"),
+    *("base", "write_buffer", "waitlists", "counters", "partitions", "turns", "finalize", "links", "jobs"),
     *("claims", "workers", "gates", "dependencies", "transitions", "settle", "new_jobs"),
     *("expiry", "limits", "handover", "search", "repair", "schedules", "history"),
-    "skipping",
+    *("skipping", "rotation"),
 )
 """The prelude files in dependency order."""
 
-_COMMENT = re.compile(r"--[^\n]*\n?")
+_NO_CODE = re.compile(r"--.*|'(?:\\.|[^'\\])*'")
+"""Matches a comment or a string."""
 _DEFINITION = re.compile(r"^local (?:function )?(\w+(?:, \w+)*)", re.MULTILINE)
 """Matches the names that a prelude block defines."""
 _VALUE = re.compile(r"\d+|(?:base \.\. )?'[^']*'")
@@ -82,15 +83,19 @@ def _prelude_for(text: str, guards: frozenset[str]) -> list[str]:
 
     The server evaluates the prelude on every call. All of it would take a quarter of the time of a single insert.
     """
-    words = set(re.findall(r"\w+", _COMMENT.sub("", text)))
+    words = set(re.findall(r"\w+", _code(text)))
     needed = []
     for block in reversed(_blocks()[2:]):
-        code = _COMMENT.sub("", block)
+        code = _code(block)
         defined = {name for names in _DEFINITION.findall(code) for name in re.findall(r"\w+", names)}
         if defined & (words | guards):
             needed.append(block)
             words.update(re.findall(r"\w+", code))
     return needed[::-1]
+
+
+def _code(text: str) -> str:
+    return _NO_CODE.sub("", text)
 
 
 @cache

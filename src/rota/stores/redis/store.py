@@ -14,6 +14,7 @@ from rota.model import (
     AdmissionResult,
     Adopted,
     AttemptRow,
+    Backlog,
     Changed,
     Claimed,
     ClaimRequest,
@@ -61,6 +62,7 @@ from rota.model import (
     WorkerRow,
 )
 from rota.model.queries import FailedJob, UnfinishedCount
+from rota.rules.admission import Costs
 from rota.rules.limit_partitions import Partition
 from rota.rules.limit_sizes import Size
 from rota.stores.base import Limits
@@ -71,6 +73,7 @@ from rota.stores.base.waiter import Waiter
 from rota.stores.redis import acl, health, limit_state, reads, records, search, stats, transfer, transitions, workflows
 from rota.stores.redis import migrate as redis_migrate
 from rota.stores.redis import schedules as redis_schedules
+from rota.stores.redis.backlogs import backlogs
 from rota.stores.redis.channel import RedisChannel, finish_arguments, finish_result
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
 from rota.stores.redis.insert import insert
@@ -198,6 +201,7 @@ class RedisStore:
             worker.limits,
             redis_migrate.VERSION,
             worker.records_starts,
+            worker.excluded or None,
         )
         added = msgpack.decode(self._ready().run("register_worker", *values, now=now))
         if not isinstance(added, bool):
@@ -267,9 +271,11 @@ class RedisStore:
         self._admitter = self._admitter or Admitter(client)
         return self._admitter.admit(ask, limits, now)
 
-    def reserve_starts(self, jobs: Mapping[str, Sequence[Partition]], limits: Limits, now: Micros | None = None) -> Reserved:
+    def reserve_starts(
+        self, jobs: Mapping[str, Sequence[Partition]], limits: Limits, now: Micros | None = None, costs: Costs | None = None
+    ) -> Reserved:
         self._admitter = self._admitter or Admitter(self._ready())
-        return self._admitter.reserve_starts(jobs, limits, now)
+        return self._admitter.reserve_starts(jobs, limits, now, costs or {})
 
     def adopt(self, jobs: Sequence[Adopted], now: Micros | None = None) -> None:
         limit_state.backfill_permits(self._ready(), jobs, now)
@@ -409,6 +415,9 @@ class RedisStore:
 
     def held_jobs(self, name: str, key: str, limit: int) -> list[str]:
         return [records.canonical_id(id) for id in _strings(self._ready().run("held_jobs", name, key, limit))]
+
+    def backlogs(self, queue: str, limit: int) -> list[Backlog]:
+        return backlogs(self._ready(), queue, limit)
 
     def links(self, job: str, limit: int, name: str | None = None, after: tuple[str, int] | None = None) -> list[Link]:
         return workflows.links(self._ready(), job, limit, name, after)

@@ -72,8 +72,8 @@ def peek(jobs: Iterable[NewJob]) -> tuple[NewJob | None, Iterable[NewJob]]:
 
 
 def has_options(job: NewJob) -> bool:
-    """Return whether the job expires, is debounced or has links, which the fastest ways to insert do not support."""
-    return job.expires is not None or job.expires_at is not None or job.replace or is_linked(job)
+    """Return whether the job expires, is debounced, or has links or a fairness key. The fastest inserts support none."""
+    return job.expires is not None or job.expires_at is not None or job.replace or job.fair is not None or is_linked(job)
 
 
 def is_linked(job: NewJob) -> bool:

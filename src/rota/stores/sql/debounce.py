@@ -27,7 +27,7 @@ def replace_steps(job: NewJob, calls: int, now: Micros | None, *, callers: bool)
     max_due = None if job.max_delay is None else created_at + job.max_delay
     due = debounced_due(due, wanted, max_due, now)
     expires_at = job.expires_at if job.expires_at is not None or job.expires is None else max(due, now) + job.expires
-    changes = {"job_id": id, "run_at": due, "max_due": max_due, "expires_at": expires_at, "number": calls}
+    changes = {"job_id": id, "run_at": due, "max_due": max_due, "expires_at": expires_at, "number": calls, "fair": job.fair}
     yield "replace_waiting", {**job_params(job, now), **changes}
     if callers:
         # Partitions are left to their next recheck: every claim under the limit would wait for the caller's lock.

@@ -8,7 +8,7 @@ from itertools import chain, groupby
 from rota._utils.clock import Micros
 from rota.model import Inserted, NewJob
 from rota.stores.base.dialect import Steps
-from rota.stores.base.gates import EXPIRY, Gate
+from rota.stores.base.gates import EXPIRY, FAIR_SHARE, Gate
 from rota.stores.shared.batches import MAX_CHARACTERS, MAX_JOBS, chunked, has_options, is_linked
 from rota.stores.shared.collisions import IdCollision, check_repeats, identity
 from rota.stores.sql import rows
@@ -89,7 +89,9 @@ def _add_with_options(jobs: Sequence[NewJob], now: Micros | None, *, lock: bool,
             last = yield from _debounce(rest[-1], len(rest), now, lock)
             results += [Inserted(last.id, existed=True)] * len(rest)
     # Last, because on SQLite a transaction that reads before it writes fails if another has written in between.
-    if gate and any(job.expiring for job in jobs):
+    if gate and any(job.fair is not None for job in jobs):
+        yield from require_steps(FAIR_SHARE)
+    elif gate and any(job.expiring for job in jobs):
         yield from require_steps(EXPIRY)
     return results
 

@@ -17,6 +17,8 @@ from rota.model import NEVER, JobRow, NewJob
 
 IN_RANGES = "_in_ranges"
 """Ends the name of a query's second form on Postgres, in which fragments with this ending replace those without it."""
+AMONG_HELD = "_among_held"
+"""Ends the name of a query in which fragments with this ending replace those without it."""
 
 _NAMED = re.compile(r"^-- (name|fragment): (\w+)\n", re.MULTILINE)
 _INCLUDE = re.compile(r"\{([\w.]+)\}")
@@ -37,9 +39,10 @@ def load(dialect: str) -> Mapping[str, str]:
         return _INCLUDE.sub(lambda found: expand(fragments.get(found[1] + suffix) or fragments[found[1]], suffix), text)
 
     written = {name: text for kind, name, text in sections if kind == "name"}
-    texts = {name: expand(text, IN_RANGES if name.endswith(IN_RANGES) else "") for name, text in written.items()}
+    texts = {name: expand(text, next(filter(name.endswith, (IN_RANGES, AMONG_HELD)), "")) for name, text in written.items()}
     if dialect == "postgres":
-        forms = {name + IN_RANGES: form for name, text in written.items() if (form := expand(text, IN_RANGES)) != texts[name]}
+        plain = {name: text for name, text in written.items() if not name.endswith(AMONG_HELD)}
+        forms = {name + IN_RANGES: form for name, text in plain.items() if (form := expand(text, IN_RANGES)) != texts[name]}
         texts = forms | texts
     return {name: text.replace(":never", str(NEVER)) for name, text in texts.items()}
 

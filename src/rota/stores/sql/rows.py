@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Container, Iterable, Mapping, Sequence
 from itertools import starmap
 from operator import attrgetter
 from typing import assert_never
 
 import msgspec
+from msgspec.structs import astuple
 
 from rota._utils.clock import Micros
 from rota.model import (
@@ -45,16 +46,16 @@ _ABOVE_MAX_PRIORITY = 2**32
 """Greater than any priority, so that the whole queue sorts after it."""
 _COMMON_COLUMNS = 24
 """The columns of a job that both tables have, up to its context."""
-_NO_ID = "00000000-0000-0000-0000-000000000000"
+NO_ID = "00000000-0000-0000-0000-000000000000"
 
 
 def insert_call(jobs: Sequence[NewJob], now: Micros | None) -> Call:
     """Return the query that inserts jobs as arrays of `NewJob`'s fields. Options that all jobs share are sent once."""
-    if len(set(map(_options, jobs))) == 1 and jobs[0].key is None and not jobs[0].expiring:
+    if len(set(map(_options, jobs))) == 1 and jobs[0].key is None and jobs[0].fair is None and not jobs[0].expiring:
         args = {job.id: job.args for job in jobs}
         if len(args) == len(jobs):  # with a repeated id the first job must win, and the dict keeps the last
             return "insert_alike", {**job_params(jobs[0], now), "jobs": as_json(args)}
-    return "insert", {"jobs": as_json([msgspec.structs.astuple(job) for job in jobs]), "now": now}
+    return "insert", {"jobs": as_json([astuple(job) for job in jobs]), "now": now}
 
 
 def task(row: Row) -> TaskRow:
@@ -117,7 +118,7 @@ def claim_bounds(request: ClaimRequest) -> dict[str, object]:
 
 def _position(queue: str, last: Claimed | None) -> tuple[str, int, Micros, str]:
     """Return the position in a queue after which to claim."""
-    return (queue, _ABOVE_MAX_PRIORITY, 0, _NO_ID) if last is None else (queue, last.priority, last.due, last.id)
+    return (queue, _ABOVE_MAX_PRIORITY, 0, NO_ID) if last is None else (queue, last.priority, last.due, last.id)
 
 
 def claimed(rows: Iterable[Row]) -> list[Claimed]:
@@ -133,11 +134,31 @@ def locked_completion_calls(worker: str, completions: Sequence[Completion], now:
     If several queries are needed, all jobs are locked first. Locking them query by query could deadlock with a bulk change.
     """
     calls = completion_calls(worker, completions, now)
-    if sum(query in COMPLETION_QUERIES for query, _ in calls) > 1:
+    charging = charge_calls(worker, completions, now)
+    calls[:0] = charging
+    if charging or sum(query in COMPLETION_QUERIES for query, _ in calls) > 1:
         calls.insert(
             0, ("lock_completed", _batch(worker, {completion.id: completion.claim for completion in completions}, now))
         )
     return calls
+
+
+def charge_calls(worker: str, completions: Sequence[Completion], now: Micros | None, done: Container[str] = ()) -> list[Call]:
+    """Return the queries for the completions' charges, to run before their outcomes. `done` are known to have succeeded.
+
+    They lock every partition that the transaction will write, to keep the lock order.
+    """
+    entries = [
+        (*astuple(charge), None if each.id in done else each.id, each.claim) for each in completions for charge in each.charges
+    ]
+    if not entries:
+        return []
+    partitions = {entry[:2] for entry in entries}.union(*((*each.places, *each.closes) for each in completions))
+    return [
+        ("lock_partitions", {"partitions": as_json(sorted(partitions))}),
+        ("charge", {"entries": as_json(entries), "worker": worker, "now": now}),
+        ("notify", {}),
+    ]
 
 
 def completion_calls(worker: str, completions: Sequence[Completion], now: Micros | None) -> list[Call]:
@@ -272,9 +293,9 @@ def find_params(where: Filter, limit: int, before: str | None) -> Params:
 def job(row: Row) -> JobRow:
     *fields, cancelling, limit, key, key_waiting, context = row[:_COMMON_COLUMNS]
     fields[3] = State(row[3])
-    *rest, halt, listening = row[_COMMON_COLUMNS:]
+    *rest, halt, listening, fair = row[_COMMON_COLUMNS:]
     fields += [bool(cancelling), None if limit is None else (limit, key), bool(key_waiting), context, *rest]
-    fields += [bool(halt), bool(listening)]
+    fields += [bool(halt), bool(listening), fair]
     return JobRow(*fields)
 
 
@@ -299,6 +320,7 @@ def worker_params(worker: WorkerRow, now: Micros | None) -> Params:
         "trouble": None if worker.trouble is None else _storable(worker.trouble),
         "limits": None if worker.limits is None else as_json(worker.limits),
         "records_starts": worker.records_starts,
+        "excluded": as_json(worker.excluded) if worker.excluded else None,
         "now": now,
     }
 
@@ -310,6 +332,7 @@ def worker(row: Row) -> WorkerRow:
     fields[11] = bool(row[11])
     fields[13] = None if row[13] is None else msgspec.json.decode(row[13], type=list[tuple[str, str]])
     fields[14] = bool(row[14])
+    fields[15] = msgspec.json.decode(row[15] or "[]")
     return WorkerRow(*fields)
 
 

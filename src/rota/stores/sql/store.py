@@ -15,6 +15,7 @@ from rota.model import (
     AdmissionResult,
     Adopted,
     AttemptRow,
+    Backlog,
     Changed,
     Claimed,
     ClaimRequest,
@@ -62,6 +63,7 @@ from rota.model import (
     WorkerRow,
 )
 from rota.model.queries import MAX_ERROR_LENGTH, FailedJob, UnfinishedCount
+from rota.rules.admission import Costs
 from rota.rules.limit_partitions import Partition
 from rota.rules.limit_sizes import Size, read_size
 from rota.stores.base import Limits
@@ -249,8 +251,10 @@ class SqlStore:
     def admit(self, ask: ClaimRequest, limits: Limits, now: Micros | None = None) -> AdmissionResult:
         return admit_jobs(self._database, ask, limits, now)
 
-    def reserve_starts(self, jobs: Mapping[str, Sequence[Partition]], limits: Limits, now: Micros | None = None) -> Reserved:
-        return reserve_starts(self._database, jobs, limits, now)
+    def reserve_starts(
+        self, jobs: Mapping[str, Sequence[Partition]], limits: Limits, now: Micros | None = None, costs: Costs | None = None
+    ) -> Reserved:
+        return reserve_starts(self._database, jobs, limits, now, costs or {})
 
     def adopt(self, jobs: Sequence[Adopted], now: Micros | None = None) -> None:
         self._database.transaction(lambda run: transitions.adopt(run, jobs, now))
@@ -399,6 +403,9 @@ class SqlStore:
 
     def held_jobs(self, name: str, key: str, limit: int) -> list[str]:
         return [id for (id,) in self._database.read("held_jobs", {"name": name, "key": key, "limit": limit})]
+
+    def backlogs(self, queue: str, limit: int) -> list[Backlog]:
+        return [Backlog(*row) for row in self._database.read("backlogs", {"queue": queue, "limit": limit})]
 
     def links(self, job: str, limit: int, name: str | None = None, after: tuple[str, int] | None = None) -> list[Link]:
         start = max(after or ("", -1), (name or "", -1))

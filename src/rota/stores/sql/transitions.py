@@ -102,16 +102,16 @@ def finish_after(run: Run, worker: str, completions: Sequence[Completion], now: 
     rest = [completion for completion in completions if (completion.id, completion.claim) not in unlocked]
     found = {row[0]: rows.job(row) for row in run("get", {"ids": [completion.id for completion in rest]})} if rest else {}
     states = {completion.id: _attempt_state(run, completion, worker, found.get(completion.id)) for completion in rest}
-    calls = rows.completion_calls(worker, rolled_back, now)
-    calls += rows.release_permits_calls(
-        [completion for completion in completions if states.get(completion.id) is not State.RUNNING], now
-    )
+    done = frozenset(id for id, state in states.items() if state is State.SUCCEEDED)
+    ended = [completion for completion in completions if states.get(completion.id) is not State.RUNNING]
+    calls = rows.charge_calls(worker, ended, now, done) + rows.completion_calls(worker, rolled_back, now)
+    calls += rows.release_permits_calls(ended, now)
     for query, params in calls:
         run(query, params)
     if any(query == "put_back" for query, _ in calls):
         run("notify", {})
     return Settled(
-        done=frozenset(id for id, state in states.items() if state is State.SUCCEEDED),
+        done=done,
         counted=frozenset(completion.id for completion in rolled_back),
         open=frozenset(id for id, state in states.items() if state is State.RUNNING),
     )

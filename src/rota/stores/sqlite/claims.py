@@ -15,6 +15,7 @@ FIRST_QUEUED = {
     "claim_skipping": ("first_skipping", "claim"),
     "candidates": ("merge_queues", "candidates"),
     "candidates_merged": ("merge_queues", "candidates"),
+    "candidates_chosen": ("chosen_rowids", "candidates"),
     "candidates_skipping": ("first_skipping", "candidates"),
 }
 """For each call, the query that finds the row ids, and the one that selects those jobs and, for a claim, updates them."""

@@ -115,7 +115,7 @@ from (select rowid from rota_jobs where queue = :queue and state = 'queued' and 
 -- fragment: claimed_columns
 -- The fields of `Claimed`, for a job that is about to be claimed. Large arguments are left to `large_args`.
 id, task, queue, case when length(args) < :max_inline then args end, claim + 1, excused, max_attempts, priority, due,
-case when key_waiting then null else key end, looks, context, created_at, expires_at - :now
+case when key_waiting then null else key end, looks, context, created_at, expires_at - :now, fair
 
 -- name: claim
 -- Claim the jobs with these row ids, which were found in this transaction, if the worker is registered.
@@ -350,7 +350,8 @@ select 1 from rota_jobs where id = permit.key and claim = permit.value and worke
 -- The state of these partitions: [name, key, threshold]. If a partition has more permits than its threshold, its running jobs
 -- are counted, and the ids of permit rows without a running job are returned.
 with part as materialized (
-    select r.name, r.key, r.started_at, r.closed_until, r.opens_at, r.look_at, json_extract(o.value, '$[2]') as threshold,
+    select r.name, r.key, r.started_at, r.closed_until, r.opens_at, r.look_at, r.used, r.wanted,
+           json_extract(o.value, '$[2]') as threshold,
            (select coalesce(sum(taken), 0) from rota_places where name = r.name and key = r.key) as taken
     from json_each(:partitions) as o
     cross join rota_rooms as r on r.name = json_extract(o.value, '$[0]') and r.key = json_extract(o.value, '$[1]')
@@ -361,7 +362,8 @@ with part as materialized (
     left join rota_places as p on p.name = part.name and p.key = part.key and part.taken > part.threshold
 )
 select name, key, started_at, closed_until, opens_at, look_at, taken, sum(running) filter (where taken > threshold),
-       json_group_array(permit_row) filter (where permit_row is not null and running = 0), :now, max(adopted and running > 0)
+       json_group_array(permit_row) filter (where permit_row is not null and running = 0), :now, max(adopted and running > 0),
+       used, wanted
 from recorded
 group by name, key
 
@@ -391,20 +393,24 @@ from (
 where rota_jobs.id = by.id
 
 -- name: update_partitions
--- Update partitions: [name, key, started_at, keep_until, opens_at, look_at]. One that holds no jobs gets no recheck.
-insert into rota_rooms (name, key, started_at, keep_until, opens_at, look_at)
+-- Update partitions: [name, key, started_at, keep_until, opens_at, look_at, used, wanted]. One that holds no jobs gets no
+-- recheck. Without a start, the last one stays, with its `used`.
+insert into rota_rooms (name, key, started_at, keep_until, opens_at, look_at, used, wanted)
 select json_extract(value, '$[0]'), json_extract(value, '$[1]'), json_extract(value, '$[2]'), json_extract(value, '$[3]'),
        json_extract(value, '$[4]'),
        case when exists (
            select 1
            from rota_jobs
            where state = 'held' and held_limit = json_extract(value, '$[0]') and held_key = json_extract(value, '$[1]')
-       ) then json_extract(value, '$[5]') end
+       ) then json_extract(value, '$[5]') end,
+       json_extract(value, '$[6]'), json_extract(value, '$[7]')
 from json_each(:partitions)
 where true
 on conflict (name, key) do update
 set started_at = coalesce(excluded.started_at, started_at), keep_until = coalesce(excluded.keep_until, keep_until),
-    opens_at = excluded.opens_at, look_at = excluded.look_at
+    opens_at = excluded.opens_at, look_at = excluded.look_at,
+    used = case when excluded.started_at is null then rota_rooms.used else excluded.used end,
+    wanted = excluded.wanted
 
 -- fragment: held_queues
 -- Defines `hop`: the queues in which these partitions hold jobs, found with a skip scan of the index.
@@ -455,6 +461,22 @@ from (
 ) as cooldown
 where rota_rooms.name = cooldown.name and rota_rooms.key = cooldown.key
 
+-- name: charge
+-- Add to the units in use of locked partitions, and mark them for a recheck: [name, key, units, span, job, claim]. A charge that
+-- names a job applies only if that claim is current.
+update rota_rooms
+set used = max(0, coalesce(used, 1) + charge.units), keep_until = keep_until + charge.span, look_at = min(look_at, :now)
+from (
+    select json_extract(value, '$[0]') as name, json_extract(value, '$[1]') as key, sum(json_extract(value, '$[2]')) as units,
+           max(json_extract(value, '$[3]')) as span
+    from json_each(:entries) as e
+    where json_extract(value, '$[4]') is null or exists (
+        select 1 from rota_jobs where id = json_extract(e.value, '$[4]') and worker = :worker and claim = json_extract(e.value, '$[5]')
+    )
+    group by 1, 2
+) as charge
+where rota_rooms.name = charge.name and rota_rooms.key = charge.key and started_at is not null
+
 -- name: recheck_all_partitions
 -- Mark all partitions that hold jobs for a recheck.
 update rota_rooms set look_at = :now where look_at > :now
@@ -479,7 +501,7 @@ select * from (
             cross join json_each(p.jobs) as permit
             where p.name = r.name and p.key = r.key) as running,
            (select count(*) from rota_jobs where state = 'held' and held_limit = r.name and held_key = r.key) as held,
-           started_at, closed_until
+           started_at, closed_until, used, wanted
     from rota_rooms as r
 ) as known
 where running > 0 or held > 0 or started_at is not null or closed_until is not null
@@ -556,14 +578,15 @@ select json_extract(value, '$[0]'), json_extract(value, '$[1]'), json_extract(va
 from json_each(:jobs)
 
 -- name: load_partitions
--- Merge imported limit state, and return how many partitions changed: [name, key, started_at, keep_until, closed_until].
-insert into rota_rooms (name, key, started_at, keep_until, closed_until)
+-- Merge imported limit state, and return how many partitions changed: [name, key, started_at, keep_until, closed_until, used].
+insert into rota_rooms (name, key, started_at, keep_until, closed_until, used)
 select json_extract(value, '$[0]'), json_extract(value, '$[1]'), json_extract(value, '$[2]'), json_extract(value, '$[3]'),
-       json_extract(value, '$[4]')
+       json_extract(value, '$[4]'), json_extract(value, '$[5]')
 from json_each(:partitions)
 where true
 on conflict (name, key) do update
-set started_at = max(coalesce(started_at, excluded.started_at), coalesce(excluded.started_at, started_at)),
+set used = case when excluded.started_at > coalesce(started_at, -1) then excluded.used else used end,
+    started_at = max(coalesce(started_at, excluded.started_at), coalesce(excluded.started_at, started_at)),
     keep_until = max(coalesce(keep_until, excluded.keep_until), coalesce(excluded.keep_until, keep_until)),
     closed_until = max(coalesce(closed_until, excluded.closed_until), coalesce(excluded.closed_until, closed_until))
 where excluded.started_at > coalesce(started_at, -1)

@@ -15,7 +15,7 @@ from rota.errors import NotSupported, StoreError
 from rota.model import Inserted, NewJob, TaskRow
 from rota.stores.base import Store
 from rota.stores.base.dialect import Steps
-from rota.stores.base.gates import EXPIRY, SIGNALS, WORKFLOWS, Gate
+from rota.stores.base.gates import EXPIRY, FAIR_SHARE, SIGNALS, WORKFLOWS, Gate
 from rota.stores.fallback import check_options, extended
 from rota.stores.shared.batches import is_linked, peek
 from rota.stores.sql import rows
@@ -147,6 +147,8 @@ def _gate_for(first: NewJob | None, jobs: Iterable[NewJob]) -> Gate | None:
     if first is None:
         return None
     known = jobs if isinstance(jobs, list) else [first]
+    if any(job.fair is not None for job in known):
+        return FAIR_SHARE
     if any(job.halt for job in known):
         return SIGNALS
     return WORKFLOWS if any(map(is_linked, known)) else EXPIRY if any(job.expiring for job in known) else None

@@ -120,6 +120,7 @@ def _as_row(new: NewJob, now: Micros) -> JobRow:
         key_waiting=new.key_waiting,
         sequence=new.sequence,
         halt=new.halt,
+        fair=new.fair,
         parents=new.after,
     )
 

@@ -48,6 +48,7 @@ from rota.testing.contract.outcomes import Outcomes
 from rota.testing.contract.pausing import Pausing
 from rota.testing.contract.pruning import Pruning
 from rota.testing.contract.queries import BoundedCounts, JobsOfLimits, Scanning
+from rota.testing.contract.quotas import Quotas
 from rota.testing.contract.races import Races
 from rota.testing.contract.schedules import Schedules, StoredSchedules
 from rota.testing.contract.search import Searching
@@ -59,6 +60,7 @@ from rota.testing.contract.steps import JobSteps
 from rota.testing.contract.transactional import TransactionalCompletion
 from rota.testing.contract.transfer import Transfers
 from rota.testing.contract.transfer_lock import TransferLocks
+from rota.testing.contract.turns import FairShare
 from rota.testing.contract.unique_keys import Keys
 from rota.testing.contract.wakeups import Wakeups
 from rota.testing.contract.workers import Workers
@@ -109,6 +111,8 @@ class StoreContract(
     HeldJobs,
     LimitSizes,
     LimitClaims,
+    FairShare,
+    Quotas,
     Handovers,
     ReservedStarts,
     Wakeups,

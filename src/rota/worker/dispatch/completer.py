@@ -90,7 +90,7 @@ class Completer:
     def completion(self, attempt: Attempt, outcome: Outcome) -> Completion:
         """Return the store record for an attempt's outcome."""
         job = attempt.job
-        if isinstance(outcome, Succeeded):
+        if isinstance(outcome, Succeeded) and not attempt.spent:
             return Completion(job.id, job.claim, outcome, attempt.took, self._keeps_successes, attempt.permits)
         outcome = final_outcome(attempt, outcome)
         limits = self._app.limit_registry
@@ -105,6 +105,7 @@ class Completer:
             attempt.permits,
             cooldown_partitions,
             cooldown_duration,
+            limits.charges(job, attempt.spent) if limits is not None and attempt.spent else (),
         )
 
     def write_singly(self, worker: str) -> None:

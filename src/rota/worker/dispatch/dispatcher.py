@@ -21,6 +21,7 @@ from rota.execution.history import HistoryRecorder
 from rota.model import ClaimRequest, FinishResult
 from rota.stores.base import Store, WorkerChannel
 from rota.tasks.app_protocol import App
+from rota.tasks.limits import LimitRegistry
 from rota.worker.backoff import FATAL_TRIES, Backoff
 from rota.worker.dispatch.completer import Completer, EndedAttempt
 from rota.worker.dispatch.fetcher import Fetcher, PendingRequest
@@ -88,17 +89,7 @@ class Dispatcher:
         self._prefetch_check = self._limit_claims = None
         if app.limit_registry is not None:
             self._prefetch_check = PrefetchCheck(slots, store, app.limit_registry, app.now)
-            self._limit_claims = LimitClaims(
-                app,
-                app.limit_registry,
-                store,
-                slots,
-                self._fetcher,
-                poller,
-                self._completer,
-                send=self._send,
-                accept=self._accept,
-            )
+            self._limit_claims = self._claims_under(app.limit_registry)
         self._reconciler = Reconciler(app, store, slots, registration, self._completer, self._transactional, shut_out)
         self._backoff = Backoff(self._shutdown.interrupt_backoff, fail=self.fail)
         self._channel: WorkerChannel | None = None
@@ -299,11 +290,17 @@ class Dispatcher:
             self._completer.write_singly(previous)
         self._completer.write_progress(worker)
         outcomes = self._completer.pending.get(worker, [])
+        if self._limit_claims is None and self._poller.rotation is not None:
+            self._limit_claims = self._claims_under(LimitRegistry())
         if self._limit_claims is not None:
             self._limit_claims.exchange(channel, worker)
         elif (request := self._fetcher.claim_request(worker, finishing=bool(outcomes))) is not None or outcomes:
             self._send(channel, worker, outcomes, request)
         self._fetcher.update_wake_threshold()
+
+    def _claims_under(self, limits: LimitRegistry) -> LimitClaims:
+        parts = (self._store, self._slots, self._fetcher, self._poller, self._completer)
+        return LimitClaims(self._app, limits, *parts, send=self._send, accept=self._accept)
 
     def _send(self, channel: WorkerChannel, worker: str, outcomes: list[EndedAttempt], request: ClaimRequest | None) -> None:
         completions = [self._completer.completion(attempt, outcome) for attempt, outcome in outcomes]

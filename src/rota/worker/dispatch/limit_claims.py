@@ -1,8 +1,9 @@
-"""Claiming for apps that declare rate limits or concurrency limits."""
+"""Claiming for apps that declare rate limits or concurrency limits, and for workers that take turns."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping
+from functools import partial
 
 from msgspec.structs import replace
 
@@ -85,7 +86,7 @@ class LimitClaims:
             attempt.permits = result.places.get(job.id, ())
             self._completer.add((attempt, _OTHER_KEY))
         self._begin([job for job in result.claimed if job not in stale], sent.worker, result.places)
-        if len(result.claimed) < sum(bool(completion.places) for completion in sent.completions):
+        if len(result.claimed) < sum(bool(completion.places or completion.charges) for completion in sent.completions):
             self._poller.claim_again()
 
     def _handover_request(self, channel: WorkerChannel, worker: str, freeing: Collection[Attempt]) -> ClaimRequest | None:
@@ -160,7 +161,10 @@ class LimitClaims:
         if not wanted:
             return
         sent = monotonic()
-        reserved = extended(self._store).reserve_starts(wanted, self._limits)
+        jobs = [attempt.job for attempt in missed if attempt.job.id in wanted]
+        costs = {job.id: own for job in jobs if (own := self._limits.costs(job.id, job.task, job.args))}
+        reserve = partial(extended(self._store).reserve_starts, wanted, self._limits)
+        reserved = reserve(costs=costs) if costs else reserve()
         again = [attempt for attempt in missed if attempt.job.id in reserved.starts]
         self._withhold(worker, again)
         self._pacer.add(again, reserved, sent)

@@ -71,7 +71,8 @@ class Pacer:
             rates, misses = tuple((each.limit, each.key) for each in partitions if each.limit in reserved.intervals), 0
         else:
             rates, misses = before.rates, before.misses + 1
-        interval = min((reserved.intervals[name] for name, _ in rates), default=0)
+        spans = self._limits.cost_spans(job)
+        interval = min((max(reserved.intervals[name], spans.get(name, 0)) for name, _ in rates), default=0)
         start_at, start_by = self._offset.window(reserved.starts[job.id], tolerance(interval, misses))
         attempt.reservation = Reservation(rates, start_by, misses)
         return start_at

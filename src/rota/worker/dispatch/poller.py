@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping, Sequence
 from msgspec.structs import replace
 
 from rota._utils.clock import SECOND
-from rota.model import AdmissionResult, Claimed, ClaimRequest
+from rota.model import AdmissionResult, Claimed, ClaimRequest, Rotation
 from rota.rules.prefetch import MAX_CLAIM_BYTES
 from rota.stores.base import Store
 from rota.worker.dispatch.foreign_tasks import ForeignTasks
@@ -37,6 +37,7 @@ class Poller:
         promoter: Promoter,
         poll: float,
         limits: bool = False,
+        rotation: Rotation | None = None,
     ) -> None:
         self._store = store
         self._registration = registration
@@ -45,6 +46,8 @@ class Poller:
         self.promoter = promoter
         self._poll = poll
         self._limits = limits
+        self.rotation = rotation
+        """Set if fairness keys or queues take turns. Claims must then go through `Store.admit`."""
         self._notified = False
         self._asleep_as: str | None = None
         self._full_claims = 0
@@ -166,8 +169,10 @@ class Poller:
 
     def _request(self, size: int, behind: Mapping[str, Claimed]) -> ClaimRequest:
         """The store checks for pauses too: this worker may not have learned of one yet."""
-        worker = self._registration.id
-        return ClaimRequest(worker, self.queues.names, size, behind=behind, max_bytes=MAX_CLAIM_BYTES, skip_paused=True)
+        worker, queues = self._registration.id, self.queues.names
+        return ClaimRequest(
+            worker, queues, size, behind=behind, max_bytes=MAX_CLAIM_BYTES, skip_paused=True, rotation=self.rotation
+        )
 
     def _claim_cursor(self) -> Mapping[str, Claimed]:
         """Return where the last claim ended, to resume there during a backlog. Claims periodically rescan from the start."""

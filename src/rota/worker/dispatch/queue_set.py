@@ -27,12 +27,15 @@ class QueueSet:
         clock: Callable[[], float],
         queues: Sequence[str] | None,
         declared_queues: Iterable[str],
+        excluded: Iterable[str] = (),
     ) -> None:
         self._store = store
         self._now = now
         self._clock = clock
         self.serves_all = queues is None
-        self._base = tuple(dict.fromkeys(declared_queues if queues is None else queues))
+        self._excluded = frozenset(excluded)
+        given = declared_queues if queues is None else queues
+        self._base = tuple(dict.fromkeys(name for name in given if name not in self._excluded))
         """Queues that are always claimed from: the configured ones or, if it serves all, those that its tasks declare."""
         self._seen: dict[str, float] = {}
         """When each discovered queue last had queued jobs, most recent last."""
@@ -49,7 +52,7 @@ class QueueSet:
 
     def discover(self) -> bool:
         """Look for new queues, and return whether a served one has jobs. This only reads, so an idle worker writes nothing."""
-        names = dict.fromkeys(self._store.queues())
+        names = dict.fromkeys(name for name in self._store.queues() if name not in self._excluded)
         now = self._clock()
         self.discovery_due_at = now + REFRESH_INTERVAL
         if not self.serves_all:

@@ -25,6 +25,7 @@ from rota._utils.loops import EventLoop, running_loop
 from rota._utils.threads import without_asyncio
 from rota.errors import ConfigError
 from rota.rules.options import check_flag
+from rota.rules.queue_choice import QueuesOption
 from rota.tasks.environment import Environment
 from rota.worker.embedded.console import ConsoleReporter
 from rota.worker.embedded.restarter import Restarter
@@ -43,7 +44,7 @@ class WSGI(Protocol):
 class EmbeddedWorkerOptions(TypedDict, total=False):
     """The options of `EmbeddedWorker`, which documents them and their defaults."""
 
-    queues: Sequence[str] | None
+    queues: QueuesOption | None
     concurrency: int
     lease: float | timedelta | str
     poll: float | timedelta | str
@@ -52,12 +53,14 @@ class EmbeddedWorkerOptions(TypedDict, total=False):
     name: str | None
     own_loop: bool
     prestart: int
+    exclude_queues: Sequence[str] | None
 
 
 class EmbeddedWorker(Generic[AppT]):
     """A worker that runs during a `with` or `async with` block, or from `start` to `stop`. Create one with `app.beside()`.
 
-    - `queues`: the queues to serve, or `None` for all.
+    - `queues`: the queues to serve, or `None` for all. With weights, as in `{"mail": 3, "reports": 1}`, they take turns.
+    - `exclude_queues`: the queues not to serve.
     - `concurrency`: the number of jobs that run at once.
     - `lease`: the time without a heartbeat after which its jobs are requeued.
     - `poll`: the longest time between polls when no notification arrives.
@@ -91,7 +94,7 @@ class EmbeddedWorker(Generic[AppT]):
         self,
         app: AppT,
         *,
-        queues: Sequence[str] | None = None,
+        queues: QueuesOption | None = None,
         concurrency: int = 4,
         lease: float | timedelta | str = 60.0,
         poll: float | timedelta | str = 1.0,
@@ -100,6 +103,7 @@ class EmbeddedWorker(Generic[AppT]):
         name: str | None = None,
         own_loop: bool = False,
         prestart: int = 0,
+        exclude_queues: Sequence[str] | None = None,
     ) -> None:
         check_flag("own_loop", own_loop)
         self.app = app
@@ -118,6 +122,7 @@ class EmbeddedWorker(Generic[AppT]):
             shutdown_timeout=shutdown_timeout,
             name=name,
             prestart=prestart,
+            exclude_queues=exclude_queues,
         )
         self._shutdown_timeout = to_duration(shutdown_timeout, "shutdown_timeout") / SECOND
         self._console = ConsoleReporter()

@@ -248,6 +248,8 @@ def _print_arguments(row: JobRow) -> None:
 
 
 def _print_parents(row: JobRow, parents: Waiting | None, links: list[Link], predecessor: Link | None) -> None:
+    if row.fair is not None:
+        _print_field("fair", row.fair)
     if row.sequence is not None:
         _print_field(
             "sequence",

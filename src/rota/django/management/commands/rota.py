@@ -28,6 +28,7 @@ from rota.django.aliases import AppLoader, get_alias, rota_aliases
 from rota.django.checks import check_options, check_pools
 from rota.django.framework import LOGGERS
 from rota.errors import ConfigError
+from rota.rules.queue_choice import choose_queues, read_queues
 
 log = logging.getLogger("rota")
 _LOG_LEVELS = {0: "warning", 2: "debug", 3: "debug"}
@@ -94,7 +95,10 @@ def _run_worker_in_test(argv: list[str], context: Mapping[str, Any]) -> bool:
         return False
     if not params["burst"]:
         raise CommandError("this worker could not see the test's jobs: add --burst, or call rota.django.testing.drain()")
-    drain(target.loader.alias, queues=comma_separated(params["queues"]) if params["queues"] else None)
+    queues = read_queues(comma_separated(params["queues"])) if params["queues"] else None
+    if (excluded := comma_separated(params["exclude_queues"])) and queues is None:
+        raise CommandError("in a test, this worker cannot discover queues: pass --queues instead of --exclude-queues")
+    drain(target.loader.alias, queues=choose_queues(queues, excluded).names)
     return True
 
 
@@ -118,6 +122,8 @@ def _parse(argv: list[str], options: Mapping[str, Any]) -> tuple[list[str], dict
         raise CommandError("--no-color and --force-color cannot be combined: pass only one")
     name = _alias(known.backend)
     worker = {"reload_dirs": [str(_project_directory())], **get_alias(name).config.worker}
+    if isinstance(worker.get("queues"), Mapping):
+        worker["queues"] = [f"{queue}={weight}" for queue, weight in worker["queues"].items()]
     if isinstance(worker.get("queues"), list | tuple):
         worker["queues"] = ",".join(worker["queues"])
     if known.verbosity in _LOG_LEVELS:

@@ -1,6 +1,6 @@
 -- flags: none
 -- Claim the candidates that may start, and hold those that meet a full partition: [now, worker, ids, kinds, needs, sizes,
--- overrides, names, slots, immediate, limit, starts].
+-- overrides, names, slots, immediate, limit, starts, by_key, costs].
 --
 -- The ids are in claim order, as `candidates` returned them; a job that has changed state since is skipped. For each job,
 -- `kinds` has an index into `needs`, or 0 for no limits. An entry of `needs` lists partitions as [name, key]. `names`, `sizes`
@@ -11,10 +11,16 @@
 -- jobs were not admitted to them; and the time until a partition has capacity, or 0 if one needs a recheck now; the
 -- reserved start time of each claimed job, or false; and the time.
 
-local worker, ids, kinds, needs, sizes, overrides, names, slots, immediate, limit, starts = unpack(input, 2, 12)
+local worker, ids, kinds, needs, sizes, overrides, names, slots, immediate, limit, starts, by_key, costs = unpack(input, 2, 14)
 
 if call('HEXISTS', WORKERS, worker) == 0 then return done(pack(nil)) end
 if changed_overrides(overrides) then return done(pack(false)) end
+
+fetch(ids)
+
+-- Held jobs are requeued only LEAD ahead. With turns or costs, other jobs must not reserve their start times before that.
+local yields = by_key or next(costs) ~= nil
+for _, id in ipairs(yields and starts > 0 and ids or {}) do yields = yields and not (load(id) or {})[PARTITION] end
 
 local partitions = {} -- cache of the partitions read so far
 
@@ -24,18 +30,12 @@ local function get_partition(permit)
   if not status then
     status = read_partition(name)
     status.partition, status.permit, status.size, status.admitted = name, permit, sizes[status.name], 0
-    if status.size then
-      local open, capacity = available_at(status.size, status, status.running, status.started) == now, status.size[1]
-      if capacity then
-        status.left = open and capacity - status.running or 0
-        status.prefetch_left = prefetch_capacity(capacity) - status.running
-      elseif starts > 0 then
-        status.next_start = available_at(status.size, status, status.running, status.started)
-        status.left = starts_until(status.size[2], status.next_start, now + HORIZON)
-        status.prefetch_left = status.left
-      else
-        status.left, status.prefetch_left = open and 1 or 0, 0
-      end
+    local capacity = status.size and status.size[1]
+    if capacity then
+      status.left = available_at(status.size, status, status.running) == now and capacity - status.running or 0
+      status.prefetch_left = prefetch_capacity(capacity) - status.running
+    elseif status.size then
+      status.horizon = starts == 0 and now or now + (yields and status.held > 0 and LEAD or HORIZON)
     end
     partitions[name] = status
   end
@@ -48,7 +48,7 @@ local function kind_of(needed)
   for _, permit in ipairs(needed) do
     local status = get_partition(permit)
     kind.partitions[#kind.partitions + 1] = status
-    if status.next_start then kind.rates[#kind.rates + 1] = status end
+    if status.horizon then kind.rates[#kind.rates + 1] = status end
     if sizes[permit[1]][1] then permits[#permits + 1] = permit end
   end
   kind.template = claim_template(worker, permits)
@@ -64,11 +64,12 @@ local function kind(number)
 end
 
 local candidates = {}
-fetch(ids)
 for number, id in ipairs(ids) do
   local job = load(id)
   if job and job[STATE] == 'queued' then
-    candidates[#candidates + 1] = {id = id, job = job, kind = kind(kinds[number]), needs = needs[kinds[number]]}
+    candidates[#candidates + 1] = {
+      id = id, job = job, kind = kind(kinds[number]), needs = needs[kinds[number]], costs = costs[number],
+    }
   end
 end
 
@@ -86,9 +87,15 @@ local admitted, held, scanned_count = {}, {}, 0
 for _, candidate in ipairs(candidates) do
   local rates = candidate.kind.rates
   if #admitted >= slots and (#admitted >= starts or #rates == 0) then break end
+  expect_job(rates, candidate.costs)
+  for _, status in ipairs(rates) do -- without a reservation a job must start now, unprefetched
+    status.left = not status.blocked and status.next_start <= status.horizon and 1 or 0
+    status.prefetch_left = starts > 0 and status.left or 0
+  end
   local full, no_prefetch = first_full(candidate.kind.partitions)
-  if not full and #rates > 0 then candidate.start, full = common_start(rates) end
+  if not full and #rates > 0 and starts > 0 then candidate.start, full = common_start(rates) end
   if full then
+    if full.size[HAS_COSTS] and not full.blocked then full.blocked, full.wanted = true, math.max(full.cost, full.wanted or 0) end
     candidate.by = full
     held[#held + 1] = candidate
   elseif no_prefetch and #admitted >= immediate then
@@ -98,10 +105,7 @@ for _, candidate in ipairs(candidates) do
     for _, status in ipairs(candidate.kind.partitions) do
       status.admitted, status.left, status.prefetch_left = status.admitted + 1, status.left - 1, status.prefetch_left - 1
     end
-    for _, status in ipairs(rates) do
-      status.reserved, status.next_start = candidate.start, candidate.start + status.size[2]
-      if status.next_start > now + HORIZON then status.left = 0 end
-    end
+    take_start(rates, candidate.start or now)
   end
   scanned_count = scanned_count + 1
 end
@@ -160,16 +164,13 @@ end
 -- Update the partitions' start and recheck times. The running and held counts must be flushed first.
 local function update_partitions()
   for name, status in pairs(partitions) do
-    local started = status.started
-    if status.admitted > 0 and not status.size[1] then
-      started = status.reserved or now
-      record_start(name, status.size[2], started)
-    end
-    local available, recheck_at =
-      available_at(status.size, status, status.running + status.admitted, started), status.recheck_at
-    if status.next_start and available - LEAD > now then
-      available = available - LEAD
-    elseif status.reserved and not status.holding then -- more start times are free
+    if status.taken then record_start(name, status) end
+    if status.blocked then set_or_delete(name, 'wanted', status.wanted) end
+    local available, recheck_at = available_at(status.size, status, status.running + status.admitted), status.recheck_at
+    local lead = starts > 0 and LEAD or 0
+    if status.horizon and available - lead > now then
+      available = available - lead
+    elseif status.taken and not status.holding then -- more start times are free
       available, recheck_at, recheck_now = now, recheck_at and now, recheck_now or recheck_at ~= nil
     end
     if diverted[name] and available == now then
@@ -185,6 +186,23 @@ local function update_partitions()
   end
 end
 
+-- Record the keys that have had their turn. A requeued job has had it in its partition too, unless that holds it again.
+local function record_turns()
+  local last = {}
+  for number = 1, scanned_count do
+    local job, by = candidates[number].job, candidates[number].by
+    local band, released_by = turns.band(job), job[PARTITION] and partition_name(job[PARTITION])
+    if not by then last[band] = job[FAIR] or '' end
+    if released_by and not (by and by.partition == released_by) then
+      last['held' .. band:sub(#'queued' + 1) .. '\0' .. released_by] = job[FAIR] or ''
+    end
+  end
+  for band, fair in pairs(last) do
+    if call('EXISTS', turns.key(band)) == 1 then call('SET', last_turn_key(band), fair) end
+  end
+end
+
+if by_key then record_turns() end
 local claimed = claim()
 hold()
 flush()

@@ -1,21 +1,22 @@
 -- flags: none
 -- Requeue held jobs that may be able to start, and return the first queued jobs: [now, worker, queues, limit, names, sizes,
--- overrides, max_passes, slots, boosts, starts, max_bytes, skip_paused, skip_tasks].
+-- overrides, max_passes, slots, boosts, starts, max_bytes, skip_paused, skip_tasks, by_key, by_queue].
 --
 -- `names` lists the limits that the worker knows. `sizes` maps each to its concurrency or its interval between starts, with
 -- `overrides` (text by name) applied. At most `max_passes` recheck passes run. Other workers are notified if more jobs are
 -- requeued than `slots`. `boosts` has [name, key, factor] for partitions that should requeue more jobs than they have capacity
--- for. `starts` is the most start times to reserve.
+-- for. `starts` is the most start times to reserve. With `by_key`, fairness keys take turns. With `by_queue`, each queue
+-- supplies `limit` jobs, and the caller chooses between them.
 --
 -- Returns nil if the worker is not registered, and the current overrides, with no changes, if they differ. Otherwise returns
 -- nil and: the number of passes; whether jobs of other queues were requeued; 0 if partitions are still due, or else, if there
 -- are no jobs, the time until a partition has capacity; whether the due partitions must be rechecked before jobs are returned;
--- and the jobs as [id, task, args].
+-- and the jobs as [id, task, args, queue, priority].
 
 local worker, queues, limit, names, sizes, overrides, max_passes, slots, boosts, starts = unpack(input, 2, 11)
 local max_bytes = input[12] > 0 and input[12] or math.huge
 if input[13] then queues = unpaused(queues) end
-local skip = input[14]
+local skip, by_key, by_queue = input[14], input[15], input[16]
 
 local MAX_PARTITIONS, MAX_PER_QUEUE, MAX_REQUEUED = 100, 200, 1000 -- per pass; per partition and queue; per call
 
@@ -40,8 +41,17 @@ end
 
 -- Requeue the first `quota` jobs of these waitlists, which belong to one queue. Returns the number requeued and the number of
 -- ids whose job key had been deleted.
-local function requeue_first(partition, queue, waitlist_names, quota)
+local function requeue_first(partition, queue, waitlist_names, quota, take_turns)
   local ids, taken = peek_waitlists('held', waitlist_names, quota)
+  local chosen = take_turns and in_turn(ids)
+  for _, id in ipairs(chosen or {}) do
+    local job = load(id)
+    unindex_job(id, job)
+    job[STATE] = 'queued'
+    index_job(id, job)
+    save(id, job)
+  end
+  if chosen then return #chosen, 0 end
   for key, taken_count in pairs(taken) do
     call('ZREMRANGEBYRANK', key, 0, taken_count - 1)
     count_held(partition, queue, waitlists[key].name:sub(#queue + 2, -#partition - 2), -taken_count)
@@ -55,6 +65,7 @@ local function requeue_first(partition, queue, waitlist_names, quota)
       missing = missing + 1
     elseif job[STATE] == 'held' then
       count(job, -1)
+      turns.leave(id, job)
       job[STATE] = 'queued'
       index_job(id, job)
       save(id, job)
@@ -64,10 +75,10 @@ local function requeue_first(partition, queue, waitlist_names, quota)
 end
 
 -- Requeue up to `quota` jobs, skipping deleted ones. Returns whether more deleted ones may remain.
-local function requeue_held(partition, queue, waitlist_names, quota)
+local function requeue_held(partition, queue, waitlist_names, quota, take_turns)
   local scanned_count, moved, missing = 0, 0, 0
   repeat
-    moved, missing = requeue_first(partition, queue, waitlist_names, quota)
+    moved, missing = requeue_first(partition, queue, waitlist_names, quota, take_turns)
     requeued, scanned_count, quota = requeued + moved, scanned_count + moved + missing, quota - moved
   until missing == 0 or quota == 0 or scanned_count >= MAX_REQUEUED
   other_queues = other_queues or not requested[queue]
@@ -80,11 +91,14 @@ local function recheck(partition)
   local status, quota, tasks = read_partition(partition)
   if status.held == 0 then mark_damaged() end -- a partition with no held jobs is never due
   local size = sizes[status.name]
-  local available, recheck_at = available_at(size, status, status.running, status.started), now + RECHECK_INTERVAL
+  local available, recheck_at = available_at(size, status, status.running), now + RECHECK_INTERVAL
   local free_starts = 1
-  if starts > 0 and size and not size[1] then
-    free_starts = math.min(starts_until(size[2], available, now + HORIZON), starts)
-    available = free_starts > 0 and now or available - LEAD
+  if size and not size[1] then
+    -- Keys that take turns get one job at a time if it has a cost, because a cheaper one could otherwise take its turn.
+    local most = by_key and size[HAS_COSTS] and 1 or math.max(1, starts > 0 and starts or slots)
+    free_starts = math.min(starts_until(size, status, starts > 0 and now + HORIZON or now), most)
+    available = free_starts > 0 and now or available - (starts > 0 and LEAD or 0)
+    if free_starts > 0 and status.wanted then set_or_delete(partition, 'wanted', nil) end -- if it remains, it is held again
   end
   if not size then
     quota, tasks, recheck_at = MAX_PER_QUEUE, tasks_of(worker), now
@@ -97,7 +111,7 @@ local function recheck(partition)
   end
   if quota then
     for queue, waitlist_names in pairs(waitlists_of(partition, tasks)) do
-      if requeue_held(partition, queue, waitlist_names, quota) then recheck_at = now end
+      if requeue_held(partition, queue, waitlist_names, quota, by_key and size) then recheck_at = now end
     end
   end
   return recheck_at, available
@@ -142,7 +156,7 @@ end
 
 -- Return the first `quota` queued jobs, up to `max_bytes`, and whether any id had no job because its key was deleted. Such ids
 -- are removed.
-local function first_queued(quota)
+local function first_queued(queues, quota)
   local jobs, missing, bytes = {}, false, 0
   local ids, taken, keys
   if skip then
@@ -150,13 +164,14 @@ local function first_queued(quota)
   else
     ids, taken = peek_waitlists('queued', queues, quota)
   end
+  ids = by_key and in_turn(ids, skip) or ids
   fetch(ids)
   for number, id in ipairs(ids) do
     local job = load(id)
     if job then
       local args = job[ARGS]
       if args == true then args = call('HGET', texts_key(id), ARGS) end
-      jobs[#jobs + 1] = {id, job[TASK], args}
+      jobs[#jobs + 1] = {id, job[TASK], args, job[QUEUE], job[PRIORITY]}
       bytes = bytes + (args and #args or 0)
       if bytes >= max_bytes then break end
     else
@@ -168,10 +183,15 @@ local function first_queued(quota)
   return jobs, missing
 end
 
-local jobs, missing = first_queued(limit)
-for _ = 1, 10 do
-  if not missing then break end
-  first_queued(math.max(limit, 500)) -- more deleted jobs are probably nearby
-  jobs, missing = first_queued(limit)
+local all = {}
+for number = 1, by_queue and #queues or 1 do
+  local from = by_queue and {queues[number]} or queues
+  local jobs, missing = first_queued(from, limit)
+  for _ = 1, 10 do
+    if not missing then break end
+    first_queued(from, math.max(limit, 500)) -- more deleted jobs are probably nearby
+    jobs, missing = first_queued(from, limit)
+  end
+  for _, job in ipairs(jobs) do all[#all + 1] = job end
 end
-return done(build_reply(false, jobs))
+return done(build_reply(false, all))

@@ -3,8 +3,9 @@
 -- skip_paused, handover, skip_tasks, offer].
 --
 -- `succeeded` is [ids, claims, tooks, results] for successful attempts whose jobs are kept. Every other completion is in `ends`
--- as [id, claim, outcome, took, keep, wait, excuse, looks, reason, result, kind, message, trace, keeps_start, listens]. A
--- cooldown is [name, key, duration]. With `handover`, only jobs that take over the freed permits are claimed. Returns the ids of stale
+-- as [id, claim, outcome, took, keep, wait, excuse, looks, reason, result, kind, message, trace, keeps_start, listens, charges].
+-- A cooldown is [name, key, duration], and a charge [name, key, units, span].
+-- With `handover`, only jobs that take over the freed permits are claimed. Returns the ids of stale
 -- completions, whether to promote, the claimed jobs and, after a handover, the partition of each.
 --
 -- `offer` is [queues, skip_paused] to make an offer, true to keep the current one, and false to withdraw it.
@@ -106,6 +107,15 @@ local function finish_rest()
     local job = load(id)
     if job and job[STATE] == 'running' and job[WORKER] == worker and job[CLAIM] == claim then
       finish(id, job, unpack(ended, 3, 15))
+      for _, charge in ipairs(ended[16] or {}) do
+        local partition = partition_name(charge)
+        local used, keep = unpack(call('HMGET', partition_key(partition), 'used', 'keep'))
+        if keep then
+          keep = keep + charge[4]
+          retain_partition(partition, keep, 'used', math.max(0, (used or 1) + charge[3]), 'keep', keep)
+          request_recheck(partition)
+        end
+      end
     else
       if not job then drop_missing_running(worker, id) end
       stale[#stale + 1] = id

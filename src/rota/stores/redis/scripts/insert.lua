@@ -49,13 +49,14 @@ local function add_plain(task, queue, priority, run_at, delay, ids, lengths)
   local state = due > now and 'scheduled' or 'queued'
   local tail = pack(now, state, due)
   local key = state == 'queued' and waitlist_key('queued', queue, priority) or SCHEDULED
-  local added = 0
+  local added, band = 0, state == 'queued' and 'queued:' .. priority .. ':' .. queue
   for number, id in ipairs(ids) do
     local head = heads:sub(head_at, head_at + lengths[number] - 1)
     head_at = head_at + lengths[number]
     if not job_cache[id] then
       unsaved[id] = PLAIN_HEAD .. head .. tail
       add(key, due, id)
+      if band then turns.join(band, nil, due, id) end
       add(ALL, 0, id)
       added = added + 1
     end

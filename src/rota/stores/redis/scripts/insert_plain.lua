@@ -10,11 +10,14 @@
 local DONE = pack(nil)
 local id, task, queue, priority, run_at, delay = unpack(input, 2, 7)
 local key = base .. ':queued:' .. priority .. ':' .. queue
+local fair_set = base .. ':turns:queued:' .. priority .. ':' .. queue
 
--- One command tests three keys, because EXISTS counts a repeated key each time.
-local found = call('EXISTS', key, IDLE_WORKERS, IDLE_WORKERS, TRANSFER_LOCK, TRANSFER_LOCK, TRANSFER_LOCK, TRANSFER_LOCK)
+-- One command tests four keys, because EXISTS counts a repeated key each time. The last two are rare, and so are tested again.
+local found = call('EXISTS', key, IDLE_WORKERS, IDLE_WORKERS, TRANSFER_LOCK, TRANSFER_LOCK, TRANSFER_LOCK, TRANSFER_LOCK,
+  fair_set, fair_set, fair_set, fair_set)
 local others_wait, any_idle = found % 2 == 1, found % 4 >= 2
-if found >= 4 then return redis.error_reply(call('HGET', TRANSFER_LOCK, 'words')) end
+local locked = found >= 4 and call('HGET', TRANSFER_LOCK, 'words')
+if locked then return redis.error_reply(locked) end
 
 local due = run_at or now + delay
 local state = due > now and 'scheduled' or 'queued'
@@ -59,6 +62,7 @@ else
   local priorities = base .. ':queued:priorities:' .. queue
   if any_idle and call('EXISTS', priorities) == 0 and deliver() then return DONE end
   call('ZADD', key, due, id)
+  if found >= 4 then call('ZADD', fair_set, 0, '\0' .. string.format('%018.0f', math.max(due, 0)) .. id) end
   if not others_wait then -- a non-empty waitlist is already registered
     call('ZADD', priorities, priority, priority)
     call('SADD', base .. ':queued', queue)

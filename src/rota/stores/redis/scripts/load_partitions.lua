@@ -1,6 +1,6 @@
 -- flags: skips-transfer-lock
 -- Import partition state from another store, keeping the later of two timestamps: [now, lock_id, partitions], each [name, key,
--- started, keep, closed]. Returns how many changed, or nil if the store does not have this lock.
+-- started, keep, closed, used]. Returns how many changed, or nil if the store does not have this lock.
 
 local lock_id, partitions = input[2], input[3]
 if call('HGET', TRANSFER_LOCK, 'id') ~= lock_id then return done(pack(nil)) end
@@ -18,6 +18,7 @@ for _, entry in ipairs(partitions) do
   end
   if #updates > 0 then
     retain_partition(partition, math.max(entry[4] or 0, entry[5] or 0), unpack(updates))
+    if updates[1] == 'started' then set_or_delete(partition, 'used', entry[6]) end
     changed = changed + 1
   end
 end

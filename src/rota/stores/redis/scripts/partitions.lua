@@ -1,14 +1,15 @@
 -- flags: read-only
 -- List the partitions after `after`, ordered by name and key: [now, after, limit]. Returns each as [partition, running, held,
--- started, keep, closed], where a partition is its limit's name, NUL and its key.
+-- started, keep, closed, used, wanted], where a partition is its limit's name, NUL and its key.
 
 local after, limit = input[2], input[3]
 local reply = {}
 for _, partition in ipairs(call('ZRANGEBYLEX', PARTITIONS, after and '(' .. after or '-', '+', 'LIMIT', 0, limit)) do
   local fields = {partition}
-  for at, text in ipairs(call('HMGET', partition_key(partition), 'running', 'held', 'started', 'keep', 'closed')) do
+  local found = call('HMGET', partition_key(partition), 'running', 'held', 'started', 'keep', 'closed', 'used', 'wanted')
+  for at, text in ipairs(found) do
     fields[at + 1] = tonumber(text)
   end
-  reply[#reply + 1] = record(unpack(fields, 1, 6))
+  reply[#reply + 1] = record(unpack(fields, 1, 8))
 end
 return done(list(reply))

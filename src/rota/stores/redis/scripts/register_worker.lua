@@ -1,9 +1,9 @@
 -- flags: none
--- Register a worker: [now, worker, lease, row, limits, supports, records_starts], where the row is [name, host, pid, queues,
--- tasks, concurrency, lease, version, started, trouble]. Returns whether its id was new, or the required layout version if it
+-- Register a worker: [now, worker, lease, row, limits, supports, records_starts, excluded], where the row is [name, host, pid,
+-- queues, tasks, concurrency, lease, version, started, trouble]. Returns whether its id was new, or the required layout version if it
 -- does not support it.
 
-local worker, lease, row, limits, supports, records_starts = unpack(input, 2, 7)
+local worker, lease, row, limits, supports, records_starts, excluded = unpack(input, 2, 8)
 if required_version() > supports then return pack(required_version()) end
 local new = call('HEXISTS', WORKERS, worker) == 0
 if new then
@@ -12,8 +12,9 @@ if new then
   if limits then call('HSET', WORKER_LIMITS, worker, pack(limits)) end
   call('HSET', WORKER_VERSIONS, worker, supports)
   if records_starts then call('HSET', WORKER_STARTS, worker, 1) end
+  if excluded then call('HSET', WORKER_EXCLUSIONS, worker, pack(excluded)) end
   -- Older processes leave these behind when they delete a worker.
-  for _, key in ipairs({WORKER_LIMITS, WORKER_VERSIONS, WORKER_STARTS}) do
+  for _, key in ipairs({WORKER_LIMITS, WORKER_VERSIONS, WORKER_STARTS, WORKER_EXCLUSIONS}) do
     for _, other in ipairs(call('HKEYS', key)) do
       if call('HEXISTS', WORKERS, other) == 0 then call('HDEL', key, other) end
     end

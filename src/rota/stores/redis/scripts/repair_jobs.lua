@@ -25,6 +25,7 @@ local function repair_job(id, job, packed)
     end
     found = found + 1
   end
+  if job[FAIR] and (state == 'queued' or state == 'held') then turns.join(turns.band(job), job[FAIR], job[DUE], id) end
   if not is_key_indexed(id, job) then
     add(KEY_INDEX, 0, key_member(job[KEY], id))
     if not FINAL[state] and call('HEXISTS', UNIQUE_KEYS, job[TASK] .. '\0' .. job[KEY]) == 0 then acquire_key(id, job) end

@@ -11,14 +11,15 @@ from functools import partial
 
 from rota._utils.clock import Micros
 from rota.model import AdmissionResult, Claimed, ClaimRequest, Permits, Reserved
-from rota.rules.admission import HORIZON, LEAD, RETRY_HORIZON, Candidate, admit, intervals, starts_until
+from rota.rules.admission import HORIZON, LEAD, RETRY_HORIZON, Candidate, Costs, Usage, admit, intervals, starts_until
 from rota.rules.limit_partitions import Partition
 from rota.rules.limit_sizes import Concurrency, Rate
 from rota.stores.base import Limits
-from rota.stores.base.dialect import Call
 from rota.stores.shared.batches import MAX_RECHECKS, MAX_STEPS, REQUEUE_FACTOR
+from rota.stores.shared.rotation import advance, in_start_order
 from rota.stores.sql.database import Database, Send
 from rota.stores.sql.limits.claim import claim, partition_update_calls, time_until_available
+from rota.stores.sql.limits.turns import release_calls
 from rota.stores.sql.limits.usage import RECHECK_INTERVAL, AdmissionContext, count_usage, lock_partitions, partitions_json
 from rota.stores.sql.rows import as_json, has_queued_call
 
@@ -48,6 +49,7 @@ def admit_jobs(database: Database, request: ClaimRequest, limits: Limits, now: M
             other_queues |= database.fast_transaction(partial(release_held_jobs, context, multipliers))
             continue
         claims += step.claimed
+        advance(request.rotation, step.claimed)
         permits.update(step.permits)
         held += step.held
         limited |= step.limited
@@ -61,15 +63,15 @@ def admit_jobs(database: Database, request: ClaimRequest, limits: Limits, now: M
             continue  # not after a reservation: another step would make those jobs late
         starts = step.starts
         break
-    # Jobs that were released between two claims may have a higher priority than those of the first.
-    claims.sort(key=lambda job: (-job.priority, job.due, job.id))
-    return AdmissionResult(claims, permits, held, reserved, more, next_in, starts)
+    return AdmissionResult(in_start_order(request.rotation, claims), permits, held, reserved, more, next_in, starts)
 
 
-def reserve_starts(database: Database, jobs: Mapping[str, Sequence[Partition]], limits: Limits, now: Micros | None) -> Reserved:
+def reserve_starts(
+    database: Database, jobs: Mapping[str, Sequence[Partition]], limits: Limits, now: Micros | None, costs: Costs
+) -> Reserved:
     """Implement `ExtendedStore.reserve_starts`."""
     context = AdmissionContext(ClaimRequest("", (), 0), limits, list(limits.sizes({})), now)
-    candidates = [Candidate(id, tuple(partitions)) for id, partitions in jobs.items()]
+    candidates = [Candidate(id, tuple(partitions), costs.get(id)) for id, partitions in jobs.items()]
 
     def reserve(send: Send, commit: Send) -> Reserved:
         sizes, locked = lock_partitions(context, {each for needed in jobs.values() for each in needed}, len(jobs), send)
@@ -84,6 +86,13 @@ def _has_work(database: Database, context: AdmissionContext) -> bool:
     """Return whether there are jobs to claim or partitions to recheck, without taking a lock."""
     request = context.request
     return bool((request.queues and database.read(*has_queued_call(request))) or database.read(*context.any_partition_due))
+
+
+def _starts_to_release(request: ClaimRequest, rate: Rate, usage: Usage, now: Micros) -> int:
+    """Keys that take turns get one job at a time if it has a cost, because a cheaper one could otherwise take its turn."""
+    single = rate.has_costs and request.rotation is not None and request.rotation.by_key
+    most = 1 if single else max(1, request.starts or request.slots)
+    return min(starts_until(rate, usage, now, now + HORIZON if request.starts else now), most)
 
 
 def release_held_jobs(context: AdmissionContext, multipliers: Mapping[Partition, int], send: Send, commit: Send) -> bool:
@@ -111,10 +120,11 @@ def release_held_jobs(context: AdmissionContext, multipliers: Mapping[Partition,
         size = sizes.get(partition.limit)
         available_at = state.available_at(size, state.usage, locked.now)
         recheck_at = locked.now + RECHECK_INTERVAL
-        starts = 1
-        if context.request.starts and isinstance(size, Rate) and available_at is not None:
-            starts = min(starts_until(size, available_at, locked.now + HORIZON), context.request.starts)
-            available_at = locked.now if starts else available_at - LEAD
+        starts, wanted = 1, state.usage.wanted
+        if isinstance(size, Rate) and available_at is not None:
+            starts = _starts_to_release(context.request, size, state.usage, locked.now)
+            available_at = locked.now if starts else available_at - (LEAD if context.request.starts else 0)
+            wanted = None if starts else wanted  # the job may be gone; if not, it is held again
         if size is None:
             unknown.append(partition)
             recheck_at = locked.now
@@ -127,12 +137,24 @@ def release_held_jobs(context: AdmissionContext, multipliers: Mapping[Partition,
         elif available_at is not None:
             recheck_at = min(recheck_at, available_at)
         updates.append(
-            (partition.limit, partition.key, None, None, available_at if available_at != locked.now else None, recheck_at)
+            (
+                partition.limit,
+                partition.key,
+                None,
+                None,
+                available_at if available_at != locked.now else None,
+                recheck_at,
+                None,
+                wanted,
+            )
         )
-    calls: list[Call] = [
-        ("release_held", {"partitions": partitions_json(released), "many": count, "worker": None})
-        for count, released in by_count.items()
-    ]
+    if (rotation := context.request.rotation) is not None and rotation.by_key:
+        calls = release_calls(rotation, by_count, send)
+    else:
+        calls = [
+            ("release_held", {"partitions": partitions_json(released), "many": count, "worker": None})
+            for count, released in by_count.items()
+        ]
     if unknown:
         calls.append(
             ("release_held", {"partitions": partitions_json(unknown), "many": _RELEASE_BATCH, "worker": context.request.worker})

@@ -13,14 +13,16 @@ from msgspec import Struct
 
 from rota._utils.clock import SECOND, Micros
 from rota.model import Claimed, Permits, Reserved
-from rota.rules.admission import LEAD, Admission, Candidate, Usage, admit, intervals
+from rota.rules.admission import HORIZON, LEAD, Admission, Candidate, Usage, admit, intervals
 from rota.rules.limit_partitions import Partition
 from rota.rules.limit_sizes import Concurrency, Rate, Size
 from rota.stores.base.dialect import Call, Row
+from rota.stores.base.limits import has_costs
 from rota.stores.shared.batches import CANDIDATE_BATCH, first_batch
 from rota.stores.sql.database import Send
+from rota.stores.sql.limits.turns import choose_candidates, oldest_calls, record_turn_calls
 from rota.stores.sql.limits.usage import RECHECK_INTERVAL, AdmissionContext, LockedPartitions, lock_partitions
-from rota.stores.sql.rows import as_json, candidates_call, claimed, insert_permits_call
+from rota.stores.sql.rows import as_json, insert_permits_call
 
 _RATE_RETENTION: Micros = 3_600 * SECOND
 """How long a rate limit's last start is kept beyond its interval, in case the rate is lowered."""
@@ -62,21 +64,25 @@ def claim(
     batch = CANDIDATE_BATCH if limited and slots else first_batch(slots, starts, request.held_per_job) or left
     calls: list[Call] = [("worker_exists", {"worker": request.worker}), context.any_partition_due]
     if batch > 0 and request.queues:
-        calls.append(candidates_call(request, batch, context.now))
+        calls += oldest_calls(context, batch)
     registered, due, *found = send(calls)
     if not registered:
         return ClaimStep(exhausted=True)
     if due and may_release:
         return ClaimStep(due=True)
-    jobs, last_held_by = _candidates(found[0] if found else [])
+    jobs, last_held_by, all_seen = choose_candidates(context, found, batch, send)
     if not jobs:
         return ClaimStep(
             exhausted=True, next_in=time_until_available(*commit([context.next_available, context.any_partition_due]))
         )
-    required = _required_partitions(context, jobs)
+    candidates = _with_partitions(context, jobs)
+    required = {candidate.id: candidate.instances for candidate in candidates}
     involved = {*last_held_by.values(), *(partition for needed in set(required.values()) for partition in needed)}
     sizes, locked = lock_partitions(context, involved, len(jobs), send)
-    admitted, held, admission = _decide(jobs, required, sizes, locked, slots, at_once, left, starts)
+    by_key = request.rotation is not None and request.rotation.by_key
+    # Held jobs are released only `LEAD` ahead. Queued ones must not reserve their start times before that.
+    yields = (by_key or has_costs(sizes)) and not last_held_by and any(each.recheck_at for each in locked.states.values())
+    admitted, held, admission = _decide(candidates, sizes, locked, slots, at_once, left, starts, LEAD if yields else HORIZON)
     times = admission.starts
     skipped = _skipped_partitions(last_held_by, required, sizes, locked, admitted, held)
     examined = len(admitted) + len(held)
@@ -84,6 +90,11 @@ def claim(
     claims = [job for job in jobs if job.id in admitted]
     permits = _permits(claims, required, sizes)
     calls = _write_calls(request.worker, claims, permits, locked, held, context.now)
+    if by_key:
+        released = [(job, last_held_by[job.id]) for job in jobs if job.id in last_held_by]
+        calls += record_turn_calls(
+            [(job, by) for job, by in released if job.id in admitted or held.get(job.id, by) != by], send
+        )
     if times:
         calls.append(("set_start_times", {"ids": list(times), "jobs": as_json(times)}))
     calls += partition_update_calls(locked, sizes, admission.usage, held.values(), skipped, reserves=bool(request.starts))
@@ -91,7 +102,6 @@ def claim(
         # Another worker may take the jobs that were locked but left, or those that will be released.
         calls.append(("notify", {}))
     *_, available_at, due = commit([*calls, context.next_available, context.any_partition_due])
-    all_seen = len(jobs) < batch and not request.may_be_cut(job.args for job in jobs)
     return ClaimStep(
         claimed=claims,
         permits=permits,
@@ -105,39 +115,37 @@ def claim(
     )
 
 
-def _candidates(rows: Sequence[Row]) -> tuple[list[Claimed], dict[str, Partition]]:
-    """Return the jobs in claim order, as they will be once claimed, and the partition that last held each."""
-    return claimed(row[:-2] for row in rows), {row[0]: Partition(*row[-2:]) for row in rows if row[-2] is not None}
-
-
-def _required_partitions(context: AdmissionContext, jobs: Iterable[Claimed]) -> dict[str, tuple[Partition, ...]]:
-    """Return each job's partitions, among the limits that the worker knows. Cached, since most jobs share theirs."""
+def _with_partitions(context: AdmissionContext, jobs: Iterable[Claimed]) -> list[Candidate]:
+    """Return each job with its costs and partitions, among the limits that the worker knows. Most jobs share a cached tuple."""
     cache: dict[tuple[Partition, ...], tuple[Partition, ...]] = {}
-    required = {}
+    limits, candidates = context.limits, []
+    costly = has_costs(limits.sizes({}))
     for job in jobs:
-        partitions = context.limits.instances(job.id, job.task, job.args)
+        partitions = limits.instances(job.id, job.task, job.args)
+        costs = limits.costs(job.id, job.task, job.args) if costly and partitions else None
+        if costly and costs is None:
+            partitions = ()
         if partitions not in cache:
             cache[partitions] = tuple(partition for partition in partitions if partition.limit in context.names)
-        required[job.id] = cache[partitions]
-    return required
+        candidates.append(Candidate(job.id, cache[partitions], costs))
+    return candidates
 
 
 def _decide(
-    jobs: Sequence[Claimed],
-    required: Mapping[str, tuple[Partition, ...]],
+    candidates: Sequence[Candidate],
     sizes: Mapping[str, Size],
     locked: LockedPartitions,
     slots: int,
     at_once: int,
     limit: int,
     starts: int,
+    horizon: Micros,
 ) -> tuple[dict[str, None], dict[str, Partition], Admission]:
     """Return the admitted jobs in order, the partition that holds each held job, and the rule's result.
 
     Once the slots are full, jobs without limits are prefetched, up to the first job that has one.
     """
-    candidates = [Candidate(job.id, required[job.id]) for job in jobs]
-    admission = admit(candidates, sizes, locked.usage, locked.now, slots, at_once, starts)
+    admission = admit(candidates, sizes, locked.usage, locked.now, slots, at_once, starts, horizon)
     admitted = dict.fromkeys(admission.admitted)
     if len(admitted) == slots:
         for candidate in candidates[len(admission.decisions) :]:
@@ -211,15 +219,16 @@ def partition_update_calls(
     reserves: bool,
 ) -> list[Call]:
     """Return the query that updates the partitions, if any of them changed. `reserves`: claims reserve start times."""
-    now, holders = locked.now, set(holders)
-    updates = []
+    now, holders, lead = locked.now, set(holders), LEAD if reserves else 0
+    updates: list[tuple[object, ...]] = []
     for partition, before in locked.states.items():
         size = sizes.get(partition.limit)
-        available_at = before.available_at(size, after.get(partition, before.usage), now)
+        usage = after.get(partition, before.usage)
+        available_at = before.available_at(size, usage, now)
         opens_at, recheck_at = before.opens_at, before.recheck_at
-        if reserves and isinstance(size, Rate) and available_at is not None:
-            if available_at - LEAD > now:
-                available_at -= LEAD
+        if isinstance(size, Rate) and available_at is not None:
+            if available_at - lead > now:
+                available_at -= lead
             elif partition in after and partition not in holders:  # more start times are free
                 available_at, recheck_at = now, None if recheck_at is None else now
         if partition in holders or partition in after:
@@ -230,11 +239,13 @@ def partition_update_calls(
             recheck_at = min(at for at in (recheck_at, available_at, now + RECHECK_INTERVAL) if at is not None)
         elif recheck_at is not None and available_at is not None and available_at != now:
             recheck_at = min(recheck_at, available_at)
-        rate_started = isinstance(size, Rate) and partition in after
-        if rate_started or (opens_at, recheck_at) != (before.opens_at, before.recheck_at):
-            keep = now + size.interval + _RATE_RETENTION if isinstance(size, Rate) and rate_started else None
-            started_at = after[partition].started_at if rate_started else None
-            updates.append((partition.limit, partition.key, started_at, keep, opens_at, recheck_at))
+        if isinstance(size, Rate) and partition in after:
+            keep = now + size.span(max(1, usage.used or 1)) + _RATE_RETENTION
+            updates.append(
+                (partition.limit, partition.key, usage.started_at, keep, opens_at, recheck_at, usage.used, usage.wanted)
+            )
+        elif (opens_at, recheck_at) != (before.opens_at, before.recheck_at):
+            updates.append((partition.limit, partition.key, None, None, opens_at, recheck_at, None, usage.wanted))
     return [("update_partitions", {"partitions": as_json(updates)})] if updates else []
 
 

@@ -120,9 +120,12 @@ def parse_usage(rows: Sequence[Row]) -> LockedPartitions:
     """Parse the rows of `usage_call`."""
     states = {
         Partition(name, key): PartitionState(
-            Usage(taken if running is None else running, started_at, closed_until), opens_at, recheck_at, bool(adopted)
+            Usage(taken if running is None else running, started_at, closed_until, used, wanted),
+            opens_at,
+            recheck_at,
+            bool(adopted),
         )
-        for name, key, started_at, closed_until, opens_at, recheck_at, taken, running, _, _, adopted in rows
+        for name, key, started_at, closed_until, opens_at, recheck_at, taken, running, _, _, adopted, used, wanted in rows
     }
     stale_permits = [row[8] for row in rows if row[8] is not None and row[8] != "[]"]
     return LockedPartitions(states, stale_permits, max((row[9] for row in rows), default=0))

@@ -47,6 +47,7 @@ end
 -- Claim any other job and return its reply. A reserved `start` is recorded as the time of the claim.
 local function claim_job(worker, id, job, template, start)
   count(job, -1)
+  turns.leave(id, job)
   if job[PARTITION] and not has_permit(template.permits, job[PARTITION]) then -- jobs may be held behind it
     request_recheck(partition_name(job[PARTITION]))
   end

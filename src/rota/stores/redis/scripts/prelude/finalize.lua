@@ -1,8 +1,13 @@
--- End a script: flush all buffered writes, unregister waitlists that are now empty, and notify idle workers. Returns the packed
+-- End a script: flush all buffered writes, unregister waitlists that are now empty, end turns in which no job has a key,
+-- and notify idle workers. Returns the packed
 -- reply that it is given.
 local function done(packed)
   flush()
   flush_partitions()
+  for band in pairs(left_bands) do
+    local key = base .. ':turns:' .. band
+    if not call('ZRANGEBYLEX', key, '[\1', '+', 'LIMIT', 0, 1)[1] then call('DEL', key, base .. ':last_turn:' .. band) end
+  end
   for queue, tasks in pairs(count_deltas) do
     for task, states in pairs(tasks) do
       for state, by in pairs(states) do

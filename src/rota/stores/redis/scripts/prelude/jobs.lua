@@ -21,7 +21,7 @@ end
 local function save(id, job)
   local state = job[STATE]
   job[PLAIN] = (state == 'queued' or state == 'scheduled') and not (job[KEY] or job[PARTITION] or job[PERMITS])
-    and not (job[EXPIRES] or job[REPLACED] or job[LINKED] or job[SEQUENCE] or job[START_CLAIM])
+    and not (job[EXPIRES] or job[REPLACED] or job[LINKED] or job[SEQUENCE] or job[START_CLAIM] or job[FAIR])
     and job[ARGS] ~= true and job[CONTEXT] ~= true and job[REASON] ~= true and job[PROGRESS] ~= true
   job.parts = nil
   local last = FIELDS
@@ -80,6 +80,7 @@ local function unindex_job(id, job)
   local state = job[STATE]
   count(job, -1)
   if job[EXPIRES] then remove(EXPIRING, id) end
+  if state == 'queued' or state == 'held' then turns.leave(id, job) end
   if state == 'queued' then
     waitlist_remove('queued', job[QUEUE], job[PRIORITY], id)
     if job[PARTITION] then request_recheck(partition_name(job[PARTITION])) end -- jobs may be held behind it
@@ -104,6 +105,7 @@ local function index_job(id, job)
   local state = job[STATE]
   count(job, 1)
   if job[EXPIRES] and state ~= 'running' then add(EXPIRING, job[EXPIRES], id) end
+  if state == 'queued' or state == 'held' then turns.join(turns.band(job), job[FAIR], job[DUE], id) end
   if state == 'queued' then
     waitlist_add('queued', job[QUEUE], job[PRIORITY], job[DUE], id)
     notify()

@@ -6,14 +6,35 @@ local RECHECK_INTERVAL = 60000000
 -- Return how many permits prefetched jobs may use. The last hundred, or half if that is fewer, are for jobs that start at once.
 local function prefetch_capacity(capacity) return math.max(math.floor(capacity / 2), capacity - 100) end
 
--- Return when a partition of this size, [concurrency] or [nil, interval between starts], has capacity: now if it has some, nil
--- if a running job must end first. A last start far in the future means that the clock was set back, and is ignored.
-local function available_at(size, partition, running, started)
+-- A size is [concurrency], or for a rate [nil, interval, starts, period, burst, has costs].
+local INTERVAL, STARTS, PERIOD, BURST, HAS_COSTS = 2, 3, 4, 5, 6
+
+-- Return the time in which this many units of a rate are replenished, up to a century.
+local function span(size, units)
+  return units == 1 and size[INTERVAL] or math.min(math.ceil(units * size[PERIOD] / size[STARTS]), 3153600000000000)
+end
+
+-- Return a rate's last start. One far in the future means that the clock was set back, and is ignored.
+local function last_start(size, status, at)
+  return status.started and status.started - at <= math.max(size[INTERVAL], 60000000) and status.started
+end
+
+-- Return how many units of a rate have not been replenished at this time.
+local function units_in_use(size, status, at)
+  local started, used = last_start(size, status, at), status.used or 1
+  if not started or at >= started + span(size, used) then return 0 end
+  return math.max(0, used - math.max(0, at - started) * size[STARTS] / size[PERIOD])
+end
+
+-- Return when a partition of this size has capacity for a job of this cost: now if it has some, nil if a running job must end
+-- first.
+local function available_at(size, status, running, cost)
   if not size then return now end
-  local available = math.max(now, partition.closed or now)
+  local available = math.max(now, status.closed or now)
   if size[1] then return running < size[1] and available or nil end
-  if not started or started - available > math.max(size[2], 60000000) then return available end
-  return math.max(available, started + size[2])
+  if not last_start(size, status, available) then return available end
+  local spare = size[BURST] - math.min(math.max(cost or 1, status.wanted or 0), size[BURST])
+  return math.max(available, status.started + span(size, math.max(0, (status.used or 1) - spare)))
 end
 
 -- Store a partition's next recheck time if it holds jobs, and the time at which it has capacity if that is in the future.
@@ -91,15 +112,29 @@ end
 -- How far ahead a claim reserves start times, and how long before the next free one a rate's held jobs are claimed.
 local HORIZON, LEAD = 100000, 50000
 
--- Return how many starts fit between `first` and `last`, both included.
-local function starts_until(interval, first, last) return math.max(0, math.floor((last - first) / interval) + 1) end
+-- Return how many held jobs could start by `last`. With costs this is an estimate, and at least one if any job could.
+local function starts_until(size, status, last)
+  local first = available_at(size, {started = status.started, used = status.used, closed = status.closed})
+  if first > last then return 0 end
+  if size[BURST] == 1 and not size[HAS_COSTS] then return math.floor((last - first) / size[INTERVAL]) + 1 end
+  local units = size[BURST] - units_in_use(size, status, first) + (last - first) * size[STARTS] / size[PERIOD]
+  return math.max(1, math.floor(units / math.max(status.wanted or 1, 1)))
+end
 
--- Return the start time of a job under these rate partitions, or else nil and the partition that makes it wait. Each has its
--- `size` and its `next_start`. Waiting for a slower rate would waste the fastest one's start times.
+-- Give each of these rate partitions the `cost` and the `next_start` of a job with these costs.
+local function expect_job(rates, costs)
+  for _, status in ipairs(rates) do
+    status.cost = costs and costs[status.name] or 1
+    status.next_start = available_at(status.size, status, 0, status.cost)
+  end
+end
+
+-- Return the start time of the job that these rate partitions expect, or else nil and the partition that makes it wait. Waiting
+-- for a slower rate would waste the fastest one's start times.
 local function common_start(rates)
   local fastest = rates[1]
   for _, status in ipairs(rates) do
-    if status.size[2] < fastest.size[2] then fastest = status end
+    if span(status.size, status.cost) < span(fastest.size, fastest.cost) then fastest = status end
   end
   for _, status in ipairs(rates) do
     if status.next_start > fastest.next_start then return nil, status end
@@ -107,8 +142,18 @@ local function common_start(rates)
   return fastest.next_start
 end
 
--- Store a rate's last start. It is kept for an hour beyond its interval, in case the rate is lowered.
-local function record_start(partition, interval, started)
-  local keep = now + interval + 3600000000
-  retain_partition(partition, keep, 'started', started, 'keep', keep)
+-- Start the job that these rate partitions expect.
+local function take_start(rates, start)
+  for _, status in ipairs(rates) do
+    status.used = units_in_use(status.size, status, start) + status.cost
+    status.started, status.wanted, status.taken = start, nil, true
+  end
+end
+
+-- Store a rate's last start. It is kept for an hour after its units are replenished, in case the rate is lowered.
+local function record_start(partition, status)
+  local keep = now + span(status.size, math.max(1, status.used)) + 3600000000
+  retain_partition(partition, keep, 'started', status.started, 'keep', keep)
+  set_or_delete(partition, 'used', status.used ~= 1 and status.used)
+  if status.size[HAS_COSTS] then set_or_delete(partition, 'wanted', nil) end
 end

@@ -20,7 +20,7 @@ local function replace_holder(id, new, args, context, expires, max_delay)
   job[STATE] = due > now and 'scheduled' or 'queued'
   if waiting then make_waiting(job) end
   job[EXPIRES] = expires and math.max(due, now) + expires or new[EXPIRES]
-  job[QUEUE], job[PRIORITY], job[MAX_ATTEMPTS] = new[QUEUE], new[PRIORITY], new[MAX_ATTEMPTS]
+  job[QUEUE], job[PRIORITY], job[MAX_ATTEMPTS], job[FAIR] = new[QUEUE], new[PRIORITY], new[MAX_ATTEMPTS], new[FAIR]
   job[REPLACED], job[EXCUSED], job[LOOKS], job[PARTITION] = (job[REPLACED] or 0) + 1, job[CLAIM], nil, nil
   set_text(id, job, ARGS, args)
   set_text(id, job, CONTEXT, context)
@@ -33,10 +33,12 @@ end
 -- Insert a job given as `records.encode_job` returns it, unless its id exists or its key is held. Returns the key's holder.
 local function add_one(new)
   local id, task, queue, args, priority, run_at, delay, max_attempts, key, key_waiting, context, exact = unpack(new, 1, 12)
-  local expires, expires_at, replace, max_delay, after, sequence, halt = unpack(new, 13, 19)
+  local expires, expires_at, replace, max_delay, after, sequence, halt, fair = unpack(new, 13, 20)
   if load(id) then return nil end
   if expires or expires_at then require_version(EXPIRY_VERSION) end
+  if fair then require_version(FAIR_SHARE_VERSION) end
   local job = {}
+  job[FAIR] = fair
   job[TASK], job[QUEUE], job[CLAIM], job[EXCUSED], job[PRIORITY], job[MAX_ATTEMPTS] = task, queue, 0, 0, priority, max_attempts
   job[CREATED], job[DUE], job[EXACT], job[KEY], job[KEY_WAITING] = now, run_at or now + delay, exact, key, key_waiting or nil
   job[EXPIRES] = expires_at or expires and job[DUE] + expires

@@ -1,5 +1,6 @@
 -- Limit partitions. A partition is identified by its limit's name, NUL and its key. Its hash has the running and held counts,
--- the held count per queue and task, the last start time and how long to keep it, and the end of any cooldown. Each limit has
+-- the held count per queue and task, the last start time and how long to keep it, the end of any cooldown, and the `used` and
+-- `wanted` of `rota.rules.admission.Usage`. Each limit has
 -- two sorted sets of partition keys: those with held jobs by recheck time, and those waiting for time to pass by when they have
 -- capacity.
 
@@ -106,14 +107,18 @@ local function retain_partition(partition, keep, ...)
   call('ZADD', PARTITION_EXPIRY, 'GT', keep, partition)
 end
 
+local function set_or_delete(partition, field, value)
+  if value then call('HSET', partition_key(partition), field, value) else call('HDEL', partition_key(partition), field) end
+end
+
 -- Return a partition's current state.
 local function read_partition(partition)
   local name, key = split_partition(partition)
-  local found = call('HMGET', partition_key(partition), 'running', 'held', 'started', 'closed')
+  local found = call('HMGET', partition_key(partition), 'running', 'held', 'started', 'closed', 'used', 'wanted')
   local held = tonumber(found[2]) or 0
   return {
     name = name, key = key, running = tonumber(found[1]) or 0, held = held, started = tonumber(found[3]),
-    closed = tonumber(found[4]),
+    closed = tonumber(found[4]), used = tonumber(found[5]), wanted = tonumber(found[6]),
     recheck_at = held > 0 and tonumber(call('ZSCORE', rechecks_key(name), key)) or nil,
   }
 end

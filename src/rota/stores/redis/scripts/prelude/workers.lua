@@ -9,6 +9,9 @@ local WORKER_LIMITS = base .. ':worker_limits'
 -- The workers that record starts.
 local WORKER_STARTS = base .. ':worker_starts'
 
+-- The queues that workers of all queues leave out.
+local WORKER_EXCLUSIONS = base .. ':worker_exclusions'
+
 -- Clean up a running job whose key was deleted, using the copy in the worker's running hash.
 local function drop_missing_running(worker, id)
   job_cache[id] = call('HGET', running_key(worker), id)
@@ -61,6 +64,7 @@ local function delete_worker(worker)
   call('HDEL', WORKER_LIMITS, worker)
   call('HDEL', WORKER_VERSIONS, worker)
   call('HDEL', WORKER_STARTS, worker)
+  call('HDEL', WORKER_EXCLUSIONS, worker)
   call('ZREM', LEASES, worker)
   call('SREM', IDLE_WORKERS, worker)
   call('HDEL', OFFERS, worker)

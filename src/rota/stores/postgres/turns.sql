@@ -1,0 +1,32 @@
+-- Postgres's queries for taking turns between fairness keys.
+
+-- fragment: first_of_keys
+-- The jobs are locked. The key is compared as a range: for an equal key, the planner may filter the index of all waiting jobs.
+select j.*
+from keys
+cross join lateral (
+    select fair, due, id, task
+    from rota_jobs
+    where {in_band} and (fair, due) >= (keys.name, :since) and fair <= keys.name
+    order by fair, due, id
+    limit (select number from rounds)
+    for update skip locked
+) as j
+union all
+select * from ({first_without_key} for update skip locked) as keyless
+union all
+{band_end}
+
+-- name: candidates_chosen
+-- Like `candidates`, for jobs that this transaction has locked.
+with listed as (
+    select j.*
+    from unnest(:ids) as chosen (job)
+    cross join lateral (select {candidate_columns} from rota_jobs where id = chosen.job offset 0) as j
+)
+{candidates_within_max_bytes}
+
+-- name: first_held_jobs
+-- The jobs that `release_held` would requeue, locked, as [name, key, queue, priority, fairness key, due, id].
+{held_queues}
+select held_limit, held_key, queue, priority, coalesce(fair, ''), due, id from rota_jobs where id = any(array({released}))

@@ -1,0 +1,30 @@
+-- Taking turns between fairness keys. `rota.rules.turns` defines and explains the rule.
+--
+-- While a band has a waiting job with a key, a sorted set lists its jobs as key, NUL, due time and id, in lexicographic order.
+-- Jobs without a key have the empty one. They are listed only if they arrive meanwhile, and a search removes those that have left.
+
+local left_bands = {} -- the bands that a job with a key has left
+
+-- One table holds the rest, because Lua allows a script only 200 local variables.
+local turns = {exist = {}} -- whether a band has a set, as far as it is known
+-- Return the name of the band in which a job waits: that of its queue and priority, and of the partition that holds it.
+function turns.band(job)
+  local band = job[STATE] .. ':' .. job[PRIORITY] .. ':' .. job[QUEUE]
+  return job[STATE] == 'held' and band .. '\0' .. partition_name(job[PARTITION]) or band
+end
+function turns.key(band) return base .. ':turns:' .. band end
+function turns.member(fair, due, id) return (fair or '') .. '\0' .. string.format('%018.0f', math.max(due, 0)) .. id end
+function turns.first(band, from) return call('ZRANGEBYLEX', turns.key(band), from, '+', 'LIMIT', 0, 1)[1] end
+function turns.join(band, fair, due, id)
+  if turns.exist[band] == nil or fair then turns.exist[band] = fair ~= nil or call('EXISTS', turns.key(band)) == 1 end
+  if turns.exist[band] then add(turns.key(band), 0, turns.member(fair, due, id)) end
+end
+function turns.leave(id, job)
+  if not job[FAIR] then return end
+  local band = turns.band(job)
+  left_bands[band] = true
+  remove(turns.key(band), turns.member(job[FAIR], job[DUE], id))
+end
+
+-- Return the key of the string that has the fairness key of a band's last turn.
+local function last_turn_key(band) return base .. ':last_turn:' .. band end

@@ -1,0 +1,198 @@
+"""Chooses the jobs of a claim, and the held jobs to release, so that fairness keys and weighted queues take turns.
+
+Both begin with the oldest jobs, as without turns. Those decide how many jobs each band supplies. If the band may have more, its
+keys are then read in turn. The oldest jobs remain candidates, so no job depends on a position to be found.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Mapping, Sequence
+from itertools import groupby, islice
+from typing import NamedTuple
+
+import msgspec
+from msgspec.structs import replace
+
+from rota._utils.clock import monotonic
+from rota.model import Claimed, ClaimRequest, Rotation
+from rota.rules.limit_partitions import Partition
+from rota.rules.turns import Entry, by_key, by_weight
+from rota.stores.base.dialect import Call, Row
+from rota.stores.sql.database import Send
+from rota.stores.sql.limits.usage import AdmissionContext, partitions_json
+from rota.stores.sql.queries import AMONG_HELD
+from rota.stores.sql.rows import NO_ID, as_json, candidates_call, claim_bounds, claimed
+
+_RESCAN_INTERVAL = 1.0
+"""The least seconds between searches of a whole band for jobs without a key. They find those that were committed late."""
+_RESCAN_SHARE = 0.05
+"""The most time that those searches may take."""
+_MAX_PARTITION_TURNS = 50
+"""The number of bands for which a partition remembers whose turn it is."""
+
+
+class _Band(NamedTuple):
+    queue: str
+    priority: int
+    partition: Partition | None = None
+    """The partition that holds its jobs, if they are not queued."""
+
+    @property
+    def label(self) -> str:
+        return f"{self.priority} {self.queue}"
+
+
+class Candidates(NamedTuple):
+    """Queued jobs in the order in which to claim them, as they will be once claimed."""
+
+    jobs: list[Claimed]
+    last_held_by: dict[str, Partition]
+    all_seen: bool
+    """Whether there are no others."""
+
+
+def oldest_calls(context: AdmissionContext, batch: int) -> list[Call]:
+    """Return the queries for the first queued jobs: one, or one per queue if queues take turns."""
+    request = context.request
+    if request.rotation is None or not request.rotation.weights:
+        return [candidates_call(request, batch, context.now)]
+    return [candidates_call(replace(request, queues=(queue,)), batch, context.now) for queue in dict.fromkeys(request.queues)]
+
+
+def choose_candidates(context: AdmissionContext, results: Sequence[Sequence[Row]], batch: int, send: Send) -> Candidates:
+    """Return up to `batch` candidates, given the results of `oldest_calls`."""
+    request, rotation = context.request, context.request.rotation
+    lists = [claimed(row[:-2] for row in rows) for rows in results]
+    last_held_by = _last_held_by(row for rows in results for row in rows)
+    full = [jobs for jobs in lists if len(jobs) >= batch or request.may_be_cut(job.args for job in jobs)]
+    jobs = oldest = [job for jobs in lists for job in jobs]
+    if rotation is not None and rotation.weights:
+        jobs = list(islice(by_weight(oldest, rotation.weights, rotation.queue_turn), batch))
+    if rotation is not None and rotation.by_key:
+        longer = {_Band(job.queue, job.priority) for each in full for job in each if job.priority == each[-1].priority}
+        ids = _ids_in_turn(request, rotation, jobs, oldest, longer, send)
+        by_id = {job.id: job for job in oldest}
+        if others := [id for id in ids if id not in by_id]:
+            params = {"ids": others, "queues": [], "limit": len(others), "now": context.now} | claim_bounds(request)
+            [rows] = send([("candidates_chosen", params)])
+            by_id |= {row[0]: Claimed(*row[:-2]) for row in rows}
+            last_held_by |= _last_held_by(rows)
+        jobs = [by_id[id] for id in ids if id in by_id]
+    if rotation is not None:
+        jobs = jobs[: request.count_fitting(job.args for job in jobs)]
+        last_held_by = {job.id: last_held_by[job.id] for job in jobs if job.id in last_held_by}
+    return Candidates(jobs, last_held_by, not full and len(jobs) == len(oldest))
+
+
+def release_calls(rotation: Rotation, by_count: Mapping[int, Sequence[Partition]], send: Send) -> list[Call]:
+    """Return the query that requeues this many held jobs per queue of these locked partitions, with keys taking turns."""
+    calls = [
+        ("first_held_jobs", {"partitions": partitions_json(each), "many": n, "worker": None}) for n, each in by_count.items()
+    ]
+    ids: list[str] = []
+    oldest: dict[_Band, list[Entry]] = {}
+    for many, rows in zip(by_count, send(calls) if calls else (), strict=True):
+        ordered = sorted(rows, key=lambda row: (*row[:3], -row[3], row[5], row[6]))
+        for (name, key, queue), group in groupby(ordered, lambda row: tuple(row[:3])):
+            found = list(group)
+            for row in found:
+                # With fewer jobs there is no choice. With more, some are joined by open transactions and cannot start yet.
+                if len(found) == many and row[3] == found[-1][3]:
+                    oldest.setdefault(_Band(queue, row[3], Partition(name, key)), []).append(Entry(*row[4:]))
+                else:
+                    ids.append(row[6])
+    turns = _partition_turns({band.partition for band in oldest if band.partition}, send)
+    last = {band: turns[band.partition].get(band.label) for band in oldest if band.partition}
+    wanted = {band: len(entries) for band, entries in oldest.items()}
+    for band, chosen in _read_in_turn(rotation, oldest, wanted, last, {}, send).items():
+        ids += list(dict.fromkeys([*chosen, *(entry.id for entry in oldest[band])]))[: wanted[band]]
+    return [("release_ids", {"ids": ids})] if ids else []
+
+
+def record_turn_calls(released: Sequence[tuple[Claimed, Partition]], send: Send) -> list[Call]:
+    """Return the queries that record that these jobs have had their turns in the locked partitions that released them."""
+    turns = _partition_turns({partition for _, partition in released}, send)
+    for job, partition in released:
+        label = _Band(job.queue, job.priority).label
+        turns[partition].pop(label, None)
+        turns[partition][label] = job.fair or ""
+    latest = {partition: dict(list(keys.items())[-_MAX_PARTITION_TURNS:]) for partition, keys in turns.items()}
+    return [
+        ("set_partition_turns", {"name": each.limit, "key": each.key, "turns": as_json(keys)}) for each, keys in latest.items()
+    ]
+
+
+def _last_held_by(rows: Iterable[Row]) -> dict[str, Partition]:
+    return {row[0]: Partition(*row[-2:]) for row in rows if row[-2] is not None}
+
+
+def _ids_in_turn(
+    request: ClaimRequest,
+    rotation: Rotation,
+    jobs: Sequence[Claimed],
+    oldest: Sequence[Claimed],
+    longer: set[_Band],
+    send: Send,
+) -> list[str]:
+    """Replace each of `jobs` by the next job of its band. The bands in `longer` may have more jobs than `oldest`."""
+    bands = [_Band(job.queue, job.priority) for job in jobs]
+    wanted = Counter(bands)
+    entries: dict[_Band, list[Entry]] = {band: [] for band in wanted}
+    for job in oldest:
+        entries.get(_Band(job.queue, job.priority), []).append(Entry(job.fair or "", job.due, job.id))
+    last = {band: rotation.last_keys.get((band.queue, band.priority)) for band in wanted}
+    chosen = _read_in_turn(
+        rotation, {band: entries[band] for band in wanted if band in longer}, wanted, last, request.skip_tasks, send
+    )
+    ordered = {band: iter(chosen.get(band) or by_key(entries[band], last[band])) for band in wanted}
+    ids = []
+    for band in bands:
+        if (id := next(ordered[band], None)) is None:
+            break  # the band has more jobs, which later ones must not overtake
+        ids.append(id)
+    return ids
+
+
+def _read_in_turn(
+    rotation: Rotation,
+    oldest: Mapping[_Band, Sequence[Entry]],
+    wanted: Mapping[_Band, int],
+    last: Mapping[_Band, str | None],
+    skip_tasks: Mapping[str, Sequence[str]],
+    send: Send,
+) -> dict[_Band, list[str]]:
+    """Return the next ids of each band. There are fewer than wanted if some keys have too few jobs for all rounds."""
+    if not oldest:
+        return {}
+    began, positions = monotonic(), rotation.keyless_positions
+    if began >= rotation.rescan_at:
+        positions.clear()
+        rotation.rescan_at = began + _RESCAN_INTERVAL
+    calls: list[Call] = []
+    for band, entries in oldest.items():
+        first, after = entries[0], last[band]
+        due, id = positions.get(band, (first.due, NO_ID))
+        params = {"queue": band.queue, "priority": band.priority, "since": first.due, "many": wanted[band]}
+        params |= {"after": first.key if after is None else after, "first_due": due, "job_id": id}
+        if band.partition is None:
+            calls.append(("next_in_turn", params))
+        else:
+            calls.append(("next_in_turn" + AMONG_HELD, params | {"name": band.partition.limit, "key": band.partition.key}))
+    results = send(calls)
+    if not positions:
+        rotation.rescan_at = max(rotation.rescan_at, began + (monotonic() - began) / _RESCAN_SHARE)
+    chosen = {}
+    for (band, entries), rows in zip(oldest.items(), results, strict=True):
+        skipped = skip_tasks.get(band.queue, ())
+        found = [Entry(key, due, id) for key, due, id, task in rows if key is not None and task not in skipped]
+        _, due, id, rounds = next(row for row in rows if row[0] is None)
+        positions[band] = min(((row[1], row[2]) for row in rows if row[0] == ""), default=(due, id))
+        chosen[band] = by_key([*entries, *found], last[band], int(rounds))
+    return chosen
+
+
+def _partition_turns(partitions: Iterable[Partition], send: Send) -> dict[Partition, dict[str, str]]:
+    calls: dict[Partition, Call] = {each: ("partition_turns", {"name": each.limit, "key": each.key}) for each in partitions}
+    results = send(list(calls.values())) if calls else []
+    return {each: msgspec.json.decode(turns or "{}") for each, [[turns]] in zip(calls, results, strict=True)}

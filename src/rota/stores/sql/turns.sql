@@ -1,0 +1,83 @@
+-- The queries for taking turns between fairness keys; see limits/turns.py.
+
+-- fragment: in_band
+-- Whether a job waits in the band, which has none that is due before `since`.
+state = 'queued' and worker is null and queue = :queue and priority = :priority and due >= :since
+
+-- fragment: in_band_among_held
+state = 'held' and held_limit = :name and held_key = :key and queue = :queue and priority = :priority and due >= :since
+
+-- fragment: first_key
+select fair from rota_jobs where {in_band} and fair is not null
+
+-- fragment: next_keys
+-- Defines `keys`, the first `many` fairness keys after `after`, wrapping around, and `rounds`, in which they could supply `many`
+-- jobs. The keys are found with a skip scan of the index.
+with recursive later (name, number) as (
+    select ({first_key} and fair > :after order by fair limit 1), 1
+    union all
+    select ({first_key} and fair > later.name order by fair limit 1), number + 1
+    from later
+    where name is not null and number < :many
+), earlier (name, number) as (
+    select ({first_key} and fair <= :after order by fair limit 1), found + 1
+    from (select count(name) as found from later) as counted
+    where found < :many
+    union all
+    select ({first_key} and fair > earlier.name and fair <= :after order by fair limit 1), number + 1
+    from earlier
+    where name is not null and number < :many
+), keys as (
+    select name from later where name is not null
+    union all
+    select name from earlier where name is not null
+), rounds (number) as (
+    select case when count(*) = 0 then :many else (:many + count(*) - 1) / count(*) end from keys
+)
+
+-- fragment: first_without_key
+-- No index has only these jobs, so the search passes those with a key, from the position `first_due`, `job_id`.
+select '' as fair, due, id, task
+from rota_jobs
+where {in_band} and fair is null and (due, id) >= (:first_due, :job_id)
+order by due, id
+limit (select number from rounds)
+
+-- fragment: band_end
+select cast(null as text), due, id, cast((select number from rounds) as text)
+from (select due, id from rota_jobs where {in_band} order by due desc, id desc limit 1) as newest
+
+-- name: next_in_turn
+-- The first jobs of the next keys, as [key, due, id, task]. A row without a key has the position of the band's last job, and the
+-- number of rounds in place of the task.
+{next_keys}
+{first_of_keys}
+
+-- name: next_in_turn_among_held
+-- The same for the jobs that a partition holds.
+{next_keys}
+{first_of_keys}
+
+-- name: release_ids
+-- Requeue these held jobs, which this transaction has locked, and return each one's queue.
+update rota_jobs set state = 'queued' where id in :ids returning queue
+
+-- name: partition_turns
+-- Which fairness keys had the last turns in a partition.
+select turns from rota_rooms where name = :name and key = :key
+
+-- name: set_partition_turns
+-- Record that in a locked partition.
+update rota_rooms set turns = :turns where name = :name and key = :key
+
+-- name: backlogs
+-- The fairness keys that have the most queued and held jobs in a queue.
+select fair, count(*), min(due)
+from (
+    select fair, due from rota_jobs where queue = :queue and state = 'queued' and worker is null and fair is not null
+    union all
+    select fair, due from rota_jobs where queue = :queue and state = 'held' and fair is not null
+) as waiting
+group by fair
+order by 2 desc, 1
+limit :limit
