@@ -1,6 +1,6 @@
 """Measure Rota and other task queues, and print the tables.
 
-Each section that is measured in full replaces its predecessor in bench/RESULTS.md, the README or the capacity page.
+Each published section that is measured in full replaces its predecessor in bench/RESULTS.md, the README or the capacity page.
 The samples of every run are saved in .bench/. The exit status is 1 if something could not be measured.
 """
 
@@ -19,7 +19,7 @@ from bench import pages, report
 from bench.contenders import CONTENDERS, Contender
 from bench.environments import WORK, programs, version
 from bench.figures import Results
-from bench.measures import DEFAULT, MEASURES, NAMES
+from bench.measures import DEFAULT, MEASURES, NAMES, PUBLISHED
 from bench.sections import SECTIONS, Section
 from bench.session import Measure, Session, say
 from bench.stores import Stores
@@ -83,7 +83,7 @@ def run_section(section: Section, stores: Stores, options: argparse.Namespace) -
     (WORK / f"samples-{stamp}-{section.names[0]}.json").write_text(report.raw(results, facts, session.troubles))
     text = report.render_section(section, results, facts, session.troubles)
     print(*filter(None, [text, report.targets_table(results)]), sep="\n\n", end="\n\n", flush=True)
-    if options.quick or options.no_write:
+    if options.quick or options.no_write or section.names[0] not in PUBLISHED:
         return session.troubles
     if chosen != everyone or not set(section.names) <= set(options.only):
         say(f"{section.title}: not saved; that takes --only {section.measures} without --store and --who")
@@ -143,6 +143,7 @@ def parse() -> argparse.Namespace:
     what = parser.add_mutually_exclusive_group()
     what.add_argument("--only", type=names_of(NAMES), default=DEFAULT, metavar="A,B", help="of " + ", ".join(NAMES))
     what.add_argument("--all", dest="only", action="store_const", const=NAMES, help="not just " + ", ".join(DEFAULT))
+    what.add_argument("--published", dest="only", action="store_const", const=PUBLISHED, help="all that the manual shows")
     parser.add_argument("--store", choices=("postgres", "sqlite", "redis", "all"), default="all")
     everyone = tuple(dict.fromkeys(contender.name for contender in CONTENDERS))
     parser.add_argument("--who", type=names_of(everyone), default=everyone, metavar="A,B", help="of " + ", ".join(everyone))

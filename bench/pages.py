@@ -21,8 +21,8 @@ Task functions are empty unless stated, so the figures show the queue's own over
 They depend on the hardware, so compare the ratios. The figure in parentheses is Rota's divided by that library's.
 
 ```console
-$ make bench        # Throughput, Celery's pools, and from Rate limits to Pruning: about ten minutes
-$ make bench-all    # every section and the capacity page, which takes several times as long
+$ make bench                     # throughput, Celery's pools and limits: about ten minutes
+$ python -m bench --published    # this page and the capacity page: about an hour
 ```
 
 The command in a section measures and updates that section alone.
@@ -36,15 +36,19 @@ SERVERS = [
 
 
 def save(section: Section, text: str, results: Results, facts: dict[str, str], root: Path = ROOT) -> None:
-    """Replace a section with `text`, and the README's columns that come from it."""
+    """Replace a section with `text`, and the README's columns that come from it. Another machine's sections are dropped."""
     if section.page:
         _replace_block(root / section.page, text)
         return
     page = root / "bench" / "RESULTS.md"
-    kept = {part.splitlines()[0]: part.strip() for part in re.split(r"(?m)^(?=## )", page.read_text("utf-8")) if part}
+    previous = page.read_text("utf-8")
+    same_machine = re.search(rf"(?m)^Last measured .* on {re.escape(facts['machine'])}, with (.*)\.$", previous)
+    kept = {part.splitlines()[0]: part.strip() for part in re.split(r"(?m)^(?=## )", previous) if part and same_machine}
     kept[f"## {section.title}"] = text
     parts = [kept[heading] for each in SECTIONS if (heading := f"## {each.title}") in kept]
-    page.write_text("\n\n".join([INTRODUCTION, *parts, _settings()]) + "\n", "utf-8")
+    versions = [*(same_machine[1].split(", ") if same_machine else ()), *facts["versions"].split(", ")]
+    provenance = report.provenance(facts | {"versions": ", ".join({each.split()[0]: each for each in versions}.values())})
+    page.write_text("\n\n".join([INTRODUCTION, provenance, *parts, _settings()]) + "\n", "utf-8")
     if set(HEADLINE.values()) & set(section.compared):
         readme = root / "README.md"
         _replace_block(readme, _headline(_split(readme)[1], section, results, facts))

@@ -17,7 +17,7 @@ TIMES = "\N{MULTIPLICATION SIGN}"
 
 
 def render_section(section: Section, results: Results, facts: dict[str, str], troubles: list[str]) -> str:
-    """Return a section with its method, figures, failures and date."""
+    """Return a section with its method, figures and failures."""
     figures = (*section.rota_only, *unlisted_figures(section, results))
     parts = [
         f"## {section.title}",
@@ -26,10 +26,14 @@ def render_section(section: Section, results: Results, facts: dict[str, str], tr
         comparison_table(results, section.compared),
         rota_table(results, section.unit, figures),
         "\n".join(f"- Not measured: {trouble.splitlines()[0]}" for trouble in troubles),
-        f"Measured {facts['when']} on {facts['machine']}, with {facts['versions']}.",
+        section.page and provenance(facts),
         estimates_table(section, results),
     ]
     return "\n\n".join(filter(None, parts))
+
+
+def provenance(facts: dict[str, str]) -> str:
+    return f"Last measured {facts['when']} on {facts['machine']}, with {facts['versions']}."
 
 
 def comparison_table(results: Results, figures: tuple[Figure, ...]) -> str:

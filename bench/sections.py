@@ -329,10 +329,7 @@ SECTIONS = (
         "Redis memory per job",
         "Growth of the server's memory per job, including indexes, over 100,000 jobs for Rota and 10,000 for the others.",
         "footprint",
-        compared=(
-            Figure("Queued job", "bytes a job", "{:,.0f} bytes"),
-            Figure("Succeeded job", "bytes a finished job", "{:,.0f} bytes"),
-        ),
+        compared=(Figure("Queued job", "bytes a job", BYTES),),
     ),
     Section(
         "Scaling and overhead",

@@ -109,7 +109,7 @@ REDIS = (
     Target("redis", "Time of a fan-in of 1,000 vs. Celery", "fan-in", None, 0.5, "fan-in", "celery"),
     Target("redis", "Idle worker's time between polls, in seconds", "idle pause", 4.9),
     bounded("redis", "Memory per queued job, in bytes", "bytes a job", 500),
-    bounded("redis", "Memory per succeeded job, in bytes", "bytes a finished job", 500),
+    bounded("redis", "Memory per succeeded job, in bytes", "server bytes", 500),
 )
 
 

@@ -64,3 +64,9 @@ MEASURES: tuple[Measure, ...] = (
 NAMES = tuple(dict.fromkeys(measure.name for measure in MEASURES))
 DEFAULT = ("throughput", "celery", "rate", "concurrency", "queues", "fair", "herd", "heavy", "prune")
 """What `make bench` measures, in about ten minutes."""
+FOR_DEVELOPERS = (
+    *("queues", "herd", "heavy", "prune", "backlog", "fan-in", "bulk", "clients"),
+    *("scaling", "floor", "limits", "claims", "reads"),
+)
+"""The measures whose figures are only printed."""
+PUBLISHED = tuple(name for name in NAMES if name not in FOR_DEVELOPERS)

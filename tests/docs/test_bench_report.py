@@ -8,7 +8,7 @@ import pytest
 
 from bench import estimates, pages, report
 from bench.figures import Results, Samples
-from bench.measures import DEFAULT, NAMES
+from bench.measures import DEFAULT, FOR_DEVELOPERS, NAMES
 from bench.sections import SECTIONS
 
 THROUGHPUT = {
@@ -59,12 +59,18 @@ def test_a_partial_run_replaces_only_its_own_section_and_column(root: Path) -> N
     save(root, "latency", LATENCY, "2030-01-01")
     save(root, "throughput", {key: [1] for key in THROUGHPUT}, "2030-01-02")
     page = save(root, "throughput", THROUGHPUT, "2030-01-03")
-    assert page.index("## Throughput") < page.index("2030-01-03") < page.index("## Latency") < page.index("2030-01-01")
-    assert "2030-01-02" not in page
+    assert page.index("2030-01-03 on 2 cores") < page.index("## Throughput") < page.index("8,000") < page.index("## Latency")
+    assert page.count("2 cores") == 1
     readme = (root / "README.md").read_text("utf-8")
     assert "| **Rota on SQLite** | 8,000 | 2.00 ms |\n| Best other on SQLite | 5,000 (huey) | 20.00 ms (tinyjobs) |" in readme
     assert readme.startswith("before\n")
     assert readme.endswith("\nafter\n")
+
+
+def test_a_page_has_the_figures_of_one_machine(root: Path) -> None:
+    page = root / "bench" / "RESULTS.md"
+    page.write_text(save(root, "latency", LATENCY).replace("2 cores", "64 cores"), "utf-8")
+    assert "## Latency" not in save(root, "throughput", THROUGHPUT)
 
 
 def test_capacity_follows_from_the_costs() -> None:
@@ -85,6 +91,7 @@ def test_capacity_follows_from_the_costs() -> None:
 
 def test_the_commands_of_the_sections_cover_every_measure_once() -> None:
     assert sorted(name for section in SECTIONS for name in section.names) == sorted(NAMES)
+    assert set(FOR_DEVELOPERS) < set(NAMES)
 
 
 def test_the_default_run_measures_whole_sections() -> None:

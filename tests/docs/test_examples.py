@@ -22,6 +22,7 @@ ROOT = Path(__file__).parents[2]
 REDIS = "redis://localhost:6379/0"
 """What the pages call a server; here it is one of the tests'."""
 PAGES = [ROOT / "README.md", ROOT / "CONTRIBUTING.md", *sorted((ROOT / "docs").rglob("*.md"))]
+PAGES.append(ROOT / "examples" / "guestbook" / "from-senro.md")
 MODULES = [
     "rota",
     *sorted(

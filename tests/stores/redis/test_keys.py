@@ -221,10 +221,10 @@ def members(keys: Redis) -> Mapping[str, int]:
     return {key: int(count[keys.type(key)](key)) for key in keys.scan_iter(count=1_000)}
 
 
-def documented() -> dict[str, tuple[int, int]]:
-    """Bytes of a job that waits, and of one that succeeded, by what the guide's table calls it."""
-    found = re.findall(r"^\| (a job of .*?) \| ([\d,]+) bytes \| ([\d,]+) bytes \|$", GUIDE.read_text("utf-8"), re.MULTILINE)
-    return {name: (int(waiting.replace(",", "")), int(done.replace(",", ""))) for name, waiting, done in found}
+def documented() -> dict[str, int]:
+    """Bytes of a job that waits, by what the guide's table calls it."""
+    found = re.findall(r"^\| (a job of .*?) \| ([\d,]+) bytes \|$", GUIDE.read_text("utf-8"), re.MULTILINE)
+    return {name: int(waiting.replace(",", "")) for name, waiting in found}
 
 
 @pytest.mark.parametrize(
@@ -247,4 +247,4 @@ def test_a_job_weighs_what_the_guide_reports(store: Store, keys: Redis, name: st
     while claims := store.claim(ClaimRequest(worker, ("default",), 1_000)):
         store.finish(worker, [Completion(each.id, each.claim, Succeeded(), took=1_000) for each in claims])
     done = (weight() - before) / HEAVY
-    assert (waiting, done) == tuple(pytest.approx(said, rel=0.1) for said in documented()[name])
+    assert (waiting, done) == pytest.approx((documented()[name], documented()[name] + 75), rel=0.1)
