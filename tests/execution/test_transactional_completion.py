@@ -152,3 +152,17 @@ def test_in_eager_mode_the_task_function_runs_and_nothing_is_recorded(tmp_path: 
         job = pay.enqueue()
         assert (job.status, job.result(), effects(url)) == (State.SUCCEEDED, 7, [job.id])
         assert "is not a supported connection" in str(wrong.enqueue().reason)
+
+
+def test_items_that_are_emitted_in_the_transaction_are_stored_with_the_success(app: Rota, store_url: str) -> None:
+    @app.task(name="pay")
+    def pay() -> None:
+        with transaction(store_url) as own:
+            note_effect(own, current_job().id)
+            for n in range(3):
+                current_job().emit("log", n)
+            current_job().finish_within(own)
+
+    job = pay.enqueue()
+    app.drain()
+    assert (list(job.stream("log")), job.status) == ([(1, 0), (2, 1), (3, 2)], State.SUCCEEDED)

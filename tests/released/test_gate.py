@@ -9,15 +9,16 @@ from collections.abc import Callable, Iterator
 from contextlib import closing
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
+from typing import Any
 from zipfile import ZipFile
 
 import pytest
 
 from released import HERE
-from rota import Rota, State
+from rota import Rota, State, current_job
 from rota._utils.clock import SECOND, machine_now
 from rota.stores import open_store
-from rota.stores.base.gates import EXPIRY
+from rota.stores.base.gates import EXPIRY, SIGNALS
 from rota.testing.contract.helpers import having, join, running
 from support.newer_schema import GO_ON, migrated
 from support.workers import eventually, working
@@ -179,3 +180,18 @@ def test_at_most_once_shuts_out_an_older_worker(app: Rota, old_worker: Start, us
         app.drain(["new"], now=datetime.now(UTC) + timedelta(hours=2))
         assert job.refresh().status is State.SUCCEEDED
     assert "install a newer Rota here" in old.communicate(timeout=60)[1]
+
+
+@SERVED
+@pytest.mark.parametrize("feature", ["signal", "receive", "emit", "halt"])
+def test_signals_and_their_kin_raise_the_required_version(app: Rota, store_url: str, feature: str) -> None:
+    actions = {"receive": lambda: current_job().receive("a"), "emit": lambda: current_job().emit("a", 1)}
+    job = app.task(name="task")(actions.get(feature, lambda: None)).using(sequence="s", halt=feature == "halt").enqueue()
+    if feature == "signal":
+        job.signal("a")
+    app.drain()
+    store: Any = app.store
+    if store_url.startswith(("sqlite", "postgres")):
+        assert store._database.read("needs", {})[0][0] == SIGNALS.schema
+    else:
+        assert int(store._client.send(b"HGET", store._client.key("version"), b"needs")) == SIGNALS.layout

@@ -156,8 +156,8 @@ class Client:
         entry = None if (registry := self.app.schedule_registry) is None else registry.entries.get((task, name))
         return None if entry is None else entry.cron
 
-    def schedule_connection(self, connection: object) -> object:
-        """Return the connection whose transaction a change to a schedule joins, if any."""
+    def joined_connection(self, connection: object) -> object:
+        """Return the connection whose transaction a signal or a change to a schedule joins, if any."""
         return self._connection_or_scope(connection)
 
     def check_task(self, job: NewJob) -> None:
@@ -197,18 +197,22 @@ class Client:
         if self.app.propagator is not None:
             self.app.propagator.unpack(context)
 
-    def finish_within(self, connection: object, worker: str, end: Completion, progress: str | None) -> None:
+    def finish_within(
+        self, connection: object, worker: str, end: Completion, progress: str | None, items: Sequence[Link]
+    ) -> None:
         adapter = sync_adapter(connection, "finish_within")
         if not self.app.eager:
             with connection_lock(adapter.native):
-                run_steps(self.app.store, adapter, finish_steps(worker, end, progress, self.app.now()))
+                run_steps(self.app.store, adapter, finish_steps(worker, end, progress, self.app.now(), items))
 
-    async def afinish_within(self, connection: object, worker: str, end: Completion, progress: str | None) -> None:
+    async def afinish_within(
+        self, connection: object, worker: str, end: Completion, progress: str | None, items: Sequence[Link]
+    ) -> None:
         adapter = async_adapter(connection, "finish_within")
         if not self.app.eager:
             store = await self.in_thread(lambda: self.app.store)  # opening the store may block
             async with aconnection_lock(adapter.native):
-                await arun_steps(store, adapter, finish_steps(worker, end, progress, self.app.now()))
+                await arun_steps(store, adapter, finish_steps(worker, end, progress, self.app.now(), items))
 
     def step_scope(self, connection: object, *, is_async: bool) -> StepScope:
         """Return the blocks around a step that begins here. `connection` is that of `step_within`, or `None`."""
@@ -282,10 +286,10 @@ class Client:
 
     def signal(self, id: str, name: str, value: object, connection: object) -> bool:
         self._check_not_inserting()
-        return Signal(self, id, name, value, self._connection_or_scope(connection)).send()
+        return Signal(self, id, name, value, self.joined_connection(connection)).send()
 
     async def asignal(self, id: str, name: str, value: object, connection: object) -> bool:
-        return await Signal(self, id, name, value, self._connection_or_scope(connection)).asend()
+        return await Signal(self, id, name, value, self.joined_connection(connection)).asend()
 
     def waiting(self, id: str) -> Waiting | None:
         if not is_id(id):

@@ -41,7 +41,7 @@ class ScheduleEdit:
         self._method = method
         self._key = (task, name)
         self._would_change = False
-        self._connection = client.schedule_connection(connection)
+        self._connection = client.joined_connection(connection)
         self._change: ScheduleChange = partial(rule, client.declared_schedule(task, name))
 
     @classmethod

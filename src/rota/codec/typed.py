@@ -6,6 +6,7 @@ from collections.abc import Callable
 from typing import Any
 
 from rota.codec.signature import Signature
+from rota.codec.values import brief
 from rota.errors import ArgumentsError
 
 
@@ -25,16 +26,15 @@ def value_decoder(kind: object, path: str) -> Callable[[str], Any]:
     signature = Signature(returns)
     try:
         signature.check_result()
-    except ArgumentsError as error:
-        raise ArgumentsError(
-            f"{path} cannot be read as {kind!r}: {str(error).partition(': the result')[2].lstrip(': ')}"
-        ) from None
+    except ArgumentsError:
+        raise ArgumentsError(f"{path} cannot be read as {brief(kind)}: pass a type that a task could return") from None
 
     def decode(text: str) -> Any:
         try:
             return signature.decode_result(text)
         except ArgumentsError as error:
-            problem = str(error).rpartition("the return annotation: result")[2]
-            raise ArgumentsError(f"{path} does not fit its type: value{problem}") from None
+            problem = str(error).partition("the return annotation: result")[2]
+            without_advice = problem.rpartition("; ")[0] or problem  # which is for the author of a function
+            raise ArgumentsError(f"{path} does not fit its type: value{without_advice}") from None
 
     return decode

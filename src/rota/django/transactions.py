@@ -63,8 +63,8 @@ class _ProjectClient(Client):
             return insert_through(self._store.open_for_transaction(), adapter, first, jobs, self.app.now)
         return super()._insert(jobs, connection)
 
-    def schedule_connection(self, connection: object) -> object:
-        return super().schedule_connection(connection) or open_transaction(self._store.config)
+    def joined_connection(self, connection: object) -> object:
+        return super().joined_connection(connection) or open_transaction(self._store.config)
 
     def defaults(self, name: str, connection: object = None) -> Options:
         return super().defaults(name, self._connection_or_scope(connection) or _joinable(self._store.config))

@@ -28,7 +28,7 @@ from rota.execution.awaitables import check_awaited
 from rota.execution.before_hooks import acall_wrapped, call_wrapped
 from rota.execution.inputs import filled_arguments
 from rota.execution.steps import Steps
-from rota.model import SUCCEEDED, Again, Cancelled, Claimed, Completion, Failed, Failure, Outcome, Permits, Succeeded
+from rota.model import SUCCEEDED, Again, Cancelled, Claimed, Completion, Failed, Failure, Link, Outcome, Permits, Succeeded
 from rota.model.control import Abandon, Halt, Snooze, Suspend, find_job_control
 from rota.model.jobs import EXPIRED
 from rota.rules.limit_sizes import Rate
@@ -279,17 +279,13 @@ class Attempt:
 
     def finish_within(self, connection: object, result: object) -> None:
         """See `CurrentJob.finish_within`."""
-        if self._steps is not None:
-            self._steps.flush_before_finish()
         self.task.client.finish_within(connection, self.worker, *self._finishing(result))
 
     async def afinish_within(self, connection: object, result: object) -> None:
-        if self._steps is not None and self._steps.writer is not None:
-            await in_new_thread(self._steps.flush_before_finish)
         await self.task.client.afinish_within(connection, self.worker, *self._finishing(result))
 
-    def _finishing(self, result: object) -> tuple[Completion, str | None]:
-        """Return the completion to store and the job's progress.
+    def _finishing(self, result: object) -> tuple[Completion, str | None, list[Link]]:
+        """Return the completion to store, the job's progress, and the emitted items that may not be stored yet.
 
         This sets `finishing` and then checks `ended`. A thread that abandons the attempt sets `ended` and then checks
         `finishing`, so at least one of the two sees the other.
@@ -307,7 +303,8 @@ class Attempt:
                 "roll back your transaction"
             )
         self.result = success.result
-        return Completion(self.job.id, self.job.claim, success, self.took, places=self.permits), self.progress
+        items = [] if self._steps is None or self._steps.writer is None else self._steps.writer.unwritten()
+        return Completion(self.job.id, self.job.claim, success, self.took, places=self.permits), self.progress, items
 
 
 def perform(attempt: Attempt) -> Outcome:

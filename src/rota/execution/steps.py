@@ -67,8 +67,6 @@ _SAVE_SECONDS = 30.0
 """How long saving a step is retried while the store is locked or full. Its function has already run by then."""
 _OUTAGE_SECONDS = 3600.0
 """The same while the store cannot be read either."""
-_FINISH_SECONDS = 2.0
-"""How long `finish_within` waits for the emitted items. On SQLite, its own transaction may keep them from being written."""
 _MIN_SLEEP: Micros = SECOND // 100
 _START_OVER = "retry it with fresh=True (--fresh) to start over"
 _MAX_AFTER = 100
@@ -254,14 +252,6 @@ class Steps:
         """Write the emitted items, or end the run."""
         if self.writer is not None:
             self._persist(self.writer.flush)
-
-    def flush_before_finish(self) -> None:
-        """Let the emitted items be written before the task's own transaction finishes the job."""
-        if self.writer is not None and not self.writer.wait(_FINISH_SECONDS):
-            log.warning(
-                "job %s (%s) loses the last items of its streams: emit them before the transaction of finish_within begins",
-                *(self._job.id, self._job.task),
-            )
 
     def end_streams(self) -> None:
         """Write the last items. A failure is kept in `halt`, so that it hides no error of the task."""

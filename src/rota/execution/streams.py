@@ -74,13 +74,11 @@ class StreamWriter:
                 with self._changed:
                     del self._buffer[: len(batch)]
                     self._written += len(batch)
-                    self._changed.notify_all()
         return not self.refused
 
-    def wait(self, seconds: float) -> bool:
-        """Wait for the thread to write all items, and return whether it has."""
+    def unwritten(self) -> list[Link]:
         with self._changed:
-            return self._changed.wait_for(lambda: not self._buffer, seconds)
+            return list(self._buffer)
 
     def close(self) -> None:
         with self._changed:

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from rota._utils.clock import Micros
 from rota.model import Link, State
 from rota.rules.dependencies import signal_refused
-from rota.stores.base.dialect import Steps
+from rota.stores.base.dialect import Call, Steps
 from rota.stores.base.gates import SIGNALS
 from rota.stores.sql.database import Run, run_steps
 from rota.stores.sql.gate import require_steps
@@ -36,6 +36,10 @@ def add_links(run: Run, worker: str, job: str, claim: int, links: Sequence[Link]
         return False
     run("mark_steps", claim_params(worker, job, claim))
     run_steps(run, require_steps(SIGNALS))
-    run("add_links", {"job_id": job, "entries": as_json([(link.name, link.n, link.outcome, link.result) for link in links])})
+    run(*add_links_call(job, links))
     run("announce_items", {"job_id": job})
     return True
+
+
+def add_links_call(job: str, links: Sequence[Link]) -> Call:
+    return "add_links", {"job_id": job, "entries": as_json([(link.name, link.n, link.outcome, link.result) for link in links])}

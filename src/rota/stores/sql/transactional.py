@@ -2,18 +2,23 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from msgspec.structs import replace
 
 from rota._utils.clock import Micros
 from rota.errors import LeaseLost, MoveRefused
-from rota.model import Completion, JobRow, Report, State
+from rota.model import Completion, JobRow, Link, Report, State
 from rota.stores.base.dialect import Steps
 from rota.stores.shared.completion import visible_state, was_requeued
 from rota.stores.sql import rows
+from rota.stores.sql.signals import add_links_call
 
 
-def finish_steps(worker: str, completion: Completion, progress: str | None, now: Micros | None) -> Steps[None]:
-    """Record an attempt's outcome and progress, fenced by its claim like `Store.finish`.
+def finish_steps(
+    worker: str, completion: Completion, progress: str | None, now: Micros | None, items: Sequence[Link] = ()
+) -> Steps[None]:
+    """Record an attempt's outcome, progress and last stream items, fenced by its claim like `Store.finish`.
 
     The finished job is always kept, so that its worker can see that the transaction committed. Partitions are not touched,
     because every claim under the limit would wait for their lock. The job's permits stop counting at the commit, and its worker
@@ -25,6 +30,8 @@ def finish_steps(worker: str, completion: Completion, progress: str | None, now:
         yield "progress", rows.report_params(worker, [Report(completion.id, completion.claim, progress)])
     for call in rows.completion_calls(worker, [replace(completion, keep=True)], now):
         if (yield call):
+            if items:
+                yield add_links_call(completion.id, items)
             return
     state = yield from attempt_state(worker, completion.id, completion.claim)
     _raise_not_running(completion, state, (yield from _row(completion.id)))
