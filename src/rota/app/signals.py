@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from rota._utils.ids import is_id
 from rota.app.together import Together
 from rota.codec.untyped import encode_value
-from rota.errors import NotSupported
+from rota.errors import JobNotFound, MoveRefused, NotSupported
 from rota.rules.dependencies import signal_refused
 from rota.rules.options import check_name
 from rota.rules.steps import SIGNAL, stored_name
@@ -23,6 +24,8 @@ from rota.tasks.saved_steps import read_signal
 
 if TYPE_CHECKING:
     from rota.app.client import Client
+
+log = logging.getLogger("rota")
 
 
 class Signal:
@@ -56,7 +59,7 @@ class Signal:
             raise signal_refused(self._job, state)
         if read_signal(self._client.signal_store(), self._job, self._name) is not None:
             return False
-        after_commit(self._send_alone)
+        after_commit(DeferredSignal(self._send_alone))
         return True
 
     async def asend(self) -> bool:
@@ -75,3 +78,18 @@ class Signal:
         """On Postgres, a lock on the job would keep its worker from writing until the caller commits."""
         now = self._client.app.now()
         return signal_steps(self._job, self._name, self._value, now, may_lock=system == "sqlite", gate=raised is None)
+
+
+class DeferredSignal:
+    """An `on_commit` callback that sends a signal whose transaction is in another database."""
+
+    def __init__(self, send: Callable[[], bool]) -> None:
+        self._send: Callable[[], bool] | None = send
+
+    def __call__(self) -> None:
+        send, self._send = self._send, None  # a test can call it more than once
+        try:
+            if send is not None:
+                send()
+        except (JobNotFound, MoveRefused) as error:  # raising would make Django skip the later callbacks
+            log.warning("the transaction committed, but its signal was not sent: %s", error)

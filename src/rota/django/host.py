@@ -12,6 +12,7 @@ from asgiref.sync import sync_to_async
 from django.db import DatabaseError, connections, transaction
 
 from rota._utils.clock import monotonic_ns
+from rota.app.signals import DeferredSignal
 from rota.app.step_scope import DeferredStep
 from rota.django import sandbox
 from rota.django.config import Config
@@ -62,7 +63,7 @@ def run_in_test(config: inline.InlineConfig) -> Iterator[Event]:
     """Run due jobs in this thread and its transaction, including those that wait for its commit. Yield each event."""
     config = replace(config, perform=_perform)
     for callback in pending_callbacks():
-        if isinstance(callback, DeferredInsert) and callback.store is config.store:
+        if isinstance(callback, DeferredSignal) or (isinstance(callback, DeferredInsert) and callback.store is config.store):
             callback()
     while True:
         with _running_commit_callbacks():

@@ -27,7 +27,7 @@ from django.utils import timezone
 from shop import api, tasks
 from shop.models import Order
 
-from rota import Every, Rota, StoreError, Transition
+from rota import Every, Rota, StoreError, Transition, current_job
 from rota.django import RotaBackend, exceptions, get_app, load_app
 from rota.django.database import database_url
 
@@ -418,6 +418,18 @@ def stored_schedules():
     assert app.schedules() == [saved]
     asyncio.run(tasks.echo.asave_schedule(Every("1h")))
     assert (app.schedules()[0].cron, app.delete_schedule(tasks.echo), app.schedules()) == ("@every 1h", True, [])
+
+
+def signals_follow_the_transaction():
+    job = app.task(name="ask", keep_result=True)(lambda: current_job().receive("answer")).enqueue()
+    app.drain()
+    with suppress(ZeroDivisionError), transaction.atomic():
+        assert job.signal("answer", "lost")
+        raise ZeroDivisionError
+    with transaction.atomic():
+        assert job.signal("answer", "kept")
+    app.drain()
+    assert job.result() == "kept"
 
 
 def migrate():

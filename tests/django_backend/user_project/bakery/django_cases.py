@@ -47,8 +47,8 @@ class InTransaction(StartsEmpty, TestCase):
         assert Loaf.objects.get().baked
         assert drain() == []
 
-    def test_a_step_in_a_transaction_is_saved(self):
-        tasks.prove.enqueue("rye")
+    def test_a_step_in_a_transaction_is_saved_and_a_signal_arrives(self):
+        tasks.prove.enqueue("rye").signal("oven is hot")
         assert [event.kind for event in drain() + drain(now=timezone.now() + timedelta(hours=1))] == ["snoozed", "succeeded"]
 
     def test_a_rollback_leaves_no_job(self):

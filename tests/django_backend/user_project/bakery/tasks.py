@@ -70,6 +70,7 @@ def prove(name: str) -> None:
     with transaction.atomic():
         current_job().step("knead", lambda: Loaf.objects.create(name=name).pk)
     current_job().sleep("rise", 60)
+    current_job().receive("oven is hot")
 
 
 @app.task(isolated=True, keep_result=True)
