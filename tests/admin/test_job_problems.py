@@ -6,9 +6,9 @@ import pytest
 from msgspec import json
 
 from rota import Rota
-from rota.model import Depth, HistoryRow
+from rota.model import Activity, Depth, HistoryRow
 from rota.rules.health import JOB_PROBLEMS
-from rota.rules.history import INDEX, MINUTE, Cell, Index, series_name
+from rota.rules.history import INDEX, MINUTE, Batch, Cell, Index, roll_up, series_name
 from support.apps import Clock, clock, clocked
 
 __all__ = ["clock", "clocked"]
@@ -71,3 +71,9 @@ def test_a_halted_sequence_is_reported(clocked: Rota) -> None:
     clocked.drain()
     [problem] = clocked.check(jobs=True, ignore="failing")
     assert (problem.name, problem.job, problem.text.endswith("or delete it")) == ("sequence", head.id, True)
+
+
+def test_stray_task_names_leave_the_history_to_tasks_that_run() -> None:
+    strays = [(0, "default", f"a{number}", Activity(released=1)) for number in range(600)]
+    index, _ = roll_up(Index(), [Batch("", 0, [*strays, (0, "default", "charge", Activity(succeeded=1))])])
+    assert ("default", "charge") in index.scopes

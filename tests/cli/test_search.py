@@ -48,3 +48,24 @@ def test_listings_hide_secrets_and_json_hides_the_message_of_a_celery_job(app: R
         shown, printed = run(app, *command).output, run(app, *command, "--json").output
         assert ("hunter2" in shown, "raw message" in shown, "redacted" in shown) == (False, False, True)
         assert ("hunter2" in printed, "raw message" in printed) == (True, False)
+
+
+def test_an_argument_is_set_before_a_retry(app: Rota) -> None:
+    job = app.task(name="divide", retry=False)(lambda by: 1 / by).enqueue(0)
+    app.drain()
+    assert "no argument 'bye'" in run(app, "jobs", "retry", job.id, "--set", "bye=2").output
+    assert run(app, "jobs", "retry", job.id, "--set", "by=2", "--dry-run").exit_code == 0
+    assert job.refresh().row.args == '{"by":0}'
+    assert "retried (was failed)" in run(app, "jobs", "retry", job.id, "--set", "by=2").output
+    assert "only the arguments of a failed or cancelled job" in run(app, "jobs", "retry", job.id, "--set", "by=3").output
+    assert job.refresh().row.args == '{"by":2}'
+
+
+def test_a_task_is_paused_listed_and_resumed(app: Rota) -> None:
+    app.send("charge")
+    assert "did you mean" in run(app, "tasks", "pause", "charg").output
+    assert run(app, "tasks", "resume", "charg").output == "charg is resumed\n"
+    run(app, "tasks", "pause", "charge", "--by", "Ada")
+    assert "charge 1 0 by Ada" in " ".join(run(app, "tasks").output.split())
+    assert json.loads(run(app, "tasks", "--json").output)["tasks"][0]["paused"]
+    assert "paused: task 'charge' is paused" in run(app, "check").output

@@ -2,19 +2,26 @@
 
 from __future__ import annotations
 
+import socket
+import sqlite3
+from contextlib import closing
+from pathlib import Path
 from typing import Any
 
 import pytest
+from redis import Redis
 from werkzeug.test import Client
 
-from dashboard.shop import Shop, client_of, elements, follow, listed, submit, text
+from dashboard.shop import PAGES, Shop, client_of, elements, fill, follow, listed, submit, text
 from rota import Rota, Snooze, Task
 from rota.admin import search
 from rota.dashboard import Dashboard
 from rota.dashboard.server import standalone
 from rota.dashboard.views import jobs as job_views
 from rota.errors import ConfigError
-from support.app_helpers import states
+from support.app_helpers import joined, states
+from support.redis_servers import serving
+from support.workers import eventually, working
 
 
 def flaky(app: Rota, name: str, broken: list[bool], **options: Any) -> Task[..., None, None]:
@@ -164,3 +171,54 @@ def test_the_standalone_dashboard_has_a_prefix_and_a_health_url(memory: Rota) ->
     assert [client.get(path).status_code for path in ("/healthz", "/ops/rota/healthz", "/")] == [200, 200, 403]
     with pytest.raises(ConfigError, match="pass a path such as /rota"):
         standalone(dashboard, "https://example.org/rota")
+
+
+def test_an_attempt_names_its_worker_after_that_has_exited(app: Rota) -> None:
+    job = flaky(app, "receipt", [True], retry=False).enqueue(1)
+    with working(app, name="#1"):
+        eventually(lambda: states(job) == ["failed"])
+    assert app.workers() == []
+    assert f"on #1 at {socket.gethostname()}" in text(client_of(app).get(f"/jobs/{job.id}"))
+
+
+def test_a_stopping_worker_is_marked(memory: Rota) -> None:
+    memory.store.retire(joined(memory))
+    assert "Stopping" in text(client_of(memory).get("/workers"))
+
+
+@pytest.mark.parametrize(
+    "damage",
+    [
+        *("args = '{\"a\": '", "args = x'ff00'", "args = cast(x'22ff22' as text)", "args = '{\"*\": 7}'", "context = '[1'"),
+        *(
+            'progress = \'{"done": "x"}\'',
+            "reason = cast(x'ff' as text)",
+            "due = 9000000000000000000",
+            "created_at = -9000000000000000000",
+        ),
+    ],
+)
+def test_one_corrupt_record_breaks_no_page(tmp_path: Path, damage: str) -> None:
+    with (
+        Rota(f"sqlite:///{tmp_path}/jobs.db") as app,
+        closing(sqlite3.connect(tmp_path / "jobs.db", isolation_level=None)) as file,
+    ):
+        task = flaky(app, "receipt", [True], retry=600)
+        jobs = task.enqueue(1), task.using(max_attempts=1).enqueue(2)
+        app.drain()
+        for table in ("rota_jobs", "rota_history"):
+            file.execute(f"update {table} set {damage}")
+        joined(app)
+        file.execute("update rota_workers set tasks = '['")
+        client = client_of(app)
+        for path in (*PAGES, "/jobs?q=a", "/jobs/change?action=retry&scope=all", *(f"/jobs/{job.id}" for job in jobs)):
+            assert client.get(path).status_code == 200, path
+
+
+def test_a_corrupt_job_in_redis_breaks_no_page() -> None:
+    with serving() as server, Rota(server.url()) as app, Redis.from_url(server.url()) as redis:
+        shop = fill(app)
+        for job in (shop.queued[0], shop.failed[0]):
+            redis.set(f"{{rota}}:job:{job.id.replace('-', '')}", b"\xc1", xx=True)
+        assert {client_of(app).get(path).status_code for path in PAGES} == {200}
+        assert len(listed(client_of(app).get("/jobs"))) == len(shop.jobs) - 2

@@ -39,12 +39,22 @@ result = add.enqueue(1, 2)
 response = client.post("/öps/rota/jobs/change", {"action": "cancel", "id": result.id})
 result.refresh()
 print(response.status_code, result.status)
+
+import re
+from rota.django import app
+task = add.module_path
+assert client.post("/öps/rota/jobs/new", {"task": task}).status_code == 400
+names = re.findall(r'name="(arg-\\w+)"', client.get("/öps/rota/jobs/new", {"task": task}).content.decode())
+assert client.post("/öps/rota/jobs/new", {"task": task, **dict.fromkeys(names, "4")}).status_code == 303
+assert client.post("/öps/rota/jobs/arguments", {"id": result.id, "claim": 0, names[0]: "40"}).status_code == 303
+ids = [event.id for event in app.drain()]
+print(sorted(add.get_result(id).return_value for id in ids))
 """
 
 
 def test_an_action_works_through_djangos_test_client(tmp_path: Path) -> None:
     output = python(tmp_path, "-c", TEST_CLIENT, DATABASES={"default": sqlite(tmp_path)}, **WITH_ADMIN)
-    assert output.startswith("303 FAILED\n")
+    assert output.startswith("303 FAILED\n[8, 42]\n")
     assert "user 'admin'" in output
 
 

@@ -7,7 +7,7 @@ from contextlib import suppress
 
 from rota._utils.clock import Micros
 from rota.admin.limits import list_limits
-from rota.admin.queues import active_pauses
+from rota.admin.queues import active_pauses, task_pauses
 from rota.admin.stalls import stalled_workers
 from rota.admin.waits import wait_of
 from rota.errors import ArgumentsError
@@ -32,8 +32,9 @@ def explanation(store: Store, registry: LimitRegistry | None, job: JobRow, now: 
     partition = _blocking_partition(store, registry, job, now) if job.state in (State.HELD, State.QUEUED) else None
     holders = [] if partition is None or not partition.running else _holders(store, registry, job, partition)
     ahead = _position(store, job) if job.state is State.QUEUED else None
-    pauses = [] if job.state is State.RUNNING else active_pauses(store.pauses(), current)
-    pause = next((pause for pause in pauses if pause.queue == job.queue), None)
+    pauses = [] if job.state is State.RUNNING else store.pauses()
+    of_task = task_pauses(pauses, current).get(job.task)
+    pause = next((pause for pause in active_pauses(pauses, current) if pause.queue == job.queue), of_task)
     locked = job.key is not None and job.state is not State.RUNNING and bool(extended(store).locked_jobs(job.id))
     workers = store.workers()
     stalls = [] if lock is not None or locked or job.blocked else _stalls(store, job, workers, current)

@@ -14,7 +14,6 @@ from rota.admin import history
 from rota.admin.counts import all_counts, unfinished_counts
 from rota.admin.failures import FailingJobs, read_failures, read_retrying
 from rota.admin.followers import find_stranded
-from rota.admin.queues import active_pauses
 from rota.admin.schedules import stored_samples
 from rota.admin.stalls import stalled_workers
 from rota.model import Count, Filter, JobRow, State, StoreWarning, WorkerRow
@@ -146,11 +145,11 @@ def stranded_jobs(store: Store) -> list[JobRow]:
 
 def _backlogs(store: Store, counts: Sequence[Count], now: Micros) -> list[Problem]:
     pauses = store.pauses()
-    paused = {pause.queue for pause in active_pauses(pauses, now)}
+    paused = {pause.queue for pause in pauses if pause.until is None or pause.until > now}
     due = since_resume(
         [count for count in counts if count.state in (State.QUEUED, State.HELD)], resume_times(store, pauses, now)
     )
-    late = {count.queue for count in due if count.queue not in paused and rules.has_backlog(count.oldest, now)}
+    late = {count.queue for count in due if not rules.is_paused(count, paused) and rules.has_backlog(count.oldest, now)}
     waiting = Counter[str]()
     for count in due:
         waiting[count.queue] += count.jobs if count.queue in late else 0

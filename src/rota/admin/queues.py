@@ -1,4 +1,4 @@
-"""Listing, pausing and resuming queues."""
+"""Listing, pausing and resuming queues, and pausing tasks."""
 
 from __future__ import annotations
 
@@ -8,12 +8,14 @@ from datetime import datetime, timedelta
 from msgspec import Struct
 
 from rota._utils.clock import Micros, to_datetime, to_duration, to_timestamp
+from rota._utils.version import __version__
 from rota.admin.counts import unfinished_by_queue
 from rota.codec.values import brief
-from rota.errors import ConfigError
+from rota.errors import ConfigError, NotSupported
 from rota.model import UNFINISHED, PauseRow, State, Unfinished, WorkerRow
 from rota.rules.options import check_name
-from rota.stores.base import Store
+from rota.rules.pauses import pause_name, paused_task
+from rota.stores.base import Feature, Store, supports
 from rota.stores.shared.resumes import record_resume, resume_times
 
 _DUE = (State.QUEUED, State.HELD)
@@ -106,15 +108,52 @@ def queue_of(
 
 
 def active_pauses(pauses: Iterable[PauseRow], now: Micros) -> list[PauseRow]:
-    """Return the pauses that have not expired."""
-    return [pause for pause in pauses if pause.until is None or pause.until > now]
+    """Return the pauses of queues that have not expired."""
+    return [pause for pause in pauses if paused_task(pause.queue) is None and (pause.until is None or pause.until > now)]
+
+
+def task_pauses(pauses: Iterable[PauseRow], now: Micros) -> dict[str, PauseRow]:
+    """Return the pauses of tasks that have not expired, by task."""
+    return {
+        task: pause
+        for pause in pauses
+        if (task := paused_task(pause.queue)) is not None and (pause.until is None or pause.until > now)
+    }
 
 
 def pause(
     store: Store, queue: str, until: datetime | timedelta | float | str | None, by: str | None, now: Micros | None
 ) -> None:
     """Pause a queue. Raises `ConfigError` for an invalid name, or if `until` is invalid or in the past."""
-    check_name("queue", queue)
+    _pause(store, check_name("queue", queue), until, by, now)
+
+
+def pause_task(
+    store: Store, task: str, until: datetime | timedelta | float | str | None, by: str | None, now: Micros | None
+) -> None:
+    """Pause a task. Raises like `pause`, and `NotSupported` if the store's claims cannot skip a task."""
+    if not supports(store, Feature.ROLLING_DEPLOYS):
+        raise NotSupported(f"the store {store.url} cannot pause a task: pause its queue instead")
+    _pause(store, pause_name(check_name("task", task)), until, by, now)
+
+
+def resume_task(store: Store, task: str, now: Micros | None) -> bool:
+    """Resume a task, and return whether it was paused."""
+    record_resume(store, name := pause_name(check_name("task", task)), now)
+    return store.resume(name, now)
+
+
+def pause_warning(workers: Iterable[WorkerRow], task: str) -> str | None:
+    """Return a warning if workers that can run the task may be too old to notice its pause."""
+    names = sorted(each.name for each in workers if task in each.tasks and each.version != __version__ and not each.crashed)
+    if not names:
+        return None
+    return f"workers with another version of Rota may ignore the pause ({', '.join(names[:5])}): pause the queue to be sure"
+
+
+def _pause(
+    store: Store, queue: str, until: datetime | timedelta | float | str | None, by: str | None, now: Micros | None
+) -> None:
     by = "" if by in (None, "") else check_name("by", by)
     if until is None:
         store.pause(queue, by=by, now=now)
@@ -123,7 +162,7 @@ def pause(
     else:
         length = to_duration(until, "until")
         if not length:
-            raise ConfigError(f"until={until!r}: the pause would end immediately; omit it to pause until the queue is resumed")
+            raise ConfigError(f"until={until!r}: the pause would end immediately; omit it to pause until it is resumed")
         store.pause(queue, span=length, by=by, now=now)
 
 

@@ -60,7 +60,7 @@ class Redactor:
 
     def arguments(self, job: JobRow | NewJob) -> Any:
         """Return a job's redacted arguments. Unnamed ones are a list under `*`."""
-        found = _decode(readable_payload(job.args))
+        found = _decode(readable_payload(job.args)) if isinstance(job.args, str) else _UNREADABLE
         if not isinstance(found, dict):
             return self._redact(found, (), 0)
         hints = self._hints(job.task)

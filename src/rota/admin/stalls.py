@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from rota._utils.clock import Micros
 from rota.admin.counts import unfinished_counts
 from rota.model import Count, Filter, State, WorkerRow
-from rota.rules.health import since_resume
+from rota.rules.health import is_paused, since_resume
 from rota.rules.stalls import STALLED_AFTER, Stall, overdue_counts, suspects
 from rota.stores.base import Store
 from rota.stores.fallback import extended
@@ -49,14 +49,14 @@ def _read(store: Store, counts: Sequence[Count], workers: Sequence[WorkerRow], n
 
 
 def _claimable(store: Store, overdue: Sequence[Count], now: Micros) -> list[Count]:
-    """Leave out jobs of queues that are paused or were just resumed, and jobs that an open transaction has locked."""
+    """Leave out jobs that are paused or were just resumed, and jobs that an open transaction has locked."""
     paused = store.paused(now).queues
     counts = overdue_counts(since_resume(overdue, resume_times(store, store.pauses(), now)), now)
     locked = extended(store).locked_jobs()
     return [
         count
         for count in counts
-        if count.queue not in paused
+        if not is_paused(count, paused)
         and not any((job.queue, job.task) == (count.queue, count.task) and job.due <= count.oldest for job in locked)
     ]
 

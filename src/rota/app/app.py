@@ -22,7 +22,7 @@ from rota.admin.health import Stats
 from rota.admin.history import GroupBy, Series, Step, Summary, Total, series, summaries, totals
 from rota.admin.jobs import ProgressCallback, Where
 from rota.admin.limits import list_limits, set_size
-from rota.admin.queues import Queue, pause, queues, resume
+from rota.admin.queues import Queue, pause, pause_task, queues, resume, resume_task, task_pauses
 from rota.admin.redaction import Redactor
 from rota.admin.schedules import Schedule, Selection, extra_run, schedules
 from rota.admin.search import Search, all_matches
@@ -37,7 +37,7 @@ from rota.execution import inline
 from rota.execution.host import Host
 from rota.execution.inline import InlineConfig
 from rota.execution.isolated import check_isolated
-from rota.model import Changed, Migration, State, Transition, WorkerRow
+from rota.model import Changed, Migration, PauseRow, State, Transition, WorkerRow
 from rota.rules import schedule_changes
 from rota.rules.explain import Explanation
 from rota.rules.health import Problem, ignored_names
@@ -908,6 +908,32 @@ class Rota:
         return resume(self.store, queue, self.now())
 
     aresume = async_variant(resume)
+
+    def pause_task(
+        self, task: TaskOrName, until: datetime | timedelta | float | str | None = None, by: str | None = None
+    ) -> None:
+        """Pause a task in all queues, like `pause`. Workers may start its jobs for about another second.
+
+        >>> with Rota("memory://") as app:
+        ...     app.pause_task("shop.charge", by="Ada")
+        ...     list(app.paused_tasks()), app.resume_task("shop.charge")
+        (['shop.charge'], True)
+        """
+        pause_task(self.store, task_name(task), until, by, self.now())
+
+    apause_task = async_variant(pause_task)
+
+    def resume_task(self, task: TaskOrName) -> bool:
+        """Resume a task and return whether it was paused."""
+        return resume_task(self.store, task_name(task), self.now())
+
+    aresume_task = async_variant(resume_task)
+
+    def paused_tasks(self) -> dict[str, PauseRow]:
+        """Return the pause of each paused task, by its name."""
+        return task_pauses(self.store.pauses(), self.now() or self.store.vitals().now)
+
+    apaused_tasks = async_variant(paused_tasks)
 
     def set_limit(self, name: str, size: int | str | None) -> None:
         """Override the declared size of a limit, immediately and on all workers. Pass `None` to clear the override.

@@ -26,6 +26,7 @@ _MODULES = {
     "jobs": "rota.cli.commands.jobs.list:jobs",
     "send": "rota.cli.commands.send:send",
     "queues": "rota.cli.commands.queues:queues",
+    "tasks": "rota.cli.commands.tasks:tasks",
     "workers": "rota.cli.commands.workers:workers",
     "limits": "rota.cli.commands.limits:limits",
     "schedules": "rota.cli.commands.schedules:schedules",

@@ -18,17 +18,20 @@ from rota._utils.clock import Micros, machine_now
 from rota._utils.version import __version__
 from rota.admin import Count, UnfinishedCount, finished_counts, unfinished_counts
 from rota.admin.failures import MAX_FAILURES, FailingJobs, Failures, read_failures, read_retrying
+from rota.admin.queues import task_pauses
 from rota.admin.redaction import Redactor
 from rota.app import Rota
-from rota.codec.text import clean
+from rota.codec.text import clean, one_line
 from rota.dashboard import charts, formats
 from rota.dashboard.access import Access
 from rota.dashboard.urls import local_url, relative_root
-from rota.model import WorkerRow
+from rota.model import PauseRow, WorkerRow
 from rota.model.queries import FailedJob
 from rota.rules.health import FAILING_RATE
+from rota.rules.options import NAME_LIMIT
 from rota.rules.prefetch import is_starting
 from rota.stores.base import Feature, Store, supports
+from rota.stores.shared.worker_names import worker_labels
 
 log = logging.getLogger("rota.dashboard")
 
@@ -119,6 +122,15 @@ class Page:
         return totals
 
     @cached_property
+    def paused_tasks(self) -> dict[str, PauseRow]:
+        return task_pauses(self.store.pauses(), self.now)
+
+    @property
+    def operator(self) -> str:
+        """The name under which a pause is recorded."""
+        return clean(one_line((self.access and self.access.user) or "dashboard"), NAME_LIMIT)
+
+    @cached_property
     def declared_tasks(self) -> set[str]:
         """The tasks that this app or a worker has the code of."""
         return {*self.app.tasks, *(task for worker in self.workers for task in worker.tasks)}
@@ -153,6 +165,11 @@ class Page:
     def worker_name(self, id: str) -> str:
         """Return a worker's name or, once it has exited, the end of its id."""
         return next((worker.name for worker in self.workers if worker.id == id), id[-8:])
+
+    def worker_labels(self, ids: Iterable[str | None]) -> dict[str, str]:
+        """Return the name and host of each of these workers, including those that have exited."""
+        wanted = {id for id in ids if id}
+        return {id: id[-8:] for id in wanted} | worker_labels(self.store, wanted, self.workers)
 
     def render(self, template: str, /, *, live: bool = True, status: int = 200, **values: Any) -> Response:
         """Render a page. If it is `live`, the browser keeps refreshing it."""

@@ -2,7 +2,7 @@
 
 from werkzeug.routing import Map, Rule
 
-from rota.dashboard.views import bulk, failures, jobs, limits, metrics, overview, queues, schedules, tasks, workers
+from rota.dashboard.views import arguments, bulk, failures, jobs, limits, metrics, overview, queues, schedules, tasks, workers
 
 ROUTES = Map(
     [
@@ -11,10 +11,14 @@ ROUTES = Map(
         Rule("/queues/pause", endpoint=queues.pause, methods=["POST"]),
         Rule("/queues/resume", endpoint=queues.resume, methods=["POST"]),
         Rule("/tasks", endpoint=tasks.index, methods=["GET"]),
+        Rule("/tasks/pause", endpoint=tasks.pause, methods=["POST"]),
+        Rule("/tasks/resume", endpoint=tasks.resume, methods=["POST"]),
         Rule("/jobs", endpoint=jobs.index, methods=["GET"]),
         Rule("/jobs/change", endpoint=bulk.confirm, methods=["GET"]),
         Rule("/jobs/change", endpoint=bulk.change, methods=["POST"]),
         Rule("/jobs/signal", endpoint=jobs.signal, methods=["POST"]),
+        Rule("/jobs/new", endpoint=arguments.new, methods=["GET", "POST"]),
+        Rule("/jobs/arguments", endpoint=arguments.edit, methods=["GET", "POST"]),
         Rule("/jobs/<id>", endpoint=jobs.show, methods=["GET"]),
         Rule("/failures", endpoint=failures.index, methods=["GET"]),
         Rule("/workers", endpoint=workers.index, methods=["GET"]),

@@ -32,11 +32,13 @@ from rota.model import (
     Released,
     Snoozed,
     Succeeded,
+    WorkerRow,
 )
 from rota.rules.history import MINUTE, PENDING, RESUMED, VERSION, Batch, depths_of, floor
 from rota.stores.base import HistoryStore, Store
 from rota.stores.shared.history import history_of, last_rollup_in, roll_up_pending
 from rota.stores.shared.resumes import resume_times_in
+from rota.stores.shared.worker_names import name_row
 
 log = logging.getLogger("rota")
 
@@ -94,6 +96,9 @@ class HistoryRecorder:
         self._unsent: dict[tuple[Micros, str, str], Activity] = {}
         self._unconfirmed: HistoryRow | None = None
         self._failing = False
+        self.worker: Callable[[], WorkerRow] | None = None
+        """Returns the worker whose name is recorded with its first attempts."""
+        self._named: str | None = None
         self.due = threading.Event()
         """Set when the buffer is full."""
 
@@ -174,6 +179,9 @@ class HistoryRecorder:
         finally:
             self._sum_up(seconds)  # by the last known clock if the store is failing, so that the buffer stays bounded
         pending = self._send()
+        if seconds and self.worker is not None and (worker := self.worker()).id != self._named:
+            self._history.put_history(name_row(worker))
+            self._named = worker.id
         if sample:
             paused = frozenset(pause.queue for pause in pauses if pause.until is None or pause.until > now)
             roll_up_pending(self._history, depths_of(self._store.unfinished(), self._resumed, paused, now), now)

@@ -42,6 +42,7 @@ from rota.model import (
 )
 from rota.rules.leases import INLINE_NAME
 from rota.rules.outcomes import Raised, decide, is_retained, unknown_task_reason
+from rota.rules.pauses import paused_tasks
 from rota.rules.retry import Polynomial
 from rota.stores.base import Store
 from rota.stores.fallback import extended, implements
@@ -259,20 +260,26 @@ def _run_job(config: InlineConfig, worker: str, job: Claimed) -> tuple[Attempt, 
 def _claim_next(config: InlineConfig, worker: str) -> tuple[Claimed, Permits] | None:
     """Claim the first due job of the queues that are not paused. Return it with its permits."""
     paused = config.store.paused(config.clocks.due()).queues
+
+    def request(names: tuple[str, ...]) -> ClaimRequest:
+        return ClaimRequest(
+            worker, names, 1, 1, skip_tasks=dict.fromkeys(names, tasks) if (tasks := paused_tasks(paused)) else {}
+        )
+
     if config.limits is not None and config.queues is None:
         # Queue the held jobs that their limits now admit, before listing the queues.
         for _ in range(_BATCH_SIZE):
             if not config.store.admit(ClaimRequest(worker, (), 0), config.limits, config.clocks.due()).more:
                 break
     names = tuple(name for name in (config.store.queues() if config.queues is None else config.queues) if name not in paused)
-    claim = _claim_due(config, ClaimRequest(worker, names, 1, 1)) if names or config.limits else None
+    claim = _claim_due(config, request(names)) if names or config.limits else None
     while claim is None and config.limits is not None and config.queues is None:
         # That claim may have queued held jobs in queues that were empty before.
         more = tuple(set(config.store.queues()).difference(names, paused))
         if not more:
             break
         names += more
-        claim = _claim_due(config, ClaimRequest(worker, names, 1, 1))
+        claim = _claim_due(config, request(names))
     return claim
 
 

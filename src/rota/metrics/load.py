@@ -12,6 +12,7 @@ from rota._utils.clock import Micros
 from rota.metrics.snapshot import Snapshot
 from rota.model import State
 from rota.model.queries import UnfinishedCount
+from rota.rules.pauses import pause_name
 
 MAX_NAMES = 500
 """The most queues, and the most pairs of queue and task, that get series of their own."""
@@ -37,10 +38,10 @@ class Load:
         self.states[count.state] += count.jobs
         waiting = count.jobs if count.state in (State.QUEUED, State.HELD) else count.overdue
         self.waiting += waiting
-        if count.queue in snapshot.paused:
+        if count.queue in snapshot.paused or count.task in snapshot.paused_tasks:
             return
         if waiting:
-            since = max(count.oldest, snapshot.resumed.get(count.queue, count.oldest))
+            since = max(count.oldest, snapshot.resumed.get(count.queue, 0), snapshot.resumed.get(pause_name(count.task), 0))
             self.wait = max(self.wait, snapshot.now - since)
         if count.state is not State.HELD:
             self.demand += count.jobs if count.state is State.RUNNING else waiting
@@ -68,7 +69,7 @@ def queue_loads(snapshot: Snapshot) -> dict[str, Load]:
             load_of(queue).demand += schedules
     for count in snapshot.counts:
         # More workers cannot start held jobs sooner, but without any worker they never start.
-        if count.state is State.HELD and count.queue not in snapshot.paused:
+        if count.state is State.HELD and count.queue not in snapshot.paused and count.task not in snapshot.paused_tasks:
             load = load_of(count.queue)
             load.demand = max(load.demand, 1)
     return loads

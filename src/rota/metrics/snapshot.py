@@ -10,7 +10,7 @@ from msgspec import Struct
 from rota._utils.clock import Micros
 from rota.admin import Total, health
 from rota.admin.counts import unfinished_counts
-from rota.admin.queues import active_pauses
+from rota.admin.queues import active_pauses, task_pauses
 from rota.app import Rota
 from rota.model import ScheduleRow, WorkerRow
 from rota.model.queries import UnfinishedCount
@@ -32,6 +32,7 @@ class Snapshot(Struct, frozen=True, kw_only=True):
     """The queue and name of each task that the app declares."""
     counts: list[UnfinishedCount]
     paused: set[str]
+    paused_tasks: set[str]
     resumed: dict[str, Micros]
     workers: list[WorkerRow]
     """The live workers."""
@@ -59,6 +60,7 @@ def read_snapshot(app: Rota) -> Snapshot:
         declared=[(task.options.queue, task.name) for task in app.tasks.values()],
         counts=counts,
         paused={pause.queue for pause in active_pauses(pauses, now)},
+        paused_tasks=set(task_pauses(pauses, now)),
         resumed=dict(resume_times(store, pauses, now)),
         workers=workers,
         schedules=[row for row in schedules if not row.paused],

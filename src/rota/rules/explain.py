@@ -13,6 +13,7 @@ from rota.model import JobRow, PauseRow, State, TransferLock, WorkerRow
 from rota.model.jobs import EXPIRED
 from rota.rules.dependencies import first_cause
 from rota.rules.limit_status import LimitStatus
+from rota.rules.pauses import describe_pause, resume_command
 from rota.rules.prefetch import is_starting
 from rota.rules.stalls import Stall
 from rota.rules.waits import Wait, wait_sentences
@@ -45,7 +46,7 @@ class Explanation(Struct, frozen=True):
     `None` if it is not queued, or if there are too many to count.
     """
     pause: PauseRow | None = None
-    """The pause of its queue, if the job is waiting."""
+    """The pause of its queue or task, if the job is waiting."""
     seal: TransferLock | None = None
     """The store's transfer lock, with the source and target of the transfer. No job can run while it is set."""
     wait: Wait | None = None
@@ -224,12 +225,13 @@ def _last_attempt(job: JobRow) -> str:
 def _paused(pause: PauseRow, now: Micros) -> str:
     if pause.until is not None:
         return f"{_describe_pause(pause, now)}."
-    return f"{_describe_pause(pause, now)}: resume it with rota queues resume {quote(pause.queue)}."
+    return f"{_describe_pause(pause, now)}: resume it with {resume_command(pause.queue)}."
 
 
 def _describe_pause(pause: PauseRow, now: Micros) -> str:
     who = f" by {pause.by}" if pause.by else ""
-    text = f"Queue {pause.queue!r} has been paused{who} for {_format_duration(max(0, now - pause.at))}"
+    what = describe_pause(pause.queue)
+    text = f"{what[0].upper()}{what[1:]} has been paused{who} for {_format_duration(max(0, now - pause.at))}"
     if pause.until is None:
         return text
     return f"{text}, until {_format_time(pause.until)}, for another {_format_duration(max(0, pause.until - now))}"

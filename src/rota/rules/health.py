@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Container, Iterable, Mapping, Sequence
 from enum import StrEnum
 from shlex import quote
 
@@ -28,6 +28,8 @@ from rota.model import (
     WorkerRow,
 )
 from rota.model.queries import FailedJob
+from rota.rules.history import OTHER
+from rota.rules.pauses import describe_pause, pause_name, resume_command
 from rota.rules.schedules import overdue
 from rota.rules.stalls import Stall
 
@@ -71,7 +73,7 @@ class ProblemKind(StrEnum):
     WAITING = "waiting"
     """A due job has waited longer than allowed."""
     PAUSED = "paused"
-    """A queue has been paused longer than allowed."""
+    """A queue or task has been paused longer than allowed."""
     VERSIONS = "versions"
     """Workers with different Rota versions have been running together for longer than a deploy takes."""
     STORE = "store"
@@ -154,8 +156,8 @@ def problems(
     if seal is not None:
         return [_transfer_locked(seal, counts), *(problem for problem in warned if problem.text != seal.words)]
     paused = {pause.queue: pause for pause in pauses if pause.until is None or pause.until > now}
-    paused_counts = [count for count in counts if count.queue in paused]
-    counts = [count for count in counts if count.queue not in paused]
+    paused_counts = [count for count in counts if is_paused(count, paused)]
+    counts = [count for count in counts if not is_paused(count, paused)]
     leased = [worker for worker in workers if worker.lease_until > now]
     live = [worker for worker in leased if not worker.crashed]
     waiting = due_counts(counts, now)
@@ -195,7 +197,7 @@ def failing_tasks(
             sample = max((job for job in own if job.error_type == kind), key=lambda job: job.failed_at)
             error = one_line(sample.error if sample.error.startswith(kind) else f"{kind}: {sample.error}")
             found.append(Problem(ProblemKind.FAILING, f"{text}: {error}", len(own), task=task, job=sample.id))
-        elif activity.errors >= _MIN_ERRORS and not activity.succeeded:
+        elif activity.errors >= _MIN_ERRORS and not activity.succeeded and task != OTHER:
             found.append(Problem(ProblemKind.FAILING, f"{text}, and none has succeeded since", task=task))
     return found
 
@@ -243,9 +245,17 @@ def due_counts(counts: Sequence[Count], now: Micros) -> list[Count]:
     return [count for count in counts if count.state in _DUE or (count.state is State.SCHEDULED and count.oldest <= now)]
 
 
+def is_paused(count: Count, paused: Container[str]) -> bool:
+    """Return whether the queue or the task of these jobs is among the names of pauses."""
+    return count.queue in paused or pause_name(count.task) in paused
+
+
 def since_resume(counts: Sequence[Count], resumed: Mapping[str, Micros]) -> list[Count]:
-    """Return the counts with `oldest` as the start of the wait: no earlier than the time at which the queue was `resumed`."""
-    return [replace(count, oldest=max(count.oldest, resumed.get(count.queue, count.oldest))) for count in counts]
+    """Return the counts with `oldest` as the start of the wait: no earlier than when its queue or task was `resumed`."""
+    return [
+        replace(count, oldest=max(count.oldest, resumed.get(count.queue, 0), resumed.get(pause_name(count.task), 0)))
+        for count in counts
+    ]
 
 
 def expired_workers(workers: Sequence[WorkerRow], now: Micros) -> list[WorkerRow]:
@@ -399,10 +409,12 @@ def _long_pauses(pauses: Iterable[PauseRow], waiting: Sequence[Count], max_pause
         if lasted > max_pause:
             who = f" by {pause.by}" if pause.by else ""
             text = (
-                f"queue {pause.queue!r} was paused{who} {lasted / SECOND:.0f} s ago, longer than {max_pause / SECOND:g} s: "
-                f"resume it with rota queues resume {quote(pause.queue)}"
+                f"{describe_pause(pause.queue)} was paused{who} {lasted / SECOND:.0f} s ago, "
+                f"longer than {max_pause / SECOND:g} s: resume it with {resume_command(pause.queue)}"
             )
-            found.append(Problem(ProblemKind.PAUSED, text, sum(count.jobs for count in waiting if count.queue == pause.queue)))
+            found.append(
+                Problem(ProblemKind.PAUSED, text, sum(count.jobs for count in waiting if is_paused(count, [pause.queue])))
+            )
     return found
 
 

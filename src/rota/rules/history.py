@@ -20,12 +20,14 @@ RETENTION: Mapping[Micros, Micros] = {MINUTE: 24 * HOUR, HOUR: 30 * 24 * HOUR}
 """How long the points of each step are kept."""
 MAX_NAMES = 500
 """The most queues, and the most pairs of queue and task, that are recorded by name."""
+_MAX_STRAYS = 100
+"""The number of pairs from which a task gets no name by jobs that never started, such as those that no worker knows."""
 OTHER = "(other)"
 """The name under which further queues and tasks are recorded."""
 _MAX_WRITERS = 5_000
 """The number of recent workers whose resent batches are recognised."""
 
-VERSION, INDEX, PENDING, RESUMED = "version", "index", "pending", "resumed"
+VERSION, INDEX, PENDING, RESUMED, WORKERS = "version", "index", "pending", "resumed", "workers"
 """The series that are not time series."""
 
 Scope = tuple[()] | tuple[str] | tuple[str, str]
@@ -123,7 +125,8 @@ def roll_up(
 
     for (at, queue, task), parts in sorted(minutes.items()):
         name, activity = queue_name(queue, at), Activity.merge(parts)
-        pair = (name, task if (name, task) in pairs or len(pairs) < MAX_NAMES else OTHER)
+        is_stray = not activity.run.count and activity.attempts == activity.released + activity.failed
+        pair = (name, task if (name, task) in pairs or len(pairs) < (_MAX_STRAYS if is_stray else MAX_NAMES) else OTHER)
         latest, total = pairs.get(pair, (at, Activity()))
         pairs[pair] = max(at, latest), Activity.merge([total, activity])
         add([(), (name,), pair], at, Cell(activity))
@@ -149,7 +152,14 @@ def expire(index: Index, now: Micros) -> tuple[Index, list[HistoryRange]]:
 
 def all_series(index: Index) -> list[str]:
     """Return the name of every series that may have rows."""
-    return [*(series_name(step, scope) for step in RETENTION for scope in index.scopes), PENDING, RESUMED, VERSION, INDEX]
+    return [
+        *(series_name(step, scope) for step in RETENTION for scope in index.scopes),
+        PENDING,
+        RESUMED,
+        WORKERS,
+        VERSION,
+        INDEX,
+    ]
 
 
 def depths_of(

@@ -45,6 +45,7 @@ _REFUSALS = {
     "prepare_steps": "the store {url} cannot save a step in your transaction: use step instead",
     "read_history": "{url} keeps no history: use a store that implements rota.stores.base.HistoryStore",
     "retry_fresh": "the store {url} does not support a `fresh` retry: retry without it, or enqueue the job again",
+    "set_arguments": "the store {url} cannot change the arguments of a job: enqueue a new job instead",
     "scan_from": "the store {url} cannot list the oldest jobs first: list the newest first",
     "save_step": "the store {url} does not support steps and dependencies: use SQLite, Postgres or Redis",
 }

@@ -111,13 +111,13 @@ class Slots:
             count = len(self._waiting) if last is None else min(last, len(self._waiting))
             return [self._waiting.pop() for _ in range(count)][::-1]
 
-    def take_waiting_in(self, queues: frozenset[str]) -> list[Attempt]:
-        """Remove and return the waiting attempts of these queues. They stay in flight."""
-        if not queues or not self._waiting:
+    def take_waiting_in(self, queues: frozenset[str], tasks: tuple[str, ...] = ()) -> list[Attempt]:
+        """Remove and return the waiting attempts of these queues or tasks. They stay in flight."""
+        if not (queues or tasks) or not self._waiting:
             return []
         with self._lock:
-            attempts = [attempt for attempt in self._waiting if attempt.job.queue in queues]
-            self._waiting = deque(attempt for attempt in self._waiting if attempt.job.queue not in queues)
+            attempts = [each for each in self._waiting if each.job.queue in queues or each.job.task in tasks]
+            self._waiting = deque(each for each in self._waiting if each.job.queue not in queues and each.job.task not in tasks)
         return attempts
 
     def waiting_with_permits(self) -> set[Attempt]:

@@ -370,7 +370,7 @@ class Worker(Generic[AppT]):
         )
         if (burst := self.burst) is not None:
             dispatcher.before_sleep = lambda: burst.step(
-                store, self._idle(dispatcher), dispatcher.notify, poller.foreign.by_queue
+                store, self._idle(dispatcher), dispatcher.notify, poller.skipped(poller.foreign.by_queue)
             )
         dispatcher.hooks.context = self._environment.context
         self._heartbeat = Heartbeat(
@@ -397,6 +397,7 @@ class Worker(Generic[AppT]):
         self._pruner = Pruner(store, self.app.settings.ages, self.app.now)
         self._pruner.start()
         if dispatcher.history is not None:
+            dispatcher.history.worker = lambda: self._registration.row
             self._history = HistoryFlusher(dispatcher.history)
             self._history.start()
         log_startup(self.app, store, self._registration.row)

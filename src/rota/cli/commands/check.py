@@ -66,6 +66,8 @@ def check(
             _print_line(problem.trouble, "red", f"{name}{problem.text}{number}")
     if not as_json:
         _print_pauses(paused, current_time(app))
+        for task in app.paused_tasks():
+            _print_line("paused", "yellow", f"task {task!r} is paused")
     ctx.exit(1 if problems else 0)
 
 

@@ -75,7 +75,7 @@ def pause(ctx: click.Context, name: str, seconds: float | None, until: datetime 
         raise click.UsageError("--for and --until cannot be combined: pass only one")
     app = open_existing_app(ctx)
     known = sorted({queue.name for queue in app.queues()} | {task.queue for task in app.store.declarations()})
-    app.pause(name, until if until is not None else seconds, _current_user() if by is None else by)
+    app.pause(name, until if until is not None else seconds, current_user() if by is None else by)
     paused = _find_queue(app, name)
     if name not in known:
         others = ", ".join(known) or "none"
@@ -164,7 +164,7 @@ def _describe_backlog(queue: Queue) -> str:
     return "1 due job is waiting" if queue.due == 1 else f"{queue.due} due jobs are waiting"
 
 
-def _current_user() -> str:
+def current_user() -> str:
     try:
         user = getpass.getuser()
     except (OSError, KeyError, ImportError):  # the user id has no name

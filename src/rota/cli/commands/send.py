@@ -2,15 +2,12 @@
 
 from __future__ import annotations
 
-import json
-import math
-from collections import Counter
 from typing import Any
 
 import click
-from msgspec import Raw
 
 from rota._utils.text import parse_bool
+from rota.admin.arguments import RepeatedKey, loads
 from rota.admin.records import job_record
 from rota.app import Rota
 from rota.cli.loader.options import app_or_url_options, open_app
@@ -171,22 +168,7 @@ def _parse_json(option: str, text: str, kind: type, description: str) -> Any:
 
 
 def _loads(text: str) -> Any:
-    return json.loads(text, parse_constant=_reject_constant, parse_float=_keep_digits, object_pairs_hook=_unique_keys)
-
-
-def _keep_digits(number: str) -> Raw:
-    """Return the number as it was typed. A float would turn 19.90 into 19.9 before it reaches a `Decimal`."""
-    if math.isinf(float(number)):
-        raise ValueError(f"{number} is out of range")
-    return Raw(number.encode())
-
-
-def _unique_keys(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
-    for key, count in Counter(key for key, _ in pairs).items():
-        if count > 1:
-            raise click.UsageError(f"a JSON object has the key {key!r} more than once: keep only one")
-    return dict(pairs)
-
-
-def _reject_constant(name: str) -> Any:
-    raise ValueError(f"{name} is not valid JSON")
+    try:
+        return loads(text)
+    except RepeatedKey as error:
+        raise click.UsageError(str(error)) from None

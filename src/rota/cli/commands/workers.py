@@ -100,7 +100,7 @@ def _lease_cell(worker: WorkerRow, now: Micros) -> Cell | str:
         return Cell("crashed", "red")
     if worker.lease_until <= now:
         return Cell(f"lost {elapsed(worker.lease_until, now)} ago", "red")
-    return f"{elapsed(now, worker.lease_until)} left"
+    return Cell("stopping", "yellow") if worker.queues == [] else f"{elapsed(now, worker.lease_until)} left"
 
 
 def _job_count(worker: WorkerRow, running: Sequence[JobRow]) -> int:

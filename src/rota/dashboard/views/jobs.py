@@ -114,6 +114,7 @@ def show(page: Page, id: str) -> Response:
         job=job,
         retrying=is_retrying(job, attempts[-1].failure.type if attempts and attempts[-1].failure else None),
         context=context,
+        workers=page.worker_labels([job.worker, *(attempt.worker for attempt in attempts[-_MAX_ATTEMPTS:])]),
         run=schedule_of(job.context),
         explanation=explained,
         attempts=attempts[-_MAX_ATTEMPTS:],

@@ -5,6 +5,7 @@ from __future__ import annotations
 from werkzeug.wrappers import Response
 
 from rota.admin import Problem, health
+from rota.admin.arguments import can_enqueue
 from rota.dashboard.charts import PERIODS, history_charts, period_of
 from rota.dashboard.page import Page
 from rota.dashboard.views.queues import queue_rows
@@ -36,6 +37,7 @@ def show(page: Page) -> Response:
         period=period,
         scope={"queue": queue, "task": task},
         problems=_first_of_each_kind(problems),
+        can_enqueue=task in app.tasks and can_enqueue(app.tasks[task]),
         all_problems=len(problems),
         states=page.totals(queue, task),
         groups=page.failures(queue, task).groups[:_MAX_GROUPS] if queue or task else [],

@@ -12,13 +12,11 @@ from werkzeug.wrappers import Response
 from rota._utils.clock import SECOND, Micros
 from rota.admin import Summary, UnfinishedCount
 from rota.admin.queues import active_pauses
-from rota.codec.text import clean, one_line
 from rota.dashboard import forms
 from rota.dashboard.formats import duration
 from rota.dashboard.page import Page
 from rota.model import NEVER, Backlog, PauseRow, State
 from rota.rules.health import due_counts, since_resume
-from rota.rules.options import NAME_LIMIT
 from rota.stores.fallback import extended
 from rota.stores.shared.resumes import resume_times
 
@@ -72,8 +70,7 @@ def _backlogs(page: Page, rows: list[QueueRow]) -> list[tuple[str, Backlog]]:
 
 def pause(page: Page) -> Response:
     queue, seconds = page.request.form["queue"], forms.integer(page.request.form, "seconds")
-    user = page.access.user if page.access else None
-    page.app.pause(queue, seconds, by=clean(one_line(user or "dashboard"), NAME_LIMIT))
+    page.app.pause(queue, seconds, by=page.operator)
     length = "" if seconds is None else f" for {duration(seconds * SECOND)}"
     page.audit("pause", f"paused queue {queue!r}{length}")
     return page.redirect("queues", f"Paused queue {queue!r}{length}. Running jobs continue.")

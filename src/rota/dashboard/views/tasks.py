@@ -1,4 +1,4 @@
-"""Figures for each task."""
+"""Figures for each task, and pausing."""
 
 from __future__ import annotations
 
@@ -9,10 +9,14 @@ from typing import Any
 
 from werkzeug.wrappers import Response
 
+from rota._utils.clock import SECOND
 from rota.admin import Activity, Summary
+from rota.admin.queues import pause_warning
 from rota.dashboard import forms
 from rota.dashboard.charts import PERIODS, period_of
+from rota.dashboard.formats import duration
 from rota.dashboard.page import Page
+from rota.dashboard.urls import local_url
 from rota.model import State
 
 
@@ -57,7 +61,7 @@ def index(page: Page) -> Response:
     for due in page.counts:
         counts[due.task]["overdue"] += due.overdue
     retrying = Counter(job.task for job in page.retrying)
-    seen = {*counts, *summaries}
+    seen = {*counts, *summaries, *page.paused_tasks}
     rows = []
     for name in (names := page.task_names(sorted(seen, key=lambda name: (-counts[name].total(), name)))):
         own = counts[name]
@@ -67,3 +71,21 @@ def index(page: Page) -> Response:
         )
     rows, order = forms.sorted_rows(page.request.args, rows, _ORDERS, "attempts")
     return page.render("tasks.html", tasks=rows, period=period, order=order, omitted=len(seen - names))
+
+
+def pause(page: Page) -> Response:
+    task, seconds = page.request.form["task"], forms.integer(page.request.form, "seconds")
+    page.app.pause_task(task, seconds, by=page.operator)
+    length = "" if seconds is None else f" for {duration(seconds * SECOND)}"
+    page.audit("pause", f"paused task {task!r}{length}")
+    warning = pause_warning(page.live_workers, task)
+    message = f"Paused task {task!r}{length}" + (f", but {warning}." if warning else ". Running jobs continue.")
+    return page.redirect(local_url("", task=task), message, succeeded=not warning)
+
+
+def resume(page: Page) -> Response:
+    task = page.request.form["task"]
+    if not page.app.resume_task(task):
+        return page.redirect(local_url("", task=task), f"Task {task!r} was not paused.", succeeded=False)
+    page.audit("resume", f"resumed task {task!r}")
+    return page.redirect(local_url("", task=task), f"Resumed task {task!r}.")

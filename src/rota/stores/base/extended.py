@@ -349,6 +349,10 @@ class ExtendedStore(Store, HistoryStore, SignalStore, Protocol):
         """Retry jobs like `change`. Those that are retried lose their steps, and their unfinished children are cancelled."""
         ...
 
+    def set_arguments(self, id: str, expected: str, args: str) -> bool:
+        """Replace the arguments of a failed or cancelled job if they are `expected`. Return whether it now has `args`."""
+        ...
+
     def change_schedule(self, key: ScheduleKey, change: ScheduleChange, now: Micros | None = None) -> bool:
         """Atomically replace the records under a task and name with what `change` returns, and return whether they differ.
 

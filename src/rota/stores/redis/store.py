@@ -477,6 +477,9 @@ class RedisStore:
     def unsettled_counts(self, now: Micros | None = None) -> list[Count]:
         return workflows.unsettled_counts(self._ready(), now)
 
+    def set_arguments(self, id: str, expected: str, args: str) -> bool:
+        return transitions.set_arguments(self._ready(), id, expected, args)
+
     def retry_fresh(self, ids: Sequence[str], now: Micros | None = None, only: Collection[State] = ()) -> list[Changed]:
         return transitions.change(self._ready(), Transition.RETRY, ids, now, only, fresh=True)
 

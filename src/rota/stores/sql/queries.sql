@@ -659,3 +659,7 @@ select count(*) from rota_metrics where series = :series
 -- name: add_history
 -- Write a row unless it exists, and return it if it was written.
 insert into rota_metrics (series, position, data) values (:series, :position, :data) on conflict do nothing returning position
+
+-- name: set_arguments
+-- Replace the arguments of a job that did not succeed, unless someone else has changed them.
+update rota_history set args = :args where id = :job_id and state <> 'succeeded' and args in (:expected, :args) returning id

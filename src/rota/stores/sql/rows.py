@@ -327,8 +327,11 @@ def worker_params(worker: WorkerRow, now: Micros | None) -> Params:
 
 def worker(row: Row) -> WorkerRow:
     fields = list(row)
-    fields[4] = None if row[4] is None else msgspec.json.decode(row[4])
-    fields[5] = msgspec.json.decode(row[5])
+    try:
+        fields[4] = None if row[4] is None else msgspec.json.decode(row[4], type=list[str])
+        fields[5] = msgspec.json.decode(row[5], type=list[str])
+    except msgspec.MsgspecError:  # one row must not hide all workers
+        fields[4], fields[5], fields[12] = [], [], "its record is corrupt"
     fields[11] = bool(row[11])
     fields[13] = None if row[13] is None else msgspec.json.decode(row[13], type=list[tuple[str, str]])
     fields[14] = bool(row[14])

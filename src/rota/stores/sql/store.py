@@ -477,6 +477,10 @@ class SqlStore:
         found = self._database.read("unsettled_counts", {"now": now})
         return [Count(queue, task, State.SCHEDULED, jobs, since) for queue, task, jobs, since in found]
 
+    def set_arguments(self, id: str, expected: str, args: str) -> bool:
+        params = {"job_id": id, "expected": expected, "args": args}
+        return bool(self._database.transaction(lambda run: run("set_arguments", params)))
+
     def retry_fresh(self, ids: Sequence[str], now: Micros | None = None, only: Collection[State] = ()) -> list[Changed]:
         changes = self._database.transaction(lambda run: transitions.change(run, Transition.RETRY, ids, now, only, fresh=True))
         settle_if_pending(self._database, now)

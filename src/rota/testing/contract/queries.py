@@ -114,6 +114,13 @@ class Scanning:
         ]
         assert [id for id, matches in scanner.scan_from(Filter(), None, attempted=True) if matches] == [due.id, later.id]
 
+    def test_only_a_job_that_did_not_succeed_gets_other_arguments(self, store: Store) -> None:
+        editor, worker, long = having(store, "set_arguments"), join(store), f'{{"text":"{"x" * 2_000}"}}'
+        for state in CLAIMED_FIRST:
+            id, allowed = job_in(store, state, worker, args="{}").id, state in (State.FAILED, State.CANCELLED)
+            assert (editor.set_arguments(id, "{}", long), editor.set_arguments(id, "{}", "[]")) == (allowed, False)
+            assert [(row.state, row.args) for row in store.get([id])] == [(state, long if allowed else "{}")]
+
     def test_the_error_type_is_that_of_the_last_attempt(self, store: Store) -> None:
         scanner, worker = having(store, "scan"), join(store)
         first = running(store, worker)

@@ -228,6 +228,8 @@ class Dispatcher:
         if not self._shutdown.begun:
             self._poller.check_pauses(jobs_wait=self._slots.waiting > 0)
             release_jobs(self._slots, self._slots.take_waiting_in(self._poller.queues.paused), "its queue was paused")
+            if tasks := self._poller.queues.paused_tasks:
+                release_jobs(self._slots, self._slots.take_waiting_in(frozenset(), tasks), "its task was paused")
             self._poller.promote()
             if self.before_sleep is not None:
                 self.before_sleep()

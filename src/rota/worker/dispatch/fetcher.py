@@ -85,7 +85,10 @@ class Fetcher:
             return None
         if self._poller.rotation is not None or self._claims_suspended():  # a handover goes by due time
             return None
-        return ClaimRequest(worker, self._poller.served_queues(), size, handover=terms, skip_paused=True)
+        queues = self._poller.served_queues()
+        if self._poller.queues.paused_tasks:  # a handover cannot skip them
+            return None
+        return ClaimRequest(worker, queues, size, handover=terms, skip_paused=True)
 
     def free_slots(self) -> int:
         """Return the number of free slots that no pending request has asked jobs for."""

@@ -96,10 +96,15 @@ class Poller:
         if self.queues.refresh_if_stale():
             self._expect_jobs()
         request = self._request(size, self._claim_cursor())
-        if skip := self.foreign.current():
+        if skip := self.skipped(self.foreign.current()):
             self._requested_at = self._clock()
             return replace(request, skip_tasks=skip)
         return request
+
+    def skipped(self, foreign: Mapping[str, tuple[str, ...]]) -> Mapping[str, tuple[str, ...]]:
+        """Return the tasks that claims skip, by queue: the `foreign` ones and the paused ones."""
+        paused = self.queues.paused_tasks
+        return {queue: (*foreign.get(queue, ()), *paused) for queue in self.queues.names} if paused else foreign
 
     def claim_again(self) -> None:
         """Make a claim due, unless a pending one comes back short."""
@@ -120,7 +125,7 @@ class Poller:
 
     def request_on_notify(self, size: int) -> ClaimRequest | None:
         """Return the claim to send as soon as the store notifies this worker."""
-        return self._request(size, {}) if size > 0 and self.asleep and not self.foreign.by_queue else None
+        return self._request(size, {}) if size > 0 and self.asleep and not self.skipped(self.foreign.by_queue) else None
 
     def after_claim(self, request: ClaimRequest, claimed: Sequence[Claimed], notifications: int) -> None:
         """Decide from a claim's result whether more jobs remain. `notifications` is the count when it was sent."""

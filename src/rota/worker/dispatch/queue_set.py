@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Sequence
 
 from rota._utils.clock import SECOND, Micros
+from rota.rules.pauses import paused_tasks
 from rota.stores.base import Store
 
 REFRESH_INTERVAL = 1.0
@@ -42,6 +43,7 @@ class QueueSet:
         self.names = self._base
         """The queues to claim from."""
         self.paused: frozenset[str] = frozenset()
+        self.paused_tasks: tuple[str, ...] = ()
         self.paused_as_of = float("-inf")
         self.pauses_due_at = 0.0
         self.discovery_due_at = 0.0
@@ -81,6 +83,7 @@ class QueueSet:
         self.pauses_due_at = float("inf") if found.next_in is None else now + max(found.next_in / SECOND, RETRY_DELAY)
         before, self.paused = self.paused, found.queues
         if self.paused != before:
+            self.paused_tasks = paused_tasks(self.paused)
             self._select()
         return not self.paused >= before
 

@@ -9,10 +9,13 @@ from typing import Any
 import click
 
 from rota._utils.ids import is_id
+from rota.admin.arguments import edited_payload, fields_of_job, retry_edited
 from rota.admin.followers import retry_with_followers
 from rota.admin.jobs import where
 from rota.admin.records import changed_record
+from rota.admin.redaction import Redactor
 from rota.admin.search import Search
+from rota.admin.waits import steps_of
 from rota.app import Rota
 from rota.cli.commands.jobs.bulk import PAST_TENSE, BulkOptions, Change, bulk_change, report_stranded
 from rota.cli.commands.jobs.filters import filter_options, filter_options_with, given_filters, resolve_id
@@ -60,9 +63,13 @@ def _change_options(command: Callable[..., None]) -> Callable[..., None]:
     "--stranded", is_flag=True, help="Select the cancelled jobs whose parent has been retried since. Implies --followers."
 )
 @click.option("--fresh", is_flag=True, help="Drop the jobs' saved steps, so that they start over.")
+@click.option(
+    "--set", "texts", multiple=True, metavar="NAME=VALUE", help="Change an argument of one failed job first. Can be repeated."
+)
+@click.option("--keep-steps", is_flag=True, help="With --set, keep the steps that were saved with the old arguments.")
 @filter_options
 @_change_options
-def retry(ctx: click.Context, fresh: bool, **options: Any) -> None:
+def retry(ctx: click.Context, fresh: bool, texts: tuple[str, ...], keep_steps: bool, **options: Any) -> None:
     """Queue jobs to run now, with a full set of attempts.
 
     Select jobs by id or by filter. A filter without --status matches failed jobs. A job cannot be retried while it is running
@@ -73,11 +80,47 @@ def retry(ctx: click.Context, fresh: bool, **options: Any) -> None:
       rota jobs retry 0198c0de-0000-7000-8000-000000000000
       rota jobs retry 9f3a61 --followers
       rota jobs retry 9f3a61 --fresh
+      rota jobs retry 9f3a61 --set email=ada@example.org
       rota jobs retry --failing --followers --task shop.tasks.charge
       rota jobs retry --queue mail --dry-run
       rota jobs retry --status failed --task shop.tasks.send_receipt --yes
     """
-    _change(ctx, Change(Transition.RETRY, fresh=fresh), **options)
+    if keep_steps and (fresh or not texts):
+        raise click.UsageError("--keep-steps needs --set, and cannot be combined with --fresh")
+    if texts:
+        _retry_edited(ctx, texts, fresh or (False if keep_steps else None), **options)
+    else:
+        _change(ctx, Change(Transition.RETRY, fresh=fresh), **options)
+
+
+def _retry_edited(
+    ctx: click.Context,
+    texts: tuple[str, ...],
+    fresh: bool | None,
+    ids: tuple[str, ...],
+    followers: bool,
+    dry_run: bool,
+    as_json: bool,
+    **options: Any,
+) -> None:
+    if len(ids) != 1 or any(given_filters(ctx).values()) or options["stranded"] or options["before"]:
+        raise click.UsageError("--set changes one job: pass its id, and no filter")
+    values = {name: value for name, equals, value in (text.partition("=") for text in texts) if name and equals}
+    if len(values) < len(texts):
+        raise click.UsageError("--set takes NAME=VALUE, once for each name")
+    app = open_existing_app(ctx)
+    job = app.get(resolve_id(app, ids[0])).row
+    task, redactor = app.tasks.get(job.task), Redactor(app.tasks)
+    if task is None and (unknown := values.keys() - {field.name for field in fields_of_job(job, None, redactor)}):
+        raise click.UsageError(f"the job has no argument {min(unknown)!r}: check the name, or pass --app to add a parameter")
+    args = edited_payload(app, job, redactor, values)
+    if fresh is None and steps_of(app.store, job)[0]:
+        raise click.UsageError("the job has steps that were saved with its old arguments: pass --fresh or --keep-steps")
+    if dry_run:
+        change_by_ids(ctx, app, Change(Transition.RETRY), [job.id], dry_run, as_json, followers)
+        return
+    changed, revived = retry_edited(app.store, job, args, app.now(), followers=followers, fresh=fresh)
+    _report(ctx, app, Transition.RETRY, [changed], revived, as_json)
 
 
 @click.command(short_help="Cancel unfinished jobs.")
@@ -212,15 +255,21 @@ def change_by_ids(
         given, revived = retry_with_followers(app.store, ids, app.now(), fresh=change.fresh)
     else:
         given, revived = change.apply_to_ids(app, ids), []
+    _report(ctx, app, change.transition, given, revived, as_json)
+
+
+def _report(
+    ctx: click.Context, app: Rota, transition: Transition, given: Sequence[Changed], revived: Sequence[Changed], as_json: bool
+) -> None:
     changed = [*given, *revived]
     if as_json:
         write_json({"changed": [changed_record(each) for each in changed], "next": None})
     else:
         for each in changed:
-            echo(f"{each.id}  {_describe_result(change.transition, each)}", err=_refused(change.transition, each))
-    if change.transition is Transition.RETRY:
+            echo(f"{each.id}  {_describe_result(transition, each)}", err=_refused(transition, each))
+    if transition is Transition.RETRY:
         report_stranded(app, given, revived, as_json=as_json)
-    if any(_refused(change.transition, each) for each in changed):
+    if any(_refused(transition, each) for each in changed):
         ctx.exit(1)
 
 

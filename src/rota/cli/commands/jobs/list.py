@@ -36,6 +36,7 @@ from rota.codec.text import clean
 from rota.codec.text import show as preview
 from rota.model import AttemptRow, JobRow, Link, State, Waiting
 from rota.rules.prefetch import is_starting
+from rota.stores.shared.worker_names import worker_labels
 from rota.tasks.saved_steps import SavedStep
 
 _COLUMNS = (
@@ -179,7 +180,7 @@ def show(ctx: click.Context, id: str, as_json: bool) -> None:
         workflow = {"parents": waiting_record(parents), "steps": [step_record(each) for each in steps]}
         write_json(job_record(row) | {"attempts": [attempt_record(each) for each in attempts]} | workflow)
         return
-    names = {worker.id: worker.name for worker in app.workers()}
+    names = worker_labels(app.store, {each.worker for each in attempts if each.worker}, app.workers())
     _print_job(_redacted(row, Redactor(app.tasks)), names, current_time(app), target_arguments(ctx))
     _print_parents(row, parents, links, predecessor)
     _print_steps(steps, earlier)
@@ -315,7 +316,7 @@ _OUTCOMES = {"again": "failed, will be retried", "released": "released", "lost":
 
 
 def _worker_label(worker: str, names: Mapping[str, str]) -> str:
-    """Return a worker's id, with its name if the worker is still registered."""
+    """Return a worker's id, with its name and host if they are known."""
     return f"{names[worker]} ({worker})" if worker in names else worker
 
 

@@ -7,7 +7,7 @@ local total = call('ZCOUNT', SCHEDULED, '-inf', now)
 local last = math.min(total, offset + scan_count) - 1
 local ids = last >= offset and call('ZRANGE', SCHEDULED, offset, last) or {}
 local groups, reply = {}, {}
-fetch(ids)
+fetch_intact(ids)
 for _, id in ipairs(ids) do
   if job_cache[id] then
     local task, queue = group_of(job_cache[id])

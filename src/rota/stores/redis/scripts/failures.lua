@@ -5,7 +5,7 @@
 local offset, scan_count, max_bytes = unpack(input, 2, 4)
 local ids = call('ZREVRANGE', finished_key('failed'), offset, offset + scan_count - 1)
 local reply = {}
-fetch(ids)
+fetch_intact(ids)
 for _, id in ipairs(ids) do
   local job = load(id)
   if job then

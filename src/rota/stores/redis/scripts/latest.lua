@@ -5,7 +5,7 @@
 local state, offset, scan_count = unpack(input, 2, 4)
 local ids = call('ZREVRANGE', finished_key(state), offset, offset + scan_count - 1)
 local reply = {}
-fetch(ids)
+fetch_intact(ids)
 for _, id in ipairs(ids) do
   local job, packed = load(id)
   if job then reply[#reply + 1] = job_reply(id, job, packed) end

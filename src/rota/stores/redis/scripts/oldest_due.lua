@@ -19,7 +19,7 @@ for number, scan in ipairs(scans) do
   steps[number] = call('ZRANGE', key, from, from + scan[4] - 1, 'WITHSCORES')
   for at = 1, #steps[number], 2 do ids[#ids + 1] = steps[number][at] end
 end
-fetch(ids)
+fetch_intact(ids)
 
 local reply = {}
 for number, step in ipairs(steps) do

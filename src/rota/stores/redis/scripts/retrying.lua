@@ -3,7 +3,7 @@
 
 local ids, max_bytes = unpack(input, 2, 3)
 local reply = {}
-fetch(ids)
+fetch_intact(ids)
 for _, id in ipairs(ids) do
   local packed = job_cache[id]
   local job = packed and select(2, plain_header(packed)) ~= 0 and load(id)

@@ -6,7 +6,7 @@ local filter, start, scan_count, ids, oldest_first = unpack(input, 2, 6)
 if oldest_first then ids = call('ZRANGEBYLEX', ALL, start and '(' .. start or '-', '+', 'LIMIT', 0, scan_count) end
 ids = ids or call('ZREVRANGEBYLEX', ALL, start and '(' .. start or '+', '-', 'LIMIT', 0, scan_count)
 local matches, found = matching(filter), {}
-fetch(ids)
+fetch_intact(ids)
 for _, id in ipairs(ids) do
   if matches(id) then found[#found + 1] = id end
 end

@@ -59,3 +59,12 @@ local function short_reason(id, job, length)
   while length < #reason and reason:byte(length + 1) >= 0x80 and reason:byte(length + 1) < 0xc0 do length = length + 1 end
   return reason:sub(1, length)
 end
+
+-- Like `fetch`, but a value that does not start like a job counts as missing, so that it cannot break a listing.
+local function fetch_intact(ids)
+  fetch(ids)
+  for _, id in ipairs(ids) do
+    local head = job_cache[id] and job_cache[id]:byte() or 0
+    if head ~= 0xdc and (head < 0x90 + DUE or head > 0x9f) then job_cache[id] = false end
+  end
+end

@@ -1,0 +1,334 @@
+"""Arguments that an operator types: for a new job, or in place of those of a failed one."""
+
+from __future__ import annotations
+
+import inspect
+import json
+import math
+from collections import Counter
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from typing import Any
+
+import msgspec
+from msgspec import Raw, Struct
+from msgspec.structs import replace
+
+from rota._utils.clock import Micros
+from rota._utils.signatures import read_signature
+from rota._utils.text import parse_bool
+from rota.admin.followers import retry_with_followers
+from rota.admin.jobs import change, was_applied
+from rota.admin.redaction import CELERY_ENVELOPE, REDACTED, Redactor
+from rota.codec import Signature, encode_untyped
+from rota.codec.json_values import check_size, encode_json
+from rota.codec.pending import slots_of
+from rota.errors import ArgumentsError, ConfigError, MoveRefused
+from rota.model import FINAL, Changed, JobRow, State, Transition
+from rota.rules.search import Hidden
+from rota.stores.base import Store
+from rota.stores.fallback import extended
+from rota.tasks.app_protocol import App
+from rota.tasks.task import Task
+
+EDITABLE = (State.FAILED, State.CANCELLED)
+_Parameter = inspect.Parameter
+_AnyTask = Task[..., Any, Any]
+
+
+class RepeatedKey(ConfigError):
+    """A typed JSON object has a key twice."""
+
+
+class Field(Struct, frozen=True):
+    """One argument in a form."""
+
+    name: str
+    text: str = ""
+    """Its present value, with placeholders for secrets. Empty if it has none, or if all of it is secret."""
+    hint: str = ""
+    """Its type and default."""
+    secret: bool = False
+    locked: bool = False
+    """Whether it cannot be changed, for example because another job's output supplies it."""
+    place: str | int | None = None
+    """Its key in the stored payload, or its index among the unnamed arguments."""
+
+
+def can_enqueue(task: _AnyTask) -> bool:
+    """Return whether typed arguments can make a job of this task. Celery's jobs carry a message that only Celery can write."""
+    function = getattr(task.function, "func", task.function)
+    return not getattr(function, "__module__", "").startswith("rota.celery")
+
+
+def fields_of_task(task: _AnyTask, redactor: Redactor) -> list[Field]:
+    """Return an empty field for each parameter."""
+    return [_field(each, redactor) for each in read_signature(task.function).parameters.values()]
+
+
+def read_call(task: _AnyTask, texts: Mapping[str, str], max_payload: int) -> tuple[tuple[Any, ...], dict[str, Any]]:
+    """Return the arguments for `enqueue`. An empty text leaves its parameter out. Raises `ArgumentsError`."""
+    args: list[Any] = []
+    kwargs: dict[str, Any] = {}
+    parameters = read_signature(task.function).parameters.values()
+    given = {each.name: read_value(task.signature, each.name, texts[each.name]) for each in parameters if texts.get(each.name)}
+    _check_no_placeholder(given)
+    by_position = any(each.kind is each.VAR_POSITIONAL and each.name in given for each in parameters)
+    for index, each in enumerate(parameters):
+        if each.name not in given:
+            continue
+        value = given[each.name]
+        if each.kind is each.VAR_KEYWORD and isinstance(value, dict) and given.keys().isdisjoint(value):
+            kwargs |= value
+        elif each.kind is each.VAR_KEYWORD or (each.kind is each.VAR_POSITIONAL and not isinstance(value, list)):
+            raise ArgumentsError(f"{each.name}: enter {_hint(each)}, without the names of other parameters")
+        elif each.kind is each.KEYWORD_ONLY or (each.kind is each.POSITIONAL_OR_KEYWORD and not by_position):
+            kwargs[each.name] = value
+        elif len(args) < index:
+            raise ArgumentsError(f"{each.name} is passed by position: enter the arguments before it too")
+        else:
+            args += value if each.kind is each.VAR_POSITIONAL else [value]
+    payload = encode_untyped(tuple(args), kwargs, max_payload)
+    task.signature.by_name(payload)  # Django's tasks are not validated by `decode`
+    return task.signature.decode(payload)
+
+
+def fields_of_job(job: JobRow, task: _AnyTask | None, redactor: Redactor) -> list[Field]:
+    """Return a field for each stored argument, and for each further parameter. Raises `MoveRefused` if none can be edited."""
+    shown = redactor.arguments(job)
+    if job.state not in EDITABLE:
+        raise MoveRefused(f"job {job.id} is {job.state}: only the arguments of a failed or cancelled job can be edited")
+    if not isinstance(shown, dict) or not isinstance(shown.get("*", []), list):
+        raise MoveRefused(f"the arguments of job {job.id} cannot be read: enqueue a new job instead")
+    locked: set[str | int] = {slot.argument for slot in slots_of(job.args)}
+    if CELERY_ENVELOPE in shown:
+        if not isinstance(shown.get("args"), list):
+            raise MoveRefused(f"the arguments of Celery job {job.id} are not stored as JSON: send the task again instead")
+        locked |= {"id", CELERY_ENVELOPE}
+    names = redactor.positional_names(job.task, shown)
+    parameters = {} if task is None else read_signature(task.function).parameters
+    named = {name: each for name, each in parameters.items() if each.kind not in (each.VAR_POSITIONAL, each.VAR_KEYWORD)}
+    stored: list[tuple[str, str | int, Any]] = [
+        (names[index] if names and names[index] in named else str(index + 1), index, value)
+        for index, value in enumerate(shown.pop("*", []))
+    ]
+    stored += [(name, name, value) for name, value in shown.items()]
+    fields = [
+        Field(
+            name,
+            "" if value is REDACTED else _text(None if task is None else task.signature, name, value),
+            _field(named[name], redactor).hint if name in named else "",
+            secret=value is REDACTED,
+            locked=place in locked,
+            place=place,
+        )
+        for name, place, value in stored
+    ]
+    present = {field.name for field in fields}
+    return fields + [
+        _field(each, redactor) for name, each in named.items() if name not in present and each.kind is not each.POSITIONAL_ONLY
+    ]
+
+
+def edited_payload(app: App, job: JobRow, redactor: Redactor, texts: Mapping[str, str]) -> str:
+    """Return the job's arguments with these texts in place of some. Raises `ArgumentsError` if a worker could not use them.
+
+    An empty text removes its argument, but keeps a secret one. A placeholder stands for the secret that it hides.
+    """
+    task = app.tasks.get(job.task)
+    fields = {field.name: field for field in fields_of_job(job, task, redactor)}
+    payload: dict[str, Any] = msgspec.json.decode(job.args, type=dict[str, Raw])
+    unnamed: list[Any] = msgspec.json.decode(payload.get("*", b"[]"), type=list[Raw])
+    shown = redactor.arguments(job)
+    typed: dict[str | int, Any] = {}
+    for name, text in texts.items():
+        field = fields.get(name, Field(name))
+        place = name if field.place is None else field.place
+        if text == field.text:
+            continue
+        if field.locked or name in ("*", "$outputs"):
+            raise ArgumentsError(f"{name} cannot be changed: it is supplied by another job, or identifies this one")
+        holder: Any = unnamed if isinstance(place, int) else payload
+        seen = shown["*"] if isinstance(place, int) else shown
+        if text:
+            typed[place] = read_value(None if task is None else task.signature, name, text)
+            before = (None, None) if field.place is None else (seen[place], loads(bytes(holder[place]).decode()))
+            holder[place] = _with_secrets(name, typed[place], *before)
+        elif isinstance(place, int):
+            raise ArgumentsError(f'{name} is passed by position, so it cannot be left out: enter a value, or "" for no text')
+        else:
+            del payload[place]
+    try:
+        encoded = encode_json(payload | {"*": unnamed} if unnamed else payload)
+    except UnicodeEncodeError:
+        raise ArgumentsError("an argument has a lone surrogate: enter valid text") from None
+    check_size(encoded, app.max_payload, f"the payload of {job.task}")
+    edited = replace(job, args=encoded.decode())
+    after = redactor.arguments(edited)
+    for place, value in typed.items():
+        if _reveals(value, after["*"][place] if isinstance(place, int) else after.get(place)):
+            raise ArgumentsError(f"the change would reveal a secret: enter its value in place of {REDACTED}")
+    if CELERY_ENVELOPE in payload and not (isinstance(after.get("args"), list) and isinstance(after.get("kwargs"), dict)):
+        raise ArgumentsError("a Celery job needs a JSON list as args and a JSON object as kwargs")
+    if task is not None:
+        _validate(app, edited, [*_secrets(shown, json.loads(job.args))])
+    return edited.args
+
+
+def retry_edited(
+    store: Store, job: JobRow, args: str, now: Micros | None, *, followers: bool, fresh: bool | None
+) -> tuple[Changed, list[Changed]]:
+    """Give a job these arguments and retry it. Return its change and those of its followers. Raises `MoveRefused`.
+
+    A job with saved steps needs a choice of `fresh`, because the steps' values came from the old arguments.
+    """
+    flows = extended(store, needs="set_arguments")
+    if fresh is None and flows.steps(job.id):
+        raise MoveRefused("the job has steps that were saved with its old arguments: choose to start over or to keep them")
+    if not flows.set_arguments(job.id, job.args, args):
+        raise MoveRefused(f"job {job.id} was changed meanwhile: look at it again")
+    revived: list[Changed] = []
+    if followers:
+        [changed], revived = retry_with_followers(store, [job.id], now, EDITABLE, fresh=bool(fresh))
+    else:
+        [changed] = change(store, Transition.RETRY, [job.id], FINAL, now, EDITABLE, fresh=bool(fresh))
+    if changed.before not in EDITABLE:
+        raise MoveRefused(f"job {job.id} was retried or deleted by someone else, just after it got the new arguments")
+    if not was_applied(Transition.RETRY, changed):
+        flows.set_arguments(job.id, args, job.args)
+        raise MoveRefused(f"job {job.id} was not changed, because an unfinished job has its unique key: cancel that one first")
+    return changed, [each for each in revived if was_applied(Transition.RETRY, each)]
+
+
+def read_value(signature: Signature | None, name: str, text: str) -> Any:
+    """Return the first reading that the parameter accepts: the JSON value, the text, or a word such as `True` or `None`."""
+    readings: list[Any] = [text]
+    with suppress(ValueError, RecursionError):
+        readings.insert(0, loads(text))
+    if (flag := parse_bool(text)) is not None or text == "None":
+        readings.append(flag)
+    for value in readings if signature is not None else ():
+        with suppress(ArgumentsError, UnicodeEncodeError):
+            if signature is not None and signature.has_parameter(name):
+                signature.decode_argument(name, encode_json(value))
+                return value
+    return readings[0]
+
+
+def loads(text: str) -> Any:
+    """Parse JSON. Numbers keep their digits: a float would turn 19.90 into 19.9 before it reaches a `Decimal`.
+
+    Raises `ValueError` if it is not JSON, and `ArgumentsError` for a repeated key.
+    """
+
+    def number(digits: str) -> Raw:
+        if not math.isfinite(float(digits)):
+            raise ValueError(f"{digits} is {'out of range' if digits[-1].isdigit() else 'not valid JSON'}")
+        return Raw(digits.encode())
+
+    return json.loads(text, parse_constant=number, parse_float=number, object_pairs_hook=_unique_keys)
+
+
+def _unique_keys(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
+    for key, count in Counter(key for key, _ in pairs).items():
+        if count > 1:
+            raise RepeatedKey(f"a JSON object has the key {key!r} more than once: keep only one")
+    return dict(pairs)
+
+
+def _field(parameter: _Parameter, redactor: Redactor) -> Field:
+    numeric = parameter.annotation in (int, "int", int | None, "int | None")
+    secret = redactor.is_secret(parameter.name, 0 if numeric else "")
+    default = parameter.default
+    if default is parameter.empty:
+        return Field(parameter.name, hint=_hint(parameter), secret=secret)
+    plain = not secret and isinstance(default, str | int | float | None)
+    hint = ", ".join(filter(None, (_hint(parameter), f"default {default!r}" if plain else "optional")))
+    return Field(parameter.name, hint=hint, secret=secret)
+
+
+def _hint(parameter: _Parameter) -> str:
+    if parameter.kind in (parameter.VAR_POSITIONAL, parameter.VAR_KEYWORD):
+        return "a JSON list" if parameter.kind is parameter.VAR_POSITIONAL else "a JSON object"
+    hint = parameter.annotation
+    return "" if hint is parameter.empty else hint if isinstance(hint, str) else inspect.formatannotation(hint)
+
+
+def _text(signature: Signature | None, name: str, value: Any) -> str:
+    """Return the text that `read_value` turns into the value: without quotes, if that is unambiguous."""
+    if isinstance(value, str) and value and value.isprintable() and value == value.strip():
+        with suppress(ArgumentsError):
+            if read_value(signature, name, value) == value:
+                return value
+    text = json.dumps(value, ensure_ascii=False)
+    if not text.isprintable():
+        return json.dumps(value)
+    return text if len(text) < 80 else json.dumps(value, ensure_ascii=False, indent=2)
+
+
+def _with_secrets(name: str, typed: Any, shown: Any, stored: Any) -> Any:
+    """Return the typed value with the stored secrets in place of their placeholders."""
+    if isinstance(shown, Hidden) and typed == shown:
+        return stored
+    if isinstance(typed, dict) and isinstance(shown, dict):
+        return {key: _with_secrets(name, item, shown.get(key), stored.get(key)) for key, item in typed.items()}
+    if isinstance(typed, list) and isinstance(shown, list):
+        # An item keeps its secrets if it is unchanged, or if it is the only item with secrets that was changed.
+        edited = [index for index, item in enumerate(typed) if _has_placeholder(item) and shown[index : index + 1] != [item]]
+        items = []
+        for index, item in enumerate(typed):
+            at = index
+            if index in edited and shown.count(item) == 1:
+                at = shown.index(item)
+            known = at < len(shown) and (len(typed) == len(shown) or shown.count(item) == 1)
+            known = known and (shown[at] == item or edited == [index])
+            items.append(_with_secrets(name, item, *((shown[at], stored[at]) if known else (None, None))))
+        return items
+    if typed != shown:
+        _check_no_placeholder({name: typed})
+    return typed
+
+
+def _has_placeholder(value: Any) -> bool:
+    if isinstance(value, dict | list):
+        return any(map(_has_placeholder, value.values() if isinstance(value, dict) else value))
+    return isinstance(value, str) and REDACTED in value
+
+
+def _check_no_placeholder(values: Mapping[str, Any]) -> None:
+    for name, value in values.items():
+        if _has_placeholder(value):
+            raise ArgumentsError(f"{name} has {REDACTED} where it stands for no stored secret: enter the value itself")
+
+
+def _reveals(typed: Any, shown: Any) -> bool:
+    """Return whether a placeholder's secret is visible after the change, for example because its header was renamed."""
+    if isinstance(typed, dict) and isinstance(shown, dict):
+        return any(_reveals(item, shown[key]) for key, item in typed.items())
+    if isinstance(typed, list) and isinstance(shown, list):
+        return any(map(_reveals, typed, shown))
+    return bool(typed == REDACTED != shown)
+
+
+def _secrets(shown: Any, stored: Any) -> Iterator[str]:
+    """Yield the stored texts that are hidden."""
+    if isinstance(stored, dict):
+        for key, item in stored.items():
+            yield from _secrets(shown.get(key) if isinstance(shown, dict) else shown, item)
+    elif isinstance(stored, list):
+        for index, item in enumerate(stored):
+            yield from _secrets(shown[index] if isinstance(shown, list) else shown, item)
+    elif isinstance(shown, Hidden) and len(str(stored)) > 2:
+        yield str(stored)
+
+
+def _validate(app: App, job: JobRow, secrets: list[str]) -> None:
+    """Decode the arguments and compute the job's limit keys, as a worker will."""
+    try:
+        app.tasks[job.task].signature.by_name(job.args)
+        if (limits := app.limit_registry) is not None and not slots_of(job.args):
+            limits.partitions(job.task, job.args)
+    except ArgumentsError as error:
+        if any(secret[:12] in str(error) for secret in secrets):
+            raise ArgumentsError(f"a secret argument does not fit the signature of {job.task}: enter it again") from None
+        raise

@@ -1,0 +1,97 @@
+"""Forms for a job's arguments: enqueue a job, or edit a failed one and retry it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from werkzeug.exceptions import Forbidden
+from werkzeug.wrappers import Response
+
+from rota._utils.ids import is_id
+from rota.admin import arguments
+from rota.admin.followers import cancelled_followers, stranded_by
+from rota.dashboard import forms
+from rota.dashboard.formats import plural
+from rota.dashboard.page import Page
+from rota.errors import ArgumentsError, ConfigError, MoveRefused
+from rota.stores.fallback import extended
+from rota.tasks.job import not_found
+
+_REFUSALS = (ArgumentsError, ConfigError, MoveRefused)
+_MAX_FOLLOWERS = 100
+
+
+def new(page: Page) -> Response:
+    _require_operator(page)
+    values, app, problem = page.request.values, page.app, None
+    tasks = {name: task for name, task in sorted(app.tasks.items()) if arguments.can_enqueue(task)}
+    if (task := tasks.get(values.get("task", ""))) is None:
+        return page.render("choose_task.html", live=False, status=404 if values.get("task") else 200, tasks=list(tasks))
+    fields = arguments.fields_of_task(task, page.site.redactor)
+    if page.request.method == "POST":
+        try:
+            args, kwargs = arguments.read_call(task, _texts(page, fields), app.max_payload)
+            queue, key = (values.get(name, "").strip() or None for name in ("queue", "key"))
+            priority, run_at = forms.integer(values, "priority"), forms.moment(values, "run_at")
+            job = task.using(queue=queue, priority=priority, run_at=run_at, key=key).enqueue(*args, **kwargs)
+        except _REFUSALS as error:
+            problem = str(error)
+        else:
+            if job.existed:
+                return page.redirect(f"jobs/{job.id}", "Nothing was enqueued: this job has the unique key.", succeeded=False)
+            page.audit("enqueue", f"enqueued job {job.id} of task {task.name!r}")
+            return page.redirect(f"jobs/{job.id}", f"Enqueued {task.name}.")
+    return page.render(
+        "arguments.html", live=False, status=400 if problem else 200, problem=problem, fields=fields, task=task, job=None
+    )
+
+
+def edit(page: Page) -> Response:
+    _require_operator(page)
+    values, app, redactor, problem = page.request.values, page.app, page.site.redactor, None
+    id = values.get("id", "")
+    if not (rows := page.store.get([id]) if is_id(id) else []):
+        raise not_found(id)
+    job, task = rows[0], app.tasks.get(rows[0].task)
+    fields = arguments.fields_of_job(job, task, redactor)
+    if page.request.method == "POST":
+        try:
+            if forms.integer(values, "claim") != job.claim:
+                raise MoveRefused("the job has run again since the form was opened: check it, and then submit the form again")
+            texts = _texts(page, fields)
+            args = arguments.edited_payload(app, job, redactor, texts)
+            fresh = {"drop": True, "keep": False}.get(values.get("steps", ""))
+            changed, revived = arguments.retry_edited(
+                page.store, job, args, app.now(), followers="followers" in values, fresh=fresh
+            )
+        except _REFUSALS as error:
+            problem = str(error)
+        else:
+            names = [field.name for field in fields if texts.get(field.name, field.text) != field.text]
+            also = f" with {plural(len(revived), 'follower')}" if revived else ""
+            page.audit("edit", f"edited the arguments {names!r} of job {job.id} and retried it{also}")
+            stranded = stranded_by(page.store, [changed], revived)
+            advice = f" {stranded.advice}." if stranded.jobs else ""
+            return page.redirect(f"jobs/{job.id}", f"Saved the arguments and retried the job{also}.{advice}")
+    return page.render(
+        "arguments.html",
+        live=False,
+        status=400 if problem else 200,
+        problem=problem,
+        fields=fields,
+        task=task,
+        job=job,
+        has_steps=bool(extended(page.store).steps(job.id)),
+        has_followers=bool(cancelled_followers(page.store, [job.id], _MAX_FOLLOWERS)[1]),
+    )
+
+
+def _require_operator(page: Page) -> None:
+    if not page.can_change:
+        raise Forbidden("Viewers have read-only access. Ask for the operator role.")
+
+
+def _texts(page: Page, fields: Iterable[arguments.Field]) -> dict[str, str]:
+    """Return the submitted text of each field. Browsers send line breaks as CRLF."""
+    form = page.request.form
+    return {each.name: form[f"arg-{each.name}"].replace("\r\n", "\n") for each in fields if f"arg-{each.name}" in form}

@@ -1,0 +1,169 @@
+"""The forms that enqueue a job, edit a failed job's arguments, and pause a task."""
+
+from __future__ import annotations
+
+import json
+import logging
+from decimal import Decimal
+from typing import Any
+
+import pytest
+from werkzeug.test import Client, TestResponse
+
+from dashboard.shop import client_of, elements, post, text
+from rota import Job, Limit, Rota, current_job
+from support.app_helpers import states
+
+
+def form_of(page: TestResponse) -> dict[str, str]:
+    """Return what a browser would submit."""
+    inputs = [each for tag, each in elements(page) if tag == "input" and each.get("name") not in (None, "q")]
+    return {
+        str(each["name"]): each.get("value") or ""
+        for each in inputs
+        if each.get("type") not in ("radio", "checkbox") or "checked" in each
+    }
+
+
+def edit(client: Client, job: Job[Any], steps: str = "", **texts: str) -> TestResponse:
+    form = form_of(client.get(f"/jobs/arguments?id={job.id}")) | {f"arg-{name}": value for name, value in texts.items()}
+    return post(client, "/jobs/arguments", form | {"steps": steps})
+
+
+def failed(app: Rota, *args: Any, **kwargs: Any) -> Job[Any]:
+    """Return a failed job of a task that takes anything."""
+    if "anything" not in app.tasks:
+        app.task(name="anything", retry=False)(lambda *args, **kwargs: 1 / 0)
+    job = app.send("anything", *args, **kwargs)
+    app.drain()
+    return job
+
+
+def test_a_job_is_enqueued_from_its_signature(memory: Rota, caplog: pytest.LogCaptureFixture) -> None:
+    calls = []
+
+    @memory.task(name="refund")
+    def refund(order: int, zip: str, amount: Decimal, *tags: str, notify: bool = False, password: str = "default1") -> None:
+        calls.append((order, zip, amount, tags, notify, password))
+
+    caplog.set_level(logging.INFO, "rota.dashboard")
+    client = client_of(memory)
+    page = client.get("/jobs/new?task=refund")
+    assert ("notify bool, default False" in text(page), "default1" in page.text) == (True, False)
+    form = form_of(page) | {
+        "arg-order": "seven",
+        "arg-zip": "10115",
+        "arg-amount": "19.90",
+        "arg-tags": '["a"]',
+        "arg-notify": "True",
+    }
+    refused = post(client, "/jobs/new", form)
+    assert (refused.status_code, form_of(refused), "order: expected `int`" in text(refused)) == (400, form, True)
+    assert "Enqueued refund." in text(
+        post(client, "/jobs/new", form | {"arg-order": "7", "arg-password": "hunter2", "key": "k"})
+    )
+    assert "Nothing was enqueued" in text(post(client, "/jobs/new", form | {"arg-order": "8", "key": "k"}))
+    assert ("user 'ada'" in caplog.text, "hunter2" in caplog.text) == (True, False)
+    memory.drain()
+    assert repr(calls) == repr([(7, "10115", Decimal("19.90"), ("a",), True, "hunter2")])
+
+
+def test_a_failed_job_is_retried_with_other_arguments_and_its_secrets(app: Rota) -> None:
+    calls = []
+
+    @app.task(name="mail", retry=False, concurrency=Limit(1, key=lambda to: to.split("@")[-1]))
+    def mail(to: str, copies: int, token: str, server: dict[str, Any]) -> None:
+        calls.append((to.split("@")[1], copies, token, server))
+
+    job = mail.using(key="k", sequence="s").enqueue("ada", 1, "secret1", {"host": "a", "password": "secret2"})
+    follower = app.task(name="ship")(lambda: None).using(after=job).enqueue()
+    app.drain()
+    client = client_of(app)
+    refused = edit(client, job, copies="many")
+    assert (refused.status_code, form_of(refused)["arg-copies"], states(job)) == (400, "many", ["failed"])
+    done = edit(client, job, to="ada@example.org", server='{"host": "b", "password": "[redacted]"}')
+    assert "retried the job with 1 follower" in text(done)
+    assert not any("secret1" in page.text or "secret2" in page.text for page in (refused, done))
+    app.drain()
+    assert calls == [("example.org", 1, "secret1", {"host": "b", "password": "secret2"})]
+    assert states(job, follower) == ["succeeded", "succeeded"]
+
+
+def test_an_unchanged_form_changes_no_argument(memory: Rota) -> None:
+    job = failed(memory, "42", 42, "", " a\nb ", "null", None, 0.1, big=2**70, odd="\u202e<b>")
+    before = job.refresh().row.args
+    assert "retried the job" in text(edit(client_of(memory), job))
+    assert job.refresh().row.args == before
+
+
+def test_a_secret_follows_its_item_and_is_never_revealed_or_overwritten(memory: Rota) -> None:
+    one, two = ({"user": user, "password": "[redacted]"} for user in "ab")
+    job = failed(memory, logins=[{"user": "a", "password": "1"}, {"user": "b", "password": "2"}], headers=[["Cookie", "c"]])
+    client = client_of(memory)
+    for texts, message in (
+        ({"headers": '[["Accept", "[redacted]"]]'}, "would reveal a secret"),
+        ({"headers": '{"Cookie": "[redacted]"}'}, "stands for no stored secret"),
+        ({"logins": json.dumps([one, two, two | {"user": "c"}])}, "stands for no stored secret"),
+    ):
+        assert message in text(edit(client, job, **texts))
+    edit(client, job, logins=json.dumps([two]))
+    assert json.loads(job.refresh().row.args)["logins"] == [{"user": "b", "password": "2"}]
+
+
+def test_a_refused_retry_leaves_the_arguments_alone(memory: Rota) -> None:
+    task = memory.task(name="divide", retry=False)(lambda by: 1 / by).using(key="k")
+    job = task.enqueue(0)
+    memory.drain()
+    task.enqueue(1)
+    assert "an unfinished job has its unique key" in text(edit(client_of(memory), job, by="2"))
+    assert (job.refresh().row.args, states(job)) == ('{"by":0}', ["failed"])
+
+
+@pytest.mark.parametrize(("steps", "result"), [("drop", 22), ("keep", 2)])
+def test_saved_steps_need_a_decision(memory: Rota, steps: str, result: int) -> None:
+    @memory.task(name="flow", retry=False, keep_result=True)
+    def flow(number: int) -> int:
+        return current_job().step("tens", lambda: 10 * number) + number * number // number
+
+    job, client = flow.enqueue(0), client_of(memory)
+    memory.drain()
+    assert "choose to start over or to keep them" in text(edit(client, job, number="2"))
+    edit(client, job, steps, number="2")
+    memory.drain()
+    assert job.refresh().result() == result
+
+
+def test_the_output_of_another_job_stays(memory: Rota) -> None:
+    parent = memory.task(name="six", keep_result=True)(lambda: 6).enqueue()
+    job = memory.task(name="divide", retry=False, keep_result=True)(lambda value, by: value / by).enqueue(parent.output, 0)
+    memory.drain()
+    client = client_of(memory)
+    assert "cannot be changed" in text(edit(client, job, value="1"))
+    edit(client, job, by="2")
+    memory.drain()
+    assert job.refresh().result() == 3
+
+
+def test_a_celery_job_is_edited_only_where_celery_reads_the_change(memory: Rota) -> None:
+    plain, pickled = (failed(memory, id="1", args=args, kwargs={}, secret_envelope="{}") for args in ([1], "(1,)"))
+    client = client_of(memory)
+    assert "not stored as JSON" in text(client.get(f"/jobs/arguments?id={pickled.id}"))
+    assert "cannot be changed" in text(edit(client, plain, id="2"))
+    assert "needs a JSON list" in text(edit(client, plain, args="2"))
+    assert "retried the job" in text(edit(client, plain, args="[2]"))
+
+
+def test_a_task_is_paused_and_resumed_from_its_page(memory: Rota) -> None:
+    client = client_of(memory)
+    assert "by ada. Its jobs wait." in text(post(client, "/tasks/pause", {"task": "charge"}))
+    assert ("charge Paused" in text(client.get("/tasks")), "charge" in text(client.get("/queues"))) == (True, False)
+    post(client, "/tasks/resume", {"task": "charge"})
+    assert memory.paused_tasks() == {}
+
+
+def test_viewers_get_none_of_it(memory: Rota) -> None:
+    job, viewer = failed(memory), client_of(memory, "viewer")
+    form = {"task": "anything", "id": job.id, "claim": "1"}
+    for path in ("/jobs/new", "/jobs/arguments", "/tasks/pause", "/tasks/resume"):
+        assert post(viewer, path, form).status_code == 403
+        assert viewer.get(path, query_string=form).status_code in (403, 405)
