@@ -167,3 +167,9 @@ def test_viewers_get_none_of_it(memory: Rota) -> None:
     for path in ("/jobs/new", "/jobs/arguments", "/tasks/pause", "/tasks/resume"):
         assert post(viewer, path, form).status_code == 403
         assert viewer.get(path, query_string=form).status_code in (403, 405)
+
+
+def test_a_huge_argument_does_not_prevent_the_edit_of_another(memory: Rota) -> None:
+    job = failed(memory, text="é" * 200_000, copies=0)
+    assert "retried the job" in text(edit(client_of(memory), job, copies="1"))
+    assert json.loads(job.refresh().row.args) == {"text": "é" * 200_000, "copies": 1}

@@ -77,6 +77,7 @@ def test_full_pages_are_accessible(visits: Visits, shop: Shop, screen: str) -> N
     jobs = (shop.succeeded, shop.failed[0], shop.running, shop.held, shop.scheduled)
     further = ("/limits?name=exports", "/jobs/change?action=edit&scope=all", f"/jobs/change?action=retry&id={jobs[0].id}")
     shop.app.named("greet").save_schedule(Every("1h", name="W" * 200), "Ada")
+    further += ("/?task=charge", "/jobs/new", "/jobs/new?task=add", f"/jobs/arguments?id={shop.failed[0].id}")
     further += ("/schedules/edit", *(f"/schedules/{view}?task=greet&name={'W' * 200}" for view in ("show", "edit")))
     with served(shop.app, refresh=3_600) as url:
         for path in (*PAGES, *further, *(f"/jobs/{job.id}" for job in jobs)):
