@@ -14,7 +14,7 @@ BOX_WIDTH, BOX_HEIGHT = 184, 58
 _GAP_X, _GAP_Y, _MARGIN = 14, 34, 4
 _DETOUR = 14
 """How far beside the boxes an edge runs that would otherwise cross one."""
-_LABEL_LENGTH = 20
+_LABEL_LENGTH, _DETAIL_LENGTH = 20, 28
 
 
 @dataclass(frozen=True)
@@ -73,6 +73,8 @@ def _box(node: Node, x: int, y: int) -> Box:
     if counts.total > 1:
         total, failed = f"{counts.total:,}{'+' if node.partial else ''}", f", {counts.failed:,} not" if counts.failed else ""
         detail, share = f"{counts.succeeded:,} of {total} succeeded{failed}", 1 - counts.open / counts.total
+        if len(detail) > _DETAIL_LENGTH:
+            detail = detail.replace(" succeeded", "")
         if tone is State.SUCCEEDED and counts.succeeded < counts.total:  # only the first jobs of the group were read
             tone = State.FAILED if counts.failed else State.QUEUED
         title = f"{name}: {total} jobs, {counts.succeeded:,} succeeded, {counts.failed:,} failed or cancelled"
@@ -83,6 +85,8 @@ def _box(node: Node, x: int, y: int) -> Box:
         if first.row is not None and first.row.blocked:
             detail = f"Waits for {plural(first.row.waits) if first.row.waits else 'a signal'}"
         title = f"{name} {first.id[-8:]}: {detail}"
+    while len(name) > _LABEL_LENGTH and "." in name:  # the title has the module
+        name = name.partition(".")[2]
     label = name if len(name) <= _LABEL_LENGTH else f"…{name[1 - _LABEL_LENGTH :]}"
     return Box(x, y, first.id, first.row is not None, tone, label, detail, title, share)
 
