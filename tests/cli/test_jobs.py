@@ -12,7 +12,7 @@ JOB = {
     "id", "task", "queue", "status", "priority", "key", "attempt", "max_attempts", "args", "kwargs", "created_at", "run_at",
     "started_at", "finished_at", "took", "reason", "result", "progress", "worker", "cancelling", "held_by",
     "expires_at", "debounce",
-    "context", "waits_for", "sequence",
+    "context", "waits_for", "sequence", "halt", "fair",
 }  # fmt: skip
 
 
@@ -127,6 +127,8 @@ def test_explain_as_json_has_the_documented_fields(shop: Shop, call: Call) -> No
         "status",
         "run_at",
         "sentences",
+        "signals",
+        "halted_by",
         "limit",
         "holders",
         "ahead",
