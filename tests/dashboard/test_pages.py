@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from collections import Counter
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -12,7 +13,7 @@ import pytest
 from werkzeug.test import Client
 
 from dashboard.shop import PAGES, Shop, client_of, elements, fill, follow, listed, text
-from rota import Rota
+from rota import Limit, Rota
 from rota.admin import search
 from rota.stores import open_store
 from rota.stores.base import Store
@@ -126,6 +127,18 @@ def test_a_limit_lists_the_holders_of_its_permits_and_its_held_jobs(shop: Shop, 
     page = client.get("/limits?name=exports")
     assert "Full 1 / 1 1" in text(page)
     assert listed(page) == [shop.running.id, shop.held.id]
+
+
+def test_largest_backlogs_and_what_is_left_of_a_quota_are_shown(memory: Rota) -> None:
+    quota = Limit("1/d", name="tokens", burst=100, cost=lambda tenant: 70)
+    export = memory.task(name="export", fair=lambda tenant: tenant, rate=quota)(lambda tenant: None)
+    export.enqueue_many([("<small>",)] * 2 + [("large",)] * 3)
+    memory.drain()
+    client = client_of(memory)
+    assert re.search(r"large default 3 .* <small> default 1 ", text(client.get("/queues")))
+    assert "30 of 100 left" in text(client.get("/limits"))
+    memory.task(name="call", fair=lambda api_key: api_key)(lambda api_key: None).enqueue("hunter2")
+    assert "hunter2" not in client.get("/queues").text
 
 
 def test_metrics_are_served(client: Client) -> None:

@@ -22,6 +22,7 @@ BAND: Mapping[str, object] = {
     "queue": "q1",
     "priority": 0,
     "since": 0,
+    "since_id": IDS[0],
     "after": "a",
     "many": 8,
     "first_due": 0,

@@ -9,7 +9,7 @@ from urllib.parse import parse_qs, urlsplit
 
 import pytest
 
-from rota import FailedAttempt, Job, Rota, State, StoreError
+from rota import FailedAttempt, Job, Limit, Rota, State, StoreError, Task
 from rota._utils.ids import new_id
 from rota.admin.transfer import move
 from rota.model import NewJob
@@ -30,6 +30,23 @@ def test_everything_arrives_and_the_source_keeps_it(urls: tuple[str, str], small
     with opened(target) as store:
         assert store.sealed() is None
         assert [worker.name for worker in store.workers()] == ["lost one"]
+
+
+def test_fairness_keys_and_a_used_quota_arrive(urls: tuple[str, str]) -> None:
+    def declare(app: Rota) -> Task[..., None, None]:
+        quota = Limit("1/d", burst=100, cost=lambda tenant: 70)
+        return app.task(name="export", fair=lambda tenant: tenant, rate=quota)(lambda tenant: None)
+
+    with Rota(urls[0]) as app:
+        export = declare(app)
+        done, *_ = export.enqueue_many([("a",), ("b",)])
+        app.drain()
+        export.enqueue("b")
+    assert move(*urls).differences == []
+    with Rota(urls[1]) as app:
+        declare(app)
+        assert [(each.key, each.jobs) for each in app.store.backlogs("default", 5)] == [("b", 2)]
+        assert (app.get(done.id).row.fair, [limit.left for limit in app.limits()], app.drain()) == ("a", [30], [])
 
 
 def test_jobs_go_on_where_they_arrived(urls: tuple[str, str]) -> None:

@@ -27,7 +27,7 @@ from django.utils import timezone
 from shop import api, tasks
 from shop.models import Order
 
-from rota import Every, Rota, StoreError, Transition, current_job
+from rota import Every, Limit, Rota, StoreError, Transition, current_job
 from rota.django import RotaBackend, exceptions, get_app, load_app
 from rota.django.database import database_url
 
@@ -209,6 +209,13 @@ def options():
         misfit = drained(tasks.count_orders.enqueue(no_such_parameter=1))
         assert (misfit.status, misfit.attempts, app.tasks["shop.tasks.count_orders"].at_most_once) == ("FAILED", 1, True)
     assert "contradicts" in raises(api.InvalidTask, api.task_with_options(at_most_once=True, retry=5), tasks.echo.func)
+
+    quota = Limit("1/d", name="quota", burst=9, cost=lambda customer: len(customer))
+    changed = {"tasks": {"shop.tasks.hourly": {"rate": quota, "fair": lambda customer: customer}}}
+    with override_settings(TASKS={"default": {"BACKEND": "rota.django.RotaBackend", "OPTIONS": changed}}):
+        results = [tasks.hourly.enqueue("grace"), tasks.hourly.using(fair="vip").enqueue("edsger")]
+        assert [app.get(each.id).row.fair for each in results] == ["grace", "vip"]
+        assert [drained(each).status for each in results] == ["SUCCESSFUL", "READY"]
 
 
 anonymous = [lambda: None]

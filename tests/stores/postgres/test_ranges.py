@@ -80,13 +80,14 @@ class Rig:
     def claim(self, limit: int = 100) -> list[str]:
         return [job.id for job in self.store.claim(ClaimRequest(self.worker, QUEUES, limit))]
 
-    def buffers(self, query: str, mode: PlanMode, tables: Sequence[str] = ("rota_jobs", "rota_links")) -> int:
+    def buffers(self, query: str, mode: PlanMode, tables: Sequence[str] = ("rota_jobs", "rota_links"), **more: object) -> int:
         """Return how many pages of these tables and their indexes a query reads. Its changes are rolled back."""
         [(oids,)] = self.other.execute("select %s::text[]::regclass[]::oid[]::text", (list(tables),))
         fetched = f"""
             select sum(pg_stat_get_xact_blocks_fetched(oid)) from pg_class
             where oid = any('{oids}') or oid in (select indexrelid from pg_index where indrelid = any('{oids}'))"""
         params = {**(PARAMS.get(query) or HOT_ON_POSTGRES.get(query, {})), "worker": self.worker, "queues": QUEUES, "limit": 2}
+        params |= more
         for name in params.keys() & {"partitions", "permits"}:
             params[name] = str(params[name]).replace('"mail"', f'"{MAIL}"')
         calls = self.database._ranges.adapt([(query, params)])
@@ -194,6 +195,22 @@ def test_the_earlier_jobs_of_a_limit_add_no_reads(request: pytest.FixtureRequest
         assert max(rig.buffers(query, "generic") for query in queries) < 150
         rig.database._ranges._drop()
         assert rig.buffers("hand_over", "generic") > 1000  # the entries are still there
+
+
+def test_a_turn_reads_only_the_next_keys_even_without_statistics(rig: Rig) -> None:
+    rig.other.execute("""
+        insert into rota_jobs (id, task, queue, args, priority, due, state, max_attempts, created_at, fair)
+        select gen_random_uuid(), 't', 'q1', '[]', 0, 0, 'queued', 5, 0, 'k' || n from generate_series(1, 5000) as n""")
+    assert rig.buffers("next_in_turn", "generic", ("rota_jobs",), first_due=1) < 300
+
+
+def test_the_finished_jobs_of_a_key_add_only_their_index_pages(rig: Rig) -> None:
+    first = "ff000000-0000-0000-0000-000000000000"
+    rig.other.execute(f"""
+        insert into rota_jobs (id, task, queue, args, priority, due, state, max_attempts, created_at, fair)
+        select gen_random_uuid(), 't', 'q1', '[]', 0, 0, 'queued', 5, 0, 'k' from generate_series(1, 5000);
+        delete from rota_jobs where id < '{first}'""")
+    assert rig.buffers("next_in_turn", "generic", ("rota_jobs",), since_id=first, job_id=first) < 300
 
 
 @pytest.mark.parametrize("seed", range(2))

@@ -1,14 +1,14 @@
 -- Postgres's queries for taking turns between fairness keys.
 
 -- fragment: first_of_keys
--- The jobs are locked. The key is compared as a range: for an equal key, the planner may filter the index of all waiting jobs.
+-- The jobs are locked.
 select j.*
 from keys
 cross join lateral (
     select fair, due, id, task
     from rota_jobs
-    where {in_band} and (fair, due) >= (keys.name, :since) and fair <= keys.name
-    order by fair, due, id
+    where {in_band_with_key} and fair = keys.name
+    order by due, id
     limit (select number from rounds)
     for update skip locked
 ) as j

@@ -46,7 +46,7 @@ _ABOVE_MAX_PRIORITY = 2**32
 """Greater than any priority, so that the whole queue sorts after it."""
 _COMMON_COLUMNS = 24
 """The columns of a job that both tables have, up to its context."""
-NO_ID = "00000000-0000-0000-0000-000000000000"
+_NO_ID = "00000000-0000-0000-0000-000000000000"
 
 
 def insert_call(jobs: Sequence[NewJob], now: Micros | None) -> Call:
@@ -118,7 +118,7 @@ def claim_bounds(request: ClaimRequest) -> dict[str, object]:
 
 def _position(queue: str, last: Claimed | None) -> tuple[str, int, Micros, str]:
     """Return the position in a queue after which to claim."""
-    return (queue, _ABOVE_MAX_PRIORITY, 0, NO_ID) if last is None else (queue, last.priority, last.due, last.id)
+    return (queue, _ABOVE_MAX_PRIORITY, 0, _NO_ID) if last is None else (queue, last.priority, last.due, last.id)
 
 
 def claimed(rows: Iterable[Row]) -> list[Claimed]:

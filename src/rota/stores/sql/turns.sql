@@ -1,14 +1,22 @@
 -- The queries for taking turns between fairness keys; see limits/turns.py.
 
--- fragment: in_band
--- Whether a job waits in the band, which has none that is due before `since`.
-state = 'queued' and worker is null and queue = :queue and priority = :priority and due >= :since
+-- fragment: band_state
+'queued' and worker is null
 
--- fragment: in_band_among_held
-state = 'held' and held_limit = :name and held_key = :key and queue = :queue and priority = :priority and due >= :since
+-- fragment: band_state_among_held
+'held' and held_limit = :name and held_key = :key
+
+-- fragment: in_band
+-- Whether a job waits in the band.
+state = {band_state} and queue = :queue and priority = :priority
+
+-- fragment: in_band_with_key
+-- The same for a job with a key, in a form that only the indexes by key can serve. `since` and `since_id` are the position of the
+-- band's first job. On Postgres, they spare the table a visit for each dead entry before it.
+state || '' = {band_state} and queue = :queue and priority = :priority and fair is not null and (due, id) >= (:since, :since_id)
 
 -- fragment: first_key
-select fair from rota_jobs where {in_band} and fair is not null
+select fair from rota_jobs where {in_band_with_key}
 
 -- fragment: next_keys
 -- Defines `keys`, the first `many` fairness keys after `after`, wrapping around, and `rounds`, in which they could supply `many`
@@ -74,9 +82,9 @@ update rota_rooms set turns = :turns where name = :name and key = :key
 -- The fairness keys that have the most queued and held jobs in a queue.
 select fair, count(*), min(due)
 from (
-    select fair, due from rota_jobs where queue = :queue and state = 'queued' and worker is null and fair is not null
+    select fair, due from rota_jobs where queue = :queue and state || '' = 'queued' and worker is null and fair is not null
     union all
-    select fair, due from rota_jobs where queue = :queue and state = 'held' and fair is not null
+    select fair, due from rota_jobs where queue = :queue and state || '' = 'held' and fair is not null
 ) as waiting
 group by fair
 order by 2 desc, 1

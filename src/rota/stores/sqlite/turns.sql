@@ -6,7 +6,11 @@ from (
     select j.fair, j.due, j.id, j.task
     from keys cross join rota_jobs as j
     where j.rowid in (
-        select rowid from rota_jobs where {in_band} and fair = keys.name order by due, id limit (select number from rounds)
+        select rowid
+        from rota_jobs
+        where {in_band_with_key} and fair = keys.name
+        order by due, id
+        limit (select number from rounds)
     )
     union all
     select * from ({first_without_key})

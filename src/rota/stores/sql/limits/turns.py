@@ -22,7 +22,7 @@ from rota.stores.base.dialect import Call, Row
 from rota.stores.sql.database import Send
 from rota.stores.sql.limits.usage import AdmissionContext, partitions_json
 from rota.stores.sql.queries import AMONG_HELD
-from rota.stores.sql.rows import NO_ID, as_json, candidates_call, claim_bounds, claimed
+from rota.stores.sql.rows import as_json, candidates_call, claim_bounds, claimed
 
 _RESCAN_INTERVAL = 1.0
 """The least seconds between searches of a whole band for jobs without a key. They find those that were committed late."""
@@ -172,9 +172,9 @@ def _read_in_turn(
     calls: list[Call] = []
     for band, entries in oldest.items():
         first, after = entries[0], last[band]
-        due, id = positions.get(band, (first.due, NO_ID))
-        params = {"queue": band.queue, "priority": band.priority, "since": first.due, "many": wanted[band]}
-        params |= {"after": first.key if after is None else after, "first_due": due, "job_id": id}
+        due, id = max(positions.get(band, (first.due, first.id)), (first.due, first.id))
+        params = {"queue": band.queue, "priority": band.priority, "since": first.due, "since_id": first.id}
+        params |= {"after": first.key if after is None else after, "first_due": due, "job_id": id, "many": wanted[band]}
         if band.partition is None:
             calls.append(("next_in_turn", params))
         else:
