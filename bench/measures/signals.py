@@ -25,7 +25,8 @@ def act(session: Session, contender: Contender) -> None:
             if isinstance(run.place, RedisPlace):
                 run.place.rest()
             else:
-                run.place.run("analyze")
+                # Filling the store left dead rows, which jobs that wait for days would not have.
+                run.place.run("vacuum analyze" if contender.store == "postgres" else "analyze")
         for _ in range(session.size(PAIRS, 1)):
             (rate, cpu), (rate_beside, cpu_beside) = _drain(empty, jobs, 0), _drain(full, jobs, waiting)
             session.note(contender, "signals rate", rate_beside / rate)

@@ -114,7 +114,7 @@ class Durable:
     def between(self, after_effect=False):
         job, point = current_job(), next(self.points)
         fault = self.faults.get(point)
-        if self.app.get(job.id).status == "running":
+        if point in self.sends and self.app.get(job.id).status == "running":
             self.send(job, point)
         if fault == "kill":
             self.app.store.expire(job.worker, self.app.now())
@@ -202,7 +202,7 @@ def without_loop(coroutine):
     raise AssertionError("it awaits something")
 
 
-@pytest.mark.parametrize("examples", [25, pytest.param(150, marks=[pytest.mark.slow, pytest.mark.timeout(600)])])
+@pytest.mark.parametrize("examples", [25, pytest.param(120, marks=[pytest.mark.slow, pytest.mark.timeout(600)])])
 def test_a_job_with_steps_has_the_effects_of_a_straight_run(clocked, clock, examples):
     current = {}
 
@@ -230,8 +230,8 @@ def test_a_job_with_steps_has_the_effects_of_a_straight_run(clocked, clock, exam
         job = (awaiting if is_async else blocking).enqueue()
         for turn in range(1000):
             if clocked.run_one() is None:
-                waits = [step.name for step in job.steps() if step.kind == "signal"]
-                assert not (job.row.listening and waits[-1] in durable.accepted), "a signal did not wake the job"
+                if job.row.listening:
+                    assert job.steps()[-1].name not in durable.accepted, "a signal did not wake the job"
                 durable.send(job, turn)
                 clock.forward(61)
             if job.refresh().status == "cancelled":

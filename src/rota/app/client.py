@@ -198,7 +198,7 @@ class Client:
             self.app.propagator.unpack(context)
 
     def finish_within(
-        self, connection: object, worker: str, end: Completion, progress: str | None, items: Sequence[Link]
+        self, connection: object, worker: str, end: Completion, progress: str | None, items: Sequence[Link] = ()
     ) -> None:
         adapter = sync_adapter(connection, "finish_within")
         if not self.app.eager:
@@ -206,7 +206,7 @@ class Client:
                 run_steps(self.app.store, adapter, finish_steps(worker, end, progress, self.app.now(), items))
 
     async def afinish_within(
-        self, connection: object, worker: str, end: Completion, progress: str | None, items: Sequence[Link]
+        self, connection: object, worker: str, end: Completion, progress: str | None, items: Sequence[Link] = ()
     ) -> None:
         adapter = async_adapter(connection, "finish_within")
         if not self.app.eager:
