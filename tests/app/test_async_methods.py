@@ -26,7 +26,7 @@ TOUCHES_NOTHING = {
         "wrap_jobs",
         *HOOKS,
     },
-    Job: set(),
+    Job: {"stream", "astream"},  # the iterators that they return read the store
     Task: {"using", "schedule", *HOOKS},
     BoundTask: {"using", "schedule"},
     NamedTask: {"using"},

@@ -183,7 +183,7 @@ def test_a_lost_job_that_is_gone_is_reported_all_the_same(clocked: Rota) -> None
     told: list[object] = []
     clocked.on_failure(lambda job, failure: told.append((job.task, job.attempt, job.max_attempts, job.arguments)))
     with AfterHooks(clocked.hooks) as after:
-        after.lost([Lost(new_id(), "t", "q", 3, "w", State.FAILED)], clocked.store.get)
+        after.lost([Lost(new_id(), "t", "q", 3, "w", State.FAILED)], clocked.store)
     assert told == [("t", 3, 3, {})]
 
 
