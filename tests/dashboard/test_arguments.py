@@ -144,13 +144,10 @@ def test_the_output_of_another_job_stays(memory: Rota) -> None:
     assert job.refresh().result() == 3
 
 
-def test_a_celery_job_is_edited_only_where_celery_reads_the_change(memory: Rota) -> None:
-    plain, pickled = (failed(memory, id="1", args=args, kwargs={}, secret_envelope="{}") for args in ([1], "(1,)"))
-    client = client_of(memory)
-    assert "not stored as JSON" in text(client.get(f"/jobs/arguments?id={pickled.id}"))
-    assert "cannot be changed" in text(edit(client, plain, id="2"))
-    assert "needs a JSON list" in text(edit(client, plain, args="2"))
-    assert "retried the job" in text(edit(client, plain, args="[2]"))
+def test_a_celery_message_is_not_edited(memory: Rota) -> None:
+    job, client = failed(memory, id="1", args=[1], kwargs={}, secret_envelope="{}"), client_of(memory)
+    assert "Edit and retry" not in text(client.get(f"/jobs/{job.id}"))
+    assert "send the task again" in text(post(client, "/jobs/arguments", {"id": job.id, "claim": "1", "arg-args": "[2]"}))
 
 
 def test_a_task_is_paused_and_resumed_from_its_page(memory: Rota) -> None:

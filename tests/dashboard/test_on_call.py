@@ -15,7 +15,7 @@ from rota import Job, Rota
 from rota.model import NewJob
 from support.app_helpers import states
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
 
 @dataclass

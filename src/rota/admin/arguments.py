@@ -50,7 +50,7 @@ class Field(Struct, frozen=True):
     """Its type and default."""
     secret: bool = False
     locked: bool = False
-    """Whether it cannot be changed, for example because another job's output supplies it."""
+    """Whether it cannot be changed, because another job's output supplies it."""
     place: str | int | None = None
     """Its key in the stored payload, or its index among the unnamed arguments."""
 
@@ -59,6 +59,15 @@ def can_enqueue(task: _AnyTask) -> bool:
     """Return whether typed arguments can make a job of this task. Celery's jobs carry a message that only Celery can write."""
     function = getattr(task.function, "func", task.function)
     return not getattr(function, "__module__", "").startswith("rota.celery")
+
+
+def can_edit(job: JobRow, redactor: Redactor) -> bool:
+    """Return whether `fields_of_job` accepts the job."""
+    try:
+        fields_of_job(job, None, redactor)
+    except MoveRefused:
+        return False
+    return True
 
 
 def fields_of_task(task: _AnyTask, redactor: Redactor) -> list[Field]:
@@ -95,16 +104,14 @@ def read_call(task: _AnyTask, texts: Mapping[str, str], max_payload: int) -> tup
 
 def fields_of_job(job: JobRow, task: _AnyTask | None, redactor: Redactor) -> list[Field]:
     """Return a field for each stored argument, and for each further parameter. Raises `MoveRefused` if none can be edited."""
-    shown = redactor.arguments(job)
     if job.state not in EDITABLE:
         raise MoveRefused(f"job {job.id} is {job.state}: only the arguments of a failed or cancelled job can be edited")
+    shown = redactor.arguments(job)
     if not isinstance(shown, dict) or not isinstance(shown.get("*", []), list):
         raise MoveRefused(f"the arguments of job {job.id} cannot be read: enqueue a new job instead")
-    locked: set[str | int] = {slot.argument for slot in slots_of(job.args)}
-    if CELERY_ENVELOPE in shown:
-        if not isinstance(shown.get("args"), list):
-            raise MoveRefused(f"the arguments of Celery job {job.id} are not stored as JSON: send the task again instead")
-        locked |= {"id", CELERY_ENVELOPE}
+    if CELERY_ENVELOPE in shown:  # after a retry of Celery's, the worker reads a copy of the message that is stored elsewhere
+        raise MoveRefused(f"job {job.id} carries a Celery message, which cannot be edited: send the task again instead")
+    locked = {slot.argument for slot in slots_of(job.args)}
     names = redactor.positional_names(job.task, shown)
     parameters = {} if task is None else read_signature(task.function).parameters
     named = {name: each for name, each in parameters.items() if each.kind not in (each.VAR_POSITIONAL, each.VAR_KEYWORD)}
@@ -147,7 +154,7 @@ def edited_payload(app: App, job: JobRow, redactor: Redactor, texts: Mapping[str
         if text == field.text:
             continue
         if field.locked or name in ("*", "$outputs"):
-            raise ArgumentsError(f"{name} cannot be changed: it is supplied by another job, or identifies this one")
+            raise ArgumentsError(f"{name} cannot be changed: another job supplies it, or the name is reserved")
         holder: Any = unnamed if isinstance(place, int) else payload
         seen = shown["*"] if isinstance(place, int) else shown
         if text:
@@ -168,8 +175,6 @@ def edited_payload(app: App, job: JobRow, redactor: Redactor, texts: Mapping[str
     for place, value in typed.items():
         if _reveals(value, after["*"][place] if isinstance(place, int) else after.get(place)):
             raise ArgumentsError(f"the change would reveal a secret: enter its value in place of {REDACTED}")
-    if CELERY_ENVELOPE in payload and not (isinstance(after.get("args"), list) and isinstance(after.get("kwargs"), dict)):
-        raise ArgumentsError("a Celery job needs a JSON list as args and a JSON object as kwargs")
     if task is not None:
         _validate(app, edited, [*_secrets(shown, json.loads(job.args))])
     return edited.args

@@ -10,6 +10,7 @@ from werkzeug.wrappers import Response
 from rota._utils.clock import monotonic
 from rota._utils.ids import is_id
 from rota.admin import Search, SearchPage, search_jobs
+from rota.admin.arguments import can_edit
 from rota.admin.explain import explanation
 from rota.admin.graph import graph_of
 from rota.admin.search import is_retrying
@@ -114,6 +115,7 @@ def show(page: Page, id: str) -> Response:
         job=job,
         retrying=is_retrying(job, attempts[-1].failure.type if attempts and attempts[-1].failure else None),
         context=context,
+        editable=can_edit(job, page.site.redactor),
         workers=page.worker_labels([job.worker, *(attempt.worker for attempt in attempts[-_MAX_ATTEMPTS:])]),
         run=schedule_of(job.context),
         explanation=explained,
