@@ -15,6 +15,7 @@ from rota import Job, Limit, Retry, Rota
 
 ROOM = {
     "name", "key", "tasks", "size", "declared", "set", "running", "held", "full", "opens_at", "started_at", "closed_until",
+    "burst", "left",
 }  # fmt: skip
 
 LIMITED = """

@@ -18,7 +18,7 @@ from released import HERE
 from rota import Rota, State, current_job
 from rota._utils.clock import SECOND, machine_now
 from rota.stores import open_store
-from rota.stores.base.gates import EXPIRY, SIGNALS
+from rota.stores.base.gates import EXPIRY, FAIR_SHARE, SIGNALS
 from rota.testing.contract.helpers import having, join, running
 from support.newer_schema import GO_ON, migrated
 from support.workers import eventually, working
@@ -195,3 +195,13 @@ def test_signals_and_their_kin_raise_the_required_version(app: Rota, store_url: 
         assert store._database.read("needs", {})[0][0] == SIGNALS.schema
     else:
         assert int(store._client.send(b"HGET", store._client.key("version"), b"needs")) == SIGNALS.layout
+
+
+@SERVED
+def test_a_fairness_key_raises_the_required_version(app: Rota, store_url: str) -> None:
+    app.named("task").using(fair="acme").enqueue()
+    store: Any = app.store
+    if store_url.startswith(("sqlite", "postgres")):
+        assert store._database.read("needs", {})[0][0] == FAIR_SHARE.schema
+    else:
+        assert int(store._client.send(b"HGET", store._client.key("version"), b"needs")) == FAIR_SHARE.layout
