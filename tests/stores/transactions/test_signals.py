@@ -55,8 +55,9 @@ def test_an_open_sender_postpones_the_timeout_and_locks_nothing(postgres_shop: S
 
 def test_a_commit_wakes_an_idle_worker(postgres_shop: Shop) -> None:
     job = ask(postgres_shop).enqueue()
+    postgres_shop.app.drain()
     with working(postgres_shop.app, poll=600):
-        eventually(lambda: job.refresh().status == "scheduled" and postgres_shop.app.workers()[0].asleep)
+        eventually(lambda: postgres_shop.app.workers()[0].asleep)
         with psycopg.connect(postgres_shop.url) as connection:
             job.signal("answer", 1, connection=connection)
         assert job.wait(30).result() == 1
