@@ -7,9 +7,15 @@ import time
 from contextlib import contextmanager
 
 import celery.contrib.testing.worker
+import pytest
 from celery._state import _set_task_join_will_block
 
 from rota.celery.worker import Options, configured
+
+
+@pytest.fixture(autouse=True)
+def started_worker(celery_session_worker):
+    """Some tests rely on an earlier one to start the worker."""
 
 
 @contextmanager
