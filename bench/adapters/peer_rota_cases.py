@@ -14,6 +14,7 @@ import script
 import tally
 
 from rota import Cron, Limit, Rota, current_job
+from rota.tasks.fairness import FairKey
 
 JOBS_PER_KEY = 10
 
@@ -93,8 +94,8 @@ def fill_queues(jobs: int, queues: int) -> None:
 
 def fill_keys(jobs: int, keys: int) -> None:
     """Spread the jobs over this many fairness keys, or give them none."""
-    for key in range(keys) or [None]:
-        task.using(fair=key).enqueue_many((number,) for number in range(jobs // max(keys, 1)))
+    task.fair = FairKey(task.name, function, lambda argument: argument % keys) if keys else None
+    task.enqueue_many((number,) for number in range(jobs))
 
 
 def fill_large(jobs: int, size: int) -> None:
