@@ -45,10 +45,10 @@ from rota.django import app
 task = add.module_path
 assert client.post("/öps/rota/jobs/new", {"task": task}).status_code == 400
 names = re.findall(r'name="(arg-\\w+)"', client.get("/öps/rota/jobs/new", {"task": task}).content.decode())
-assert client.post("/öps/rota/jobs/new", {"task": task, **dict.fromkeys(names, "4")}).status_code == 303
+new = client.post("/öps/rota/jobs/new", {"task": task, **dict.fromkeys(names, "4")})["Location"].rpartition("/")[2]
 assert client.post("/öps/rota/jobs/arguments", {"id": result.id, "claim": 0, names[0]: "40"}).status_code == 303
-ids = [event.id for event in app.drain()]
-print(sorted(add.get_result(id).return_value for id in ids))
+app.drain()
+print([add.get_result(id).return_value for id in (new, result.id)])
 """
 
 
