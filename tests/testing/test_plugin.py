@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import sys
 import unittest
 from pathlib import Path
 
@@ -23,6 +24,13 @@ app = Rota("postgresql://production.invalid/shop")
 @app.task
 def send_receipt(order_id: int) -> None: ...
 """
+
+
+@pytest.fixture(autouse=True)
+def own_modules(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Other tests in this process may have imported modules with the names of a project's."""
+    for name in [name for name in sys.modules if name.partition(".")[0] in ("shop", "tasks")]:
+        monkeypatch.delitem(sys.modules, name)
 
 
 @pytest.fixture
