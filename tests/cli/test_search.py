@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import logging
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -69,3 +70,29 @@ def test_a_task_is_paused_listed_and_resumed(app: Rota) -> None:
     assert "charge 1 0 by Ada" in " ".join(run(app, "tasks").output.split())
     assert json.loads(run(app, "tasks", "--json").output)["tasks"][0]["paused"]
     assert "paused: task 'charge' is paused" in run(app, "check").output
+
+
+@pytest.mark.parametrize(
+    "command", [["--search", "", "cancel", "--task", "ship"], ["cancel", "--search", '""'], ["cancel", "--search", "'' ''"]]
+)
+def test_an_empty_search_selects_no_job(app: Rota, command: list[str]) -> None:
+    job = app.send("ship")
+    refused = run(app, "jobs", *command, "--yes")
+    assert (refused.exit_code != 0, "text to search for" in refused.output, states(job)) == (True, True, ["queued"])
+
+
+def test_actions_are_logged_without_values_once_the_logger_has_a_level(app: Rota, caplog: pytest.LogCaptureFixture) -> None:
+    caplog.set_level(logging.INFO)
+    id = run(app, "send", "login", "--kwargs", '{"password": "a"}').output.split()[-1]
+    app.cancel(id)
+    caplog.set_level(logging.INFO, "rota.cli")
+    run(app, "jobs", "retry", id, "--set", "password=hunter2")
+    for kind in ("tasks", "queues"):
+        for action in ("pause", "resume", "resume"):
+            run(app, kind, action, "login")
+    other = run(app, "send", "login", "hunter2").output.split()[-1]
+    assert [record.getMessage().partition(": ")[2] for record in caplog.records if record.name == "rota.cli"] == [
+        f"edited the arguments ['password'] of job {id} and retried it",
+        *(f"{action} {kind} 'login'" for kind in ("task", "queue") for action in ("paused", "resumed")),
+        f"enqueued job {other} of task 'login'",
+    ]

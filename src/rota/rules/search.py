@@ -49,7 +49,7 @@ class Query(Struct, frozen=True):
 
 
 def parse_query(text: str) -> Query:
-    """Parse a search. Raises `ConfigError` if it is too long.
+    """Parse a search. Raises `ConfigError` if it is too long, or only empty quotes.
 
     >>> [(term.name, term.value) for term in parse_query('order_id=4711, to="Ada L" timeout').terms]
     [('order_id', '4711'), ('to', 'Ada L'), (None, 'timeout')]
@@ -65,6 +65,8 @@ def parse_query(text: str) -> Query:
             terms.append(_term(_unquoted(found["value"]), name, found[0].rstrip(",}")))
         else:
             terms.append(_term(_unquoted(found["phrase"]) if found["phrase"] else found["word"].rstrip(",:…") or found["word"]))
+    if terms and not any(term.name or term.value for term in terms):  # it must not select every job
+        raise ConfigError(f"search={brief(text)}: put the text to search for between the quotes")
     return Query(terms, ids)
 
 

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import getpass
-import socket
 from collections.abc import Sequence
 from datetime import datetime
 
@@ -13,6 +11,7 @@ from rota._utils.clock import Micros, to_datetime
 from rota.admin.queues import Queue
 from rota.admin.records import queue_record
 from rota.app import Rota
+from rota.cli.audit import audit, current_user
 from rota.cli.loader.options import app_or_url_options, current_time, open_existing_app
 from rota.cli.output.console import echo
 from rota.cli.output.humanize import elapsed, state_cells
@@ -76,6 +75,7 @@ def pause(ctx: click.Context, name: str, seconds: float | None, until: datetime 
     app = open_existing_app(ctx)
     known = sorted({queue.name for queue in app.queues()} | {task.queue for task in app.store.declarations()})
     app.pause(name, until if until is not None else seconds, current_user() if by is None else by)
+    audit(f"paused queue {name!r}")
     paused = _find_queue(app, name)
     if name not in known:
         others = ", ".join(known) or "none"
@@ -103,7 +103,8 @@ def resume(ctx: click.Context, name: str, as_json: bool) -> None:
       rota queues resume mail
     """
     app = open_existing_app(ctx)
-    was_paused = app.resume(name)
+    if was_paused := app.resume(name):
+        audit(f"resumed queue {name!r}")
     queue = _find_queue(app, name)
     if as_json:
         write_json(queue_record(queue))
@@ -162,11 +163,3 @@ def _describe_backlog(queue: Queue) -> str:
     if not queue.due:
         return "no due jobs are waiting"
     return "1 due job is waiting" if queue.due == 1 else f"{queue.due} due jobs are waiting"
-
-
-def current_user() -> str:
-    try:
-        user = getpass.getuser()
-    except (OSError, KeyError, ImportError):  # the user id has no name
-        user = "someone"
-    return f"{user} on {socket.gethostname()}"

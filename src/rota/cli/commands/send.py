@@ -10,6 +10,7 @@ from rota._utils.text import parse_bool
 from rota.admin.arguments import RepeatedKey, loads
 from rota.admin.records import job_record
 from rota.app import Rota
+from rota.cli.audit import audit
 from rota.cli.loader.options import app_or_url_options, open_app
 from rota.cli.output.console import echo
 from rota.cli.output.json import write_json
@@ -74,6 +75,8 @@ def send(
     if app.url.startswith("memory:"):
         raise click.UsageError("a job in memory:// would be lost when this command exits: use a persistent store")
     job = _enqueue(app, name, as_declared(app, name, args, positional), named, options)
+    if not job.existed or options["replace"]:
+        audit(f"{'replaced' if job.existed else 'enqueued'} job {job.id} of task {name!r}")
     if job.existed:
         effect = "it was replaced" if options["replace"] else "none was added"
         echo(f"rota: an unfinished job of {name} has the key {options['key']!r}, so {effect}", err=True)

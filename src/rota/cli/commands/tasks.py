@@ -11,7 +11,7 @@ from rota.admin.failures import read_retrying
 from rota.admin.queues import pause_warning
 from rota.admin.records import iso_timestamp
 from rota.app import Rota
-from rota.cli.commands.queues import current_user
+from rota.cli.audit import audit, current_user
 from rota.cli.loader.options import app_or_url_options, open_existing_app
 from rota.cli.output.console import echo
 from rota.cli.output.json import write_json
@@ -79,6 +79,7 @@ def pause(ctx: click.Context, name: str, seconds: float | None, by: str | None) 
     """
     app = open_existing_app(ctx)
     app.pause_task(name, seconds, current_user() if by is None else by)
+    audit(f"paused task {name!r}")
     if name not in (known := _unfinished(app)):
         echo(f"rota: no job, worker or app names task {name!r}{did_you_mean(name, known)}", err=True)
     if warning := pause_warning(app.workers(), name):
@@ -97,7 +98,9 @@ def resume(ctx: click.Context, name: str) -> None:
     Examples:
       rota tasks resume shop.tasks.charge
     """
-    echo(f"{name} is resumed" if open_existing_app(ctx).resume_task(name) else f"{name} was not paused")
+    if was_paused := open_existing_app(ctx).resume_task(name):
+        audit(f"resumed task {name!r}")
+    echo(f"{name} is resumed" if was_paused else f"{name} was not paused")
 
 
 def _unfinished(app: Rota) -> Counter[str]:

@@ -17,6 +17,7 @@ from rota.admin.redaction import Redactor
 from rota.admin.search import Search
 from rota.admin.waits import steps_of
 from rota.app import Rota
+from rota.cli.audit import audit
 from rota.cli.commands.jobs.bulk import PAST_TENSE, BulkOptions, Change, bulk_change, report_stranded
 from rota.cli.commands.jobs.filters import filter_options, filter_options_with, given_filters, resolve_id
 from rota.cli.commands.jobs.followers import print_dry_run, retry_matching
@@ -120,6 +121,7 @@ def _retry_edited(
         change_by_ids(ctx, app, Change(Transition.RETRY), [job.id], dry_run, as_json, followers)
         return
     changed, revived = retry_edited(app.store, job, args, app.now(), followers=followers, fresh=fresh)
+    audit(f"edited the arguments {list(values)!r} of job {job.id} and retried it")
     _report(ctx, app, Transition.RETRY, [changed], revived, as_json)
 
 

@@ -66,8 +66,9 @@ class _Statuses(click.Choice):  # type: ignore[type-arg]  # not generic in click
 
 def given_filters(ctx: click.Context) -> dict[str, Any]:
     """Return this command's filters, falling back to its parent's, as in `rota jobs --queue mail retry`."""
-    if (search := ctx.params.get("search")) is not None and not search.strip():  # it must not select every job
-        raise click.UsageError("--search is empty: pass the text to search for")
+    for each in filter(None, (ctx, ctx.parent)):
+        if (search := each.params.get("search")) is not None and not search.strip():  # it must not select every job
+            raise click.UsageError("--search is empty: pass the text to search for")
     own = _filters_of(ctx)
     inherited = {} if ctx.parent is None else _filters_of(ctx.parent)
     return {"status": (), "queue": None, "task": None, "key": None, "search": None, "failing": False} | inherited | own
