@@ -195,6 +195,7 @@ def test_a_stopping_worker_is_marked(memory: Rota) -> None:
             "reason = cast(x'ff' as text)",
             "due = 9000000000000000000",
             "created_at = -9000000000000000000",
+            "due = 'x', created_at = 'x', priority = 'x', claim = 'x', max_attempts = 'x', claimed_at = 'x'",
         ),
     ],
 )
@@ -222,3 +223,14 @@ def test_a_corrupt_job_in_redis_breaks_no_page() -> None:
             redis.set(f"{{rota}}:job:{job.id.replace('-', '')}", b"\xc1", xx=True)
         assert {client_of(app).get(path).status_code for path in PAGES} == {200}
         assert len(listed(client_of(app).get("/jobs"))) == len(shop.jobs) - 2
+
+
+def test_a_failed_job_with_text_for_its_times_is_listed(tmp_path: Path) -> None:
+    with Rota(f"sqlite:///{tmp_path}/jobs.db") as app, closing(sqlite3.connect(tmp_path / "jobs.db")) as file, file:
+        job = flaky(app, "receipt", [True], retry=False).enqueue(1)
+        app.drain()
+        file.execute("update rota_history set finished_at = 'x', took = 'x'")
+        file.commit()
+        for path in (*PAGES, f"/jobs/{job.id}"):
+            assert client_of(app).get(path).status_code == 200, path
+        assert "receipt" in text(client_of(app).get("/failures"))

@@ -30,12 +30,12 @@ def finished_counts(database: Database) -> list[Count]:
     sampled: dict[tuple[str, str, str], Micros] = {}
     earliest: dict[str, Micros] = {}
     for state in {row[2] for row in counters}:
-        for queue, task, due in database.read("earliest_finished", {"state": state, "limit": _OLDEST_SAMPLE}):
-            sampled[queue, task, state] = due
+        for queue, task, stored in database.read("earliest_finished", {"state": state, "limit": _OLDEST_SAMPLE}):
+            sampled[queue, task, state] = due = rows.number(stored)
             earliest[state] = min(due, earliest[state]) if state in earliest else due
     return [
         Count(queue, task, State(state), jobs, max(due, sampled.get((queue, task, state)) or earliest.get(state) or due))
-        for queue, task, state, jobs, due in counters
+        for queue, task, state, jobs, due in ((*row[:4], rows.number(row[4])) for row in counters)
     ]
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Container, Iterable, Mapping, Sequence
 from itertools import starmap
 from operator import attrgetter
-from typing import assert_never
+from typing import Any, assert_never
 
 import msgspec
 from msgspec.structs import astuple
@@ -33,6 +33,7 @@ from rota.model import (
     TaskRow,
     WorkerRow,
 )
+from rota.model.queries import FailedJob
 from rota.stores.base.dialect import Call, Params, Row
 
 _encode = msgspec.json.Encoder().encode
@@ -46,6 +47,11 @@ _ABOVE_MAX_PRIORITY = 2**32
 """Greater than any priority, so that the whole queue sorts after it."""
 _COMMON_COLUMNS = 24
 """The columns of a job that both tables have, up to its context."""
+_NUMERIC_FIELDS = (
+    *("priority", "due", "created_at", "claim", "excused", "max_attempts", "claimed_at", "finished_at", "took"),
+    *("expires_at", "replaced", "max_due", "waits", "not_before"),
+)
+_numbers = attrgetter(*_NUMERIC_FIELDS)
 _NO_ID = "00000000-0000-0000-0000-000000000000"
 
 
@@ -299,6 +305,25 @@ def job(row: Row) -> JobRow:
     return JobRow(*fields)
 
 
+def listed_job(row: Row) -> JobRow:
+    """Convert a job's row that may be corrupt, as `number` does."""
+    found = job(row)
+    if {str, bytes}.isdisjoint(map(type, _numbers(found))):
+        return found
+    return msgspec.structs.replace(found, **{name: number(getattr(found, name)) for name in _NUMERIC_FIELDS})
+
+
+def number(value: Any) -> Any:
+    """Return a numeric column's value. SQLite also stores text there, which reads as 0, so that one row breaks no listing."""
+    return 0 if isinstance(value, str | bytes) else value
+
+
+def failed_job(row: Row) -> FailedJob:
+    found = FailedJob(*row)
+    at = number(found.failed_at)
+    return found if at == found.failed_at else msgspec.structs.replace(found, failed_at=at)
+
+
 def attempt(row: Row) -> AttemptRow:
     """Convert an attempt's row. It has a failure only if an error or a reason was stored."""
     *fields, kind, message, trace = row
@@ -341,7 +366,7 @@ def worker(row: Row) -> WorkerRow:
 
 def count(row: Row) -> Count:
     queue, task, state, jobs, oldest = row
-    return Count(queue, task, State(state), jobs, oldest)
+    return Count(queue, task, State(state), jobs, number(oldest))
 
 
 def as_json(value: object) -> str:

@@ -345,21 +345,21 @@ class SqlStore:
         return self._dialect
 
     def get(self, ids: Sequence[str]) -> list[JobRow]:
-        return [rows.job(row) for row in self._database.read("get", {"ids": list(ids)})]
+        return [rows.listed_job(row) for row in self._database.read("get", {"ids": list(ids)})]
 
     def attempts(self, id: str) -> list[AttemptRow]:
         return [rows.attempt(row) for row in self._database.read("attempts", {"ids": [id]})]
 
     def find(self, which: Filter, limit: int, before: str | None = None) -> list[JobRow]:
         query = "find_key" if which.key is not None else "find_failed" if which.states == (State.FAILED,) else "find"
-        return [rows.job(row) for row in self._database.read(query, rows.find_params(which, limit, before))]
+        return [rows.listed_job(row) for row in self._database.read(query, rows.find_params(which, limit, before))]
 
     def counts(self) -> list[Count]:
         return [rows.count(row) for row in self._database.read("counts", {})]
 
     def unfinished(self) -> list[Unfinished]:
         return [
-            Unfinished(queue, State(state), worker, jobs, oldest)
+            Unfinished(queue, State(state), worker, jobs, rows.number(oldest))
             for queue, state, worker, jobs, oldest in self._database.read("unfinished", {})
         ]
 
@@ -370,11 +370,11 @@ class SqlStore:
         ]
 
     def latest(self, state: State, limit: int) -> list[JobRow]:
-        return [rows.job(row) for row in self._database.read("latest", {"state": state.value, "limit": limit})]
+        return [rows.listed_job(row) for row in self._database.read("latest", {"state": state.value, "limit": limit})]
 
     def unfinished_counts(self, now: Micros | None = None) -> list[UnfinishedCount]:
         return [
-            UnfinishedCount(queue, task, State(state), jobs, oldest, overdue)
+            UnfinishedCount(queue, task, State(state), jobs, rows.number(oldest), overdue)
             for queue, task, state, jobs, oldest, overdue in self._database.read("unfinished_counts", {"now": now})
         ]
 
@@ -393,10 +393,10 @@ class SqlStore:
         return {id: kind for id, kind in self._database.read("error_types", {"ids": list(ids)}) if kind}
 
     def failures(self, limit: int) -> list[FailedJob]:
-        return [FailedJob(*row) for row in self._database.read("failures", {"limit": limit, "number": MAX_ERROR_LENGTH})]
+        return [rows.failed_job(row) for row in self._database.read("failures", {"limit": limit, "number": MAX_ERROR_LENGTH})]
 
     def retrying(self, limit: int) -> list[FailedJob]:
-        return [FailedJob(*row) for row in self._database.read("retrying", {"limit": limit, "number": MAX_ERROR_LENGTH})]
+        return [rows.failed_job(row) for row in self._database.read("retrying", {"limit": limit, "number": MAX_ERROR_LENGTH})]
 
     def permit_holders(self, name: str, key: str, limit: int) -> list[str]:
         return [id for (id,) in self._database.read("permit_holders", {"name": name, "key": key, "limit": limit})]
