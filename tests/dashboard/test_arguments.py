@@ -170,3 +170,28 @@ def test_a_huge_argument_does_not_prevent_the_edit_of_another(memory: Rota) -> N
     job = failed(memory, text="é" * 200_000, copies=0)
     assert "retried the job" in text(edit(client_of(memory), job, copies="1"))
     assert json.loads(job.refresh().row.args) == {"text": "é" * 200_000, "copies": 1}
+
+
+def test_digits_are_text_for_every_kind_of_text_parameter(memory: Rota) -> None:
+    @memory.task(name="label", retry=False, keep_result=True)
+    def label(zip: str, /, *lines: str, **extra: str) -> list[str]:
+        return [str(int(zip)), *lines, *extra.values()]
+
+    client, job = client_of(memory), label.enqueue("none", "a", floor="b")
+    memory.drain()
+    assert "retried the job" in text(edit(client, job, zip="10115", floor="3", **{"2": "7"}))
+    assert "Enqueued label." in text(post(client, "/jobs/new", {"task": "label", "arg-zip": "10117"}))
+    memory.drain()
+    assert [each.result() for each in memory.jobs()] == [["10117"], ["10115", "7", "3"]]
+
+
+def test_an_edited_follower_of_a_failed_job_is_reported_as_still_cancelled(app: Rota) -> None:
+    parent = failed(app)
+    follower = app.tasks["anything"].using(after=parent).enqueue(note="a")
+    app.drain()
+    report = text(edit(client_of(app), follower, note="b"))
+    assert f"did not succeed either: revive it with `rota jobs retry {parent.id} --followers`" in report
+    last = app.tasks["anything"].using(after=follower).enqueue()
+    app.drain()
+    assert f"revive them with `rota jobs retry {parent.id} --followers`" in text(edit(client_of(app), follower, note="c"))
+    assert states(follower, last) == ["cancelled", "cancelled"]

@@ -20,7 +20,7 @@ from rota._utils.text import parse_bool
 from rota.admin.followers import retry_with_followers
 from rota.admin.jobs import change, was_applied
 from rota.admin.redaction import CELERY_ENVELOPE, REDACTED, Redactor
-from rota.codec import Signature, encode_untyped
+from rota.codec import encode_untyped
 from rota.codec.json_values import check_size, encode_json
 from rota.codec.pending import slots_of
 from rota.errors import ArgumentsError, ConfigError, MoveRefused
@@ -80,7 +80,7 @@ def read_call(task: _AnyTask, texts: Mapping[str, str], max_payload: int) -> tup
     args: list[Any] = []
     kwargs: dict[str, Any] = {}
     parameters = read_signature(task.function).parameters.values()
-    given = {each.name: read_value(task.signature, each.name, texts[each.name]) for each in parameters if texts.get(each.name)}
+    given = {each.name: read_value(task, each.name, texts[each.name]) for each in parameters if texts.get(each.name)}
     _check_no_placeholder(given)
     by_position = any(each.kind is each.VAR_POSITIONAL and each.name in given for each in parameters)
     for index, each in enumerate(parameters):
@@ -123,7 +123,7 @@ def fields_of_job(job: JobRow, task: _AnyTask | None, redactor: Redactor) -> lis
     fields = [
         Field(
             name,
-            "" if value is REDACTED else _text(None if task is None else task.signature, name, value),
+            "" if value is REDACTED else _text(task, name, value),
             _field(named[name], redactor).hint if name in named else "",
             secret=value is REDACTED,
             locked=place in locked,
@@ -158,7 +158,7 @@ def edited_payload(app: App, job: JobRow, redactor: Redactor, texts: Mapping[str
         holder: Any = unnamed if isinstance(place, int) else payload
         seen = shown["*"] if isinstance(place, int) else shown
         if text:
-            typed[place] = read_value(None if task is None else task.signature, name, text)
+            typed[place] = read_value(task, name, text)
             before = (None, None) if field.place is None else (seen[place], loads(bytes(holder[place]).decode()))
             holder[place] = _with_secrets(name, typed[place], *before)
         elif isinstance(place, int):
@@ -205,19 +205,14 @@ def retry_edited(
     return changed, [each for each in revived if was_applied(Transition.RETRY, each)]
 
 
-def read_value(signature: Signature | None, name: str, text: str) -> Any:
+def read_value(task: _AnyTask | None, name: str, text: str) -> Any:
     """Return the first reading that the parameter accepts: the JSON value, the text, or a word such as `True` or `None`."""
     readings: list[Any] = [text]
     with suppress(ValueError, RecursionError):
         readings.insert(0, loads(text))
     if (flag := parse_bool(text)) is not None or text == "None":
         readings.append(flag)
-    for value in readings if signature is not None else ():
-        with suppress(ArgumentsError, UnicodeEncodeError):
-            if signature is not None and signature.has_parameter(name):
-                signature.decode_argument(name, encode_json(value))
-                return value
-    return readings[0]
+    return next((value for value in readings if task is not None and _accepts(task, name, value)), readings[0])
 
 
 def loads(text: str) -> Any:
@@ -232,6 +227,20 @@ def loads(text: str) -> Any:
         return Raw(digits.encode())
 
     return json.loads(text, parse_constant=number, parse_float=number, object_pairs_hook=_unique_keys)
+
+
+def _accepts(task: _AnyTask, name: str, value: Any) -> bool:
+    """Return whether the value fits a field: a parameter, a numbered item of `*args` or an item of `**kwargs`."""
+    parameters = read_signature(task.function).parameters
+    if name not in parameters:
+        kind, value = (_Parameter.VAR_POSITIONAL, [value]) if name.isdigit() else (_Parameter.VAR_KEYWORD, {name: value})
+        name = next((each.name for each in parameters.values() if each.kind is kind), "")
+    try:
+        if name:
+            task.signature.decode_argument(name, encode_json(value))
+    except (ArgumentsError, UnicodeEncodeError):
+        return False
+    return bool(name)
 
 
 def _unique_keys(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
@@ -259,11 +268,11 @@ def _hint(parameter: _Parameter) -> str:
     return "" if hint is parameter.empty else hint if isinstance(hint, str) else inspect.formatannotation(hint)
 
 
-def _text(signature: Signature | None, name: str, value: Any) -> str:
+def _text(task: _AnyTask | None, name: str, value: Any) -> str:
     """Return the text that `read_value` turns into the value: without quotes, if that is unambiguous."""
     if isinstance(value, str) and value and value.isprintable() and value == value.strip():
         with suppress(ArgumentsError):
-            if read_value(signature, name, value) == value:
+            if read_value(task, name, value) == value:
                 return value
     text = json.dumps(value, ensure_ascii=False)
     if not text.isprintable():

@@ -121,10 +121,13 @@ def cancelled_followers(
 
 def stranded_by(store: Store, retried: Iterable[Changed], revived: Iterable[Changed] = ()) -> Stranded:
     """Return the followers that are cancelled after these jobs were retried, with these of their followers."""
-    if again := {row.id: parent for row in _rows(store, _restarted(revived)) if (parent := cancelled_by(row))}:
-        return Stranded(len(again), blocked_by=sorted({parent for parent in again.values() if parent not in again}))
-    parents = _restarted(retried)
-    causes = cancelled_followers(store, parents)[1]
+    retried = list(retried)
+    again = _cancelled_again(store, (each for each in retried if each.after is State.SCHEDULED))
+    if followers_again := _cancelled_again(store, revived):
+        return _blocked(again | followers_again)
+    causes = cancelled_followers(store, [id for id in _restarted(retried) if id not in again])[1]
+    if again and not causes:
+        return _blocked(again)
     return Stranded(len(causes), sorted(id for id, parent in causes.items() if parent not in causes))
 
 
@@ -140,6 +143,15 @@ def find_stranded(store: Store, rows: Iterable[JobRow]) -> list[str]:
     states = {row.id: row.state for row in _rows(store, set(causes.values()))}
     states |= {id: kept.state for id in {*causes.values()} - states.keys() if (kept := extended(store).kept_outcome(id))}
     return [id for id, parent in causes.items() if states.get(parent) not in _DEAD]
+
+
+def _cancelled_again(store: Store, changed: Iterable[Changed]) -> dict[str, str]:
+    """Return the retried jobs that a parent has cancelled again, each with that parent."""
+    return {row.id: parent for row in _rows(store, _restarted(changed)) if (parent := cancelled_by(row))}
+
+
+def _blocked(again: dict[str, str]) -> Stranded:
+    return Stranded(len(again), blocked_by=sorted({parent for parent in again.values() if parent not in again}))
 
 
 def _restarted(changed: Iterable[Changed]) -> list[str]:

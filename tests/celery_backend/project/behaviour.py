@@ -21,8 +21,10 @@ from kombu.exceptions import ContentDisallowed
 from opentelemetry import trace
 from shop import app, events, native
 
-from rota import ConfigError, NotSupported, RotaError
+from rota import ConfigError, NotSupported, Rota, RotaError
+from rota.admin.arguments import can_enqueue
 from rota.celery import beat, checks, transfer
+from rota.celery.runner import Runner
 from rota.celery.values import values_at
 
 ROTA = (sys.executable, "-m", "rota", "celery")
@@ -362,3 +364,15 @@ def test_other_pools_run_tasks_in_the_worker_and_refuse_time_limits(pool):
         assert get(shop.limited.apply_async(kwargs={"tenant": pool}, queue=pool)) == process.pid
         with pytest.raises(Exception, match="cannot stop a thread"):
             get(shop.echo.apply_async(queue=pool, soft_time_limit=5))
+
+
+def test_the_form_for_new_jobs_offers_no_celery_task():
+    with Celery(set_as_current=False) as celery, Rota("memory://") as rota:
+
+        @celery.task(name="of_celery", shared=False)
+        def of_celery(): ...
+
+        rota.task(name="of_rota")(lambda: None)
+        Runner(celery, rota, rota.url, "host", isolated=False).declare()
+        assert "of_celery" in rota.tasks
+        assert [name for name, task in rota.tasks.items() if can_enqueue(task)] == ["of_rota"]
