@@ -186,6 +186,67 @@ def test_a_signal_ends_its_wait_beside_a_longer_sleep(timed):
     assert (seen, job.refresh().status) == ([1], "scheduled")
 
 
+async def first_of(*names, **options):
+    waits = {asyncio.create_task(current_job().areceive(name, **options)): name for name in names}
+    [done], rest = await asyncio.wait(waits, return_when=asyncio.FIRST_COMPLETED)
+    for wait in rest:
+        wait.cancel()
+    done.result()
+    return waits[done]
+
+
+@pytest.mark.parametrize("order", [("approve", "reject"), ("reject", "approve")])
+def test_the_winner_of_a_race_of_signals_wins_every_replay(timed, order):
+    @timed.task(keep_result=True)
+    async def review() -> list[str]:
+        winner = await first_of("approve", "reject")
+        acted = await current_job().astep("act", lambda: winner)
+        await current_job().asleep("cool off", "1h")
+        return [winner, acted]
+
+    job = review.enqueue()
+    timed.drain()
+    for name in order:
+        job.signal(name)
+        timed.drain()
+        assert [step.name for step in job.steps()] == ["approve", "reject", "act", "cool off"]
+    drain_through(timed, hours=2)
+    assert job.result() == [order[0]] * 2
+
+
+def test_the_loser_of_a_race_can_be_received_again(timed):
+    @timed.task(keep_result=True)
+    async def chat() -> int:
+        turn = 0
+        while await first_of("stop", f"reply {turn}") != "stop":
+            turn += 1
+        return turn
+
+    job = chat.enqueue()
+    for name in ("reply 0", "reply 1", "stop"):
+        job.signal(name)
+        timed.drain()
+    assert job.result() == 2
+
+
+@pytest.mark.parametrize("group", [True, False])
+def test_the_timeout_of_one_concurrent_wait_ends_the_others(timed, group):
+    @timed.task
+    async def both() -> None:
+        waits = [current_job().areceive("a"), current_job().areceive("b", timeout="1h")]
+        if group:
+            async with asyncio.TaskGroup() as tasks:
+                for wait in waits:
+                    tasks.create_task(wait)
+        else:
+            await asyncio.gather(*waits)
+
+    job = both.enqueue()
+    drain_through(timed, hours=2)
+    assert job.refresh().status == "failed"
+    assert "the signal 'b' did not come in time" in job.reason
+
+
 def declare_fan(app, broken, **options):
     @app.task(keep_result=True)
     def part(n: int) -> int:

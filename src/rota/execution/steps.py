@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import inspect
 import logging
+import math
 import threading
 import time
 from collections import Counter
@@ -47,7 +48,7 @@ from rota.model.control import Abandon, Halt, Suspend
 from rota.model.workflows import Joined
 from rota.rules.dependencies import MISSING
 from rota.rules.options import check_flag, check_name
-from rota.rules.steps import ERROR, GATHER, ONCE, SIGNAL, Match, call_keys, match_calls, split_name, stored_name
+from rota.rules.steps import ERROR, GATHER, ONCE, SEEN, SIGNAL, Match, call_keys, match_calls, split_name, stored_name
 from rota.stores.base import SignalStore, WorkflowStore
 from rota.stores.base.extended import Locked
 from rota.stores.base.gates import SIGNALS
@@ -150,6 +151,8 @@ class Steps:
         self._unsaved: list[_Error] = []
         self._saved_errors: list[tuple[BaseException, str]] = []
         self._suspensions: dict[str, Origin] = {}
+        self._unraised: dict[str, Suspend] = {}
+        """The suspensions of concurrent waits for signals, until it is their turn."""
         self._halt: Halt | None = None
         self.writer: StreamWriter | None = None
 
@@ -228,11 +231,14 @@ class Steps:
 
     def receive(self, name: str, kind: object, timeout: Timeout) -> Any:
         with self._waiting(name) as caught:
-            return self._receive(name, kind, timeout, caught)
+            decode = self._signal_decoder(name, kind)
+            return self._received(name, decode, self._find_signal(name, timeout, caught))
 
     async def areceive(self, name: str, kind: object, timeout: Timeout) -> Any:
         with self._waiting(name) as caught:
-            return await in_new_thread(lambda: self._receive(name, kind, timeout, caught))
+            decode, find = self._signal_decoder(name, kind), partial(self._find_signal, name, timeout, caught)
+            found = await (self._find_in_turn(name, find) if self._is_concurrent() else in_new_thread(find))
+            return self._received(name, decode, found)
 
     def emit(self, name: str, value: object) -> None:
         text = encode_value(value, f"the item of the stream {check_name('stream', name)!r}", self._client.max_payload)
@@ -288,6 +294,7 @@ class Steps:
     def last_halt(self) -> Halt | Suspend | None:
         """Like `halt`, once the task function has ended. Of concurrent waits, one that listens must not wait for the others."""
         halt, waits = self.halt, [cast(Suspend, each.error) for each in list(self._suspensions.values())]
+        waits += list(self._unraised.values())
         if not isinstance(halt, Suspend) or halt.__cause__ is not None or not any(each.listens for each in waits):
             return halt
         timed = [each.wait for each in waits if not each.parked]
@@ -349,19 +356,22 @@ class Steps:
         if (left := deadline - self._now()) > 0 and not self._client.app.eager:
             raise Suspend(max(left, _MIN_SLEEP), reason, listens=True)
 
-    def _receive(self, name: str, kind: object, timeout: Timeout, caught: list[_Error]) -> Any:
+    def _signal_decoder(self, name: str, kind: object) -> Callable[[str], Any]:
+        try:
+            return value_decoder(kind, f"the signal {name!r}")
+        except ArgumentsError as error:
+            self._fail(Abandon(str(error)))
+
+    def _find_signal(self, name: str, timeout: Timeout, caught: list[_Error]) -> Link | SavedError:
+        """Return the signal, its timeout or the saved error of that, or suspend the job."""
         deadline, stored, store = self._deadline(timeout), stored_name(name, SIGNAL), self._signal_store()
         if self._client.app.eager and deadline == NEVER:
             raise NotSupported(
                 f"eager mode cannot wait for the signal {name!r}: pass a timeout, or use rota.testing.fresh_store(app)"
             )
-        try:
-            decode = value_decoder(kind, f"the signal {name!r}")
-        except ArgumentsError as error:
-            self._fail(Abandon(str(error)))
         self._prepare(name, caught)
         if (saved_error := self._saved_error(name)) is not None:
-            self._raise_again(name, saved_error)
+            return saved_error
         if self._tries[name]:
             self._fail(Abandon(f"the wait for the signal {name!r} has timed out for good: wait again under another name"))
         deadline = self._begin_wait(stored, deadline)
@@ -372,11 +382,49 @@ class Steps:
                 signal = read_signal(store, self._job.id, stored)
         if signal is None:  # a fresh retry has dropped it
             self._lose()
-        if signal.result is None:
+        return signal
+
+    async def _find_in_turn(self, name: str, find: Callable[[], Link | SavedError]) -> Link | SavedError:
+        """End concurrent waits in the order in which runs first found their signals, so that a race keeps its winner.
+
+        Those without a signal come last, and the task may cancel them before they suspend it.
+        """
+        order, mark = self._order(), stored_name(name, SEEN)
+        outcomes: list[Link | SavedError | Suspend] = []
+
+        def look() -> None:
+            try:
+                outcomes.append(found := find())
+            except Suspend as suspend:
+                outcomes.append(suspend)
+                return
+            assert self._saved is not None
+            if isinstance(found, Link) and found.result is not None and mark not in self._saved:
+                self._write(mark, "null")
+                self._positions[name], self._saved[mark] = len(self._saved), "null"
+
+        with order.held():
+            await order.in_thread(look)
+        if not isinstance(found := outcomes.pop(), Suspend):
+            new_timeout = isinstance(found, Link) and found.result is None
+            await order.turn(len(self._saved or ()) if new_timeout else self._positions.get(name, 0))
+            return found
+        self._unraised[name] = found
+        try:
+            await order.turn(math.inf)
+        finally:
+            if not self._suspensions:  # otherwise another wait's suspension may have cancelled it, and its deadline counts
+                del self._unraised[name]
+        raise found
+
+    def _received(self, name: str, decode: Callable[[str], Any], found: Link | SavedError) -> Any:
+        if isinstance(found, SavedError):
+            self._raise_again(name, found)
+        if found.result is None:
             with self._calling(name):
                 raise SignalTimeout(f"the signal {name!r} did not come in time")
         try:
-            return decode(signal.result)
+            return decode(found.result)
         except ArgumentsError as error:
             self._fail(Abandon(f"{error}; {_START_OVER}, and send the signal again"))
 

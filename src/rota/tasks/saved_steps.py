@@ -11,7 +11,7 @@ from msgspec import Struct
 from rota._utils.clock import Micros, to_datetime
 from rota.codec.step_errors import TYPES, decode_error
 from rota.model import Link, State, Waiting
-from rota.rules.steps import ERROR, GATHER, ONCE, SIGNAL, split_name
+from rota.rules.steps import ERROR, GATHER, ONCE, SEEN, SIGNAL, split_name
 from rota.rules.waits import gathered, wake_time
 from rota.stores.base import WorkflowStore
 
@@ -63,8 +63,8 @@ def read_steps(store: WorkflowStore, job: str) -> list[Step]:
 
 
 def step_links(store: WorkflowStore, job: str) -> list[Link]:
-    """Return the links of a job's steps, without the marks on its gathers."""
-    return [step for step in store.steps(job) if split_name(step.name)[1] not in (ONCE, GATHER)]
+    """Return the links of a job's steps, without the marks on its gathers and signals."""
+    return [step for step in store.steps(job) if split_name(step.name)[1] not in (ONCE, GATHER, SEEN)]
 
 
 def describe(store: WorkflowStore, step: Link) -> SavedStep:
