@@ -198,6 +198,17 @@ def test_signals_and_their_kin_raise_the_required_version(app: Rota, store_url: 
 
 
 @SERVED
+@pytest.mark.slow
+def test_a_signal_shuts_out_an_older_worker(app: Rota, old_worker: Start) -> None:
+    worker = old_worker()
+    job = app.send("endless")
+    eventually(lambda: job.refresh().status is State.RUNNING)
+    assert job.signal("approval")
+    assert "install a newer Rota here" in worker.communicate(timeout=60)[1]
+    assert job.refresh().status is State.QUEUED
+
+
+@SERVED
 def test_a_fairness_key_raises_the_required_version(app: Rota, store_url: str) -> None:
     app.named("task").using(fair="acme").enqueue()
     store: Any = app.store
