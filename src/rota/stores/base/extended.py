@@ -136,7 +136,8 @@ class SignalStore(WorkflowStore, Protocol):
       error and gone on. If that is the wait of a gather, the job does not wait for its children before it runs.
     - A retry that drops a job's steps drops its signals and items too. The last item of a stream stays without its result.
     - A job with `halt` that fails is always kept, and never pruned. It counts as unfinished for the later jobs of its sequence,
-      and a manual retry leaves it in its place.
+      and a manual retry leaves it in its place. It then keeps the outcome of a parent that is behind another job in a sequence,
+      or waits for one that is.
     - The first signal, item or job with `halt` shuts out older workers (`ExtendedStore.require`).
     """
 

@@ -138,9 +138,12 @@ def retry_finished(run: Run, finished: Mapping[str, State], now: Micros | None, 
             if not run("named_links", {"job_id": job, "name": name + AT_MOST_ONCE, "number": -1, "limit": 1})
         }
         level = _lock_repeated(run, [link.parent for link in reopened if (link.job, link.name) in repeated])
+    halted = {id for (id,) in run("in_sequences", {"ids": retried})} if links else set()  # the others have yet to join
+    predecessors = run_steps(run, _join_sequences(sequences))
     if links:
+        links = _without_parents_behind(run, links, halted)
         run("restore_outcomes", {"ids": retried})
-    all_links = links + run_steps(run, _join_sequences(sequences))
+    all_links = links + predecessors
     run_steps(run, _put_links(all_links, (), callers=False))
     if links:
         run("mark_missing_children", {"ids": retried, "reason": MISSING})
@@ -188,6 +191,15 @@ def _lock_repeated(run: Run, children: list[str]) -> dict[str, State]:
         return {}
     states = {id: State(state) for id, state in run("lock_finished", {"ids": children})}
     return {id: states[id] for (id,) in run("repeated_children", {"ids": list(states)})}
+
+
+def _without_parents_behind(run: Run, links: list[NewLink], halted: Collection[str]) -> list[NewLink]:
+    """Close the reopened links of halted jobs to parents that may be waiting for them, and return the other links."""
+    is_behind = cache(partial(_is_behind_in_sequence, run))
+    closed = {link for link in links if link.job in halted and link.name == AFTER and is_behind(link.parent)}
+    for link in closed:
+        run("close_link", {"job_id": link.job, "number": link.n})
+    return [link for link in links if link not in closed]
 
 
 def _is_behind_in_sequence(run: Run, job: str) -> bool:

@@ -184,6 +184,14 @@ returning job, name, n, parent, is_strict, output
 -- fragment: result_differs
 (l.output and (coalesce(result, '') <> coalesce(l.result, '') or (result is null and reason is not null)))
 
+-- name: in_sequences
+-- Those of these unfinished jobs that have a place in a sequence.
+select id from rota_jobs where id in :ids and sequence is not null
+
+-- name: close_link
+-- Let a reopened link to a parent keep its outcome.
+update rota_links set stage = 'counted' where job = :job_id and name = '' and n = :number
+
 -- name: restore_outcomes
 -- Give the reopened links of these jobs their parents' kept outcomes. `put_links` replaces them unless the parent is gone.
 update rota_links as l

@@ -161,6 +161,7 @@ class HaltingSequences:
         jobs = _halted(store, worker, keep=keep)
         other = running(store, worker)
         finish(store, worker, other, Failed(BROKEN), now=NOW + 1)
+        assert store.prunable({State.FAILED: 0}, NOW + MINUTE) == {State.FAILED: 1}
         assert store.prune({State.FAILED: 0}, 1, NOW + MINUTE) == {State.FAILED: 1}
         change(store, Transition.RETRY, jobs[0])
         finish(store, worker, claim(store, worker)[0], Failed(BROKEN))
@@ -188,6 +189,19 @@ class HaltingSequences:
         change(store, Transition.RETRY, head.id)
         assert run_all(store, worker) == [[head.id], [later]]
 
+    @pytest.mark.parametrize("together", [True, False])
+    def test_failed_job_does_not_wait_for_a_parent_that_was_retried_behind_it(self, store: Store, together: bool) -> None:
+        store = having(store, "signal")
+        worker = join(store)
+        parent = queued(store, sequence="s")
+        assert run_all(store, worker) == [[parent]]
+        head = running(store, worker, sequence="s", halt=True, after=after(parent))
+        finish(store, worker, head, Failed(BROKEN))
+        later = queued(store, sequence="s")
+        for retried in [[head.id, parent]] if together else [[parent], [head.id]]:
+            store.change(Transition.RETRY, retried, NOW)
+        assert run_all(store, worker) == [[head.id], [later], [parent]]
+
     def test_cancelled_job_does_not_halt(self, store: Store) -> None:
         store = having(store, "signal")
         head, second = queued(store, sequence="s", halt=True), queued(store, sequence="s")
@@ -214,6 +228,7 @@ class HaltingSequences:
         worker = join(store)
         jobs = _halted(store, worker)
         reload(store)
+        assert store.prunable({State.FAILED: 0}, NOW + MINUTE) == {State.FAILED: 0}
         assert run_all(store, worker) == []
         change(store, Transition.RETRY, jobs[0])
         assert run_all(store, worker) == [[id] for id in jobs]

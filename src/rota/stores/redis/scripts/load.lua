@@ -27,6 +27,7 @@ end
 local function load_links(id, job, links, ticket, kept)
   require_version(WORKFLOWS_VERSION)
   if job[SEQUENCE] and holds_place(job) then call('ZADD', sequence_key(job[SEQUENCE]), ticket or 0, id) end
+  if is_halted(job) then call('SADD', HALTED, id) end
   for _, each in ipairs(kept) do call('HSET', kept_key(each[1]), 'outcome', record(unpack(each, 2, 5))) end
   for _, each in ipairs(links) do
     local name, n, link, uncounted = unpack(each)

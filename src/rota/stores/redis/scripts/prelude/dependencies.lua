@@ -114,6 +114,21 @@ local function drop_wait(id, name)
   return true
 end
 
+-- Return whether a job, or one that it waits for, has a predecessor. Only then can it be waiting for its own follower.
+local function is_behind_in_sequence(first)
+  local seen, ids = {[first] = true}, {first}
+  for _, id in ipairs(ids) do -- grows
+    local job = load(id)
+    if job and job[SEQUENCE] and (call('ZRANK', sequence_key(job[SEQUENCE]), id) or 0) > 0 then return true end
+    each_link(id, function (field, link)
+      if link_name(field) == '' and link[PARENT] and not link[OUTCOME] and not seen[link[PARENT]] then
+        seen[link[PARENT]], ids[#ids + 1] = true, link[PARENT]
+      end
+    end)
+  end
+  return false
+end
+
 -- The links that this script has reopened, each as [kind of work, job, field].
 local reopened_links = {}
 
@@ -138,6 +153,8 @@ local function link_again(id, job)
       restore_outcome(id, field, link)
       if link[OUTCOME] == 'succeeded' then return end
       add_link_work(COUNT, id, field)
+    elseif is_halted(job) and link_name(field) == '' and not FINAL[parent[STATE]] and is_behind_in_sequence(link[PARENT]) then
+      return -- the parent may be waiting for this job
     elseif link[OUTCOME] == 'succeeded' and not is_repeated(parent[STATE], parent[RESULT], parent[REASON]) then
       local result = link[OUTPUT] and text_of(link[PARENT], parent, RESULT) or nil
       if result ~= link[LINK_RESULT] then set_outcome(id, field, link, 'succeeded', result) end
@@ -150,27 +167,13 @@ local function link_again(id, job)
     job[WAITS], has_parents = (job[WAITS] or 0) + 1, has_parents or link_name(field) == ''
   end)
   if is_halted(job) then -- its successor's link is still open
+    call('SREM', HALTED, id)
     call('HSET', AWAITED, id, 1)
     any_awaited = true
   elseif job[SEQUENCE] and join_sequence(id, job) then
     has_parents = true
   end
   return job[WAITS] ~= nil and (has_parents or not listens)
-end
-
--- Return whether a job, or one that it waits for, has a predecessor. Only then can it be waiting for its own follower.
-local function is_behind_in_sequence(first)
-  local seen, ids = {[first] = true}, {first}
-  for _, id in ipairs(ids) do -- grows
-    local job = load(id)
-    if job and job[SEQUENCE] and (call('ZRANK', sequence_key(job[SEQUENCE]), id) or 0) > 0 then return true end
-    each_link(id, function (field, link)
-      if link_name(field) == '' and link[PARENT] and not link[OUTCOME] and not seen[link[PARENT]] then
-        seen[link[PARENT]], ids[#ids + 1] = true, link[PARENT]
-      end
-    end)
-  end
-  return false
 end
 
 -- Return the set of the names of the links that a job has not gone on from: its last step, and those with unfinished children.

@@ -32,6 +32,9 @@ local function kept_key(id) return base .. ':kept:' .. id end
 -- The unfinished and halted jobs of a sequence, by their place in it.
 local function sequence_key(name) return base .. ':sequence:' .. name end
 
+-- The failed jobs that halt their sequences.
+local HALTED = base .. ':halted'
+
 -- The unfinished jobs that a link or a process waits for.
 local AWAITED = base .. ':awaited'
 
@@ -208,7 +211,11 @@ end
 -- Apply the end of an unfinished job to its followers, its sequence and the children of its steps.
 local function end_workflow(id, job, outcome, result, reason)
   end_links(id, outcome, result, reason)
-  if job[SEQUENCE] and not (job[HALT] and outcome == 'failed') then call('ZREM', sequence_key(job[SEQUENCE]), id) end
+  if job[HALT] and outcome == 'failed' then
+    call('SADD', HALTED, id)
+  elseif job[SEQUENCE] then
+    call('ZREM', sequence_key(job[SEQUENCE]), id)
+  end
   if not job[LINKED] then return end
   if is_waiting(job) or (job[LISTENING] and job[DUE] == NEVER) then job[DUE] = job[NOT_BEFORE] or now end
   job[WAITS], job[NOT_BEFORE], job[LISTENING], job[WOKEN] = nil, nil, nil, nil
@@ -220,6 +227,7 @@ end
 
 -- Let the successor of a halted job that is being deleted go on.
 local function end_halt(id, job)
+  call('SREM', HALTED, id)
   call('ZREM', sequence_key(job[SEQUENCE]), id)
   call('HSET', AWAITED, id, 1)
   any_awaited = true
