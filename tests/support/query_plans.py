@@ -41,7 +41,7 @@ UNDER_LIMITS: Mapping[str, Mapping[str, object]] = {
     "insert_permits": {"permits": f'[["mail","",1,{{"{IDS[0]}":1}}]]', "adopted": False},
     "hold": {"ids": IDS[:1], "held": f'{{"{IDS[0]}":["mail",""]}}'},
     "update_partitions": {"partitions": '[["mail","",1,2,3,4],["post","7",null,null,null,null]]'},
-    "release_held": {"partitions": ROOMS, "many": 2, "worker": "w"},
+    "release_held": {"partitions": ROOMS, "many": 2, "worker": "w", "skip": "[]"},
     "next_available": {"names": ["mail", "post"], "now": None},
     "start_cooldown": {"cooldowns": '[["mail","",5]]', "now": None},
     "recheck_all_partitions": {"now": None},
@@ -50,7 +50,7 @@ UNDER_LIMITS: Mapping[str, Mapping[str, object]] = {
     "last_held_by": {"ids": IDS},
     "next_in_turn": BAND,
     "next_in_turn_among_held": {**BAND, "name": "mail", "key": ""},
-    "first_held_jobs": {"partitions": ROOMS, "many": 2, "worker": None},
+    "first_held_jobs": {"partitions": ROOMS, "many": 2, "worker": None, "skip": "[]"},
     "release_ids": {"ids": IDS},
     "charge": {"entries": f'[["mail","",5,5,"{IDS[0]}",1]]', "worker": "w", "now": None},
 }

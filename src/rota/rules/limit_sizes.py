@@ -75,7 +75,7 @@ def read_size(text: str) -> Size:
     This is the inverse of `str`, so a size can be stored as text.
 
     >>> read_size("5"), read_size("1/30s")
-    (Concurrency(most=5), Rate(starts=1, period=30000000))
+    (Concurrency(most=5), Rate(starts=1, period=30000000, burst=1, has_costs=False))
     """
     if isinstance(text, str) and _NUMBER.fullmatch(text):
         return read_concurrency(int(text), f"size {brief(text)}")

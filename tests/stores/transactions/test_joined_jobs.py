@@ -81,7 +81,9 @@ def test_a_held_job_is_queued_meanwhile_without_taking_the_turn_of_the_next(post
         connection.execute(queries.qualify("update rota_jobs set state = 'held', held_limit = 'l', held_key = ''").encode())
         connection.commit()
         rebuild(shop, connection=connection).enqueue(4)
-        [free] = shop.app.store.dialect().statements("release_held", {"partitions": '[["l",""]]', "many": 1, "worker": None})
+        [free] = shop.app.store.dialect().statements(
+            "release_held", {"partitions": '[["l",""]]', "many": 1, "worker": None, "skip": "[]"}
+        )
         with psycopg.connect(shop.url) as worker, psycopg.RawCursor(worker) as cursor:
             text, values = free.numbered()
             cursor.execute(text.encode(), values)

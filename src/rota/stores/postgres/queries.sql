@@ -788,6 +788,7 @@ true
 
 -- fragment: is_known_task
 (:worker is null or task = any(array(select jsonb_array_elements_text(tasks::jsonb) from rota_workers where id = :worker)))
+and task <> all(array(select jsonb_array_elements_text((:skip)::jsonb)))
 
 -- fragment: first_held
 select id
@@ -815,14 +816,14 @@ with recursive hop (name, key, queue) as (
 )
 
 -- name: release_held
--- Requeue the first `many` held jobs per queue of these partitions, and return each job's queue: [name, key]. If `worker` is
--- not null, only jobs of tasks that this worker knows are requeued. A job that `lock_holder` has locked is requeued too, to be
--- claimed after that commit, but does not count towards `many`.
+-- Requeue the first `many` held jobs per queue of these partitions, [name, key], and return each job's queue and task.
+-- The tasks in `skip` are passed over. If `worker` is not null, so are those that this worker does not know.
+-- A job that `lock_holder` has locked is requeued too, to be claimed after that commit, but does not count towards `many`.
 {held_queues}
 update rota_jobs
 set state = 'queued'
 where id = any(array({released}))
-returning queue
+returning queue, task
 
 -- fragment: released
 {released_by_hop}

@@ -67,8 +67,8 @@ from (select due, id from rota_jobs where {in_band} order by due desc, id desc l
 {first_of_keys}
 
 -- name: release_ids
--- Requeue these held jobs, which this transaction has locked, and return each one's queue.
-update rota_jobs set state = 'queued' where id in :ids returning queue
+-- Requeue these held jobs, which this transaction has locked, and return each one's queue and task.
+update rota_jobs set state = 'queued' where id in :ids returning queue, task
 
 -- name: partition_turns
 -- Which fairness keys had the last turns in a partition.

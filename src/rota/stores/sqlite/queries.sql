@@ -430,8 +430,8 @@ with recursive hop (name, key, queue) as (
 )
 
 -- name: release_held
--- Requeue the first `many` held jobs per queue of these partitions, and return each job's queue: [name, key]. If `worker` is
--- not null, only jobs of tasks that this worker knows are requeued.
+-- Requeue the first `many` held jobs per queue of these partitions, [name, key], and return each job's queue and task.
+-- The tasks in `skip` are passed over. If `worker` is not null, so are those that this worker does not know.
 {held_queues}
 update rota_jobs
 set state = 'queued'
@@ -444,11 +444,12 @@ where rowid in (
           from rota_jobs
           where state = 'held' and held_limit = hop.name and held_key = hop.key and queue = hop.queue
             and (:worker is null or task in (select value from json_each((select tasks from rota_workers where id = :worker))))
+            and task not in (select value from json_each(:skip))
           order by priority desc, due, id
           limit :many
       )
 )
-returning queue
+returning queue, task
 
 -- name: start_cooldown
 -- Block starts in these partitions for a duration: [name, key, duration].

@@ -8,10 +8,12 @@ from msgspec.structs import replace
 from rota._utils.clock import SECOND
 from rota.errors import SchemaMismatch
 from rota.model import ClaimRequest, State
+from rota.rules.limits import Limit
 from rota.stores.base import Store
 from rota.stores.base.gates import Gate
 from rota.testing.contract.helpers import NOW, claim, having, ids, join, new, put, queued, state
-from rota.testing.contract.limit_helpers import join_worker, mail
+from rota.testing.contract.limit_helpers import admit_all, job, join_worker, mail, succeed
+from rota.testing.limit_cases import DeclaredLimits
 
 SKIP = {"default": ("new", 'it\'s "new"')}
 
@@ -35,6 +37,18 @@ class RollingDeploys:
         assert [take(), take(), take()] == [[first, second], [third], []]
         assert [state(store, id) for id in left] == [State.QUEUED] * 3
         assert sorted(ids(claim(store, worker, now=later))) == sorted(left)
+
+    def test_skipped_jobs_do_not_keep_others_from_a_shared_limit(self, store: Store) -> None:
+        having(store, "retire", "admit")
+        limits = DeclaredLimits({task: {"concurrency": Limit(1, name="shared")} for task in ("new", "old")})
+        worker = join_worker(store, "new", "old")
+        put(store, *(job("new") for _ in range(5)))
+        wanted = job("old")
+        put(store, wanted, now=NOW + 1)
+        later = NOW + SECOND
+        succeed(store, worker, *admit_all(store, worker, limits, later), now=later)
+        [taken] = store.admit(ClaimRequest(worker, ("default",), 5, slots=5, skip_tasks=SKIP), limits, later).claimed
+        assert taken.id == wanted.id
 
     def test_a_job_behind_many_skipped_ones_is_claimed(self, store: Store) -> None:
         store = having(store, "retire")

@@ -26,12 +26,19 @@ for _, queue in ipairs(queues) do requested[queue] = true end
 
 local requeued, other_queues, passes, partitions = 0, false, 0, {}
 
--- Return a partition's waitlists by queue, for all tasks or only the given ones.
-local function waitlists_of(partition, tasks)
+local function is_skipped(queue, task)
+  for _, each in ipairs(skip and skip[queue] or {}) do
+    if each == task then return true end
+  end
+  return false
+end
+
+-- Return a partition's waitlists by queue, for all tasks or only the given ones, and of those the skipped ones or the others.
+local function waitlists_of(partition, tasks, skipped)
   local by_queue = {}
   for _, field in ipairs(call('HKEYS', partition_key(partition))) do
     local queue, task = field:match('^([^%z]*)%z(.*)$')
-    if queue and (not tasks or tasks[task]) then
+    if queue and (not tasks or tasks[task]) and is_skipped(queue, task) == skipped then
       by_queue[queue] = by_queue[queue] or {}
       table.insert(by_queue[queue], field .. '\0' .. partition)
     end
@@ -109,8 +116,9 @@ local function recheck(partition)
   elseif available then
     recheck_at = math.min(recheck_at, available)
   end
-  if quota then
-    for queue, waitlist_names in pairs(waitlists_of(partition, tasks)) do
+  -- No claim may take a skipped job, as when its task is paused, so the others have their own quota.
+  for _, skipped in ipairs(quota and (skip and {false, true} or {false}) or {}) do
+    for queue, waitlist_names in pairs(waitlists_of(partition, tasks, skipped)) do
       if requeue_held(partition, queue, waitlist_names, quota, by_key and size) then recheck_at = now end
     end
   end

@@ -15,6 +15,7 @@ from rota.rules.admission import HORIZON, LEAD, RETRY_HORIZON, Candidate, Costs,
 from rota.rules.limit_partitions import Partition
 from rota.rules.limit_sizes import Concurrency, Rate
 from rota.stores.base import Limits
+from rota.stores.base.dialect import Call
 from rota.stores.shared.batches import MAX_RECHECKS, MAX_STEPS, REQUEUE_FACTOR
 from rota.stores.shared.rotation import advance, in_start_order
 from rota.stores.sql.database import Database, Send
@@ -151,21 +152,26 @@ def release_held_jobs(context: AdmissionContext, multipliers: Mapping[Partition,
     if (rotation := context.request.rotation) is not None and rotation.by_key:
         calls = release_calls(rotation, by_count, send)
     else:
-        calls = [
-            ("release_held", {"partitions": partitions_json(released), "many": count, "worker": None})
-            for count, released in by_count.items()
-        ]
+        calls = [_release_call(released, count) for count, released in by_count.items()]
     if unknown:
-        calls.append(
-            ("release_held", {"partitions": partitions_json(unknown), "many": _RELEASE_BATCH, "worker": context.request.worker})
-        )
+        calls.append(_release_call(unknown, _RELEASE_BATCH, context.request.worker))
     released = len(calls)
     calls.append(("update_partitions", {"partitions": as_json(updates)}))
     calls += [("delete_permits", {"permit_ids": permit_ids}) for permit_ids in locked.stale_permits]
-    queues = [queue for result in send(calls)[:released] for (queue,) in result]
-    other_queues = not set(context.request.queues).issuperset(queues)
     request = context.request
+    jobs = [job for result in send(calls)[:released] for job in result]
+    if by_count and any(task in request.skip_tasks.get(queue, ()) for queue, task in jobs):
+        # No claim may take those, as when their task is paused, so the capacity would stay unused.
+        skip = sorted(set().union(*request.skip_tasks.values()))
+        more = send([_release_call(released, count, skip=skip) for count, released in by_count.items()])
+        jobs += [job for result in more for job in result]
+    queues = [queue for queue, _ in jobs]
+    other_queues = not set(request.queues).issuperset(queues)
     own = 0 if request.skip_tasks else max(request.starts, min(request.slots, request.limit))
     if other_queues or len(queues) > own:
         commit([("notify", {})])
     return other_queues
+
+
+def _release_call(partitions: Sequence[Partition], many: int, worker: str | None = None, skip: Sequence[str] = ()) -> Call:
+    return "release_held", {"partitions": partitions_json(partitions), "many": many, "worker": worker, "skip": as_json(skip)}

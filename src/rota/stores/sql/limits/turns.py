@@ -88,7 +88,8 @@ def choose_candidates(context: AdmissionContext, results: Sequence[Sequence[Row]
 def release_calls(rotation: Rotation, by_count: Mapping[int, Sequence[Partition]], send: Send) -> list[Call]:
     """Return the query that requeues this many held jobs per queue of these locked partitions, with keys taking turns."""
     calls = [
-        ("first_held_jobs", {"partitions": partitions_json(each), "many": n, "worker": None}) for n, each in by_count.items()
+        ("first_held_jobs", {"partitions": partitions_json(each), "many": n, "worker": None, "skip": "[]"})
+        for n, each in by_count.items()
     ]
     ids: list[str] = []
     oldest: dict[_Band, list[Entry]] = {}

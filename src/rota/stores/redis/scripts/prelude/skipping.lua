@@ -7,6 +7,7 @@ local function queues_with_others(skipped)
     local queue, task = name:match('^([^%z]*)%z([^%z]*)%zqueued$')
     if queue and not (skipped[queue] and skipped[queue][task]) then found[queue] = true end
   end
+  for queue in pairs(count_deltas) do found[queue] = true end -- this script may have requeued jobs there
   return found
 end
 
