@@ -69,6 +69,13 @@ def test_jobs_are_run_and_reported_in_lines(folder: Path, url: str, app: Rota) -
     assert lines[-1].endswith("stopped")
 
 
+def test_a_queue_whose_name_looks_like_a_weight_is_served(folder: Path, url: str, app: Rota) -> None:
+    greeted = app.named("shop.greet").using(queue="shard=3").enqueue("Ada")
+    with worker(folder, url, "--queues", "shard=3") as process:
+        assert greeted.wait(60).status is State.SUCCEEDED
+        assert any("'shard=3' is read as a queue's name" in line for line in stopped(process))
+
+
 def test_an_app_that_sets_up_logging_of_its_own_hides_no_line(folder: Path, url: str, app: Rota) -> None:
     own = {
         "version": 1,  # and every logger that is there already is disabled

@@ -9,7 +9,7 @@ from contextlib import closing
 import pytest
 
 from rota import ArgumentsError, ConfigError, Limit, Rota, current_job
-from rota.rules.queue_choice import read_queues
+from rota.rules.queue_choice import QueuesOption, read_queues, write_queues
 from rota.testing import Clock
 from rota.testing.contract.helpers import join
 from rota.worker import Worker
@@ -109,15 +109,45 @@ def test_excluded_queue_is_left_alone_and_reported_as_unserved(app: Rota) -> Non
 @pytest.mark.parametrize(
     ("queues", "excluded", "message"),
     [
-        (["mail=0"], [], "queue 'mail' has the weight 0: pass a whole number from 1"),
-        (["mail=1.5", "reports"], [], "queue 'mail' has the weight '1.5'"),
-        (["mail=2"], ["mail"], "every queue of this worker is excluded"),
+        ({"mail": 0}, [], "queue 'mail' has the weight 0: pass a whole number from 1"),
+        ({"mail": 1.5, "reports": 1}, [], "queue 'mail' has the weight 1.5"),
+        ({"mail": 2}, ["mail"], "every queue of this worker is excluded"),
         (["mail"], "video", "exclude_queues='video': pass a list of names"),
     ],
 )
-def test_invalid_queues_are_refused(queues: list[str], excluded: list[str], message: str) -> None:
+def test_invalid_queues_are_refused(queues: QueuesOption, excluded: list[str], message: str) -> None:
     with Rota("memory://") as app, pytest.raises(ConfigError, match=message):
-        Worker(app, queues=read_queues(queues), exclude_queues=excluded)
+        Worker(app, queues=queues, exclude_queues=excluded)
+
+
+@pytest.mark.parametrize(
+    ("flag", "queues", "warnings"),
+    [
+        ("mail=3,reports", {"mail": 3, "reports": 1}, 0),
+        ("mail=3", {"mail": 3}, 0),
+        ("shard=3=1,mail", ["shard=3", "mail"], 0),
+        ("shard=3=2,mail", {"shard=3": 2, "mail": 1}, 0),
+        ("shard=3", ["shard=3"], 1),
+        ("shard=1,shard=2", ["shard=1", "shard=2"], 2),
+        ("shard=0,api=1.5,mail", ["shard=0", "api=1.5", "mail"], 2),
+        ("tier=2,mail=3", {"tier=2": 1, "mail": 3}, 1),
+    ],
+)
+def test_queue_name_may_look_like_a_weight(flag: str, queues: QueuesOption, warnings: int) -> None:
+    found, warned = read_queues(flag.split(","), declared=["mail", "tier=2"])
+    assert (found, len(warned)) == (queues, warnings)
+
+
+@pytest.mark.parametrize("queues", [["eu=1", "us=2"], ["shard=3"], {"shard=3": 2, "mail": 1}])
+def test_queues_from_settings_keep_their_meaning_as_a_flag(queues: QueuesOption) -> None:
+    assert read_queues(write_queues(queues).split(",")) == (queues, [])
+
+
+def test_worker_warns_of_a_queue_whose_name_it_read_as_a_weight(caplog: pytest.LogCaptureFixture) -> None:
+    with Rota("memory://") as app:
+        app.named("export").using(queue="eu=1").enqueue()
+        work_off(app, queues=read_queues(["eu=1", "us=2"])[0])
+    assert "queue 'eu=1' has jobs, but this worker serves 'eu' with the weight 1: to serve it, pass 'eu=1=1'" in caplog.text
 
 
 def test_fairness_key_comes_from_the_arguments_unless_one_is_given() -> None:
@@ -204,6 +234,25 @@ def test_refund_lets_held_jobs_start_and_a_failed_attempt_is_charged(app: Rota) 
     assert [job.refresh().status for job in jobs] == ["succeeded", "succeeded", "failed"]
     assert "has no rate limit named 'misspelt' with a cost or a burst: pass 'tokens'" in str(jobs[2].reason)
     assert [limit.left for limit in app.limits()] == [-110]
+
+
+def test_jobs_that_wait_for_a_slot_use_none_of_a_burst(app: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("rota.worker.dispatch.pacer.jobs_per_slot", lambda took: 10)  # as after very short jobs
+    running, may_end = threading.Event(), threading.Event()
+
+    @app.task(rate=Limit("1/d", burst=20))
+    def call(slow: bool) -> None:
+        if slow:
+            running.set()
+            may_end.wait(60)
+
+    call.enqueue_many([(False,), *[(True,)] * 9])
+    with working(app, concurrency=1):
+        try:
+            assert running.wait(60)
+            assert [limit.left for limit in app.limits()] == [18]
+        finally:
+            may_end.set()
 
 
 def test_job_that_finishes_in_its_own_transaction_is_charged(tmp_path) -> None:

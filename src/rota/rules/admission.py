@@ -137,7 +137,8 @@ def admit(
     A rate is a bucket of `burst` units that refills evenly. A job needs its cost, or a full bucket if it costs more than that.
 
     If `starts` is positive, each job under a rate reserves the next free start time within `horizon`, and such jobs are
-    admitted beyond `slots`, up to a total of `starts`.
+    admitted beyond `slots`, up to a total of `starts`. The exception is a job whose cost takes a bucket longer than `HORIZON`
+    to replenish: if it found no slot in time, it would return to the queue and its cost would be lost.
 
     Runs in time linear in the number of candidates and their partitions.
 
@@ -171,6 +172,8 @@ def admit(
             break
         for budget in rates:
             budget.expect(candidate.costs.get(budget.partition.limit, 1) if candidate.costs else 1)
+        if taken >= slots and any(budget.is_costly for budget in rates):
+            break
         full: _PartitionBudget | None = None
         no_prefetch = False
         for budget in needed:  # a plain loop, because this runs for every job
@@ -226,6 +229,11 @@ class _PartitionBudget:
             return self._usage
         started_at = self._usage.started_at if isinstance(self.size, Rate) else self._now
         return replace(self._usage, running=self._usage.running + self.admitted, started_at=started_at)
+
+    @property
+    def is_costly(self) -> bool:
+        """Whether the next job would take saved-up units that the horizon does not replenish."""
+        return isinstance(self.size, Rate) and self.size.is_bucket and self.interval > HORIZON
 
     def expect(self, cost: int) -> None:
         """Find the start time of a job of this cost under a rate. Without a reservation it must start now, unprefetched."""

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections import Counter
+from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from msgspec import Struct
 
@@ -44,17 +45,48 @@ def choose_queues(queues: QueuesOption | None, exclude: Sequence[str] | None) ->
     return QueueChoice(names, {name: _check_weight(name, queues[name]) for name in names})
 
 
-def read_queues(entries: Iterable[str]) -> QueuesOption:
-    """Parse the entries of `--queues`, each a name or `name=weight`. Raises `ConfigError` for an invalid weight.
+def read_queues(entries: Sequence[str], declared: Collection[str] = ()) -> tuple[QueuesOption, list[str]]:
+    """Parse the entries of `--queues`, each a name or `name=weight`. Return the queues, and a warning for each ambiguous entry.
 
-    >>> read_queues(["mail=3", "reports"]), read_queues(["mail", "region=eu"])
-    ({'mail': 3, 'reports': 1}, ['mail', 'region=eu'])
+    A name may itself end in `=3`. An entry is such a name if it is among the `declared` queues or makes no sense as a weight.
+
+    >>> read_queues(["mail=3", "reports"])[0], read_queues(["shard=1", "shard=2"])[0], read_queues(["shard=3=1"])[0]
+    ({'mail': 3, 'reports': 1}, ['shard=1', 'shard=2'], ['shard=3'])
     """
-    found = {entry: _WEIGHTED.fullmatch(entry) for entry in entries}
-    if not any(found.values()):
-        return list(found)
-    pairs = [(match[1], match[2]) if match else (entry, "1") for entry, match in found.items()]
-    return {name: _check_weight(name, int(text) if text.isdigit() else text) for name, text in pairs}
+    matches = {entry: match for entry in entries if (match := _WEIGHTED.fullmatch(entry))}
+    mentions = Counter(match[1] for match in matches.values())
+    weighted: dict[str, tuple[str, int]] = {}
+    warnings = []
+    for entry, match in matches.items():
+        name, number = match.groups()
+        if entry in declared:
+            reason = "a task declares it"
+        elif not (number.isdigit() and 1 <= int(number) <= MAX_INT32):
+            reason = f"a weight is a whole number from 1 to {MAX_INT32}"
+        elif mentions[name] > 1:
+            reason = f"{name!r} cannot have several weights"
+        elif len(entries) == 1 and name not in declared and not _WEIGHTED.fullmatch(name):
+            reason = "a weight needs a second queue"
+        else:
+            weighted[entry] = (name, int(number))
+            continue
+        warnings.append(f"--queues: {entry!r} is read as a queue's name, because {reason}. If that is meant, write '{entry}=1'")
+    weights = dict(weighted.get(entry, (entry, 1)) for entry in entries)
+    only_names = all(weight == 1 and _WEIGHTED.fullmatch(name) for name, weight in weighted.values())
+    return list(weights) if only_names else weights, warnings
+
+
+def write_queues(queues: QueuesOption) -> str:
+    """Return the value of `--queues` for these names or weights. Raises `ConfigError` for an invalid weight.
+
+    >>> write_queues({"mail": 3, "reports": 1}), write_queues({"mail": 3}), write_queues(["shard=3", "mail"])
+    ('mail=3,reports=1', 'mail', 'shard=3=1,mail')
+    """
+    if isinstance(queues, Mapping):
+        entries = [f"{name}={_check_weight(name, weight)}" for name, weight in queues.items()]
+        if len(entries) > 1:
+            return ",".join(entries)
+    return ",".join(f"{name}=1" if _WEIGHTED.fullmatch(name) else name for name in queues)
 
 
 def _check_weight(queue: str, weight: object) -> int:

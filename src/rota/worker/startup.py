@@ -5,7 +5,7 @@ from __future__ import annotations
 import logging
 import os
 import threading
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextvars import Context
 from typing import NamedTuple
 
@@ -95,7 +95,11 @@ def leave_store(
         log.warning("could not unregister the worker from the store: %s", message_of(error))
 
 
-def log_startup(app: App, store: Store, row: WorkerRow) -> None:
+def declared_queues(app: App) -> list[str]:
+    return ["default", *(task.options.queue for task in app.tasks.values())]
+
+
+def log_startup(app: App, store: Store, row: WorkerRow, weights: Mapping[str, int]) -> None:
     queues = "all queues" if row.queues is None else "queues " + ", ".join(row.queues)
     queues += " except " + ", ".join(row.excluded) if row.excluded else ""
     log.info(
@@ -108,7 +112,7 @@ def log_startup(app: App, store: Store, row: WorkerRow) -> None:
         len(app.tasks),
         ", ".join(sorted(app.tasks)) or "none",
     )
-    for warning in _warnings(app, store, row.queues):
+    for warning in _warnings(app, store, row.queues, weights):
         log.warning("%s", warning)
 
 
@@ -138,9 +142,9 @@ def _open_channel(store: Store) -> WorkerChannel | None:
         return None
 
 
-def _warnings(app: App, store: Store, queues: Sequence[str] | None) -> list[str]:
+def _warnings(app: App, store: Store, queues: Sequence[str] | None, weights: Mapping[str, int]) -> list[str]:
     try:
-        return [*_unknown_queues(app, store, queues), *store.vitals().warnings]
+        return [*_unknown_queues(app, store, queues), *_misread_weights(store, weights), *store.vitals().warnings]
     except Exception:  # noqa: BLE001  # the dispatcher will hit and log any real problem
         return []
 
@@ -159,4 +163,13 @@ def _unknown_queues(app: App, store: Store, queues: Sequence[str] | None) -> lis
         f"Known queues: {names}{', and others' if len(known) > 10 else ''}"
         for queue in sorted(undeclared - known)
         if not store.find(Filter(UNFINISHED, queue), 1)
+    ]
+
+
+def _misread_weights(store: Store, weights: Mapping[str, int]) -> list[str]:
+    """Return a warning for each queue with jobs whose name is spelt like one of the worker's weights."""
+    return [
+        f"queue {entry!r} has jobs, but this worker serves {name!r} with the weight {weight}: to serve it, pass '{entry}=1'"
+        for name, weight in weights.items()
+        if (entry := f"{name}={weight}") not in weights and store.find(Filter(UNFINISHED, entry), 1)
     ]

@@ -49,7 +49,7 @@ from rota.worker.registration import Registration
 from rota.worker.runners.threads import Threads
 from rota.worker.scheduler import Scheduler
 from rota.worker.slots import Slots
-from rota.worker.startup import join_store, leave_store, log_startup
+from rota.worker.startup import declared_queues, join_store, leave_store, log_startup
 from rota.worker.watchdog import ShutdownWatchdog
 
 if TYPE_CHECKING:
@@ -357,9 +357,8 @@ class Worker(Generic[AppT]):
         store, channel, limit_changes = joined
         self._store = store
         self._slots.starts.open(store)
-        declared_queues = ["default", *(task.options.queue for task in self.app.tasks.values())]
         limits = self.app.limit_registry is not None
-        queues = QueueSet(store, self.app.now, monotonic, self.queues, declared_queues, self._choice.excluded)
+        queues = QueueSet(store, self.app.now, monotonic, self.queues, declared_queues(self.app), self._choice.excluded)
         promoter = Promoter(store, self.app.now, monotonic, self._poll)
         by_key = any(task.fair is not None for task in self.app.tasks.values()) and implements(store, "backlogs")
         rotation = Rotation(by_key, self._choice.weights) if by_key or self._choice.weights else None
@@ -400,7 +399,7 @@ class Worker(Generic[AppT]):
             dispatcher.history.worker = lambda: self._registration.row
             self._history = HistoryFlusher(dispatcher.history)
             self._history.start()
-        log_startup(self.app, store, self._registration.row)
+        log_startup(self.app, store, self._registration.row, self._choice.weights)
         self._scheduler = Scheduler(self.app, store, self._registration, self._poll, dispatcher.fail)
         promoter.on_schedule = self._scheduler.expect
         self._scheduler.start()

@@ -24,6 +24,7 @@ from rota.rules.queue_choice import read_queues
 from rota.worker import Worker
 from rota.worker.lingering import jobs_linger
 from rota.worker.shutdown import ensure_exit
+from rota.worker.startup import declared_queues
 from rota.worker.supervisor import Supervisor, SupervisorConfig
 from rota.worker.supervisor.pipe import SupervisorPipe
 from rota.worker.supervisor.rolling_restart import MEASURABLE
@@ -204,9 +205,12 @@ def worker(
         prepare_worker(ctx, concurrency)
         if app.url.startswith("memory:"):
             log.warning("memory:// is private to this process: the worker will not see jobs enqueued by other processes")
+        served, warnings = read_queues(comma_separated(queues), declared_queues(app))
+        for warning in warnings:
+            log.warning("%s", warning)
         instance = Worker(
             app,
-            queues=read_queues(comma_separated(queues)) if queues else None,
+            queues=served if queues else None,
             exclude_queues=comma_separated(exclude_queues),
             concurrency=concurrency,
             lease=lease,

@@ -116,6 +116,13 @@ class Quotas:
         again = store.reserve_starts({ids[0]: [Partition(RATE)]}, limits, NOW, {ids[0]: {RATE: 20}})
         assert again.starts == {ids[0]: NOW + 110_000}
 
+    @pytest.mark.parametrize(("rate", "claimed"), [("1/h", 2), ("1000/s", 6)])
+    def test_units_that_refill_slowly_are_not_reserved_beyond_the_slots(self, store: Store, rate: str, claimed: int) -> None:
+        store, worker = _with_worker(store)
+        _put(store, *[1] * 8)
+        found = store.admit(ClaimRequest(worker, ("default",), 8, 2, starts=6), mail(rate=Limit(rate, burst=50)), NOW)
+        assert len(found.claimed) == claimed
+
     @pytest.mark.parametrize("starts", [0, 8])
     def test_key_with_dear_jobs_gets_its_turns(self, store: Store, starts: int) -> None:
         store, worker = _with_worker(store)

@@ -48,6 +48,9 @@ class Pacer:
         self._offset = self._offset.after(sent, reserved.now, monotonic())
         entries = [(self._reserve(attempt, reserved), next(self._order), attempt) for attempt in attempts]
         self._slots.defer(attempts)
+        if entries and not self._running and max(entries)[0] <= monotonic():
+            self._slots.start_deferred(attempts)  # until they have their slots, the next claim counts several as one
+            return
         with self._changed:
             for entry in entries:
                 heapq.heappush(self._heap, entry)

@@ -28,7 +28,7 @@ from rota.django.aliases import AppLoader, get_alias, rota_aliases
 from rota.django.checks import check_options, check_pools
 from rota.django.framework import LOGGERS
 from rota.errors import ConfigError
-from rota.rules.queue_choice import choose_queues, read_queues
+from rota.rules.queue_choice import choose_queues, read_queues, write_queues
 
 log = logging.getLogger("rota")
 _LOG_LEVELS = {0: "warning", 2: "debug", 3: "debug"}
@@ -85,6 +85,7 @@ def _run_worker_in_test(argv: list[str], context: Mapping[str, Any]) -> bool:
     """Run the jobs in the test's thread if a worker could not see them, and return whether that was the case."""
     from rota.cli.commands.worker import worker
     from rota.django.testing import drain
+    from rota.worker.startup import declared_queues
 
     if "--help" in argv or "-h" in argv:
         return False
@@ -95,7 +96,8 @@ def _run_worker_in_test(argv: list[str], context: Mapping[str, Any]) -> bool:
         return False
     if not params["burst"]:
         raise CommandError("this worker could not see the test's jobs: add --burst, or call rota.django.testing.drain()")
-    queues = read_queues(comma_separated(params["queues"])) if params["queues"] else None
+    entries = comma_separated(params["queues"])
+    queues = read_queues(entries, declared_queues(target.loader()))[0] if params["queues"] else None
     if (excluded := comma_separated(params["exclude_queues"])) and queues is None:
         raise CommandError("in a test, this worker cannot discover queues: pass --queues instead of --exclude-queues")
     drain(target.loader.alias, queues=choose_queues(queues, excluded).names)
@@ -122,10 +124,11 @@ def _parse(argv: list[str], options: Mapping[str, Any]) -> tuple[list[str], dict
         raise CommandError("--no-color and --force-color cannot be combined: pass only one")
     name = _alias(known.backend)
     worker = {"reload_dirs": [str(_project_directory())], **get_alias(name).config.worker}
-    if isinstance(worker.get("queues"), Mapping):
-        worker["queues"] = [f"{queue}={weight}" for queue, weight in worker["queues"].items()]
-    if isinstance(worker.get("queues"), list | tuple):
-        worker["queues"] = ",".join(worker["queues"])
+    if isinstance(worker.get("queues"), Mapping | list | tuple):
+        try:
+            worker["queues"] = write_queues(worker["queues"])
+        except ConfigError as error:
+            raise CommandError(str(error)) from None
     if known.verbosity in _LOG_LEVELS:
         worker["log_level"] = _LOG_LEVELS[known.verbosity]
     color = known.force_color if known.force_color or known.no_color else None

@@ -83,11 +83,20 @@ local function first_full(needed)
   return nil, no_prefetch
 end
 
+-- Return whether the expected job would take saved-up units that the horizon does not replenish.
+local function is_costly(rates)
+  for _, status in ipairs(rates) do
+    local size = status.size
+    if (size[BURST] > 1 or size[HAS_COSTS]) and span(size, status.cost) > HORIZON then return true end
+  end
+end
+
 local admitted, held, scanned_count = {}, {}, 0
 for _, candidate in ipairs(candidates) do
   local rates = candidate.kind.rates
   if #admitted >= slots and (#admitted >= starts or #rates == 0) then break end
   expect_job(rates, candidate.costs)
+  if #admitted >= slots and is_costly(rates) then break end
   for _, status in ipairs(rates) do -- without a reservation a job must start now, unprefetched
     status.left = not status.blocked and status.next_start <= status.horizon and 1 or 0
     status.prefetch_left = starts > 0 and status.left or 0
