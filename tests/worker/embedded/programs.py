@@ -21,7 +21,8 @@ class Program:
 
     def __init__(self, command: list[str], url: str, said: Path) -> None:
         self._said = said
-        environment = os.environ | {"BESIDE_URL": url, "PYTHONPATH": str(HERE), "PYTHONUNBUFFERED": "1"}
+        # Buffered, so that a `print` with `flush` is one write, which another thread's log line cannot split.
+        environment = os.environ | {"BESIDE_URL": url, "PYTHONPATH": str(HERE), "PYTHONUNBUFFERED": ""}
         with said.open("wb") as output:
             self.process = subprocess.Popen(command, env=environment, cwd=said.parent, stdout=output, stderr=output)
 
