@@ -111,6 +111,28 @@ def test_a_process_without_the_code_uses_the_declared_expires(shop: Shop, store_
     assert row.expires_at == row.created_at + 60 * SECOND
 
 
+def test_a_job_whose_worker_is_lost_after_the_start_runs_again(shop: Shop, clock: Clock) -> None:
+    attempts: list[int] = []
+    go = threading.Event()
+
+    @shop.app.task(expires=5)
+    def code() -> None:
+        attempts.append(current_job().attempt)
+        if len(attempts) == 1:
+            go.wait(60)
+
+    job = code.enqueue()
+    frozen = threading.Thread(target=shop.app.drain)
+    frozen.start()
+    eventually(lambda: attempts)
+    clock.move(days=1)
+    assert [lost.id for lost in shop.app.store.lost(10, shop.app.now()).lost] == [job.id]
+    shop.app.drain()
+    go.set()
+    frozen.join()
+    assert (job.refresh().status, attempts) == (State.SUCCEEDED, [1, 2])
+
+
 def test_a_scheduled_run_expires(shop: Shop, clock: Clock) -> None:
     shop.note.using(expires=60).schedule("0 * * * *", 1)
     shop.app.drain()

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from time import monotonic
 from typing import Any, assert_never
 
 from msgspec.structs import replace
@@ -26,9 +27,10 @@ def check_store(store: Store, tasks: Iterable[Task[..., Any, Any]]) -> None:
 
 
 def needs_record(attempt: Attempt) -> bool:
-    """Return whether the attempt is about to start, and its job would fail if the worker died afterwards."""
+    """Return whether the attempt is about to start, and its job would fail, or must not expire, if the worker died afterwards."""
     job = attempt.job
-    if job.claim - job.excused < job.max_attempts and not attempt.task.at_most_once:
+    starts_in_time = attempt.start_by is not None and monotonic() < attempt.start_by
+    if job.claim - job.excused < job.max_attempts and not attempt.task.at_most_once and not starts_in_time:
         return False
     return attempt.stop is None and attempt.start_error is None and not attempt.start_recorded
 

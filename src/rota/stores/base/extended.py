@@ -175,6 +175,7 @@ class ExtendedStore(Store, HistoryStore, SignalStore, Protocol):
     - A start with `at_most_once` stays in force until the job finishes, or `finish` records `Again`, `Snoozed` or a `Released`
       that has `withdraws_start`. Meanwhile `lost`, `leave` and `reconcile` fail the job instead of requeuing it, with the
       attempt outcome `lost` and a reason that begins with "interrupted: ". A requested cancellation still comes first.
+    - `lost`, `leave` and `reconcile` clear the expiry time of a job that they requeue if this claim has a recorded start.
     - `workers` reports `records_starts`, and `dump` and `load` transfer `ExportedJob.start`.
     - The first start with `at_most_once` shuts out older workers (`require`).
 

@@ -142,9 +142,10 @@ from rota_jobs
 where id in :ids
 
 -- name: requeue
--- Requeue these running jobs. The attempt counts unless it is excused.
+-- Requeue these running jobs. The attempt counts unless it is excused. A job whose start is recorded no longer expires.
 update rota_jobs
-set state = 'queued', worker = null, claimed_at = null, excused = excused + :excuse, reason = :reason
+set state = 'queued', worker = null, claimed_at = null, excused = excused + :excuse, reason = :reason,
+    expires_at = case when started = claim then null else expires_at end
 where id in :ids
 
 -- fragment: is_scheduled

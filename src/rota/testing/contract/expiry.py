@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from rota._utils.clock import SECOND
-from rota.model import NewJob, Released, State, TaskRow, Transition
+from rota.model import NewJob, Released, Start, State, TaskRow, Transition
 from rota.stores.base import Store
 from rota.testing.contract.helpers import (
     MINUTE,
@@ -92,6 +92,31 @@ class Expiry:
             store.leave(worker, NOW)
         else:
             store.lost(10, NOW + MINUTE)
+        assert store.promote(10, NOW + MINUTE).expired == 1
+
+    @pytest.mark.parametrize("how", ["left", "lost", "reconciled"])
+    def test_a_job_that_is_rescued_after_its_recorded_start_no_longer_expires(self, store: Store, how: str) -> None:
+        store = having(store, "cancel_expired", "record_starts")
+        worker = join(store)
+        started, prefetched = (running(store, worker, expires=SECOND) for _ in range(2))
+        store.record_starts(worker, [Start(started.id, started.claim, at_most_once=False)])
+        if how == "left":
+            store.leave(worker, NOW)
+        elif how == "lost":
+            store.lost(10, NOW + MINUTE)
+        else:
+            store.reconcile(worker, [], NOW)
+        assert store.promote(10, NOW + MINUTE).expired == 1
+        assert (state(store, started.id), state(store, prefetched.id)) == (State.QUEUED, State.CANCELLED)
+
+    def test_a_recorded_start_that_did_not_happen_leaves_the_expiry_time(self, store: Store) -> None:
+        store = having(store, "cancel_expired", "record_starts")
+        worker = join(store)
+        job = running(store, worker, expires=SECOND)
+        store.record_starts(worker, [Start(job.id, job.claim, at_most_once=False)])
+        finish(store, worker, job, Released("shutdown"))
+        assert len(claim(store, worker)) == 1
+        store.leave(worker, NOW)
         assert store.promote(10, NOW + MINUTE).expired == 1
 
     def test_an_expired_job_runs_when_it_is_retried_manually(self, store: Store) -> None:

@@ -24,6 +24,7 @@ local function rescue(worker, name, records_starts, id)
   elseif last or job[AT_MOST_ONCE] then
     finish_job(id, job, 'failed', reason)
   else
+    if job[START_CLAIM] then job[EXPIRES] = nil end -- it has started
     requeue(id, job, reason)
   end
   lost[#lost + 1] = record(id, job[TASK], job[QUEUE], attempt, worker, job[STATE], name)

@@ -50,6 +50,7 @@ local function release_job(worker, id, reason)
   else
     record_attempt(id, job, 'released', took, nil, reason, '')
     job[EXCUSED] = job[EXCUSED] + 1
+    if job[START_CLAIM] then job[EXPIRES] = nil end -- it has started
     requeue(id, job, reason)
   end
   return true
