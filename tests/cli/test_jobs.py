@@ -5,6 +5,8 @@ from __future__ import annotations
 import shlex
 from contextvars import ContextVar, copy_context
 
+import pytest
+
 from cli.conftest import Call, Shop
 from rota import Rota
 
@@ -30,6 +32,13 @@ def test_filters_narrow_the_list(shop: Shop, call: Call) -> None:
     assert ids("--status", "FAILED", "--status", "cancelled") == {job.id for job in shop.refused} | {shop.cancelled.id}
     assert ids("--key", "later") == {shop.later.id}
     assert ids("--queue", "mail", "--task", "shop.greet", "--status", "queued") == {shop.waiting.id}
+
+
+@pytest.mark.parametrize("option", ["--task", "--queue", "--key"])
+def test_an_empty_filter_does_not_widen_a_change(shop: Shop, call: Call, option: str) -> None:
+    assert f"{option} is empty" in call.result("jobs", "cancel", "--status", "queued", option, "", "--yes").output
+    call("jobs", option, "", "cancel", "--status", "queued", "--yes", status=2)
+    assert shop.waiting.refresh().status == "queued"
 
 
 def test_pages_follow_one_another(shop: Shop, call: Call) -> None:

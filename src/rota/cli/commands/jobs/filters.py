@@ -69,6 +69,9 @@ def given_filters(ctx: click.Context) -> dict[str, Any]:
     for each in filter(None, (ctx, ctx.parent)):
         if (search := each.params.get("search")) is not None and not search.strip():  # it must not select every job
             raise click.UsageError("--search is empty: pass the text to search for")
+        for option in each.command.params:
+            if option.name in ("queue", "task", "key") and each.params[option.name] == "":
+                raise click.UsageError(f"{option.opts[0]} is empty, which would select every job: pass a value, or omit it")
     own = _filters_of(ctx)
     inherited = {} if ctx.parent is None else _filters_of(ctx.parent)
     return {"status": (), "queue": None, "task": None, "key": None, "search": None, "failing": False} | inherited | own

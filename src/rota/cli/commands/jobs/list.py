@@ -23,7 +23,7 @@ from rota.admin.waits import parents_of, steps_of
 from rota.app import Rota
 from rota.cli.commands.jobs import change
 from rota.cli.commands.jobs.explain import explain
-from rota.cli.commands.jobs.filters import filter_options, given_filters, resolve_id
+from rota.cli.commands.jobs.filters import filter_options, resolve_id
 from rota.cli.commands.jobs.signal import signal
 from rota.cli.loader.options import app_or_url_options, current_time, open_existing_app, target_arguments
 from rota.cli.output.console import echo, styled
@@ -109,7 +109,7 @@ def jobs(
         write_json({"jobs": [job_record(row) for row in rows], "next": next_id})
         return
     if not rows:
-        echo("no jobs" if not any(given_filters(ctx).values()) and not before else "no matching jobs")
+        echo("no matching jobs" if any((status, queue, task, key, search, failing, before)) else "no jobs")
         return
     _print_table(app, rows)
     if next_id is not None and screen_width() is not None:
