@@ -162,11 +162,26 @@ def test_an_outcome_whose_reply_was_lost_is_reported_if_it_was_written(
     if became == "written and retried":
         change(store, Transition.RETRY, claimed.id)
     completer = Completer(app, store, HookThread(app, store, lambda: None), None)
-    completer.resent = True
     handed = [(Attempt(claimed, task, worker), OUTCOMES[outcome])]
     completer.pending[worker] = handed
     completer.write_singly(worker)
     assert any("its outcome is not recorded" in line for line in caplog.messages) == (became == "lost")
+
+
+def test_a_resent_outcome_is_recognized_after_another_has_been_reported(app: Rota, caplog: pytest.LogCaptureFixture) -> None:
+    task = app.task(lambda: None, name="pay")
+    store, worker = app.store, join(app.store)
+    completer = Completer(app, store, HookThread(app, store, lambda: None), None)
+    other, resent = (Attempt(running(store, worker, task="pay"), task, worker) for _ in range(2))
+    resent.stop_clock()
+    assert finish(store, worker, resent.job, Succeeded())
+    completer.resend([(worker, [(resent, Succeeded())])])
+    caplog.set_level(logging.INFO, "rota")
+    for attempt in (other, resent):
+        completions = [completer.completion(attempt, Succeeded())]
+        completer.report([(attempt, Succeeded())], completions, store.finish(worker, completions, None, NOW).counted)
+    assert [record.rota.id for record in caplog.records if hasattr(record, "rota")] == [other.job.id, resent.job.id]
+    assert "lease" not in caplog.text
 
 
 def claimed_again(app: Rota, worker: str, id: str) -> Any:

@@ -27,7 +27,7 @@ def check_store(store: Store, tasks: Iterable[Task[..., Any, Any]]) -> None:
 
 
 def needs_record(attempt: Attempt) -> bool:
-    """Return whether the attempt is about to start, and its job would fail, or must not expire, if the worker died afterwards."""
+    """Return whether the attempt is about to start, and a rescue would have to know: to fail its job, or not to expire it."""
     job = attempt.job
     starts_in_time = attempt.start_by is not None and monotonic() < attempt.start_by
     if job.claim - job.excused < job.max_attempts and not attempt.task.at_most_once and not starts_in_time:

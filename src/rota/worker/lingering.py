@@ -104,7 +104,7 @@ class PermitKeeper:
                             return
                         renewed_at = monotonic()
                 except StoreError as error:
-                    self._completer.resent = True
+                    self._completer.note_error()
                     if exiting or monotonic() - renewed_at > lease:
                         log.warning("jobs of the stopped worker are requeued when its lease expires: %s", message_of(error))
                         return

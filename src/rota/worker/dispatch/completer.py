@@ -6,6 +6,7 @@ import logging
 from collections.abc import Sequence
 from contextlib import suppress
 
+from rota._utils.clock import monotonic_ns
 from rota.errors import StoreError, StoreUnavailable
 from rota.execution.attempt import LOST, Attempt
 from rota.execution.history import HistoryRecorder
@@ -56,8 +57,8 @@ class Completer:
         self._keeps_successes = is_retained(Succeeded(), app.settings.kept)
         self.pending: dict[str, list[EndedAttempt]] = {}
         """Outcomes that have not been sent, by the worker id under which their jobs were claimed."""
-        self.resent = False
-        """Whether some of the next outcomes may already have been written by a request whose reply was lost."""
+        self._error_at = -1
+        """When a request last failed, from `monotonic_ns`."""
 
     def add(self, ended: EndedAttempt) -> None:
         """Buffer an outcome until the next write."""
@@ -80,9 +81,13 @@ class Completer:
         """Empty the buffer of this worker id: its outcomes were posted on the channel."""
         self.pending.pop(worker, None)
 
+    def note_error(self) -> None:
+        """Record that a request failed. It may have written the outcome of any attempt that has ended by now."""
+        self._error_at = monotonic_ns()
+
     def resend(self, unacknowledged: Sequence[tuple[str, list[EndedAttempt]]]) -> None:
         """Put batches whose reply was lost back at the front of the buffer, in the order in which they were sent."""
-        self.resent = True
+        self.note_error()
         for worker, outcomes in reversed(unacknowledged):
             if outcomes:
                 self.pending[worker] = outcomes + self.pending.get(worker, [])
@@ -123,7 +128,7 @@ class Completer:
                 completion = self.completion(attempt, fallback_outcome(outcome, error))
                 result = self._store.finish(worker, [completion], None, self._app.now())
             outcomes.pop(0)
-            self.resent = True  # the failed batch may have been written
+            self.note_error()  # the failed batch may have been written
             self.report([(attempt, outcome)], [completion], result.counted)
         del self.pending[worker]
 
@@ -131,12 +136,11 @@ class Completer:
         """Report written outcomes to the history, hooks and the log, and warn about those that the store rejected."""
         if not completions:  # the request only claimed
             return
-        resent, self.resent = self.resent, False
-        if len(counted) < len(completions) and resent:
+        if len(counted) < len(completions) and any((attempt.ended or 0) <= self._error_at for attempt, _ in outcomes):
             try:
                 counted |= self._written_before(outcomes, counted)
             except StoreUnavailable:  # the next write finds out about the others
-                self.resent = True
+                self.note_error()
                 for ended in outcomes:
                     if ended[0].job.id not in counted:
                         self.add(ended)
