@@ -88,6 +88,9 @@ class WorkflowStore(Protocol):
       not succeeded, retries the jobs of its steps that had not, and joins its sequence at the end. It keeps the steps of a job
       that failed or was cancelled, and drops those of a job that succeeded.
     - A job of a sequence starts only after all jobs inserted earlier with that sequence have finished, in whatever state.
+    - `Snoozed.parked` makes a job wait for its children. `counts` reports `NEVER` as the oldest due time of a group whose jobs
+      all wait. `dump` and `load` transfer `ExportedJob.links` and `ExportedJob.ticket`.
+    - The reasons and errors are those of `rota.rules.dependencies`.
     - The first link, step or sequence shuts out older workers (`ExtendedStore.require`).
     """
 
