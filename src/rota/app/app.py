@@ -893,8 +893,8 @@ class Rota:
     def pause(self, queue: str, until: datetime | timedelta | float | str | None = None, by: str | None = None) -> None:
         """Pause a queue until a `datetime`, for a duration, or until `resume` is called.
 
-        Running jobs continue and new jobs can be enqueued, but due jobs wait. Each worker notices the pause within about a
-        second and may claim jobs until then. `run_one`, `drain` and embedded workers honour it too.
+        Running jobs continue and new jobs can be enqueued, but due jobs wait: none is claimed after this returns. With a
+        custom store, claims can continue for about a second. `run_one`, `drain` and embedded workers honour it too.
 
         A pause expires by the store's clock. A queue can be paused before it has jobs. `by` records who paused it. A second
         pause replaces the first. Raises `ConfigError` if `until` is in the past.
