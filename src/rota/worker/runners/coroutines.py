@@ -116,7 +116,7 @@ class Coroutines:
             except Exception:
                 log.exception("unexpected error in the event loop watchdog; retrying")
                 again = True
-            if again:
+            if again or self._closing.is_set():  # `close` may have set it just before it was cleared
                 self._busy.set()
 
     def _check_loops(self) -> bool:
