@@ -89,7 +89,7 @@ class LimitRaces:
                 for claimed in found.claimed:
                     clone.finish(worker, [Completion(claimed.id, claimed.claim, Succeeded())])
                     done += 1
-                if found.next_in is None or not clone.find(Filter(states=_WAITING), 1):
+                if not clone.find(Filter(states=_WAITING), 1):
                     break
             return done
 
