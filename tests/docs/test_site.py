@@ -35,6 +35,11 @@ def test_every_method_is_on_its_api_page(site: Path, page: str, module: str, cls
     assert not set(headings) & set(async_forms)
 
 
+def test_task_is_the_first_member_on_the_page_of_the_app(site: Path) -> None:
+    html = (site / "reference" / "api" / "app" / "index.html").read_text("utf-8")
+    assert re.findall(r'id="rota\.Rota\.(\w+)"', html)[0] == "task"
+
+
 def test_no_table_is_shown_as_text(site: Path) -> None:
     texts = {page: re.sub(r"(?s)<pre.*?</pre>", "", page.read_text("utf-8")) for page in site.rglob("*.html")}
     assert [page for page, text in texts.items() if re.search(r"(?m)^(<p>)?\|", text)] == []
