@@ -310,7 +310,8 @@ SECTIONS = (
     ),
     Section(
         "Idle worker",
-        "The resources that a worker and its child processes use after running one job. 1 MB is 10⁶ bytes.",
+        "The resources that a worker and its child processes use after running one job. 1 MB is 10⁶ bytes.\n"
+        "Rota is watched for a minute, which includes its periodic maintenance, and the others for ten seconds.",
         "idle",
         compared=(
             Figure("CPU, share of one core", "idle cpu", "{:.2f} %"),
@@ -318,9 +319,9 @@ SECTIONS = (
             Figure("Redis commands per second", "idle commands", "{:.2f}"),
         ),
         rota_only=(
-            Figure("WAL bytes written in 10 s", "idle written", store="postgres"),
-            Figure("Changes to keys in 12 s", "idle written", store="redis"),
-            Figure("Commits in 10 s", "idle written", store="sqlite"),
+            Figure("WAL bytes written per minute", "idle written", store="postgres"),
+            Figure("Changes to keys per minute", "idle written", store="redis"),
+            Figure("Commits per minute", "idle written", store="sqlite"),
             Figure("Shortest time between polls", "idle pause", "{:.2f} s"),
         ),
         unit="Store activity",

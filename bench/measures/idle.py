@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+from itertools import pairwise
 
 import psutil
 
@@ -17,8 +18,8 @@ def act(session: Session, contender: Contender) -> None:
     with session.run(contender) as run, run.workers() as processes:
         run.answers("wake")
         run.first_start(processes)
-        # What follows a job (finishing it, settling down) is not idling.
-        time.sleep(session.size(2, 1))
+        # What follows a job is not idling. Rota writes the job's history up to ten seconds later.
+        time.sleep(session.size(11 if is_rota(contender) else 2, 1))
         members = family(processes[0])
         seconds = _seconds(session, contender)
         used, written = _processor(members), run.place.written()
@@ -27,14 +28,15 @@ def act(session: Session, contender: Contender) -> None:
         session.note(contender, "idle written", run.place.written() - written)
         if contender.store == "redis":
             session.note(contender, "idle commands", len(heard) / seconds)
-            session.note(contender, "idle pause", _least_pause(heard, seconds))
+            if is_rota(contender):
+                session.note(contender, "idle pause", _poll_interval(heard, seconds))
         session.note(contender, "memory", sum(member.memory_info().rss for member in members) / 1e6)
 
 
 def _seconds(session: Session, contender: Contender) -> int:
-    """On Redis long enough to hear a poll again that comes every five seconds; those of its peers come sooner."""
-    if contender.store == "redis":
-        return 12 if is_rota(contender) else session.size(5, 3)
+    """Return how long to watch. Rota gets a minute, which includes its periodic maintenance."""
+    if is_rota(contender):
+        return session.size(60, 12 if contender.store == "redis" else 3)
     return session.size(10, 3)
 
 
@@ -46,14 +48,10 @@ def _wait(place: Place, seconds: float) -> list[Heard]:
     return []
 
 
-def _least_pause(heard: list[Heard], seconds: float) -> float:
-    """The seconds between a command and the same one again, at the least; all of them where none came again."""
-    last: dict[bytes, float] = {}
-    least = seconds
-    for each in heard:
-        least = min(least, each.at - last.get(each.kind, float("-inf")))
-        last[each.kind] = each.at
-    return least
+def _poll_interval(heard: list[Heard], seconds: float) -> float:
+    """Return the shortest time between two of Rota's polls, each of which lists the queues that have jobs."""
+    polls = [each.at for each in heard if each.kind.startswith(b'"smembers"')]
+    return min((later - earlier for earlier, later in pairwise(polls)), default=seconds)
 
 
 def _processor(members: list[psutil.Process]) -> float:
