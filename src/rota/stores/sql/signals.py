@@ -35,8 +35,8 @@ def add_links(run: Run, worker: str, job: str, claim: int, links: Sequence[Link]
     if not run("lock_claim", claim_params(worker, job, claim)):
         return False
     run("mark_steps", claim_params(worker, job, claim))
-    run_steps(run, require_steps(SIGNALS))
     run(*add_links_call(job, links))
+    run_steps(run, require_steps(SIGNALS))  # after the links, as in `signal_steps`, or the two could deadlock
     run("announce_items", {"job_id": job})
     return True
 
