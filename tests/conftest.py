@@ -195,10 +195,10 @@ def _threads() -> set[threading.Thread]:
 def _gone_soon(before: set[threading.Thread]) -> list[threading.Thread]:
     """The new threads that do not end although the test did."""
     end = monotonic() + PATIENCE
-    new = _threads() - before
-    for thread in new:
-        thread.join(max(0.0, end - monotonic()))
-    return [thread for thread in new if thread.is_alive()]
+    pause = threading.Event()
+    while (new := _threads() - before) and monotonic() < end:
+        pause.wait(0.001)  # not `join`, which raises for a thread that another one is just starting
+    return list(new)
 
 
 def _files() -> dict[str, str]:

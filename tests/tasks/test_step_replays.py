@@ -244,25 +244,26 @@ def test_a_replay_that_uses_what_could_not_be_saved_fails_the_job(memory, use):
 
 
 def test_concurrent_steps_are_replayed_in_their_first_order(memory):
-    async def book(name: str, seconds: float) -> str:
-        await asyncio.sleep(seconds)
-        if name == "flight":
-            raise ConnectionError
-        return name
-
     @memory.task(keep_result=True)
     async def trip() -> list[str]:
         job, booked = current_job(), []
 
-        async def leg(name, before, seconds):
-            await asyncio.sleep(before)
-            booked.append(await job.astep(name, book, name, seconds))
+        async def book(name: str, after: str | None) -> str:
+            while after is not None and after not in booked:  # noqa: ASYNC110
+                await asyncio.sleep(0.001)
+            if name == "flight":
+                raise ConnectionError
+            return name
 
-        await asyncio.gather(leg("slow", 0, 0.2), leg("fast", 0, 0))
+        async def leg(name, delay=0, after=None):
+            await asyncio.sleep(delay)
+            booked.append(await job.astep(name, book, name, after))
+
+        await asyncio.gather(leg("slow", after="fast"), leg("fast"))
         try:
             async with asyncio.TaskGroup() as group:
-                group.create_task(leg("flight", 0, 0.5))
-                group.create_task(leg("hotel", 0.02, 0))
+                group.create_task(leg("flight", after="hotel"))
+                group.create_task(leg("hotel", delay=0.02))
         except* ConnectionError:
             await job.asleep("wait", 60)
         return booked
