@@ -39,7 +39,7 @@ def test_a_search_takes_what_lists_logs_and_errors_show(memory: Rota) -> None:
         *("4711", "order_id=4711", "order_id = 4711", '{"order_id":4711,"to":"Ada Lovelace"}', "lovelace", "tags=eu"),
         *('order_id=4711, to="Ada Lovelace", tags=["gift", "eu"], rush=true', "to = 'Ada Lovelace'", "rush=True"),
         *("TimeoutError: no reply after timeout=5, giving up", "status=failed", "order:a", 'sequence="tenant 7"'),
-        *(job.id, f"shop.ship {job.id[-8:]}", f"12:00:01 error: failed shop.ship: no reply  [{job.id[-6:]}, 3.0 ms, given up]"),
+        *(job.id, f"12:00:01 error: failed shop.ship: no reply  [{job.id[-6:]}, 3.0 ms, given up]"),
         f'{{"level":"error","id":"{job.id}","message":"failed"}}',
     ):
         assert [each.id for each in memory.jobs(search=text)] == [job.id], text
@@ -47,6 +47,22 @@ def test_a_search_takes_what_lists_logs_and_errors_show(memory: Rota) -> None:
         assert memory.jobs(search=text) == [], text
     with pytest.raises(ConfigError, match="at most 2,000 characters"):
         memory.jobs(search="x" * 2_001)
+
+
+def test_a_number_is_the_end_of_an_id_only_in_brackets(memory: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
+    digits, letters, order = (f"0198c0de-0000-7000-8000-0000{end}" for end in ("00123456", "5c9f3a61", "0000000a"))
+    monkeypatch.setattr("rota.tasks.task.new_id", iter((digits, letters, order)).__next__)
+    ship = memory.task(name="ship")(lambda id=0, orders=(): None)
+    ship.enqueue()
+    ship.enqueue()
+    ship.enqueue(id=123456, orders=[123456])
+    for id, texts in {
+        order: ("123456", "id=123456", '"orders": [123456]', "orders = [123456]"),
+        digits: ("[123456]", "ship [00123456]", "12:00:01 ran ship  [123456, 3.0 ms]", "ship: sum =  [123456]"),
+        letters: ("9f3a61", "ship 5c9f3a61", "id=9f3a61", "[5c9f3a61]"),
+    }.items():
+        for text in texts:
+            assert [job.id for job in memory.jobs(search=text)] == [id], text
 
 
 def test_an_unnamed_argument_is_found_by_its_parameter(memory: Rota) -> None:

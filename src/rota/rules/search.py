@@ -21,8 +21,9 @@ _TERM = re.compile(
     rf"""(?P<value>{_STRING}|\[[^][]*]|\{{[^{{}}]*}}|[^\s,}}]+)[,}}]*|(?P<phrase>{_STRING})(?=[\s,]|$),?|(?P<word>\S+)"""
 )
 _ID = re.compile(r"""(?:(\w+)["']?\s?[=:]\s?["']?)?\b([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})\b""", re.IGNORECASE)
-_ID_SUFFIX = re.compile(r"[0-9a-f-]{6,36}")
-_LOG_LINE = re.compile(r"(?:^|\s)\[([0-9a-f]{6})(?:, [^][]*)?]\s*$")
+_ID_SUFFIX = re.compile(r"\[[0-9a-f-]{6,36}]|(?![0-9]+$)[0-9a-f-]{6,36}")
+"""Digits alone need a log line's brackets: an order number must not select a job whose id happens to end in it."""
+_LOG_LINE = re.compile(r"""(?:^|(?<!":)(?<!=)\s)\[([0-9a-f]{6})(?:, [^][]*)?]\s*$""")
 _FIELDS = {"id": "id", "task": "task", "queue": "queue", "key": "key", "sequence": "sequence", "status": "state"}
 
 
@@ -58,7 +59,7 @@ def parse_query(text: str) -> Query:
         raise ConfigError(f"search={brief(text)}: search for at most {MAX_LENGTH:,} characters")
     ids = [id.lower() for name, id in _ID.findall(text) if name.lower() in ("", "id", "job", "job_id")]
     if line := _LOG_LINE.search(text):
-        return Query([_term(line[1], "id")], ids)
+        return Query([_term(f"[{line[1]}]")], ids)
     terms = []
     for found in _TERM.finditer(text):
         if name := found["key"] or found["name"]:
@@ -77,7 +78,7 @@ def matches(query: Query, job: JobRow, values: Any, error_type: str = "") -> boo
     own = (job.task, job.queue, job.key or "", job.sequence or "", error)
     text = "\n".join([*own, *(f"{name}\n{value}" for name, value in pairs)])
     for term in query.terms:
-        is_id = term.name in (None, "id") and job.id.endswith(term.value) and _ID_SUFFIX.fullmatch(term.value)
+        is_id = term.name in (None, "id") and job.id.endswith(term.value.strip("[]")) and _ID_SUFFIX.fullmatch(term.value)
         is_equal = (term.name, term.value) in pairs or (term.name in _FIELDS and getattr(job, _FIELDS[term.name]) == term.value)
         if not (is_id or is_equal or term.pattern.search(text) or _has_json(term, values)):
             return False
