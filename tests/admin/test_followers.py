@@ -162,7 +162,7 @@ def test_a_retry_logs_the_followers_that_another_parent_cancels_again(memory: Ro
     flow.total.enqueue(outputs([first, second]))
     memory.drain()
     first.retry(followers=True)
-    assert "1 follower stays cancelled" in caplog.text
+    assert "1 job was cancelled again" in caplog.text
     assert f"rota jobs retry {second.id} --followers" in caplog.text
 
 

@@ -96,3 +96,11 @@ def test_actions_are_logged_without_values_once_the_logger_has_a_level(app: Rota
         *(f"{action} {kind} 'login'" for kind in ("task", "queue") for action in ("paused", "resumed")),
         f"enqueued job {other} of task 'login'",
     ]
+
+
+@pytest.mark.parametrize("option", ["--limit", "--before"])
+def test_a_page_of_the_listing_is_not_widened_to_every_job(app: Rota, option: str) -> None:
+    jobs = [app.send("ship") for _ in range(2)]
+    refused = run(app, "jobs", "--task", "ship", option, "1" if option == "--limit" else jobs[1].id, "cancel", "--yes")
+    assert (refused.exit_code, f"{option} before `cancel`" in refused.output, states(*jobs)) == (2, True, ["queued"] * 2)
+    assert "cancelled 2 of 2 jobs" in run(app, "jobs", "--task", "ship", "--limit", "2", "cancel", "--yes").output

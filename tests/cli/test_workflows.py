@@ -102,6 +102,20 @@ def test_a_retry_reports_how_to_revive_the_followers_that_stay_cancelled(flow: F
     assert [job.result() for job in (*followers, last)] == [1, 4, 9, 16, 25, 1]
 
 
+def test_a_job_that_its_parent_cancels_again_is_not_reported_as_retried(flow: Flow, call: Call) -> None:
+    flow.broken = {1}
+    parent = flow.square.enqueue(1)
+    follower = flow.square.enqueue(parent.output)
+    flow.app.drain()
+    assert call("jobs", "retry", follower.id).splitlines() == [
+        f"{follower.id}  was cancelled again: it depends on job {parent.id}, which did not succeed",
+        (
+            "1 job was cancelled again, because it depends on a job that did not succeed. "
+            f"Retry the cause too: `rota jobs retry {parent.id} --followers`"
+        ),
+    ]
+
+
 @pytest.mark.parametrize("url", ["sqlite"], indirect=True)
 @pytest.mark.parametrize("by_id", [True, False])
 def test_a_fresh_retry_drops_the_steps(flow: Flow, call: Call, by_id: bool) -> None:

@@ -190,8 +190,16 @@ def test_an_edited_follower_of_a_failed_job_is_reported_as_still_cancelled(app: 
     follower = app.tasks["anything"].using(after=parent).enqueue(note="a")
     app.drain()
     report = text(edit(client_of(app), follower, note="b"))
-    assert f"did not succeed either: revive it with `rota jobs retry {parent.id} --followers`" in report
+    assert f"Retry the cause too: `rota jobs retry {parent.id} --followers`" in report
     last = app.tasks["anything"].using(after=follower).enqueue()
     app.drain()
-    assert f"revive them with `rota jobs retry {parent.id} --followers`" in text(edit(client_of(app), follower, note="c"))
+    assert f"`rota jobs retry {parent.id} --followers`" in text(edit(client_of(app), follower, note="c"))
     assert states(follower, last) == ["cancelled", "cancelled"]
+
+
+def test_a_field_for_bytes_names_its_encoding(memory: Rota) -> None:
+    @memory.task(name="upload")
+    def upload(body: bytes, extra: bytes | None = None) -> None: ...
+
+    page = text(client_of(memory).get("/jobs/new?task=upload"))
+    assert "body bytes (base64) extra bytes (base64) | None, default None" in page

@@ -41,13 +41,14 @@ class Stranded(Struct, frozen=True):
         >>> Stranded(2, ["A"]).advice
         '2 followers stay cancelled: revive them with `rota jobs retry A --followers`'
         """
-        count, them = ("1 follower stays", "it") if self.jobs == 1 else (f"{self.jobs:,} followers stay", "them")
         if self.blocked_by:
+            count, they = ("1 job was", "it depends") if self.jobs == 1 else (f"{self.jobs:,} jobs were", "each depends")
             more = " …" if len(self.blocked_by) > _MAX_LISTED else ""
             return (
-                f"{count} cancelled, because other parents did not succeed either: revive {them} with "
+                f"{count} cancelled again, because {they} on a job that did not succeed. Retry the cause too: "
                 f"`rota jobs retry {' '.join(self.blocked_by[:_MAX_LISTED])}{more} --followers`"
             )
+        count, them = ("1 follower stays", "it") if self.jobs == 1 else (f"{self.jobs:,} followers stay", "them")
         which = " ".join(self.first) if 0 < len(self.first) <= _MAX_LISTED else "--stranded"
         return f"{count} cancelled: revive {them} with `rota jobs retry {which} --followers`"
 
@@ -122,8 +123,8 @@ def cancelled_followers(
 def stranded_by(store: Store, retried: Iterable[Changed], revived: Iterable[Changed] = ()) -> Stranded:
     """Return the followers that are cancelled after these jobs were retried, with these of their followers."""
     retried = list(retried)
-    again = _cancelled_again(store, (each for each in retried if each.after is State.SCHEDULED))
-    if followers_again := _cancelled_again(store, revived):
+    again = cancelled_again(store, (each for each in retried if each.after is State.SCHEDULED))
+    if followers_again := cancelled_again(store, revived):
         return _blocked(again | followers_again)
     causes = cancelled_followers(store, [id for id in _restarted(retried) if id not in again])[1]
     if again and not causes:
@@ -145,7 +146,7 @@ def find_stranded(store: Store, rows: Iterable[JobRow]) -> list[str]:
     return [id for id, parent in causes.items() if states.get(parent) not in _DEAD]
 
 
-def _cancelled_again(store: Store, changed: Iterable[Changed]) -> dict[str, str]:
+def cancelled_again(store: Store, changed: Iterable[Changed]) -> dict[str, str]:
     """Return the retried jobs that a parent has cancelled again, each with that parent."""
     return {row.id: parent for row in _rows(store, _restarted(changed)) if (parent := cancelled_by(row))}
 

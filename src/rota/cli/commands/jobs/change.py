@@ -7,10 +7,11 @@ from datetime import datetime
 from typing import Any
 
 import click
+from click.core import ParameterSource
 
 from rota._utils.ids import is_id
 from rota.admin.arguments import edited_payload, fields_of_job, retry_edited
-from rota.admin.followers import retry_with_followers
+from rota.admin.followers import cancelled_again, retry_with_followers
 from rota.admin.jobs import where
 from rota.admin.records import changed_record
 from rota.admin.redaction import Redactor
@@ -225,6 +226,7 @@ def _change(
     matching = where(
         filters["status"] or failing or _DEFAULT_STATES[change.transition], filters["queue"], filters["task"], filters["key"]
     )
+    _check_not_paged(ctx, app, filters | {"status": matching.states})
     options = BulkOptions(yes, dry_run, before and resolve_id(app, before), as_json)
     if filters["search"] or failing:
         search = Search(
@@ -241,6 +243,23 @@ def _change(
         retry_matching(app, matching, options, fresh=change.fresh, stranded=stranded)
     else:
         bulk_change(app, change, matching, options)
+
+
+def _check_not_paged(ctx: click.Context, app: Rota, filters: dict[str, Any]) -> None:
+    """Refuse `rota jobs --limit 5 delete` if it would change more jobs than that listing shows."""
+    if (parent := ctx.parent) is None:
+        return
+    paging = [name for name in ("limit", "before") if parent.get_parameter_source(name) is ParameterSource.COMMANDLINE]
+    if not paging:
+        return
+    page = parent.params
+    before = page["before"] and resolve_id(app, page["before"])
+    listed = len(app.jobs(**filters, limit=page["limit"], before=before, oldest_first=page["oldest_first"]))
+    if len(app.jobs(**filters, limit=listed + 1)) > listed:
+        raise click.UsageError(
+            f"--{paging[0]} before `{ctx.info_name}` only pages a listing, and more jobs match: "
+            "pass the ids of the jobs to change, or omit it to change all"
+        )
 
 
 def change_by_ids(
@@ -267,8 +286,9 @@ def _report(
     if as_json:
         write_json({"changed": [changed_record(each) for each in changed], "next": None})
     else:
+        causes = cancelled_again(app.store, changed)
         for each in changed:
-            echo(f"{each.id}  {_describe_result(transition, each)}", err=_refused(transition, each))
+            echo(f"{each.id}  {_describe_result(transition, each, causes.get(each.id))}", err=_refused(transition, each))
     if transition is Transition.RETRY:
         report_stranded(app, given, revived, as_json=as_json)
     if any(_refused(transition, each) for each in changed):
@@ -301,7 +321,9 @@ def _refused(transition: Transition, changed: Changed) -> bool:
             return changed.after is not None
 
 
-def _describe_result(transition: Transition, changed: Changed) -> str:
+def _describe_result(transition: Transition, changed: Changed, cause: str | None) -> str:
+    if cause is not None:
+        return f"was cancelled again: it depends on job {cause}, which did not succeed"
     if changed.before is None:
         return "there is no such job: it never existed, was deleted, or was purged after its retention period"
     if not _refused(transition, changed):
