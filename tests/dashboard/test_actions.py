@@ -9,7 +9,7 @@ from datetime import UTC, datetime
 import pytest
 from werkzeug.test import Client
 
-from dashboard.shop import SAME_ORIGIN, Shop, client_of, follow, post, submit, text
+from dashboard.shop import SAME_ORIGIN, Shop, client_of, follow, listed, post, submit, text
 from rota import Rota
 from rota.admin import search
 from rota.dashboard.views import bulk
@@ -134,3 +134,26 @@ def test_without_logging_actions_go_to_the_error_stream(client: Client, monkeypa
     errors = io.StringIO()
     client.post("/queues/pause", data={"queue": "mail"}, headers=SAME_ORIGIN, errors_stream=errors)
     assert "user 'ada' at an unknown address: paused queue 'mail'\n" in errors.getvalue()
+
+
+def test_a_number_that_finds_nothing_is_offered_as_the_end_of_an_id(memory: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("rota.tasks.task.new_id", lambda: "0198c0de-0000-7000-8000-000012345678")
+    job, client = memory.task(name="ship")(lambda: None).enqueue(), client_of(memory)
+    assert "No jobs to cancel" in text(client.get("/jobs/change?action=cancel&scope=all&q=12345678"))
+    assert listed(follow(client, client.get("/jobs?q=ship+12345678"), "an id that ends in 12345678")) == [job.id]
+
+
+@pytest.mark.parametrize("scope", ["", "?queue=default", "?task=charge", "?queue=default&task=charge"])
+@pytest.mark.parametrize("button", ["Retry all", '<span class="wide">Delete</span>'])
+def test_an_action_on_failures_returns_to_the_same_queue_and_task(client: Client, scope: str, button: str) -> None:
+    page = submit(client, follow(client, client.get(f"/failures{scope}"), button))
+    assert page.request.url == f"http://localhost/failures{scope}"
+
+
+def test_a_confirmation_warns_that_a_halted_sequence_will_go_on(memory: Rota) -> None:
+    post_entry = memory.task(name="post", retry=False)(lambda: 1 / 0).using(sequence="account", halt=True)
+    first, second, client = post_entry.enqueue(), post_entry.enqueue(), client_of(memory)
+    memory.drain()
+    assert "1 job halted a sequence" in text(client.get("/jobs/change?action=delete&scope=all&state=failed"))
+    assert "halted a sequence" not in text(client.get(f"/jobs/change?action=delete&id={second.id}"))
+    assert "sequence" not in text(client.get(f"/jobs/change?action=retry&id={first.id}"))  # it keeps its place

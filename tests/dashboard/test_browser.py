@@ -133,6 +133,19 @@ def test_actions_on_selected_jobs_and_on_a_failure_group(page: Page, shop: Shop,
     assert states(*shop.failed) == ["queued", "queued", "failed"]
 
 
+def test_a_double_click_enqueues_one_job(page: Page, memory: Rota) -> None:
+    memory.task(name="refund")(lambda: None)
+    with served(memory) as url:
+        page.goto(f"{url}/jobs/new?task=refund")
+        # After status 204 the browser stays on the form, as it does while a response is on its way.
+        page.route("**/jobs/new", lambda route: route.fulfill(response=route.fetch(max_redirects=0), status=204))
+        page.evaluate("sent = []; addEventListener('submit', (event) => sent.push(!event.defaultPrevented))")
+        with page.expect_response("**/jobs/new"):
+            click(page, "Enqueue job")
+        click(page, "Enqueue job")
+        assert (page.evaluate("sent"), len(memory.jobs())) == ([True, False], 1)
+
+
 def test_a_bulk_change_continues_by_itself(page: Page, shop: Shop, url: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(bulk, "STEP_SECONDS", 0)
     shop.app.tasks["greet"].enqueue_many([("spam",)] * 1_200)

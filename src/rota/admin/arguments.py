@@ -5,6 +5,7 @@ from __future__ import annotations
 import inspect
 import json
 import math
+import re
 from collections import Counter
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
@@ -265,7 +266,8 @@ def _hint(parameter: _Parameter) -> str:
     if parameter.kind in (parameter.VAR_POSITIONAL, parameter.VAR_KEYWORD):
         return "a JSON list" if parameter.kind is parameter.VAR_POSITIONAL else "a JSON object"
     hint = parameter.annotation
-    return "" if hint is parameter.empty else hint if isinstance(hint, str) else inspect.formatannotation(hint)
+    text = "" if hint is parameter.empty else hint if isinstance(hint, str) else inspect.formatannotation(hint)
+    return re.sub(r"\b(bytes|bytearray)\b", r"\1 (base64)", text)  # plain text such as "test" is valid base64 too
 
 
 def _text(task: _AnyTask | None, name: str, value: Any) -> str:

@@ -32,6 +32,8 @@ class Effects(Struct, frozen=True):
     """The jobs that run at most once and were interrupted, so they may have done their work."""
     keyed: int = 0
     in_sequence: int = 0
+    halting: int = 0
+    """The failed jobs whose removal lets their sequence go on."""
 
 
 def effects_of(
@@ -46,9 +48,10 @@ def effects_of(
     """Examine these jobs. With `partial` they are a sample, and the others may be in the `possible` states."""
     if transition is Transition.EDIT:
         return Effects(partial)
+    halting = sum(job.halt and job.state is State.FAILED for job in jobs)
     if transition is not Transition.RETRY:
         waiting = _waiting_followers(store, jobs)
-        return Effects(partial or waiting >= _MAX_FOLLOWERS, waiting)
+        return Effects(partial or waiting >= _MAX_FOLLOWERS, waiting, halting=halting)
     finished = [job for job in jobs if job.state.final]
     edges, causes = cancelled_followers(store, [job.id for job in finished], _MAX_FOLLOWERS)
     later = [job for job in jobs if job.state is State.SCHEDULED and job.earliest > now]
@@ -62,7 +65,7 @@ def effects_of(
         succeeded=succeeded or (None if State.SUCCEEDED in possible else 0),
         interrupted=sum((job.reason or "").startswith(INTERRUPTED_PREFIX) for job in finished),
         keyed=sum(job.key is not None for job in finished),
-        in_sequence=sum(job.sequence is not None for job in finished),
+        in_sequence=sum(job.sequence is not None for job in finished) - halting,
     )
 
 

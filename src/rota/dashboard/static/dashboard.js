@@ -25,6 +25,14 @@ document.addEventListener("formdata", ({ target: form, formData }) => {
   for (const [name, value] of [...formData]) if (value === "") formData.delete(name);
 });
 
+// A form stays on the screen until its response arrives, and a second click would enqueue or retry the jobs twice.
+const submitted = new Set();
+document.addEventListener("submit", (event) => {
+  if (submitted.has(event.target)) event.preventDefault();
+  else if (event.target.method === "post") submitted.add(event.target);
+});
+addEventListener("pageshow", () => submitted.clear());
+
 function showSelection() {
   const form = byId("selection");
   if (!form || !byId("select-all")) return;

@@ -256,7 +256,11 @@ def _back(values: Mapping[str, str]) -> str:
         return f"jobs/{values['id']}"
     if values.get("from") == "overview":
         return ""
-    return "failures" if values.get("from") == "failures" else local_url("jobs", **forms.filters_of(values))
+    if values.get("from") == "failures":  # a task among the filters is that of one group, not of the page
+        return local_url("failures", queue=values.get("queue"))
+    if values.get("from") == "task-failures":
+        return local_url("failures", queue=values.get("queue"), task=values.get("task"))
+    return local_url("jobs", **forms.filters_of(values))
 
 
 def _describe(action: Transition, edit: Edit | None, jobs: int, followers: int) -> str:
