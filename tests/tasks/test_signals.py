@@ -81,8 +81,9 @@ def test_a_timeout_that_was_caught_stays_one_in_every_run(timed):
     assert seen == ["timeout"] * 3
 
 
-def test_an_uncaught_timeout_fails_the_job_and_a_retry_waits_anew(timed):
-    job = declare_ask(timed).enqueue(60)
+@pytest.mark.parametrize("at_most_once", [False, True])
+def test_an_uncaught_timeout_fails_the_job_and_a_retry_waits_anew(timed, at_most_once):
+    job = declare_ask(timed, at_most_once=at_most_once).enqueue(60)
     drain_through(timed, minutes=1)
     assert (job.refresh().status, job.attempt, job.reason) == ("failed", 1, "the signal 'approval' did not come in time")
     job.retry()

@@ -888,13 +888,13 @@ class _Patient:
         self._attempt = attempt
 
     def __getattr__(self, name: str) -> Callable[..., object]:
-        def call(*args: object) -> object:
+        def call(*args: object, **kwargs: object) -> object:
             deadline = monotonic() + _OUTAGE_SECONDS
             while True:
                 try:
-                    return getattr(self._store, name)(*args)
+                    return getattr(self._store, name)(*args, **kwargs)
                 except StoreUnavailable as error:
-                    if error.for_good or self._attempt.must_stop() or monotonic() >= deadline:
+                    if error.for_good or isinstance(error, Locked) or self._attempt.must_stop() or monotonic() >= deadline:
                         raise
                 time.sleep(0.5)
 

@@ -15,8 +15,8 @@ from stores.transactions.drivers import Own, Undone
 from support.workers import eventually, working
 
 
-def ask(shop: Shop, timeout: float | None = None) -> Any:
-    return shop.app.task(name="ask", keep_result=True)(lambda: current_job().receive("answer", timeout=timeout))
+def ask(shop: Shop, timeout: float | None = None, **options: Any) -> Any:
+    return shop.app.task(name="ask", keep_result=True, **options)(lambda: current_job().receive("answer", timeout=timeout))
 
 
 @pytest.mark.slow
@@ -41,9 +41,9 @@ def test_a_signal_commits_and_rolls_back_with_the_transaction(shop: Shop, on: Ca
     assert job.result() == 2
 
 
-@pytest.mark.parametrize("commits", [True, False])
-def test_an_open_sender_postpones_the_timeout_and_locks_nothing(postgres_shop: Shop, commits: bool) -> None:
-    job = ask(postgres_shop, timeout=0).enqueue()
+@pytest.mark.parametrize(("commits", "at_most_once"), [(True, False), (False, False), (True, True)])
+def test_an_open_sender_postpones_the_timeout_and_locks_nothing(postgres_shop: Shop, commits: bool, at_most_once: bool) -> None:
+    job = ask(postgres_shop, timeout=0, at_most_once=at_most_once).enqueue()
     with psycopg.connect(postgres_shop.url) as connection:
         assert job.signal("answer", 1, connection=connection)
         assert postgres_shop.app.run_one().kind == "snoozed"
