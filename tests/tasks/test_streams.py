@@ -2,12 +2,14 @@
 
 import asyncio
 import threading
+from contextlib import ExitStack
 from datetime import date
 
 import pytest
 
 from rota import Abandon, ConfigError, JobNotFound, ResultError, Rota, Step, current_job
-from support.workers import working
+from rota.tasks.streams import StreamReader
+from support.workers import eventually, working
 
 
 def test_steps_are_visible_to_handles_hooks_and_followers(app):
@@ -91,6 +93,61 @@ def test_a_repeated_step_emits_under_a_new_claim_and_a_saved_one_emits_nothing(a
     job.delete()
     with pytest.raises(JobNotFound):
         list(job.stream("words"))
+
+
+def test_a_reader_raises_if_its_job_is_not_kept(store_url):
+    read = threading.Event()
+    with Rota(store_url, keep_succeeded=0) as app:
+
+        @app.task
+        def talk() -> None:
+            current_job().emit("words", "a")
+            assert read.wait(30)
+            current_job().emit("words", "b")
+
+        job = talk.enqueue()
+        with working(app):
+            items = job.stream("words")
+            assert next(items) == (1, "a")
+            read.set()
+            eventually(lambda: not app.store.get([job.id]))
+        with pytest.raises(JobNotFound, match="stream 'words' was read, so any items after number 1 are lost"):
+            next(items)
+
+
+def before_the_first_read(monkeypatch, action, then=bool):
+    """Call `action` after a reader has loaded its job, and before it reads the items. `then` follows the read."""
+    read = StreamReader.read
+
+    def late(reader):
+        monkeypatch.setattr(StreamReader, "read", read)
+        action()
+        page = read(reader)
+        then()
+        return page
+
+    monkeypatch.setattr(StreamReader, "read", late)
+
+
+def test_a_job_that_is_deleted_during_a_read_does_not_seem_to_have_no_items(app, monkeypatch):
+    @app.task
+    def talk() -> None:
+        current_job().emit("words", "a")
+        current_job().receive("reply")
+
+    job = talk.enqueue()
+    app.drain()
+    before_the_first_read(monkeypatch, job.delete)
+    with pytest.raises(JobNotFound):
+        list(job.stream("words", follow=False))
+
+
+def test_a_reader_follows_a_job_that_is_retried_during_its_last_read(app, monkeypatch):
+    job = app.task(name="say")(lambda: current_job().emit("words", "a")).enqueue()
+    app.drain()
+    with ExitStack() as stack:
+        before_the_first_read(monkeypatch, job.retry, then=lambda: stack.enter_context(working(app)))
+        assert list(job.stream("words")) == [(2, "a")]
 
 
 def test_the_limit_counts_all_streams_and_runs_of_a_job():

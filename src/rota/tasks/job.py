@@ -273,7 +273,7 @@ class Job(Generic[R_co]):
 
         `after` resumes behind that item, and `follow=False` ends with the items that are stored now. Values are decoded to
         `kind`, or else are plain JSON data. Raises `JobNotFound` if the job is gone, and `ResultError` for a value that does
-        not fit.
+        not fit or an item that the store has lost.
 
         >>> from rota import Rota, current_job
         >>> app = Rota("memory://")
@@ -332,12 +332,18 @@ class Job(Generic[R_co]):
         return items()
 
     def _read_page(self, reader: StreamReader, follow: bool) -> tuple[Iterator[StreamItem[Any]], bool]:
-        """Return the next items, and whether they are the last. A job that is deleted in between must not seem complete."""
-        final = self._reload(committed=True).row.state.final
-        page = reader.read()
-        if final and not reader.more:
-            self._reload(committed=True)
-        return page, (final or not follow) and not reader.more
+        """Return the next items, and whether they are the last. A deletion or retry in between must not look like the end."""
+        try:
+            before = self._reload(committed=True).row
+            page = reader.read()
+            if reader.more or (follow and not before.state.final):
+                return page, False
+            after = self._reload(committed=True).row
+        except JobNotFound:
+            if reader.has_begun:
+                raise reader.cut_off() from None
+            raise
+        return page, not follow or (after.state, after.claim) == (before.state, before.claim)
 
     def explain(self) -> Explanation:
         """Explain why the job is waiting, where it runs, or how it ended. Print the result or read its fields.

@@ -9,7 +9,8 @@ import msgspec
 
 from rota.codec.typed import value_decoder
 from rota.codec.values import brief
-from rota.errors import ArgumentsError, ConfigError, ResultError
+from rota.errors import ArgumentsError, ConfigError, JobNotFound, ResultError
+from rota.model import Link
 from rota.rules.options import MAX_INT32, check_name
 from rota.rules.steps import STREAM, stored_name
 from rota.stores.base import WorkflowStore
@@ -67,24 +68,46 @@ class StreamReader:
             raise ConfigError(f"after={brief(after)}: pass the number of the last item that you have, or 0")
         self._store = store
         self._job = job
-        self._name = stored_name(check_name("stream", name), STREAM)
+        self._name = check_name("stream", name)
         self._decode = value_decoder(kind, f"an item of the stream {name!r}")
         self._after = after
         self._pauses = 0
         self.more = False
         """Whether the last page was full."""
+        self.has_begun = False
 
     def read(self) -> Iterator[StreamItem[Any]]:
-        """Read the next page now, and return its items, which are decoded one by one."""
-        links = self._store().links(self._job, _PAGE, self._name, (self._name, self._after))
-        self.more, self._after = len(links) == _PAGE, links[-1].n if links else self._after
-        return (self._item(link.n, link.result) for link in links if link.result is not None)
+        """Read the next page now, and return its items, which are decoded one by one. Consume them before the next."""
+        name = stored_name(self._name, STREAM)
+        links = self._store().links(self._job, _PAGE, name, (name, self._after))
+        self.more, self.has_begun = len(links) == _PAGE, True
+        return self._items(links)
+
+    def cut_off(self) -> JobNotFound:
+        """Return the error for a job that was deleted after the first read."""
+        return JobNotFound(
+            f"job {self._job} was deleted while its stream {self._name!r} was read, so any items after number {self._after} "
+            "are lost: keep finished jobs until their readers are done (see the keep_ settings)"
+        )
 
     def pauses(self) -> Iterator[tuple[float, bool]]:
         """Yield the seconds of each sleep, and whether a read must follow it in any case."""
         while True:
             self._pauses += 1
             yield _POLL, self._pauses <= 2 or self._pauses % _READ_EVERY == 0  # at first, the store may not be watching yet
+
+    def _items(self, links: list[Link]) -> Iterator[StreamItem[Any]]:
+        """The numbers have no gaps, except before a link without a value: that is the last item that a retry has deleted."""
+        for link in links:
+            expected, self._after = self._after + 1, link.n
+            if link.result is None:
+                continue
+            if link.n != expected:
+                raise ResultError(
+                    f"job {self._job}: the store has lost items {expected} to {link.n - 1} of the stream {self._name!r}, "
+                    f"as after a crash or failover: pass after={link.n - 1} to read the rest"
+                )
+            yield self._item(link.n, link.result)
 
     def _item(self, n: int, text: str) -> StreamItem[Any]:
         stored = decode_item(text)

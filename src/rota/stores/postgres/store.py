@@ -159,7 +159,8 @@ class PostgresStore(SqlStore):
         return self._patiently(lambda store: store.signal(job, name, value, now))
 
     def add_links(self, worker: str, job: str, claim: int, links: Sequence[Link], *, durable: bool) -> bool:
-        return self._try(lambda store: store.add_links(worker, job, claim, links, durable=durable), _BRIEF)
+        """Always durable: the worker outlives a crash of the server, and would go on behind the lost items."""
+        return self._try(lambda store: store.add_links(worker, job, claim, links, durable=True), _BRIEF)
 
     def locked_jobs(self, id: str | None = None) -> list[LockedJob]:
         [(_, may_lock)] = self._database.read("may", {"schema": self._database.schema_name, "table": "rota_jobs"})
