@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import signal
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from itertools import accumulate
 from pathlib import Path
 from zipfile import ZipFile
@@ -21,6 +21,8 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 RATE, SLOTS = 500, 2
 EXCESS = RATE * 2 * MIN_TOLERANCE + SLOTS
 """Starts beyond the rate that a window may hold: the tolerance, as much for the store's latency, and one per frozen slot."""
+WARM_UP = 80
+"""A worker's first starts. They may be late by more, since it knows the store's clock only as well as its fastest reply yet."""
 
 
 @pytest.fixture
@@ -36,9 +38,11 @@ def events(fleet: Fleet, *names: str, by: Program | None = None) -> list[tuple[f
     return sorted((float(at), name) for at, pid, name in rows if name in names and (by is None or int(pid) == by.pid))
 
 
-def worst_excess(fleet: Fleet) -> float:
-    """Return the most starts beyond the rate, in a window of any length."""
-    ahead = [number - at * RATE for number, (at, _) in enumerate(events(fleet, "start"))]
+def worst_excess(fleet: Fleet, workers: Iterable[Program]) -> float:
+    """Return the most starts beyond the rate, in a window of any length, after the warm-up of each of these workers."""
+    starts = events(fleet, "start")
+    early = {start for worker in workers for start in events(fleet, "start", by=worker)[:WARM_UP]}
+    ahead = [number - at * RATE for number, (at, _) in enumerate(start for start in starts if start not in early)]
     return max(each - least for each, least in zip(ahead, accumulate(ahead, min), strict=True))
 
 
@@ -49,11 +53,12 @@ def await_starts(fleet: Fleet, more: int, by: Program | None = None) -> None:
 
 def test_a_rate_holds_while_workers_are_frozen_and_killed(app: Rota, fleet: Fleet) -> None:
     jobs = app.named("paced").using(max_attempts=50).enqueue_many([()] * 30_000)
+    killed: list[Program] = []
     for _ in range(2):
         workers = [fleet.program("fault_paced", "rate", "5") for _ in range(2)]
         for frozen, other in (workers, workers[::-1]):
             fleet.freeze(other)  # so that the next to freeze holds the reserved start times
-            await_starts(fleet, 80, by=frozen)
+            await_starts(fleet, WARM_UP, by=frozen)
             fleet.freeze(frozen)
             other.send(signal.SIGCONT)
             await_starts(fleet, 80, by=other)
@@ -61,7 +66,8 @@ def test_a_rate_holds_while_workers_are_frozen_and_killed(app: Rota, fleet: Flee
             await_starts(fleet, 80)
         for worker in workers:
             worker.kill()
-    assert worst_excess(fleet) <= EXCESS
+        killed += workers
+    assert worst_excess(fleet, killed) <= EXCESS
     fleet.program("fault_paced", "rate", "5")
     begun = [job.id for job in jobs[: len(events(fleet, "start"))]]
     eventually(lambda: all(row.state is State.SUCCEEDED for row in app.store.get(begun)), within=60)
@@ -102,12 +108,12 @@ def test_workers_of_the_first_release_share_a_limit_with_new_ones(app: Rota, fle
     app.named(task).enqueue_many([()] * 10_000)
     old = fleet.program("fault_paced", limit, "60", packages=[tmp_path / "release"])
     eventually(lambda: len(events(fleet, event, by=old)) >= 20, within=60)
-    for _ in range(2):
-        fleet.program("fault_paced", limit, "60")
-    eventually(lambda: len(events(fleet, event)) - len(events(fleet, event, by=old)) >= 200, within=60)
+    new = [fleet.program("fault_paced", limit, "60") for _ in range(2)]
+    wanted = 200 + (len(new) * WARM_UP if limit == "rate" else 0)
+    eventually(lambda: len(events(fleet, event)) - len(events(fleet, event, by=old)) >= wanted, within=60)
     assert old.alive
     if limit == "rate":
-        assert worst_excess(fleet) <= EXCESS
+        assert worst_excess(fleet, new) <= EXCESS
     else:
         assert max(accumulate(1 if name == "enter" else -1 for _, name in events(fleet, "enter", "leave"))) == 3
 
