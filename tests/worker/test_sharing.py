@@ -9,10 +9,14 @@ from contextlib import closing
 import pytest
 
 from rota import ArgumentsError, ConfigError, Limit, Rota, current_job
+from rota.execution.attempt import SHUTDOWN, Attempt
+from rota.model import Reserved
 from rota.rules.queue_choice import QueuesOption, read_queues, write_queues
 from rota.testing import Clock
 from rota.testing.contract.helpers import join
 from rota.worker import Worker
+from rota.worker.dispatch.pacer import Pacer
+from rota.worker.slots import Slots
 from support.workers import eventually, working
 from worker import quota_tasks
 
@@ -255,6 +259,46 @@ def test_jobs_that_wait_for_a_slot_use_none_of_a_burst(app: Rota, monkeypatch: p
             may_end.set()
 
 
+@pytest.mark.parametrize(("rate", "used"), [("1/d", 0), ("100/s", 30)])
+def test_shutdown_before_a_start_refunds_a_cost_that_refills_slowly(
+    app: Rota, monkeypatch: pytest.MonkeyPatch, rate: str, used: int
+) -> None:
+    call = app.task(name="call", rate=Limit(rate, name="tokens", burst=100, cost=lambda size: size))(lambda size: None)
+    job, worker, add = call.enqueue(30), Worker(app, concurrency=1), Pacer.add
+
+    def stop_and_add(pacer: Pacer, attempts: list[Attempt], reserved: Reserved, sent: float) -> None:
+        worker.request_stop(60)
+        attempts[0].request_stop(SHUTDOWN)  # the dispatcher's next step would race with the job's thread
+        add(pacer, attempts, reserved, sent)
+
+    monkeypatch.setattr(Pacer, "add", stop_and_add)
+    worker.start()
+    assert worker.wait(60)
+    assert (job.refresh().status, job.attempt) == ("queued", 0)
+    assert [row.used for row in app.store.rooms()] == [used]
+
+
+@pytest.mark.parametrize("max_attempts", [1, 2], ids=["released", "reserved-again"])
+def test_job_that_misses_its_start_under_one_rate_pays_a_slower_one_once(
+    app: Rota, monkeypatch: pytest.MonkeyPatch, max_attempts: int
+) -> None:
+    check, missed = Slots.check_lease, []
+
+    def miss_once(slots: Slots, attempt: Attempt, extra_tolerance: float = 0.0) -> None:
+        if not missed and (max_attempts > 1 or attempt.start_recorded):
+            missed.append(attempt)
+            extra_tolerance = -60
+        check(slots, attempt, extra_tolerance)
+
+    monkeypatch.setattr(Slots, "check_lease", miss_once)
+    tokens = Limit("1/d", name="tokens", burst=100, cost=lambda size: size)
+    job = app.task(name="call", rate=["100/s", tokens], max_attempts=max_attempts)(lambda size: None).enqueue(30)
+    with working(app, concurrency=1):
+        assert job.wait(60).status == "succeeded"
+    assert missed
+    assert [limit.left for limit in app.limits() if limit.name == "tokens"] == [70]
+
+
 def test_job_that_finishes_in_its_own_transaction_is_charged(tmp_path) -> None:
     with Rota(f"sqlite:///{tmp_path / 'jobs.db'}") as app:
 
@@ -288,3 +332,15 @@ def test_explain_reports_turns_and_what_is_left_of_a_quota() -> None:
         assert [job.explain().ahead for job in jobs] == [0, 1, 0, 2]
         join(app.store, app.now(), tasks=["call"])
         assert "takes turns with the others in its queue: it is behind 2 jobs with that key" in str(jobs[3].explain())
+
+
+def test_explain_reports_the_wait_for_the_jobs_own_cost() -> None:
+    with Rota("memory://", clock=Clock()) as app:
+        call = app.task(name="call", rate=Limit("10/h", name="tokens", burst=100, cost=lambda size: size))(lambda size: None)
+        _, first = call.enqueue_many([(70,), (60,)])
+        app.drain()
+        dear, cheap = call.enqueue_many([(100,), (1,)])
+        app.drain()
+        assert "for at least another 3 h 0 min: 30 of 100 units are left" in str(first.explain())
+        assert "for at least another 7 h 0 min: 30 of 100 units are left" in str(dear.explain())
+        assert "is saving up for a job that costs more: 30 of 100 units are left" in str(cheap.explain())

@@ -52,7 +52,10 @@ def _blocking_partition(store: Store, registry: LimitRegistry | None, job: JobRo
     wanted = [job.held_by] if job.state is State.HELD else [] if registry is None else _partitions_of(registry, job)
     if not wanted:
         return None
-    known = {(partition.name, partition.key): partition for partition in list_limits(store, registry, now)}
+    costs = None
+    with suppress(ArgumentsError):  # a job without a valid cost waits for no units
+        costs = None if registry is None else registry.units(job.task, job.args)
+    known = {(partition.name, partition.key): partition for partition in list_limits(store, registry, now, costs)}
     found = [known[each] for each in wanted if each is not None and each in known]
     return next((partition for partition in found if partition.full or job.state is State.HELD), None)
 

@@ -20,8 +20,13 @@ from rota.tasks.limits import LimitRegistry
 _MAX_JOBS = 1_000
 
 
-def list_limits(store: Store, registry: LimitRegistry | None, now: Micros | None) -> list[LimitStatus]:
-    """Return every stored partition and every declared or overridden limit, ordered by name, the fullest partition first."""
+def list_limits(
+    store: Store, registry: LimitRegistry | None, now: Micros | None, costs: Mapping[str, int] | None = None
+) -> list[LimitStatus]:
+    """Return every stored partition and every declared or overridden limit, ordered by name, the fullest partition first.
+
+    With `costs`, by limit name, each status is that for a job with those costs.
+    """
     declared: Mapping[str, Declared] = {} if registry is None else registry.declared()
     overrides = store.overrides()
     known = store.rooms()
@@ -34,6 +39,7 @@ def list_limits(store: Store, registry: LimitRegistry | None, now: Micros | None
             declared[row.name].size if row.name in declared else None,
             overrides.get(row.name),
             current,
+            None if costs is None else costs.get(row.name, 1),
         )
         for row in sorted(known, key=lambda row: (row.name, -row.held, -row.running, row.key))
     ]

@@ -7,7 +7,7 @@ import math
 import random
 import sys
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from contextvars import copy_context
 from typing import Any
@@ -58,6 +58,15 @@ class Reservation(Struct, frozen=True):
     """The latest time at which the job may start, from `monotonic`."""
     misses: int
     """How many start times it has missed since it was claimed."""
+    paid_until: Mapping[str, float]
+    """The same as `start_by` for each rate alone, by name."""
+    kept: Sequence[str] = ()
+    """After a miss, the rates that the job need not pay again."""
+
+    def paid(self, ahead: Micros) -> list[str]:
+        """Return the names of the rates under which a start this far from now is still within the tolerance."""
+        at = monotonic() + ahead / SECOND
+        return [name for name, until in self.paid_until.items() if at < until]
 
 
 class Attempt:

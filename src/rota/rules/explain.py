@@ -291,10 +291,11 @@ def _limit_sentences(job: JobRow, now: Micros, limit: LimitStatus | None, holder
     name = f"Limit {limit.name!r}" + (f" is full for key {limit.key}" if limit.key else " is full")
     was_full = f"Limit {limit.name!r} was full" + (f" for key {limit.key}" if limit.key else "")
     others = f"It holds {_format_jobs(limit.held)}." if limit.held > (job.state is State.HELD) else ""
+    another = "another" if limit.left is None else "at least another"
     until = (
         ""
         if limit.opens_at is None
-        else f"until {_format_time(limit.opens_at)}, for another {_format_duration(limit.opens_at - now)}"
+        else f"until {_format_time(limit.opens_at)}, for {another} {_format_duration(limit.opens_at - now)}"
     )
     if limit.closed_until is not None:
         return [f"{name} {until or 'now'}: a job hit an external limit and requested a cooldown.", others]
@@ -302,11 +303,12 @@ def _limit_sentences(job: JobRow, now: Micros, limit: LimitStatus | None, holder
         return [f"{was_full}. Its size is unknown without the task's code.", others]
     if not limit.full:
         return [f"{was_full}, but has capacity now: the next worker to poll queues it.", others]
-    if until and limit.left is not None:
+    if limit.left is not None:
         quota = (
             f"{limit.left:,} of {limit.burst:,} units are left" if limit.left >= 0 else f"it is {-limit.left:,} units in debt"
         )
-        return [f"{name} {until}: {quota}, and it refills at {limit.size}.", others]
+        state = f"{name} {until}" if until else f"{name}, as it is saving up for a job that costs more"
+        return [f"{state}: {quota}, and it refills at {limit.size}.", others]
     if until:
         return [f"{name} {until}: starts under {limit.size} are evenly spaced.", others]
     return [f"{name}: {limit.running} of {limit.size} running{_list_holders(holders)}.", others]

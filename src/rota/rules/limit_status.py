@@ -5,10 +5,11 @@ from __future__ import annotations
 import math
 
 from msgspec import Struct
+from msgspec.structs import replace
 
 from rota._utils.clock import Micros
 from rota.model import LimitRow
-from rota.rules.admission import Usage, opens_at, units_in_use
+from rota.rules.admission import Usage, next_start, opens_at, units_in_use
 from rota.rules.limit_sizes import Rate, Size
 from rota.rules.limits import overridden
 
@@ -44,8 +45,13 @@ class LimitStatus(Struct, frozen=True):
     """How many of those units are available now. It is negative while a debt is paid off."""
 
 
-def limit_status(row: LimitRow, tasks: list[str], declared: Size | None, override: Size | None, now: Micros) -> LimitStatus:
-    """Combine a stored partition with the declared size and the override of its limit."""
+def limit_status(
+    row: LimitRow, tasks: list[str], declared: Size | None, override: Size | None, now: Micros, cost: int | None = None
+) -> LimitStatus:
+    """Combine a stored partition with the declared size and the override of its limit.
+
+    With a job's `cost`, `opens_at` is when the bucket has that cost. A dearer job may be behind that job, or cancelled.
+    """
     size = override if declared is None else overridden(declared, override)
     closed = row.closed_until if row.closed_until is not None and row.closed_until > now else None
     opening: Micros | None = closed or now
@@ -53,6 +59,9 @@ def limit_status(row: LimitRow, tasks: list[str], declared: Size | None, overrid
     if size is not None and (declared is not None or row.used is None):  # an override does not show the burst
         opening = opens_at(size, usage, now)
     bucket = size if isinstance(size, Rate) and size.is_bucket else None
+    full = opening != now
+    if bucket is not None and cost is not None:
+        opening = next_start(bucket, replace(usage, wanted=None), now, cost)
     return LimitStatus(
         name=row.name,
         key=row.key,
@@ -62,7 +71,7 @@ def limit_status(row: LimitRow, tasks: list[str], declared: Size | None, overrid
         size=None if size is None else str(size),
         running=row.running,
         held=row.held,
-        full=opening != now,
+        full=full or opening != now,
         opens_at=opening if opening != now else None,
         started_at=row.started_at,
         closed_until=closed,

@@ -101,12 +101,8 @@ class LimitRegistry:
 
     def costs(self, job: str, task: str, args: str) -> Mapping[str, int] | None:
         """Return a job's costs by limit name, or `None` if its arguments or a cost are invalid. Its attempt then fails."""
-        limited = self._tasks.get(task)
-        if limited is None or not limited.has_costs:
-            return {}
         try:
-            arguments = _arguments(limited, args)
-            return None if arguments is None else costs_of(limited.task.limits, arguments)
+            return self.units(task, args)
         except BadKey as error:
             self._remember(job, error)
             return None
@@ -126,6 +122,7 @@ class LimitRegistry:
             if costs is not None
             and partition.limit in spent
             and isinstance(size := self._declared[partition.limit].size, Rate)
+            and size.is_bucket
             and (units := spent[partition.limit] - costs.get(partition.limit, 1))
         )
 
@@ -174,6 +171,14 @@ class LimitRegistry:
             return limited.partitions
         arguments = _arguments(limited, args)
         return () if arguments is None else partitions_of(limited.task.limits, arguments)
+
+    def units(self, task: str, args: str) -> Mapping[str, int] | None:
+        """Like `costs`, but raises `BadKey`."""
+        limited = self._tasks.get(task)
+        if limited is None or not limited.has_costs:
+            return {}
+        arguments = _arguments(limited, args)
+        return None if arguments is None else costs_of(limited.task.limits, arguments)
 
     def cooldowns(self, job: Claimed, outcome: Outcome) -> tuple[tuple[tuple[str, str], ...], int]:
         """Return the partitions, by name and key, that an outcome puts into cooldown, and the cooldown's duration.

@@ -25,6 +25,7 @@ from rota.model import (
     State,
     Succeeded,
 )
+from rota.rules.admission import HORIZON
 from rota.rules.outcomes import is_retained
 from rota.stores.base import Store
 from rota.stores.shared.completion import has_succeeded, visible_state
@@ -101,6 +102,10 @@ class Completer:
         limits = self._app.limit_registry
         cooldown = None if limits is None else limits.cooldowns(job, outcome)
         cooldown_partitions, cooldown_duration = cooldown or ((), 0)
+        spent = attempt.spent
+        if attempt.reservation is not None and not attempt.may_have_run and isinstance(outcome, Released | Cancelled):
+            # A later refund could return units that have been replenished and that another job has taken.
+            spent = dict.fromkeys(attempt.reservation.paid(HORIZON), 0) | (spent or {})
         return Completion(
             job.id,
             job.claim,
@@ -110,7 +115,7 @@ class Completer:
             attempt.permits,
             cooldown_partitions,
             cooldown_duration,
-            limits.charges(job, attempt.spent) if limits is not None and attempt.spent else (),
+            limits.charges(job, spent) if limits is not None and spent else (),
         )
 
     def write_singly(self, worker: str) -> None:

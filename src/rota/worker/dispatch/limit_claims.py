@@ -10,6 +10,7 @@ from msgspec.structs import replace
 from rota._utils.clock import monotonic
 from rota.execution.attempt import MISSED, Attempt
 from rota.model import Claimed, ClaimRequest, FinishResult, Permits, Released
+from rota.rules.admission import RETRY_HORIZON
 from rota.rules.limit_partitions import Partition
 from rota.stores.base import Feature, Store, WorkerChannel, supports
 from rota.stores.fallback import extended
@@ -153,11 +154,13 @@ class LimitClaims:
             attempt.reset()  # also keeps a release that was already sent from being retried
         missed = [attempt for attempt in missed if not attempt.start_sent]
         missed.sort(key=lambda attempt: (-attempt.job.priority, attempt.job.due, attempt.job.id))
-        wanted = {
-            attempt.job.id: [Partition(*rate) for rate in attempt.reservation.rates]
-            for attempt in missed[: self._fetcher.spare_slots(len(missed)) * self._slots.deferred_per_slot]
-            if attempt.reservation is not None and attempt.reservation.rates
-        }
+        wanted = {}
+        for attempt in missed[: self._fetcher.spare_slots(len(missed)) * self._slots.deferred_per_slot]:
+            if (reservation := attempt.reservation) is not None:
+                kept = reservation.paid(RETRY_HORIZON)
+                attempt.reservation = replace(reservation, kept=kept)
+                if partitions := [Partition(name, key) for name, key in reservation.rates if name not in kept]:
+                    wanted[attempt.job.id] = partitions
         if not wanted:
             return
         sent = monotonic()

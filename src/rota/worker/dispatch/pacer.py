@@ -75,9 +75,12 @@ class Pacer:
         else:
             rates, misses = before.rates, before.misses + 1
         spans = self._limits.cost_spans(job)
-        interval = min((max(reserved.intervals[name], spans.get(name, 0)) for name, _ in rates), default=0)
-        start_at, start_by = self._offset.window(reserved.starts[job.id], tolerance(interval, misses))
-        attempt.reservation = Reservation(rates, start_by, misses)
+        start_at, on_time = self._offset.window(reserved.starts[job.id], 0.0)
+        paid_until = {name: on_time + tolerance(max(reserved.intervals[name], spans.get(name, 0)), misses) for name, _ in rates}
+        if before is not None:
+            paid_until |= {name: before.paid_until[name] for name in before.kept}
+        start_by = min(paid_until.values(), default=on_time + tolerance(0, misses))
+        attempt.reservation = Reservation(rates, start_by, misses, paid_until)
         return start_at
 
     def _serve(self) -> None:
