@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import base64
 import json
+import re
 from collections.abc import Mapping
 from datetime import datetime
 from types import SimpleNamespace
@@ -17,9 +18,19 @@ from celery.worker.request import Request
 from kombu import compression, serialization
 from kombu.utils import json as kombu_json
 
+from rota.admin.redaction import REDACTED, Redactor
+
 ENVELOPE = "secret_envelope"
 """The argument with the rest of the message. It repeats other arguments as text, so its name has the dashboard hide it."""
 _NO_CALLBACKS = {"callbacks": None, "errbacks": None, "chain": None, "chord": None}
+_KEY = re.compile(r"(?<![\w-])([\w-]+)(?:': |=)")
+"""A dictionary's key or an object's field in a summary."""
+_redactor = Redactor()
+
+
+def _redacted(summary: str) -> str:
+    """Hide a summary with a secret key. To the dashboard it is one string, in which it finds no keys."""
+    return str(REDACTED) if any(map(_redactor.is_secret, _KEY.findall(summary))) else summary
 
 
 def _default_headers() -> dict[str, Any]:
@@ -72,11 +83,13 @@ class Message(msgspec.Struct, frozen=True):
             if embed != _NO_CALLBACKS:
                 envelope["embed"] = json.dumps(embed)
         else:
-            args, kwargs = (
-                str(self.headers.get(name)).encode(errors="replace").decode() for name in ("argsrepr", "kwargsrepr")
-            )
+            args, kwargs = map(_redacted, self._summaries())
             envelope["body"] = base64.b64encode(self.body).decode()
         return {"id": self.id, "args": args, "kwargs": kwargs, ENVELOPE: kombu_json.dumps(envelope, separators=(",", ":"))}
+
+    def call(self) -> list[Any]:
+        """Return `args` and `kwargs` as `arguments` does, but with their secrets."""
+        return (self._json_parts() or self._summaries())[:2]
 
     @classmethod
     def of(cls, arguments: Mapping[str, Any]) -> Message:
@@ -112,6 +125,9 @@ class Message(msgspec.Struct, frozen=True):
         if not isinstance(payload, list | tuple) or len(payload) != 3 or not isinstance(payload[1], Mapping):
             raise InvalidTaskError(f"the body of task {self.id} is not a list of arguments, keywords and callbacks")
         return payload
+
+    def _summaries(self) -> list[str]:
+        return [str(self.headers.get(name)).encode(errors="replace").decode() for name in ("argsrepr", "kwargsrepr")]
 
     def _json_parts(self) -> list[Any] | None:
         """Return the three parts of a JSON body, if encoding them again gives the same bytes."""

@@ -46,6 +46,8 @@ LIMITS = ("concurrency", "rate")
 """The options of `Rota.task` that a Celery task's `rota` attribute may hold."""
 NOT_LOADED = 213
 """The exit status of a pool process that could not load the application."""
+_SUPERSEDED = "retried as another job"
+"""The start of the reason for which such a job fails. Its recorded attempts are what keeps it from running again."""
 
 
 class Runner:
@@ -65,7 +67,7 @@ class Runner:
         log.addFilter(self._is_news)
 
     def _declare(self, task: Any) -> None:
-        def run(id: Any, args: Any, kwargs: Any, secret_envelope: Any) -> None:
+        def run(id: Any = None, args: Any = None, kwargs: Any = None, secret_envelope: Any = None) -> None:
             self._run(task, {"id": id, "args": args, "kwargs": kwargs, ENVELOPE: secret_envelope})
 
         run.__qualname__ = "run"  # not a closure that an isolated process would miss: it declares the tasks too
@@ -85,14 +87,17 @@ class Runner:
         )(run)
 
     def _run(self, task: Any, arguments: Mapping[str, Any]) -> None:
-        job, first = current_job(), Message.of(arguments)
+        job, first = current_job(), _message_of(task, arguments)
         claims = job.attempt + job.excused
         try:
             message = publisher.latest(self._url, job.id, first) if claims > 1 else first
             revoked = revocations_at(self._url).cover(message, job.enqueued_at)
+            redelivered = claims > 1 + message.retries - first.retries
+            if redelivered and self._is_superseded(job):
+                raise Abandon(f"{_SUPERSEDED}, so this one cannot run again: search for {message.id} and retry the newest job")
         except StoreUnavailable:
             raise Snooze(1) from None  # the task has not started
-        request = self._request(task, message, redelivered=claims > 1 + message.retries - first.retries)
+        request = self._request(task, message, redelivered=redelivered)
         if revoked:
             request._announce_revoked("revoked", False, None, False)
         if revoked or request.revoked():
@@ -107,11 +112,14 @@ class Runner:
         finally:
             publisher.running.set(None)
         if current.retry is not None:
-            if state == states.RETRY and _is_same_job(job, arguments, message, *current.retry):
-                self._retry(task, job, current.retry[1], value)
-            self._enqueue(request, *current.retry)
+            queue, retry = current.retry
+            if queue == request.delivery_info.get("routing_key"):
+                queue = job.queue  # the message does not know that its job was moved
+            if state == states.RETRY and _is_same_job(job, message, queue, retry):
+                self._retry(task, job, retry, value)
+            self._enqueue(request, queue, retry)
             if state == states.RETRY:
-                raise Abandon(f"retried as another job, with other arguments or options: {value}") from value.exc
+                raise Abandon(f"{_SUPERSEDED}, with other arguments or options: {value}") from value.exc
         if state == states.RETRY:
             raise Abandon(f"the task raised Celery's Retry, but no retry was sent from its thread: {value}") from value.exc
         if state == states.SUCCESS and message is not first:
@@ -120,6 +128,10 @@ class Runner:
             raise Snooze(0)
         if state in (states.FAILURE, states.REJECTED):
             raise value if isinstance(value, Exception) and not find_job_control(value) else Abandon(repr(value))
+
+    def _is_superseded(self, job: CurrentJob) -> bool:
+        """Return whether another job has continued this one, so that a manual retry would repeat the task and its chain."""
+        return any(each.failure and each.failure.message.startswith(_SUPERSEDED) for each in self._rota.get(job.id).attempts())
 
     def _request(self, task: Any, message: Message, *, redelivered: bool = False) -> Any:
         try:
@@ -218,6 +230,13 @@ class Runner:
         return event.task not in self._celery.tasks or (event.kind is EventKind.AGAIN and not _is_retry(record))
 
 
+def _message_of(task: Any, arguments: Mapping[str, Any]) -> Message:
+    try:
+        return Message.of(arguments)
+    except (ValueError, TypeError, KeyError):
+        raise Abandon(f"the job has no Celery message: send the task with delay() or `rota celery call {task.name}`") from None
+
+
 def _log_received(request: Any) -> None:
     if _celerys_log.isEnabledFor(logging.INFO):
         data = {
@@ -264,12 +283,11 @@ def _redelivery(task: Any, _attempt: int, error: BaseException) -> float | None:
     return 0 if task.reject_on_worker_lost else None
 
 
-def _is_same_job(job: CurrentJob, arguments: Mapping[str, Any], message: Message, queue: str, retry: Message) -> bool:
+def _is_same_job(job: CurrentJob, message: Message, queue: str, retry: Message) -> bool:
     """Return whether the job's queue, options and visible arguments also describe the retry."""
     if (queue, retry.priority, retry.time_limit) != (job.queue, message.priority, message.time_limit):
         return False
-    new = retry.arguments()
-    return all(_plain(new[name]) == _plain(arguments[name]) for name in ("args", "kwargs"))
+    return all(_plain(new) == _plain(old) for new, old in zip(retry.call(), message.call(), strict=True))
 
 
 def _plain(shown: Any) -> Any:

@@ -23,6 +23,7 @@ from shop import app, events, native
 
 from rota import ConfigError, NotSupported, Rota, RotaError
 from rota.admin.arguments import can_enqueue
+from rota.admin.redaction import Redactor
 from rota.celery import beat, checks, transfer
 from rota.celery.runner import Runner
 from rota.celery.values import values_at
@@ -180,6 +181,48 @@ def test_a_retry_with_other_arguments_is_another_job(worker):
     result = shop.flaky.delay(2, True)
     assert get(result) == 1
     assert [job.wait(120).status for job in jobs_of(result)] == ["succeeded", "failed"]
+
+
+def test_a_job_that_was_retried_as_another_is_not_repeated_manually(worker):
+    result = shop.flaky.delay(2, True)
+    assert get(result) == 1
+    _, old = (job.wait(120) for job in jobs_of(result))
+    for _ in range(2):
+        old.retry()
+        assert old.wait(120).status == "failed"
+        assert len(jobs_of(result)) == 2
+        assert result.id in old.attempts()[-1].failure.message
+    assert app.AsyncResult(result.id).state == "SUCCESS"
+
+
+@pytest.mark.parametrize("change", [False, True])
+def test_a_retry_stays_on_the_queue_to_which_its_job_was_moved(worker, change):
+    result = shop.flaky.apply_async([2, change], queue="unserved")
+    jobs_of(result)[0].edit(queue="mail").wait(120)
+    assert [job.queue for job in jobs_of(result)] == ["mail"] * (1 + change)
+    assert get(result) == 1
+
+
+@pytest.mark.parametrize("args", [(), ("hello",), (1, 2, 3, "four")])
+def test_a_job_that_celery_did_not_send_says_how_to_send_it(worker, args):
+    job = native.named("shop.echo").using(queue="celery").enqueue(*args).wait(120)
+    assert job.status == "failed"
+    assert "`rota celery call shop.echo`" in job.attempts()[0].failure.message
+
+
+@pytest.mark.parametrize("options", [{"compression": "zlib"}, {"serializer": "pickle"}])
+def test_a_summary_of_arguments_shows_no_secret(options):
+    secret = shop.echo.apply_async([{"api-key": "hunter2"}], {"password": "hunter2"}, queue="unserved", **options)
+    plain = shop.echo.apply_async(["a token"], {"user": 7}, queue="unserved", **options)
+    assert "hunter2" not in str(Redactor().arguments(jobs_of(secret)[0].row))
+    shown = Redactor().arguments(jobs_of(plain)[0].row)
+    assert (shown["args"], shown["kwargs"]) == ("['a token']", "{'user': 7}")
+
+
+def test_a_task_and_its_retry_get_the_arguments_of_a_hidden_summary(worker):
+    assert get(shop.echo.apply_async([{"password": "hunter2"}], compression="zlib")) == {"password": "hunter2"}
+    result = shop.flaky.apply_async([2], {"password": "hunter2"}, compression="zlib")
+    assert get(result) == 1
 
 
 def test_time_limits(worker):

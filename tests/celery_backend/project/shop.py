@@ -97,7 +97,7 @@ def fail(message):
 
 
 @app.task(bind=True, max_retries=1)
-def flaky(self, tries, change=False):
+def flaky(self, tries, change=False, **_):
     if self.request.retries + 1 < tries:
         raise self.retry([tries, False] if change else None, exc=OSError("down"), countdown=0, max_retries=10)
     return self.request.retries
