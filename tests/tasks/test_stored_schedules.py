@@ -13,6 +13,7 @@ from msgspec.structs import replace
 from rota import ArgumentsError, ConfigError, Cron, Every, NotSupported, Retry, Rota, current_job
 from rota.admin.transfer import move
 from rota.metrics import exposition
+from rota.stores.shared.batches import MAX_CHARACTERS
 from rota.tasks import stored_schedules
 from rota.testing import Clock, drain_through, emptied
 from support.workers import eventually, working
@@ -265,6 +266,25 @@ def test_more_due_schedules_than_a_batch_are_all_enqueued_past_one_that_cannot_b
     clocked.drain()
     assert sorted(runs) == [(2, feed) for feed in range(5)]
     assert "is left to other workers" in caplog.text
+
+
+def test_runs_with_large_arguments_are_enqueued_in_separate_writes(clock):
+    """Postgres refuses a request of over 256 MB, which a batch of valid payloads can exceed."""
+    events = []
+    with Rota("memory://", clock=clock) as app:
+
+        @app.on_enqueue
+        def observe(call):
+            events.append("write")
+            yield
+            events.append(f"stored {len(call.jobs)}")
+
+        task = app.task(lambda text: None, name="t")
+        for name in "ab":
+            task.save_schedule(Every("1h", name=name), "x" * (MAX_CHARACTERS // 2))
+        clock.move(hours=1)
+        app.drain()
+    assert events == ["write", "stored 1"] * 2
 
 
 @pytest.mark.parametrize("store_url", ["sqlite", "postgres", "redis"], indirect=True)

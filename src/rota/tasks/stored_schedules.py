@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Container
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from contextvars import Context, copy_context
 from functools import partial
 from typing import Any
@@ -18,6 +18,7 @@ from rota.model import NewJob, ScheduledRun, ScheduleKey, StoredSchedule
 from rota.rules.schedules import advance_due, with_run
 from rota.stores.base import ExtendedStore
 from rota.stores.base.extended import Locked
+from rota.stores.shared.batches import MAX_CHARACTERS
 from rota.tasks.enqueue_hooks import HookedEnqueue
 from rota.tasks.hooks import Hooks
 from rota.tasks.metadata import with_schedule
@@ -69,11 +70,12 @@ class StoredSchedules:
 
     def _enqueue(self, store: ExtendedStore, runs: list[ScheduledRun], now: Micros | None) -> int:
         """Return how many of the schedules advanced."""
-        try:
-            return self._enqueue_together(store, runs, now)
-        except Locked:  # an open transaction holds the key of one job, and must not delay the others
-            middle = len(runs) // 2
-            return self._enqueue(store, runs[:middle], now) + self._enqueue(store, runs[middle:], now) if middle else 0
+        middle = len(runs) // 2
+        size = sum(len(run.before.job.args) + len(run.before.job.context or "") for run in runs)
+        if not middle or size <= MAX_CHARACTERS:  # a store refuses a request that is too large
+            with suppress(Locked):  # an open transaction holds the key of one job, and must not delay the others
+                return self._enqueue_together(store, runs, now)
+        return self._enqueue(store, runs[:middle], now) + self._enqueue(store, runs[middle:], now) if middle else 0
 
     def _enqueue_together(self, store: ExtendedStore, runs: list[ScheduledRun], now: Micros | None) -> int:
         with ExitStack() as stack:
