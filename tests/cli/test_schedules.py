@@ -152,3 +152,14 @@ def test_a_schedule_that_the_app_declares_is_not_deleted_as_removed(call: Call, 
     call("schedules", "pause", "tidy", *target)
     assert "still declared" in call.result("schedules", "delete", "tidy", "--removed", *target).output
     assert [each["status"] for each in call.json("schedules")["schedules"]] == ["paused"]
+
+
+@pytest.mark.parametrize("url", ["sqlite"], indirect=True)
+def test_an_added_schedule_has_the_fairness_key_of_its_arguments(url: str, call: Call, tmp_path: Path) -> None:
+    code = "from rota import Rota\napp = Rota()\napp.task(name='export', fair=lambda tenant: tenant)(lambda tenant: None)\n"
+    (tmp_path / "fair_schedule_tasks.py").write_text(code)
+    sys.modules.pop("fair_schedule_tasks", None)
+    target = ("--app", "fair_schedule_tasks:app", "--app-dir", str(tmp_path))
+    call("schedules", "add", "export", "nightly", "acme", "--cron", "@daily", *target)
+    with Rota(url) as app:
+        assert app.run_schedule("export").row.fair == "acme"

@@ -65,6 +65,8 @@ class ScheduleEdit:
             check_size(job.args.encode(), client.max_payload, "the payload of this schedule")
             client.check_task(job)
         if new:
+            if (known := client.app.tasks.get(task)) is not None and known.fair is not None:
+                job = known.fair.add_to(job, *known.signature.decode(job.args))
             return cls(client, "save_schedule", *key, partial(schedule_changes.add, form.timing(name), job), None)
         return cls(client, "save_schedule", *key, partial(schedule_changes.edit, *key, form), None)
 
