@@ -40,15 +40,20 @@ def enqueue(db, arguments):
     return str(db.execute(f"select rota_enqueue({arguments})".encode()).fetchone()[0])
 
 
+def examples():
+    """Return the SQL blocks of the manual's page. The last grants the privileges."""
+    page = (Path(__file__).parents[3] / "docs/tasks/sql-enqueue.md").read_text()
+    return re.findall(r"```sql\n(.*?)```", page, re.DOTALL)
+
+
 def test_the_examples_run_and_the_commit_wakes_a_worker(app, db):
     ran = []
     app.task(lambda order: ran.append(order), name="shop.index")
-    page = (Path(__file__).parents[3] / "docs/tasks/sql-enqueue.md").read_text()
     with working(app, poll=600):
         eventually(lambda: db.execute("select 1 from rota_workers where asleep").fetchone())
         time.sleep(1.2)  # its polls after going idle
         db.execute("create table orders (id integer)")
-        for block in re.findall(r"```sql\n(.*?)```", page, re.DOTALL):
+        for block in examples()[:-1]:
             db.execute(block.encode())
         with db.transaction(force_rollback=True):
             db.execute("insert into orders values (1)")
@@ -121,6 +126,18 @@ def test_bad_input_is_refused_by_name(app, db):
         with pytest.raises(psycopg.errors.InvalidParameterValue, match=message):
             enqueue(db, arguments)
     assert not app.jobs()
+
+
+def test_the_documented_privileges_allow_the_first_job_that_expires(app, db):
+    app.task(print, name="t", expires=60)
+    app.declare()
+    db.execute("create role sender")
+    try:
+        db.execute(f"{examples()[-1]} set role sender".encode())
+        id = enqueue(db, "'t'")
+    finally:
+        db.execute("reset role; drop owned by sender; drop role sender")
+    assert app.get(id).row.expires_at is not None
 
 
 def test_it_finds_its_own_schema_with_the_documented_privileges(url, app, db):
