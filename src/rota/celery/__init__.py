@@ -7,9 +7,13 @@ from rota.errors import DriverMissing
 
 try:
     from celery.app.backends import BACKEND_ALIASES
+    from celery.signals import before_task_publish
     from kombu.transport import TRANSPORT_ALIASES
+
+    from rota.celery.summaries import mark_custom
 except ModuleNotFoundError as error:
     raise DriverMissing(f"rota.celery needs the package {error.name}: install rota[celery]") from error
 
 TRANSPORT_ALIASES["rota"] = "rota.celery.transport:Transport"
 BACKEND_ALIASES["rota"] = "rota.celery.results:Backend"
+before_task_publish.connect(mark_custom)

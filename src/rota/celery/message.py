@@ -19,6 +19,7 @@ from kombu import compression, serialization
 from kombu.utils import json as kombu_json
 
 from rota.admin.redaction import REDACTED, Redactor
+from rota.celery.summaries import HEADERS, CustomSummary
 
 ENVELOPE = "secret_envelope"
 """The argument with the rest of the message. It repeats other arguments as text, so its name has the dashboard hide it."""
@@ -74,21 +75,24 @@ class Message(msgspec.Struct, frozen=True):
         return maybe_make_aware(maybe_iso8601(eta)) if eta else None
 
     def arguments(self) -> dict[str, Any]:
-        """Return the job's arguments. `args` and `kwargs` are plain JSON if the body is, and otherwise Celery's summaries."""
+        """Return the job's arguments. `args` and `kwargs` are plain JSON if the body is, unless the caller summarized them."""
         defaults = _default_headers()
         headers = {name: value for name, value in self.headers.items() if name not in defaults or value != defaults[name]}
         envelope = {"headers": headers, "properties": self.properties, "type": self.content_type, "coding": self.encoding}
-        if parts := self._json_parts():
+        parts, custom = self._json_parts(), [isinstance(headers.get(name), CustomSummary) for name in HEADERS]
+        if parts and not any(custom):
             args, kwargs, embed = parts
             if embed != _NO_CALLBACKS:
                 envelope["embed"] = json.dumps(embed)
         else:
-            args, kwargs = map(_redacted, self._summaries())
+            args, kwargs = (
+                parts[at] if parts and not custom[at] else _redacted(summary) for at, summary in enumerate(self._summaries())
+            )
             envelope["body"] = base64.b64encode(self.body).decode()
         return {"id": self.id, "args": args, "kwargs": kwargs, ENVELOPE: kombu_json.dumps(envelope, separators=(",", ":"))}
 
     def call(self) -> list[Any]:
-        """Return `args` and `kwargs` as `arguments` does, but with their secrets."""
+        """Return `args` and `kwargs` with their secrets: as plain JSON if the body is, and otherwise as summaries."""
         return (self._json_parts() or self._summaries())[:2]
 
     @classmethod
@@ -127,7 +131,7 @@ class Message(msgspec.Struct, frozen=True):
         return payload
 
     def _summaries(self) -> list[str]:
-        return [str(self.headers.get(name)).encode(errors="replace").decode() for name in ("argsrepr", "kwargsrepr")]
+        return [str(self.headers.get(name)).encode(errors="replace").decode() for name in HEADERS]
 
     def _json_parts(self) -> list[Any] | None:
         """Return the three parts of a JSON body, if encoding them again gives the same bytes."""

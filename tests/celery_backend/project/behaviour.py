@@ -225,6 +225,24 @@ def test_a_task_and_its_retry_get_the_arguments_of_a_hidden_summary(worker):
     assert get(result) == 1
 
 
+def test_a_call_hides_arguments_with_its_own_summary(worker):
+    result = shop.flaky.apply_async([2], {"card": "4242-secret"}, kwargsrepr="{'card': '****'}")
+    assert get(result) == 1
+    [job] = jobs_of(result)
+    shown = Redactor().arguments(job.row)
+    assert (shown["args"], shown["kwargs"]) == ([2], "{'card': '****'}")
+    result = shop.echo.s("4242-secret").set(argsrepr="(<card>,)").delay()
+    assert get(result) == "4242-secret"
+    assert "4242-secret" not in str(Redactor().arguments(jobs_of(result)[0].row))
+
+
+@pytest.mark.parametrize("value", ["it's", "x" * 2000, [[[[[1]]]]], {"b": 1, "a": None}])
+def test_celerys_own_summary_hides_nothing(value):
+    result = shop.echo.apply_async([value], {"also": value}, queue="unserved")
+    shown = Redactor().arguments(jobs_of(result)[0].row)
+    assert (shown["args"], shown["kwargs"]) == ([value], {"also": value})
+
+
 def test_time_limits(worker):
     assert get(shop.sleep.apply_async([600], soft_time_limit=1)) == "soft"
     result = shop.sleep.apply_async([600], time_limit=0.2)
