@@ -209,7 +209,7 @@ def test_refresh_keeps_the_selection_the_scroll_position_and_typed_text(page: Pa
     expect(box).to_be_checked()
     expect(page.get_by_label("Search jobs")).to_have_value("half a wo")
     assert page.evaluate("scrollY") == position > 0
-    box.uncheck()
+    box.click()  # not `uncheck`, which looks for the box again when a refresh may have removed it
     expect(page.get_by_text('name="newer"')).to_have_count(50)
 
 
