@@ -8,7 +8,7 @@ from urllib.parse import urlsplit
 import pytest
 from playwright.sync_api import Page
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]  # the first to run builds the site
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]  # it builds the site
 
 FIRST_RESULT = {
     "heartbeat": "workers/workers",
@@ -27,10 +27,14 @@ FIRST_RESULT = {
 }
 
 
-@pytest.mark.parametrize(("term", "expected"), FIRST_RESULT.items())
-def test_the_right_page_is_the_first_result(site_url: str, page: Page, term: str, expected: str) -> None:
+def first_result(page: Page, site_url: str, term: str) -> str:
     page.goto(site_url)
     page.get_by_role("button", name=re.compile("Search")).first.click()
     page.get_by_role("combobox", name="Search").fill(term)
     first = page.get_by_role("listbox", name="Search results").get_by_role("option").first
-    assert urlsplit(first.get_attribute("href") or "").path.strip("/") == expected
+    return urlsplit(first.get_attribute("href") or "").path.strip("/")
+
+
+def test_the_right_page_is_the_first_result(site_url: str, page: Page) -> None:
+    """One test for all terms, because each process that ran one would build the site."""
+    assert {term: first_result(page, site_url, term) for term in FIRST_RESULT} == FIRST_RESULT
