@@ -5,8 +5,9 @@ from __future__ import annotations
 import logging
 from collections.abc import Callable, Mapping
 from contextlib import nullcontext, suppress
+from dataclasses import replace
 from datetime import UTC, datetime
-from functools import partial
+from functools import partial, wraps
 from typing import Any, NoReturn
 
 import msgspec
@@ -22,6 +23,7 @@ from rota import (
     CurrentJob,
     EventKind,
     FailedAttempt,
+    Limit,
     NotSupported,
     Retry,
     Rota,
@@ -71,7 +73,7 @@ class Runner:
             self._run(task, {"id": id, "args": args, "kwargs": kwargs, ENVELOPE: secret_envelope})
 
         run.__qualname__ = "run"  # not a closure that an isolated process would miss: it declares the tasks too
-        options = dict(getattr(task, "rota", None) or {})
+        options = {name: _guarded(value) for name, value in (getattr(task, "rota", None) or {}).items()}
         if unknown := options.keys() - LIMITS:
             raise ConfigError(f"task {task.name} has rota={{{min(unknown)!r}: …}}: the options are {' and '.join(LIMITS)}")
         if (per_second := rate(task.rate_limit)) and not self._celery.conf.worker_disable_rate_limits:
@@ -228,6 +230,26 @@ class Runner:
         if event is None or event.kind in (EventKind.RELEASED, EventKind.LOST):
             return True
         return event.task not in self._celery.tasks or (event.kind is EventKind.AGAIN and not _is_retry(record))
+
+
+def _guarded(option: Any) -> Any:
+    """Return a limit option whose key and cost functions refuse a summary, from which they would compute a wrong value."""
+    if isinstance(option, list | tuple):
+        return [_guarded(each) for each in option]
+    if not isinstance(option, Limit):
+        return option
+    return replace(option, key=option.key and _refusing(option.key), cost=option.cost and _refusing(option.cost))
+
+
+def _refusing(function: Callable[..., Any]) -> Callable[..., Any]:
+    @wraps(function)
+    def call(**arguments: Any) -> Any:
+        for name in ("args", "kwargs"):
+            if isinstance(arguments.get(name), str):
+                raise TypeError(f"the job has only a summary of its {name}: send uncompressed JSON, without {name}repr")
+        return function(**arguments)
+
+    return call
 
 
 def _message_of(task: Any, arguments: Mapping[str, Any]) -> Message:

@@ -317,6 +317,13 @@ def test_native_tasks_and_limits_share_the_worker(worker):
         get(shop.limited.delay("the key function finds no keyword"))
 
 
+@pytest.mark.parametrize("options", [{"argsrepr": "(<text>,)"}, {"compression": "zlib"}])
+def test_a_limit_is_not_computed_from_a_summary(worker, options):
+    assert get(shop.metered.apply_async(["text"], kwargsrepr="hidden")) == "text"
+    with pytest.raises(ConfigError, match="only a summary of its args"):
+        get(shop.metered.apply_async(["text"], **options))
+
+
 def test_beat(worker):
     eventually(lambda: "tick" in events())
     assert beat.timing_of(app, "friday", app.conf.beat_schedule["friday"]).expression == "0 9 13 * *"

@@ -91,6 +91,11 @@ def limited(tenant):
     return os.getpid()
 
 
+@app.task(rota={"rate": [Limit("1000/s", burst=100, cost=lambda args: len(args[0]))]})
+def metered(text):
+    return text
+
+
 @app.task
 def fail(message):
     raise ValueError(message)
