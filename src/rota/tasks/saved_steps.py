@@ -11,11 +11,11 @@ from msgspec import Struct
 from rota._utils.clock import Micros, to_datetime
 from rota.codec.step_errors import TYPES, decode_error
 from rota.model import Link, State, Waiting
-from rota.rules.steps import ERROR, GATHER, ONCE, SEEN, SIGNAL, split_name
+from rota.rules.steps import ERROR, EXPECTS, GATHER, ONCE, REJECTED, SEEN, SIGNAL, SKIPPED, split_name
 from rota.rules.waits import gathered, wake_time
 from rota.stores.base import WorkflowStore
 
-Kind = Literal["step", "sleep", "gather", "signal", "error"]
+Kind = Literal["step", "sleep", "gather", "signal", "error", "warning"]
 
 
 class Step(Struct, frozen=True):
@@ -23,7 +23,10 @@ class Step(Struct, frozen=True):
 
     name: str
     kind: Kind
-    """An `error` is one that the step raised and the task caught. The same name may follow with a later try."""
+    """An `error` is one that the step raised and the task caught. The same name may follow with a later try.
+
+    A `warning` has no name. It records that a run departed from the saved steps, for example by skipping some.
+    """
     value: Any = None
     """The value of a `step` or a `signal`. A type that needs its annotation, such as a dataclass, is plain JSON data."""
     children: Waiting | None = None
@@ -31,7 +34,7 @@ class Step(Struct, frozen=True):
     until: datetime | None = None
     """When a `sleep` ends, or a `signal` times out."""
     error: str | None = None
-    """The class and message of an `error`, or "timed out" for a `signal`."""
+    """The class and message of an `error`, the text of a `warning`, or "timed out" for a `signal`."""
     pending: bool = False
     """Whether a `signal` has neither come nor timed out."""
 
@@ -64,13 +67,15 @@ def read_steps(store: WorkflowStore, job: str) -> list[Step]:
 
 def step_links(store: WorkflowStore, job: str) -> list[Link]:
     """Return the links of a job's steps, without the marks on its gathers and signals."""
-    return [step for step in store.steps(job) if split_name(step.name)[1] not in (ONCE, GATHER, SEEN)]
+    return [step for step in store.steps(job) if split_name(step.name)[1] not in (ONCE, GATHER, SEEN, EXPECTS, REJECTED)]
 
 
 def describe(store: WorkflowStore, step: Link) -> SavedStep:
     name, tag = split_name(step.name)
     if tag == ERROR:
         return SavedStep(name, "error", error=decode_error(step.result or "").summary)
+    if tag == SKIPPED:
+        return SavedStep("", "warning", error=msgspec.json.decode(step.result or "")["message"])
     if tag == SIGNAL:
         signal = read_signal(store, step.job, step.name)
         timed_out = signal is not None and signal.outcome is not State.SUCCEEDED
