@@ -95,8 +95,20 @@ EXACT: list[Any] = [
     Colour,
     Annotated[int, msgspec.Meta(gt=1)],
 ]
-EXACT += [list[int], Sequence[int], tuple[int, str], dict[str, bool], int | None, Approval, Tree, Yes, Model, list[Model]]
-OTHERS: list[Any] = [Entries, Yes | No, Pair, AnyColour, Path, Aliased, Wrapping, Coercing, Approval | Model, Model | None]
+EXACT += [list[int], Sequence[int], tuple[int, str], dict[str, bool], Approval, Tree, Yes, Model, list[Model]]
+OTHERS: list[Any] = [
+    int | None,
+    Entries,
+    Yes | No,
+    Pair,
+    AnyColour,
+    Path,
+    Aliased,
+    Wrapping,
+    Coercing,
+    Approval | Model,
+    Model | None,
+]
 VALUES = ["null", "true", "1", "2", "1.5", '"1"', '"yes"', '"2030-01-31T09:00:00Z"', "[]", "[1]", '[1,"a"]', '[{"ok":1}]', "{}"]
 VALUES += ['{"ok":true}', '{"ok":1}', '{"ok":"yes"}', '{"ok":"maybe"}', '{"ok":true,"x":1}', '{"ok":1,"note":"a"}']
 VALUES += ['{"ok":[{"ok":[]}]}', '{"type":"No","note":"a"}', '{"$type":"Model","value":{"ok":true}}']
@@ -120,6 +132,7 @@ def test_a_description_outlines_the_json_and_locates_a_mismatch() -> None:
     assert described is not None
     assert str(described) == 'Approval as {"ok": bool, "note"?: null | str}'
     assert described.mismatch('{"ok": "yes"}') == "value.ok: expected `bool`, got `str`"
+    assert described.mismatch('{"ok": true, "note": 1}') == "value.note: expected `str`, got `int`"
 
 
 def test_a_description_is_bounded_and_never_raises() -> None:

@@ -2,8 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
+from msgspec import Struct
+
 from rota._utils.clock import Micros
+from rota.codec.signal_types import SignalType, read_type
 from rota.model import AFTER, JobRow, Link, State, Waiting
+from rota.rules.steps import EXPECTS, REJECTED, SKIPPED, split_name
 from rota.rules.waits import Wait
 from rota.stores.base import Store
 from rota.stores.fallback import extended
@@ -11,6 +17,8 @@ from rota.tasks.saved_steps import SavedStep, describe, step_links
 
 MAX_STEPS = 100
 """The most steps of a job that are described."""
+MAX_WARNINGS = 10
+"""The most warnings of a job that are shown."""
 _MAX_LINKS = 200
 """The most links in which unfinished parents are looked for."""
 
@@ -22,6 +30,35 @@ def steps_of(store: Store, job: JobRow) -> tuple[list[SavedStep], int]:
     flows = extended(store)
     saved = step_links(flows, job.id)
     return [describe(flows, step) for step in saved[-MAX_STEPS:]], max(0, len(saved) - MAX_STEPS)
+
+
+class Marks(Struct, frozen=True):
+    """What a job has recorded about its steps, however many it has."""
+
+    expected: dict[str, SignalType]
+    """The types of its signals, by name."""
+    rejected: set[str]
+    """The names of the signals that did not fit their types."""
+    warnings: list[str]
+    """Where a run went on without some saved steps, oldest first."""
+
+
+def marks_of(store: Store, job: JobRow) -> Marks:
+    flows = extended(store)
+    links = flows.steps(job.id) if job.claim else []
+    tagged = [(*split_name(link.name), link) for link in links]
+    rejected = {name for name, tag, _ in tagged if tag == REJECTED}
+    warnings = [describe(flows, link).error or "" for _, tag, link in tagged if tag == SKIPPED]
+    return Marks(expected_types(links), rejected, warnings)
+
+
+def expected_types(links: Iterable[Link]) -> dict[str, SignalType]:
+    """Return the type of each signal according to its last mark. A mark that describes no type withdraws the earlier ones."""
+    marks = sorted(
+        (link for link in links if split_name(link.name)[1] == EXPECTS), key=lambda link: (len(link.name), link.name)
+    )
+    last = {split_name(link.name)[0]: link.result for link in marks}  # a longer name has a higher number
+    return {name: kind for name, text in last.items() if (kind := read_type(text)) is not None}
 
 
 def parents_of(store: Store, job: JobRow) -> tuple[Waiting | None, list[Link], Link | None]:
@@ -43,9 +80,12 @@ def wait_of(store: Store, job: JobRow, now: Micros) -> Wait | None:
         return None
     steps = steps_of(store, job)[0]
     signals = [step.name for step in steps if step.pending] if job.listening else []
-    if not (job.blocked or (job.listening and any(step.jobs and step.jobs.open for step in steps))) or signals:
+    if signals:
+        expected = marks_of(store, job).expected
+        return Wait(signals=signals, expects={name: str(expected[name]) for name in signals if name in expected})
+    if not (job.blocked or (job.listening and any(step.jobs and step.jobs.open for step in steps))):
         asleep = [step.name for step in steps if step.kind == "sleep" and (step.until or 0) > now]
-        return Wait(signals=signals) if signals else Wait(step=asleep[-1]) if asleep else None
+        return Wait(step=asleep[-1]) if asleep else None
     counts, links, predecessor = parents_of(store, job)
     broken = next((link.parent for link in links if link.strict and link.outcome not in (None, State.SUCCEEDED)), None)
     name = None

@@ -73,7 +73,7 @@ class SignalType(Struct, frozen=True):
 
 
 def describe_type(kind: object) -> str | None:
-    """Return a description as JSON of at most 4 kB, or `None` for `Any` and for a type that cannot be described. Never raises."""
+    """Return a description as at most 4 kB of JSON, or `None` for `Any` or if it cannot be described. Never raises."""
     try:
         key = (kind, repr(kind), len(REGISTERED))  # `int | str` equals `str | int`
         return _described[key]

@@ -11,10 +11,12 @@ from typing import Any
 from urllib.parse import quote, unquote
 
 from jinja2 import Environment, PackageLoader, StrictUndefined
+from werkzeug.exceptions import Forbidden
 from werkzeug.utils import redirect
 from werkzeug.wrappers import Request, Response
 
 from rota._utils.clock import Micros, machine_now
+from rota._utils.ids import is_id
 from rota._utils.version import __version__
 from rota.admin import Count, UnfinishedCount, finished_counts, unfinished_counts
 from rota.admin.failures import MAX_FAILURES, FailingJobs, Failures, read_failures, read_retrying
@@ -25,13 +27,14 @@ from rota.codec.text import clean, one_line
 from rota.dashboard import charts, formats
 from rota.dashboard.access import Access
 from rota.dashboard.urls import local_url, relative_root
-from rota.model import PauseRow, WorkerRow
+from rota.model import JobRow, PauseRow, WorkerRow
 from rota.model.queries import FailedJob
 from rota.rules.health import FAILING_RATE
 from rota.rules.options import NAME_LIMIT
 from rota.rules.prefetch import is_starting
 from rota.stores.base import Feature, Store, supports
 from rota.stores.shared.worker_names import worker_labels
+from rota.tasks.job import not_found
 
 log = logging.getLogger("rota.dashboard")
 
@@ -81,6 +84,17 @@ class Page:
     @property
     def can_change(self) -> bool:
         return self.access is not None and self.access.can_change
+
+    def require_operator(self) -> None:
+        """Refuse a viewer a page whose only purpose is a change."""
+        if not self.can_change:
+            raise Forbidden("Viewers have read-only access. Ask for the operator role.")
+
+    def job(self, id: str) -> JobRow:
+        """Return a job, or raise `JobNotFound`."""
+        if not (rows := self.store.get([id]) if is_id(id) else []):
+            raise not_found(id)
+        return rows[0]
 
     @property
     def has_history(self) -> bool:

@@ -2,7 +2,20 @@
 
 from werkzeug.routing import Map, Rule
 
-from rota.dashboard.views import arguments, bulk, failures, jobs, limits, metrics, overview, queues, schedules, tasks, workers
+from rota.dashboard.views import (
+    arguments,
+    bulk,
+    failures,
+    jobs,
+    limits,
+    metrics,
+    overview,
+    queues,
+    schedules,
+    signals,
+    tasks,
+    workers,
+)
 
 ROUTES = Map(
     [
@@ -16,7 +29,8 @@ ROUTES = Map(
         Rule("/jobs", endpoint=jobs.index, methods=["GET"]),
         Rule("/jobs/change", endpoint=bulk.confirm, methods=["GET"]),
         Rule("/jobs/change", endpoint=bulk.change, methods=["POST"]),
-        Rule("/jobs/signal", endpoint=jobs.signal, methods=["POST"]),
+        Rule("/jobs/signal", endpoint=signals.form, methods=["GET"]),
+        Rule("/jobs/signal", endpoint=signals.send, methods=["POST"]),
         Rule("/jobs/new", endpoint=arguments.new, methods=["GET", "POST"]),
         Rule("/jobs/arguments", endpoint=arguments.edit, methods=["GET", "POST"]),
         Rule("/jobs/<id>", endpoint=jobs.show, methods=["GET"]),

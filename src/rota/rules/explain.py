@@ -102,6 +102,7 @@ def _dependencies(job: JobRow, wait: Wait | None) -> list[str]:
     if wait.signals:
         return [
             f"It waits for the signal {name!r}: send it with rota jobs signal {job.id} {quote(name)} JSON."
+            + (f" It expects {wait.expects[name]}." if name in wait.expects else "")
             for name in wait.signals
         ]
     return wait_sentences(wait, job.sequence) if job.blocked or wait.jobs else [f"It sleeps in the step {wait.step!r}."]

@@ -36,6 +36,8 @@ class Wait(Struct, frozen=True):
     """The id of the failed job that has halted its sequence."""
     halt_reason: str | None = None
     """Why that job failed."""
+    expects: dict[str, str] = {}
+    """The type of each of those `signals` that has one, in words."""
 
 
 def wait_sentences(wait: Wait, sequence: str | None) -> list[str]:

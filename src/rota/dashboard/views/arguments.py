@@ -4,10 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from werkzeug.exceptions import Forbidden
 from werkzeug.wrappers import Response
 
-from rota._utils.ids import is_id
 from rota.admin import arguments
 from rota.admin.followers import cancelled_followers, stranded_by
 from rota.dashboard import forms
@@ -15,14 +13,13 @@ from rota.dashboard.formats import plural
 from rota.dashboard.page import Page
 from rota.errors import ArgumentsError, ConfigError, MoveRefused
 from rota.stores.fallback import extended
-from rota.tasks.job import not_found
 
 _REFUSALS = (ArgumentsError, ConfigError, MoveRefused)
 _MAX_FOLLOWERS = 100
 
 
 def new(page: Page) -> Response:
-    _require_operator(page)
+    page.require_operator()
     values, app, problem = page.request.values, page.app, None
     tasks = {name: task for name, task in sorted(app.tasks.items()) if arguments.can_enqueue(task)}
     if (task := tasks.get(values.get("task", ""))) is None:
@@ -47,12 +44,10 @@ def new(page: Page) -> Response:
 
 
 def edit(page: Page) -> Response:
-    _require_operator(page)
+    page.require_operator()
     values, app, redactor, problem = page.request.values, page.app, page.site.redactor, None
-    id = values.get("id", "")
-    if not (rows := page.store.get([id]) if is_id(id) else []):
-        raise not_found(id)
-    job, task = rows[0], app.tasks.get(rows[0].task)
+    job = page.job(values.get("id", ""))
+    task = app.tasks.get(job.task)
     fields = arguments.fields_of_job(job, task, redactor)
     if page.request.method == "POST":
         try:
@@ -84,11 +79,6 @@ def edit(page: Page) -> Response:
         has_steps=bool(extended(page.store).steps(job.id)),
         has_followers=bool(cancelled_followers(page.store, [job.id], _MAX_FOLLOWERS)[1]),
     )
-
-
-def _require_operator(page: Page) -> None:
-    if not page.can_change:
-        raise Forbidden("Viewers have read-only access. Ask for the operator role.")
 
 
 def _texts(page: Page, fields: Iterable[arguments.Field]) -> dict[str, str]:

@@ -14,16 +14,14 @@ from rota.admin.arguments import can_edit
 from rota.admin.explain import explanation
 from rota.admin.graph import graph_of
 from rota.admin.search import is_retrying
-from rota.admin.waits import steps_of
-from rota.codec.untyped import raw_json
+from rota.admin.waits import MAX_WARNINGS, marks_of, steps_of
 from rota.dashboard import forms
 from rota.dashboard.graph import draw, progress_of
 from rota.dashboard.page import Page
-from rota.errors import ArgumentsError, ConfigError, MoveRefused
+from rota.errors import ConfigError
 from rota.model import TRANSITIONS, State, Transition
 from rota.rules.dependencies import cancelled_by
 from rota.stores.fallback import extended
-from rota.tasks.job import not_found
 from rota.tasks.metadata import SCHEDULE_NAME, schedule_of
 
 PAGE_SIZE = 50
@@ -99,10 +97,8 @@ def _search(page: Page, search: Search, before: str | None, oldest_first: bool) 
 
 
 def show(page: Page, id: str) -> Response:
-    rows = page.store.get([id]) if is_id(id) else []
-    if not rows:
-        raise not_found(id)
-    job, attempts = rows[0], page.store.attempts(id)
+    job = page.job(id)
+    attempts = page.store.attempts(id)
     explained = explanation(page.store, page.app.limit_registry, job, page.app.now())
     graph = graph_of(page.store, job)
     steps, earlier_steps = steps_of(page.store, job)
@@ -127,23 +123,10 @@ def show(page: Page, id: str) -> Response:
         graph=graph and draw(graph),
         steps=steps,
         earlier_steps=earlier_steps,
+        marks=marks_of(page.store, job),
+        max_warnings=MAX_WARNINGS,
         revives=job.state in (State.FAILED, State.CANCELLED) and any(row and cancelled_by(row) == id for row in around),
     )
-
-
-def signal(page: Page) -> Response:
-    form = page.request.form
-    id, name = form["id"], form["name"]
-    try:
-        sent = page.app.signal(id, name, raw_json(form.get("value", "").strip() or "null"))
-    except (ArgumentsError, MoveRefused) as error:
-        return page.redirect(f"jobs/{id}" if is_id(id) else "jobs", f"Nothing was sent: {error}.", succeeded=False)
-    if not sent:
-        return page.redirect(
-            f"jobs/{id}", "Nothing was sent: another signal came first, or the wait timed out.", succeeded=False
-        )
-    page.audit("signal", f"sent the signal {name!r} to job {id}")
-    return page.redirect(f"jobs/{id}", f"Sent the signal {name!r}.")
 
 
 def actions_for(states: Iterable[State]) -> list[Transition]:

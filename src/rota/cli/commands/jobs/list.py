@@ -19,7 +19,7 @@ from rota.admin.records import (
     waiting_record,
 )
 from rota.admin.redaction import REDACTED, Redactor
-from rota.admin.waits import parents_of, steps_of
+from rota.admin.waits import MAX_WARNINGS, Marks, marks_of, parents_of, steps_of
 from rota.app import Rota
 from rota.cli.commands.jobs import change
 from rota.cli.commands.jobs.explain import explain
@@ -176,22 +176,32 @@ def show(ctx: click.Context, id: str, as_json: bool) -> None:
     row, attempts = job.row, job.attempts()
     parents, links, predecessor = parents_of(app.store, row)
     steps, earlier = steps_of(app.store, row)
+    marks = marks_of(app.store, row)
     if as_json:
-        workflow = {"parents": waiting_record(parents), "steps": [step_record(each) for each in steps]}
+        workflow = {
+            "parents": waiting_record(parents),
+            "steps": [step_record(each) for each in steps],
+            "expects": {name: str(kind) for name, kind in marks.expected.items()},
+            "warnings": marks.warnings,
+        }
         write_json(job_record(row) | {"attempts": [attempt_record(each) for each in attempts]} | workflow)
         return
     names = worker_labels(app.store, {each.worker for each in attempts if each.worker}, app.workers())
-    _print_job(_redacted(row, Redactor(app.tasks)), names, current_time(app), target_arguments(ctx))
+    _print_job(_redacted(row, Redactor(app.tasks)), marks.warnings, names, current_time(app), target_arguments(ctx))
     _print_parents(row, parents, links, predecessor)
-    _print_steps(steps, earlier)
+    _print_steps(steps, earlier, marks)
     for each in attempts:
         _print_attempt(each, names)
 
 
-def _print_job(row: JobRow, names: Mapping[str, str], now: int, target: str) -> None:
+def _print_job(row: JobRow, warnings: list[str], names: Mapping[str, str], now: int, target: str) -> None:
     state = styled(row.state, fg=COLOURS[row.state], bold=True)
     cancelling = " (asked to stop)" if row.cancelling else ""
     echo(styled(row.task, bold=True), "  ", state, cancelling)
+    for warning in warnings[:MAX_WARNINGS]:
+        _print_field("warning", warning, colour="yellow")
+    if len(warnings) > MAX_WARNINGS:
+        _print_field("", f"and {len(warnings) - MAX_WARNINGS} more: see --json")
     _print_field("id", row.id)
     _print_field("queue", f"{row.queue}, priority {row.priority}")
     if row.key is not None:
@@ -267,21 +277,25 @@ def _print_parents(row: JobRow, parents: Waiting | None, links: list[Link], pred
         _print_field("", f"and {parents.total - _MAX_PARENTS} more")
 
 
-def _print_steps(steps: list[SavedStep], earlier: int) -> None:
+def _print_steps(steps: list[SavedStep], earlier: int, marks: Marks) -> None:
     lines = [f"{plural(earlier, 'earlier step')} not shown"] if earlier else []
     for step in steps:
+        expects = f", expects {marks.expected[step.name]}" if step.name in marks.expected else ""
+        if step.kind == "warning":
+            continue
         if step.jobs is not None:
             lines.append(f"{step.name}: gather of {_format_counts(step.jobs)}")
         elif step.kind == "signal" and step.value is None:
             waits = "awaited" if step.until is None else f"awaited until {iso_timestamp(step.until)}"
-            lines.append(f"{step.name}: signal {step.error or waits}")
+            lines.append(f"{step.name}: signal {step.error or waits + expects}")
         elif step.error is not None:
             lines.append(f"{step.name}: caught {step.error}")
         elif step.kind == "sleep":
             lines.append(f"{step.name}: sleep until {iso_timestamp(step.until)}")
         else:
             value = step.value or "null"
-            lines.append(f"{step.name} = {preview(_masked(value, Redactor().step(step.name, value)), 200)}")
+            rejected = f"  (rejected{expects})" if step.kind == "signal" and step.name in marks.rejected else ""
+            lines.append(f"{step.name} = {preview(_masked(value, Redactor().step(step.name, value)), 200)}{rejected}")
     for index, line in enumerate(lines):
         _print_field("steps" if index == 0 else "", line)
 
@@ -306,9 +320,9 @@ def _format_progress(progress: object) -> str:
     return " ".join([*parts, str(note or "")]).strip()
 
 
-def _print_field(name: str, value: str) -> None:
+def _print_field(name: str, value: str, colour: str | None = None) -> None:
     text = clean(value, _MAX_VALUE_LENGTH).replace("\n", "\n" + " " * 13)
-    echo("  ", styled(f"{name:9}", dim=True), f"  {text}")
+    echo("  ", styled(f"{name:9}", dim=colour is None, fg=colour), f"  {text}")
 
 
 _OUTCOMES = {"again": "failed, will be retried", "released": "released", "lost": "its worker was lost"}

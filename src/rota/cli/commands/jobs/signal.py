@@ -4,31 +4,36 @@ from __future__ import annotations
 
 import click
 
+from rota.admin.signals import check_signal
 from rota.cli.commands.jobs.filters import resolve_id
 from rota.cli.loader.options import app_or_url_options, open_existing_app
 from rota.cli.output.console import echo
 from rota.cli.output.json import write_json
 from rota.codec.untyped import raw_json
-from rota.errors import ArgumentsError
+from rota.errors import ArgumentsError, MoveRefused
+from rota.model import State
 
 
 @click.command(short_help="Send a signal to a job.")
 @click.argument("id")
 @click.argument("name")
 @click.argument("value", default="null")
+@click.option("--force", is_flag=True, help="Send a value that does not fit, because a deploy has changed the type.")
+@click.option("--keep", is_flag=True, help="If the job has failed or was cancelled, keep the signal for its retry.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON.")
 @app_or_url_options
 @click.pass_context
-def signal(ctx: click.Context, id: str, name: str, value: str, as_json: bool) -> None:
+def signal(ctx: click.Context, id: str, name: str, value: str, force: bool, keep: bool, as_json: bool) -> None:
     """Send the JSON VALUE, by default null, that the job's receive(NAME) returns.
 
-    ID is the job's id, or at least its last four characters. Exits with status 1 if another signal of this name came first, the
-    wait has timed out, or the job has finished.
+    ID is the job's id, or at least its last four characters. Exits with status 1 if the value does not fit the type that the
+    job waits for, another signal of this name came first, the wait has timed out, or the job has finished.
 
     \b
     Examples:
       rota jobs signal 9f3a61 approval '{"ok": true}'
       rota jobs signal 9f3a61 reply '"yes"'
+      rota jobs signal 9f3a61 reply '"yes"' --keep
     """
     try:
         raw = raw_json(value)
@@ -36,13 +41,27 @@ def signal(ctx: click.Context, id: str, name: str, value: str, as_json: bool) ->
         raise click.UsageError(str(error)) from None
     app = open_existing_app(ctx)
     id = resolve_id(app, id)
-    sent = app.signal(id, name, raw)
-    if as_json:
-        write_json({"id": id, "name": name, "sent": sent})
-    else:
-        echo(
-            f"{id}  {'signalled' if sent else 'was not signalled: another signal came first, or the wait timed out'}",
-            err=not sent,
+    state = app.get(id).status
+    stopped = state in (State.FAILED, State.CANCELLED)
+    if stopped and not keep:
+        raise MoveRefused(f"job {id} has finished ({state}): pass --keep to keep the signal for its retry")
+    check = check_signal(app.store, id, name, value)
+    if check.mismatch and not force:
+        sent = False
+        problem = (
+            f"{check.mismatch}. The job expects {check.expected}. Correct the value, or pass --force if the type has changed"
         )
+    else:
+        sent = app.signal(id, name, raw, keep=True) if keep else app.signal(id, name, raw)
+        problem = "another signal came first, or the wait timed out"
+    if as_json:
+        found = {"expects": check.expected and str(check.expected), "mismatch": check.mismatch, "warning": check.warning}
+        write_json({"id": id, "name": name, "sent": sent} | found)
+    elif sent:
+        echo(f"{id}  signalled{f'; deliver it with rota jobs retry {id}' if stopped else ''}")
+    else:
+        echo(f"{id}  was not signalled: {problem}", err=True)
     if not sent:
         ctx.exit(1)
+    if check.warning:
+        echo(f"warning: {check.warning}", err=True)

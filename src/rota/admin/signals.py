@@ -1,0 +1,47 @@
+"""Checks a signal against what its job waits for, before an operator sends it."""
+
+from __future__ import annotations
+
+from difflib import get_close_matches
+
+from msgspec import Struct
+
+from rota._utils.ids import is_id
+from rota.admin.waits import expected_types
+from rota.codec.signal_types import SignalType
+from rota.rules.steps import EXPECTS, SIGNAL, split_name
+from rota.stores.base import Store
+from rota.stores.fallback import extended
+from rota.tasks.saved_steps import read_signal
+
+_MAX_LISTED = 5
+_MAX_READ = 100
+"""The most waits, from the last, whose signals are read."""
+
+
+class SignalCheck(Struct, frozen=True):
+    """What is known against a signal."""
+
+    expected: SignalType | None = None
+    """The type that the job last gave to `receive` for this name."""
+    mismatch: str | None = None
+    """Why the value does not fit that type."""
+    warning: str | None = None
+    """Set if the job has not asked for this name. The signal may still be right, since a job keeps one that comes early."""
+
+
+def check_signal(store: Store, id: str, name: str, value: str) -> SignalCheck:
+    """Compare a signal's name and its JSON value with the job's waits."""
+    flows = extended(store)
+    links = flows.steps(id) if is_id(id) else []
+    if any(split_name(link.name) in ((name, SIGNAL), (name, EXPECTS)) for link in links):
+        expected = expected_types(links).get(name)
+        return SignalCheck(expected, None if expected is None else expected.mismatch(value))
+    waits = [link.name for link in links if split_name(link.name)[1] == SIGNAL][-_MAX_READ:]
+    pending = [split_name(wait)[0] for wait in waits if read_signal(flows, id, wait) is None]
+    warning = f"the job does not wait for a signal {name!r}, and keeps it in case it does later"
+    if near := get_close_matches(name.casefold(), folded := {each.casefold(): each for each in pending}, 1):
+        warning += f": did you mean {folded[near[0]]!r}?"
+    elif pending:
+        warning += f": it waits for {', '.join(map(repr, pending[:_MAX_LISTED]))}{', …' * (len(pending) > _MAX_LISTED)}"
+    return SignalCheck(warning=warning)

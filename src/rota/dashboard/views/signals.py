@@ -1,0 +1,49 @@
+"""The form that sends a job a signal."""
+
+from __future__ import annotations
+
+from werkzeug.wrappers import Response
+
+from rota.admin.signals import check_signal
+from rota.admin.waits import marks_of
+from rota.codec.untyped import raw_json
+from rota.dashboard.page import Page
+from rota.errors import ArgumentsError, ConfigError, MoveRefused
+from rota.model import JobRow
+
+
+def form(page: Page) -> Response:
+    page.require_operator()
+    return _render(page, page.job(page.request.args.get("id", "")))
+
+
+def send(page: Page) -> Response:
+    values = page.request.form
+    job, name, value = page.job(values["id"]), values["name"], values.get("value", "").strip() or "null"
+    try:
+        raw = raw_json(value)
+        check = check_signal(page.store, job.id, name, value)
+        if check.mismatch and "force" not in values:
+            return _render(page, job, f"the value does not fit the signal's type: {check.mismatch}", misfit=True)
+        sent = page.app.signal(job.id, name, raw, keep=True) if "keep" in values else page.app.signal(job.id, name, raw)
+    except (ArgumentsError, ConfigError, MoveRefused) as error:
+        return _render(page, job, str(error))
+    target = f"jobs/{job.id}"
+    if not sent:
+        return page.redirect(target, "Nothing was sent: another signal came first, or the wait timed out.", succeeded=False)
+    page.audit("signal", f"sent the signal {name!r} to job {job.id}{', overriding its type' if check.mismatch else ''}")
+    if check.warning:
+        return page.redirect(target, f"Sent, but {check.warning}{'' if check.warning[-1] in '?…' else '.'}", succeeded=False)
+    return page.redirect(target, f"Sent the signal {name!r}.{' Retry the job to deliver it.' if job.state.final else ''}")
+
+
+def _render(page: Page, job: JobRow, problem: str | None = None, *, misfit: bool = False) -> Response:
+    return page.render(
+        "signal.html",
+        live=False,
+        status=400 if problem else 200,
+        job=job,
+        expected=marks_of(page.store, job).expected.get(page.request.values.get("name", "")),
+        problem=problem and f"Nothing was sent: {problem}.",
+        misfit=misfit,
+    )
