@@ -21,11 +21,13 @@ from rota._utils.text import parse_bool
 from rota.admin.followers import retry_with_followers
 from rota.admin.jobs import change, was_applied
 from rota.admin.redaction import CELERY_ENVELOPE, REDACTED, Redactor
+from rota.admin.restarts import check_step
 from rota.codec import encode_untyped
 from rota.codec.json_values import check_size, encode_json
 from rota.codec.pending import slots_of
 from rota.errors import ArgumentsError, ConfigError, MoveRefused
 from rota.model import FINAL, Changed, JobRow, State, Transition
+from rota.rules.restarts import check_from_step
 from rota.rules.search import Hidden
 from rota.stores.base import Store
 from rota.stores.fallback import extended
@@ -182,22 +184,32 @@ def edited_payload(app: App, job: JobRow, redactor: Redactor, texts: Mapping[str
 
 
 def retry_edited(
-    store: Store, job: JobRow, args: str, now: Micros | None, *, followers: bool, fresh: bool | None
+    store: Store,
+    job: JobRow,
+    args: str,
+    now: Micros | None,
+    *,
+    followers: bool,
+    fresh: bool | None,
+    from_step: str | None = None,
 ) -> tuple[Changed, list[Changed]]:
     """Give a job these arguments and retry it. Return its change and those of its followers. Raises `MoveRefused`.
 
-    A job with saved steps needs a choice of `fresh`, because the steps' values came from the old arguments.
+    A job with saved steps needs `fresh` or `from_step`, because the steps' values came from the old arguments.
     """
     flows = extended(store, needs="set_arguments")
-    if fresh is None and flows.steps(job.id):
+    check_from_step(from_step, bool(fresh))
+    if from_step is not None:
+        check_step(store, [job.id], from_step, EDITABLE)
+    elif fresh is None and flows.steps(job.id):
         raise MoveRefused("the job has steps that were saved with its old arguments: choose to start over or to keep them")
     if not flows.set_arguments(job.id, job.args, args):
         raise MoveRefused(f"job {job.id} was changed meanwhile: look at it again")
     revived: list[Changed] = []
     if followers:
-        [changed], revived = retry_with_followers(store, [job.id], now, EDITABLE, fresh=bool(fresh))
+        [changed], revived = retry_with_followers(store, [job.id], now, EDITABLE, fresh=bool(fresh), from_step=from_step)
     else:
-        [changed] = change(store, Transition.RETRY, [job.id], FINAL, now, EDITABLE, fresh=bool(fresh))
+        [changed] = change(store, Transition.RETRY, [job.id], FINAL, now, EDITABLE, fresh=bool(fresh), from_step=from_step)
     if changed.before not in EDITABLE:
         raise MoveRefused(f"job {job.id} was retried or deleted by someone else, just after it got the new arguments")
     if not was_applied(Transition.RETRY, changed):

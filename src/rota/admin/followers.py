@@ -11,8 +11,10 @@ from msgspec import Struct
 from rota._utils.clock import Micros, monotonic
 from rota._utils.ids import is_id
 from rota.admin.jobs import BATCH_SIZE, change
+from rota.admin.restarts import check_step
 from rota.model import FINAL, UNFINISHED, Changed, JobRow, State, Transition
 from rota.rules.dependencies import cancelled_by
+from rota.rules.restarts import check_from_step
 from rota.stores.base import Feature, Store, WorkflowStore, supports
 from rota.stores.fallback import extended
 
@@ -54,14 +56,23 @@ class Stranded(Struct, frozen=True):
 
 
 def retry_with_followers(
-    store: Store, ids: Sequence[str], now: Micros | None, only: Collection[State] = (), *, fresh: bool = False
+    store: Store,
+    ids: Sequence[str],
+    now: Micros | None,
+    only: Collection[State] = (),
+    *,
+    fresh: bool = False,
+    from_step: str | None = None,
 ) -> tuple[list[Changed], list[Changed]]:
     """Retry these jobs and their cancelled followers. Return a result for each id, and one for each follower.
 
     Jobs are retried in the order in which they were enqueued. That keeps the order of a sequence, and a job that is retried
     while a parent is still cancelled would be cancelled again. If `only` is given, those of `ids` that are in other states are
-    left unchanged, and so are their followers. `fresh` drops the steps of `ids`, not those of the followers.
+    left unchanged, and so are their followers. `fresh` and `from_step` apply to `ids`, not to the followers.
     """
+    check_from_step(from_step, fresh)
+    if from_step is not None:
+        check_step(store, ids, from_step, only)
     if fresh:
         extended(store, needs="retry_fresh")
     _settle(store, now)
@@ -73,7 +84,8 @@ def retry_with_followers(
         given = any(id not in causes for id in batch)
         revived = () if causes.keys().isdisjoint(batch) else (State.CANCELLED,)
         states = (only and (*only, *revived)) if given else revived
-        changed = change(store, Transition.RETRY, list(batch), FINAL, now, states, fresh=fresh and given)
+        step = from_step if given else None
+        changed = change(store, Transition.RETRY, list(batch), FINAL, now, states, fresh=fresh and given, from_step=step)
         results.update((each.id, each) for each in changed)
         batch.clear()
 
@@ -82,7 +94,7 @@ def retry_with_followers(
         if cause is None and only and state not in only:
             results[id] = Changed(id, state, state)
             continue
-        mixed = fresh and bool(batch) and (next(iter(batch)) in causes) != (id in causes)
+        mixed = (fresh or from_step is not None) and bool(batch) and (next(iter(batch)) in causes) != (id in causes)
         if len(batch) == BATCH_SIZE or mixed or (cause is not None and batch.get(cause)):
             flush()
         if cause is None or cause in batch or (cause in results and results[cause].after not in _DEAD):

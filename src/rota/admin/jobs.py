@@ -13,10 +13,12 @@ from msgspec.structs import replace
 from rota._utils.clock import Micros
 from rota._utils.ids import is_id
 from rota.admin.counts import all_counts
+from rota.admin.restarts import having_step, retry_from_step
 from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import AFTER, TRANSITIONS, Changed, Edit, Filter, JobRow, RepairProgress, State, Transition
 from rota.rules.options import MAX_INT32, check_name
+from rota.rules.restarts import check_from_step
 from rota.stores.base import Store
 from rota.stores.base.admin import Repairable
 from rota.stores.fallback import extended, implements
@@ -90,15 +92,21 @@ def change(
     only: Collection[State] = (),
     *,
     fresh: bool = False,
+    from_step: str | None = None,
 ) -> list[Changed]:
     """Cancel, retry or delete these jobs, and return a result for each, in order. A malformed id counts as unknown.
 
-    If `only` is given, jobs in other states are left unchanged. With `fresh`, a retry drops the jobs' steps.
+    If `only` is given, jobs in other states are left unchanged. With `fresh`, a retry drops the jobs' steps. With
+    `from_step`, it drops that step and the later ones, one job at a time; if a job lacks the step, it raises `ConfigError` and
+    changes none.
     """
+    check_from_step(from_step, fresh)
     transition, ids = _check_transition(transition), _check_ids(ids)
     valid = [id for id in ids if is_id(id)]
     if fresh and transition is Transition.RETRY:
         results = iter(extended(store).retry_fresh(valid, now, only))
+    elif from_step is not None and transition is Transition.RETRY:
+        results = iter(retry_from_step(store, valid, from_step, now, only))
     else:
         results = iter(store.change(transition, valid, now, only))
     changed = [next(results) if is_id(id) else Changed(id, None, None) for id in ids]
@@ -126,16 +134,21 @@ def change_all(
     began: Micros | None = None,
     *,
     fresh: bool = False,
+    from_step: str | None = None,
 ) -> list[Changed]:
     """Change every job that matches the filter, newest first, in batches of one transaction each.
 
     From the first batch for which `order_matters`, the remaining jobs are changed `in_order`. A job that left the filter's
-    states after it was found is not changed: it may have succeeded in the meantime.
+    states after it was found is not changed: it may have succeeded in the meantime. Neither is one that lacks `from_step`.
     """
     transition = _check_transition(transition)
+    check_from_step(from_step, fresh)
 
     def apply(ids: Sequence[str]) -> list[Changed]:
-        return _applied(transition, change(store, transition, ids, kept, now, which.states, fresh=fresh), which)
+        if from_step is not None and transition is Transition.RETRY:
+            ids = having_step(store, ids, from_step)
+        changed = change(store, transition, ids, kept, now, which.states, fresh=fresh, from_step=from_step)
+        return _applied(transition, changed, which)
 
     return _in_batches(store, apply, which, now, tell, queues, before, began, transition)
 

@@ -815,17 +815,21 @@ class Rota:
 
     acancel = async_variant(cancel)
 
-    def signal(self, id: str, name: str, value: object = None, *, connection: UserConnection | None = None) -> bool:
+    def signal(
+        self, id: str, name: str, value: object = None, *, connection: UserConnection | None = None, keep: bool = False
+    ) -> bool:
         """Send a job the value that its `receive(name)` returns, and return whether it is the first; see `Job.signal`."""
-        return self._client.signal(id, name, value, connection)
+        return self._client.signal(id, name, value, connection, keep)
 
-    async def asignal(self, id: str, name: str, value: object = None, *, connection: UserConnection | None = None) -> bool:
+    async def asignal(
+        self, id: str, name: str, value: object = None, *, connection: UserConnection | None = None, keep: bool = False
+    ) -> bool:
         """Async version of `signal`, for async connections."""
-        return await self._client.asignal(id, name, value, connection)
+        return await self._client.asignal(id, name, value, connection, keep)
 
-    def retry(self, id: str, *, followers: bool = False, fresh: bool = False) -> Job[Any]:
+    def retry(self, id: str, *, followers: bool = False, fresh: bool = False, from_step: str | None = None) -> Job[Any]:
         """Queue a job to run now, with a full set of attempts; see `Job.retry`."""
-        return Job[Any](self._client, id).retry(followers=followers, fresh=fresh)
+        return Job[Any](self._client, id).retry(followers=followers, fresh=fresh, from_step=from_step)
 
     aretry = async_variant(retry)
 

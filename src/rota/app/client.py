@@ -233,18 +233,20 @@ class Client:
     def attempts_of(self, id: str) -> list[AttemptRow]:
         return self.app.store.attempts(id) if is_id(id) else []
 
-    def change(self, move: Transition, ids: Sequence[str], *, fresh: bool = False) -> list[Changed]:
+    def change(
+        self, move: Transition, ids: Sequence[str], *, fresh: bool = False, from_step: str | None = None
+    ) -> list[Changed]:
         self._check_can_change()
-        changed = change(self.app.store, move, ids, self.app.settings.kept, self.app.now(), fresh=fresh)
+        changed = change(self.app.store, move, ids, self.app.settings.kept, self.app.now(), fresh=fresh, from_step=from_step)
         if move == Transition.RETRY:
             warn_of_stranded(self.app.store, changed)
         return changed
 
-    def retry_with_followers(self, id: str, *, fresh: bool = False) -> Changed:
+    def retry_with_followers(self, id: str, *, fresh: bool = False, from_step: str | None = None) -> Changed:
         self._check_can_change()
         if not is_id(id):
             return Changed(id, None, None)
-        given, revived = retry_with_followers(self.app.store, [id], self.app.now(), fresh=fresh)
+        given, revived = retry_with_followers(self.app.store, [id], self.app.now(), fresh=fresh, from_step=from_step)
         warn_of_stranded(self.app.store, given, revived)
         return given[0]
 
@@ -284,12 +286,12 @@ class Client:
         """Return where to read links and steps. A store that lacks them has none."""
         return self.eager_workflows if self.app.eager else extended(self.app.store)
 
-    def signal(self, id: str, name: str, value: object, connection: object) -> bool:
+    def signal(self, id: str, name: str, value: object, connection: object, keep: bool = False) -> bool:
         self._check_not_inserting()
-        return Signal(self, id, name, value, self.joined_connection(connection)).send()
+        return Signal(self, id, name, value, self.joined_connection(connection), keep).send()
 
-    async def asignal(self, id: str, name: str, value: object, connection: object) -> bool:
-        return await Signal(self, id, name, value, self.joined_connection(connection)).asend()
+    async def asignal(self, id: str, name: str, value: object, connection: object, keep: bool = False) -> bool:
+        return await Signal(self, id, name, value, self.joined_connection(connection), keep).asend()
 
     def waiting(self, id: str) -> Waiting | None:
         if not is_id(id):

@@ -10,11 +10,12 @@ from rota._utils.ids import is_id
 from rota.app.together import Together
 from rota.codec.untyped import encode_value
 from rota.errors import JobNotFound, MoveRefused, NotSupported
-from rota.rules.dependencies import signal_refused
-from rota.rules.options import check_name
+from rota.rules.dependencies import KEEPS_SIGNALS, is_replaceable, signal_refused
+from rota.rules.options import check_flag, check_name
 from rota.rules.steps import SIGNAL, stored_name
 from rota.stores.base.dialect import Steps
 from rota.stores.base.gates import SIGNALS, Gate
+from rota.stores.fallback import extended
 from rota.stores.sql.signals import signal_steps
 from rota.stores.transactions import WrongDatabase, arun_steps, async_adapter, run_steps, sync_adapter
 from rota.stores.transactions.enqueue import araise_before, raise_before
@@ -31,7 +32,7 @@ log = logging.getLogger("rota")
 class Signal:
     """One signal to one job. Both methods return whether it is the first."""
 
-    def __init__(self, client: Client, job: str, name: str, value: object, connection: object) -> None:
+    def __init__(self, client: Client, job: str, name: str, value: object, connection: object, keep: bool) -> None:
         if Together.of(client) is not None:
             raise NotSupported("a signal cannot be part of app.together(): send it after the block, or use app.within()")
         if not is_id(job):
@@ -40,6 +41,7 @@ class Signal:
         self._job = job
         self._name = stored_name(check_name("signal", name), SIGNAL)
         self._value = encode_value(value, f"the value of the signal {name!r}", client.max_payload)
+        self._keep = check_flag("keep", keep)
         self._connection = None if client.app.eager else connection
 
     def send(self) -> bool:
@@ -55,9 +57,12 @@ class Signal:
                 raise
         # A Django transaction in another database. A refusal that is certain comes while it can still roll back.
         state = next((row.state for row in store.get([self._job])), None)
-        if state is not None and state.final:
+        keeps = self._keep and state in KEEPS_SIGNALS
+        if state is not None and state.final and not keeps:
             raise signal_refused(self._job, state)
-        if read_signal(self._client.signal_store(), self._job, self._name) is not None:
+        signals = extended(store, needs="keep_signal") if self._keep else self._client.signal_store()
+        earlier = read_signal(signals, self._job, self._name)
+        if earlier is not None and not (keeps and is_replaceable(earlier, signals.steps(self._job))):
             return False
         after_commit(DeferredSignal(self._send_alone))
         return True
@@ -72,12 +77,14 @@ class Signal:
             return await arun_steps(store, adapter, self._steps(adapter.system, await araise_before(store, adapter, SIGNALS)))
 
     def _send_alone(self) -> bool:
-        return self._client.signal_store().signal(self._job, self._name, self._value, self._client.app.now())
+        app = self._client.app
+        send = extended(app.store).keep_signal if self._keep and not app.eager else self._client.signal_store().signal
+        return send(self._job, self._name, self._value, app.now())
 
     def _steps(self, system: str, raised: Gate | None) -> Steps[bool]:
         """On Postgres, a lock on the job would keep its worker from writing until the caller commits."""
-        now = self._client.app.now()
-        return signal_steps(self._job, self._name, self._value, now, may_lock=system == "sqlite", gate=raised is None)
+        now, may_lock = self._client.app.now(), system == "sqlite"
+        return signal_steps(self._job, self._name, self._value, now, may_lock=may_lock, gate=raised is None, keep=self._keep)
 
 
 class DeferredSignal:

@@ -63,10 +63,12 @@ class EagerJobClient:
     def attempts_of(self, id: str) -> list[AttemptRow]:
         return self._attempts
 
-    def change(self, move: Transition, ids: Sequence[str], *, fresh: bool = False) -> list[Changed]:
+    def change(
+        self, move: Transition, ids: Sequence[str], *, fresh: bool = False, from_step: str | None = None
+    ) -> list[Changed]:
         raise NotSupported(f"eager mode stores no jobs, so none can be changed ({move}): enqueue it again instead")
 
-    def retry_with_followers(self, id: str, *, fresh: bool = False) -> Changed:
+    def retry_with_followers(self, id: str, *, fresh: bool = False, from_step: str | None = None) -> Changed:
         return self.change(Transition.RETRY, [id])[0]
 
     def edit(self, wanted: Edit, ids: Sequence[str]) -> list[Changed]:
@@ -84,11 +86,11 @@ class EagerJobClient:
     def link_store(self) -> EagerWorkflows:
         return self._app.eager_workflows
 
-    def signal(self, id: str, name: str, value: object, connection: object) -> bool:
+    def signal(self, id: str, name: str, value: object, connection: object, keep: bool = False) -> bool:
         return self._app.eager_workflows.signal(id, name, "")
 
-    async def asignal(self, id: str, name: str, value: object, connection: object) -> bool:
-        return self.signal(id, name, value, connection)
+    async def asignal(self, id: str, name: str, value: object, connection: object, keep: bool = False) -> bool:
+        return self.signal(id, name, value, connection, keep)
 
     def explain(self, id: str) -> Explanation:
         return explain(self._row, self._row.finished_at or self._row.due)

@@ -69,6 +69,17 @@ class KeptOutcome(Struct, frozen=True, gc=False):
     reason: str | None = None
 
 
+class Restart(Struct, frozen=True):
+    """What a job forgets when it is retried from a step."""
+
+    claim: int
+    """The job's number of claims when its steps were read."""
+    names: tuple[str, ...]
+    """The links with these names are deleted, whatever their numbers."""
+    items: tuple[tuple[str, int, int], ...] = ()
+    """The items that lose their values: the stored name of a stream, and the first and last number of a range."""
+
+
 class Joined(Enum):
     """The result of saving a step in the caller's transaction."""
 

@@ -7,20 +7,27 @@ from collections.abc import Iterable
 
 from rota.errors import JobNotFound, MoveRefused
 from rota.model import ExportedJob, JobRow, Link, State
-from rota.rules.steps import ERROR, GATHER, ONCE, SIGNAL, STREAM, split_name, stored_name
+from rota.rules.steps import ERROR, GATHER, ONCE, REJECTED, SIGNAL, STREAM, split_name, stored_name
 
 DELETED = "deleted"
 """The reason in a link whose parent was deleted before it finished."""
 ABANDONED = "the job that enqueued it was cancelled"
 """The reason of a job that was cancelled with the job whose step enqueued it."""
 RESTARTED = "the job that enqueued it started over"
-"""The reason of a job that was cancelled by a fresh retry of the job whose step enqueued it."""
+"""The reason of a job that was cancelled because a retry forgot the step that enqueued it."""
 MISSING = "it is no longer stored, so it has to be enqueued again"
 """The reason in a link to a child that a retry would have repeated, had it not been pruned or deleted."""
 AT_MOST_ONCE = stored_name("", ONCE)
-"""Added to the name of a gather, the name of the step that keeps a retry from repeating its jobs."""
+"""Added to the name of a gather, the name of the mark that keeps a retry from repeating its jobs.
+
+The gathering job saves link 0 if it knows the task. The store adds link 1 when one of the jobs starts with `at_most_once`.
+"""
+LEADS_TO_ONCE = stored_name("", ONCE, 1)
+"""The same for a gather further up, whose jobs a retry repeats only while they are stored."""
 CAUGHT = stored_name("", ERROR)
 """Added to the name of a gather, the name of the step that saves its error once the task has caught it and gone on."""
+KEEPS_SIGNALS = (State.FAILED, State.CANCELLED)
+"""The final states in which a job can store a signal for its retry."""
 
 _CAUSE = re.compile(r"dependency (\S+) (?:failed|was cancelled)")
 _CASCADED = re.compile(r"\Adependency \S+ was cancelled: (?=dependency \S+ (?:failed|was cancelled))")
@@ -62,7 +69,18 @@ def signal_refused(job: str, state: State | None) -> JobNotFound | MoveRefused:
     """Return the error for a signal to a job that has finished or, without a state, does not exist."""
     if state is None:
         return JobNotFound(f"no job {job} to signal: it never existed, was deleted, or is past retention")
-    return MoveRefused(f"job {job} has finished ({state}), so it cannot receive a signal: retry it first, or enqueue another")
+    advice = (
+        "pass keep=True (--keep) to store the signal for its retry, or retry it first"
+        if state in KEEPS_SIGNALS
+        else "retry it first, or enqueue another"
+    )
+    return MoveRefused(f"job {job} has finished ({state}), so it cannot receive a signal: {advice}")
+
+
+def is_replaceable(signal: Link, steps: Iterable[Link]) -> bool:
+    """Return whether a kept signal replaces this link: a signal that was rejected, or a timeout that was not caught."""
+    name, saved = split_name(signal.name)[0], {step.name for step in steps}
+    return stored_name(name, REJECTED) in saved or (signal.outcome is not State.SUCCEEDED and name + CAUGHT not in saved)
 
 
 def parent_ids(links: Iterable[Link]) -> list[str]:

@@ -18,6 +18,7 @@ from rota.errors import JobFailed, JobNotFound, MoveRefused, ResultNotKept, Wait
 from rota.model import TRANSITIONS, AttemptRow, Changed, Edit, JobRow, Progress, State, Transition, Waiting
 from rota.rules.explain import Explanation
 from rota.rules.options import UserConnection, check_flag, edit_of
+from rota.rules.restarts import check_from_step
 from rota.stores.base import WorkflowStore
 from rota.stores.base.waiter import Waiter
 from rota.tasks.current_job import attempt_of, running_job
@@ -37,16 +38,18 @@ class JobClient(Protocol):
 
     def rows(self, ids: Sequence[str], *, committed: bool = False) -> list[JobRow]: ...
     def attempts_of(self, id: str) -> list[AttemptRow]: ...
-    def change(self, move: Transition, ids: Sequence[str], *, fresh: bool = False) -> list[Changed]: ...
-    def retry_with_followers(self, id: str, *, fresh: bool = False) -> Changed: ...
+    def change(
+        self, move: Transition, ids: Sequence[str], *, fresh: bool = False, from_step: str | None = None
+    ) -> list[Changed]: ...
+    def retry_with_followers(self, id: str, *, fresh: bool = False, from_step: str | None = None) -> Changed: ...
     def edit(self, wanted: Edit, ids: Sequence[str]) -> list[Changed]: ...
     def read_result(self, task: str, text: str) -> Any: ...
     def explain(self, id: str) -> Explanation: ...
     def waiting(self, id: str) -> Waiting | None: ...
     def waiter(self, id: str) -> Waiter: ...
     def link_store(self) -> WorkflowStore: ...
-    def signal(self, id: str, name: str, value: object, connection: object) -> bool: ...
-    async def asignal(self, id: str, name: str, value: object, connection: object) -> bool: ...
+    def signal(self, id: str, name: str, value: object, connection: object, keep: bool = False) -> bool: ...
+    async def asignal(self, id: str, name: str, value: object, connection: object, keep: bool = False) -> bool: ...
     async def in_thread(self, call: Callable[[], T], *, may_wait: bool = False) -> T: ...
 
 
@@ -238,11 +241,14 @@ class Job(Generic[R_co]):
     async def asteps(self) -> list[Step]:
         return await self._client.in_thread(self.steps)
 
-    def signal(self, name: str, value: object = None, *, connection: UserConnection | None = None) -> bool:
+    def signal(self, name: str, value: object = None, *, connection: UserConnection | None = None, keep: bool = False) -> bool:
         """Send the value that the job's `receive(name)` returns. It is kept if the job does not wait for it yet.
 
         Returns false if another signal of this name came first, or the wait has timed out. With `connection`, or inside
         `app.within`, the signal is part of that transaction. Raises `MoveRefused` if the job has finished, and `JobNotFound`.
+
+        With `keep`, a failed or cancelled job stores the signal for its retry. The signal then replaces one that the job
+        rejected, or a timeout that it did not catch.
 
         >>> from rota import Rota, current_job
         >>> app = Rota("memory://")
@@ -258,11 +264,13 @@ class Job(Generic[R_co]):
         >>> app.close()
         """
         self._row = None
-        return self._client.signal(self.id, name, value, connection)
+        return self._client.signal(self.id, name, value, connection, keep)
 
-    async def asignal(self, name: str, value: object = None, *, connection: UserConnection | None = None) -> bool:
+    async def asignal(
+        self, name: str, value: object = None, *, connection: UserConnection | None = None, keep: bool = False
+    ) -> bool:
         self._row = None
-        return await self._client.asignal(self.id, name, value, connection)
+        return await self._client.asignal(self.id, name, value, connection, keep)
 
     @overload
     def stream(self, name: str, kind: type[T], /, *, after: int = 0, follow: bool = True) -> Iterator[StreamItem[T]]: ...
@@ -370,28 +378,46 @@ class Job(Generic[R_co]):
     async def acancel(self) -> State:
         return await self._client.in_thread(self.cancel, may_wait=True)
 
-    def retry(self, *, followers: bool = False, fresh: bool = False) -> Self:
+    def retry(self, *, followers: bool = False, fresh: bool = False, from_step: str | None = None) -> Self:
         """Queue the job to run now, with a full set of attempts.
 
         A job that waits for other jobs keeps waiting. With `followers`, the jobs that were cancelled because of this one are
         retried too, through all levels; otherwise a warning is logged if there are any. With `fresh`, the job starts over: its
-        steps are dropped, and the unfinished jobs that it gathers are cancelled.
+        steps are dropped, and the unfinished jobs that it gathers are cancelled. With `from_step`, that applies only to this
+        step and those saved after it, with their errors, signals and stream items.
 
-        Raises `MoveRefused` if it is running, or if another unfinished job has its unique key.
+        Raises `MoveRefused` if it is running, or if another unfinished job has its unique key. Raises `ConfigError` if it has
+        not saved `from_step`.
+
+        >>> from rota import Rota, current_job
+        >>> app = Rota("memory://")
+        >>> @app.task
+        ... def order() -> None:
+        ...     for step in ("charge", "ship"):
+        ...         current_job().step(step, lambda: print(step))
+        >>> job = order.enqueue()
+        >>> _ = app.drain()
+        charge
+        ship
+        >>> _ = job.retry(from_step="ship"), app.drain()
+        ship
+        >>> app.close()
         """
-        check_flag("fresh", fresh)
+        check_from_step(from_step, check_flag("fresh", fresh))
         if check_flag("followers", followers):
-            changed = self._after_change(self._client.retry_with_followers(self.id, fresh=fresh))
-        elif fresh:
-            changed = self._after_change(*self._client.change(Transition.RETRY, [self.id], fresh=True))
+            changed = self._after_change(self._client.retry_with_followers(self.id, fresh=fresh, from_step=from_step))
+        elif fresh or from_step is not None:
+            changed = self._after_change(*self._client.change(Transition.RETRY, [self.id], fresh=fresh, from_step=from_step))
         else:
             changed = self._change(Transition.RETRY)
         if changed.after not in (State.QUEUED, State.SCHEDULED) or changed.before is State.RUNNING:
             raise MoveRefused(_refusal_message("retried", changed))
         return self
 
-    async def aretry(self, *, followers: bool = False, fresh: bool = False) -> Self:
-        return await self._client.in_thread(lambda: self.retry(followers=followers, fresh=fresh), may_wait=True)
+    async def aretry(self, *, followers: bool = False, fresh: bool = False, from_step: str | None = None) -> Self:
+        return await self._client.in_thread(
+            lambda: self.retry(followers=followers, fresh=fresh, from_step=from_step), may_wait=True
+        )
 
     def delete(self) -> None:
         """Delete the job and its attempts from the store. Raises `MoveRefused` if it is running."""

@@ -33,6 +33,7 @@ from rota.model import (
     Waiting,
 )
 from rota.model.queries import FailedJob, UnfinishedCount
+from rota.model.workflows import Restart
 from rota.rules.admission import Costs
 from rota.rules.limit_partitions import Partition
 from rota.stores.base.gates import Gate
@@ -192,6 +193,12 @@ class ExtendedStore(Store, HistoryStore, SignalStore, Protocol):
       with the reason `rota.rules.dependencies.MISSING`.
     - The links of a gather whose error was caught (`rota.rules.dependencies.CAUGHT`) keep their outcomes in a retry, and its
       children are not repeated: the job replays the error, and may have undone their work.
+
+    With `retry_from` and `keep_signal`, it follows these too.
+
+    - A manual retry of a finished job drops each signal that has the mark `REJECTED`, with its wait and the mark.
+    - A start with `at_most_once` marks the gather that enqueued the job (`AT_MOST_ONCE`), and each gather above that one
+      (`LEADS_TO_ONCE`), before it returns. A retry repeats no child of the first, and no child of either becomes `MISSING`.
     """
 
     def require(self, gate: Gate) -> None:
@@ -352,6 +359,21 @@ class ExtendedStore(Store, HistoryStore, SignalStore, Protocol):
 
     def retry_fresh(self, ids: Sequence[str], now: Micros | None = None, only: Collection[State] = ()) -> list[Changed]:
         """Retry jobs like `change`. Those that are retried lose their steps, and their unfinished children are cancelled."""
+        ...
+
+    def retry_from(self, id: str, restart: Restart, now: Micros | None = None, only: Collection[State] = ()) -> Changed | None:
+        """Retry a job like `change`. If it is retried, it atomically forgets `restart`, and keeps its other steps in any state.
+
+        The unfinished children of the deleted links are cancelled. Returns `None`, and changes nothing, if the job exists and
+        no longer has `restart.claim`.
+        """
+        ...
+
+    def keep_signal(self, job: str, name: str, value: str, now: Micros | None = None) -> bool:
+        """Like `signal`, but a failed or cancelled job stores the signal for its retry.
+
+        There it replaces a rejected signal, whose mark is deleted, or a timeout whose error was not caught.
+        """
         ...
 
     def set_arguments(self, id: str, expected: str, args: str) -> bool:

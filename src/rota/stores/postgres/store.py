@@ -26,6 +26,7 @@ from rota.model import (
     State,
     Transition,
 )
+from rota.model.workflows import Restart
 from rota.stores.base.extended import Locked, LockedJob, retry_delay
 from rota.stores.postgres.connection import LOGIN, Login
 from rota.stores.postgres.database import PostgresDatabase
@@ -157,6 +158,12 @@ class PostgresStore(SqlStore):
 
     def signal(self, job: str, name: str, value: str, now: Micros | None = None) -> bool:
         return self._patiently(lambda store: store.signal(job, name, value, now))
+
+    def keep_signal(self, job: str, name: str, value: str, now: Micros | None = None) -> bool:
+        return self._patiently(lambda store: store.keep_signal(job, name, value, now))
+
+    def retry_from(self, id: str, restart: Restart, now: Micros | None = None, only: Collection[State] = ()) -> Changed | None:
+        return self._patiently(lambda store: store.retry_from(id, restart, now, only))
 
     def add_links(self, worker: str, job: str, claim: int, links: Sequence[Link], *, durable: bool) -> bool:
         """Always durable: the worker outlives a crash of the server, and would go on behind the lost items."""

@@ -62,6 +62,7 @@ from rota.model import (
     WorkerRow,
 )
 from rota.model.queries import FailedJob, UnfinishedCount
+from rota.model.workflows import Restart
 from rota.rules.admission import Costs
 from rota.rules.limit_partitions import Partition
 from rota.rules.limit_sizes import Size
@@ -446,6 +447,9 @@ class RedisStore:
     def signal(self, job: str, name: str, value: str, now: Micros | None = None) -> bool:
         return workflows.signal(self._ready(), job, name, value, now)
 
+    def keep_signal(self, job: str, name: str, value: str, now: Micros | None = None) -> bool:
+        return workflows.signal(self._ready(), job, name, value, now, keep=True)
+
     def add_links(self, worker: str, job: str, claim: int, links: Sequence[Link], *, durable: bool) -> bool:
         return workflows.add_links(self._ready(), worker, job, claim, links)
 
@@ -482,6 +486,9 @@ class RedisStore:
 
     def retry_fresh(self, ids: Sequence[str], now: Micros | None = None, only: Collection[State] = ()) -> list[Changed]:
         return transitions.change(self._ready(), Transition.RETRY, ids, now, only, fresh=True)
+
+    def retry_from(self, id: str, restart: Restart, now: Micros | None = None, only: Collection[State] = ()) -> Changed | None:
+        return transitions.retry_from(self._ready(), id, restart, now, only)
 
     def change(
         self, move: Transition, ids: Sequence[str], now: Micros | None = None, only: Collection[State] = ()

@@ -8,6 +8,7 @@ from msgspec import msgpack
 
 from rota._utils.clock import Micros
 from rota.model import FINAL, Changed, Edit, State, Transition
+from rota.model.workflows import Restart
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
 from rota.stores.redis.records import compact_id, exact_digits
 
@@ -15,6 +16,7 @@ _STEP = 250
 """Jobs changed per script call. Changing a job takes longer than reading it."""
 
 _state_changes = msgpack.Decoder(list[tuple[State | None, State | None]]).decode
+_state_change = msgpack.Decoder(tuple[State | None, State | None] | None).decode
 _pruned = msgpack.Decoder(tuple[int, bool, int]).decode
 _counts = msgpack.Decoder(list[int]).decode
 
@@ -34,6 +36,13 @@ def change(
         reply = client.run("change", transition.value, compact, _states(only), fresh, last, now=now)
         changes |= _changes(batch, reply)
     return [changes[id] for id in ids]
+
+
+def retry_from(client: Client, id: str, restart: Restart, now: Micros | None, only: Collection[State]) -> Changed | None:
+    """`ExtendedStore.retry_from`."""
+    reply = client.run("retry_from", compact_id(id), _states(only), restart.claim, restart.names, restart.items, now=now)
+    states = _state_change(reply)
+    return None if states is None else Changed(id, *states)
 
 
 def edit(client: Client, wanted: Edit, ids: Sequence[str], now: Micros | None, only: Collection[State]) -> list[Changed]:

@@ -10,7 +10,7 @@ from msgspec import msgpack
 
 from rota._utils.clock import Micros
 from rota.model import Count, ExportedJob, KeptOutcome, Link, NewJob, State, Waiting
-from rota.rules.dependencies import signal_refused, uncounted
+from rota.rules.dependencies import KEEPS_SIGNALS, signal_refused, uncounted
 from rota.rules.steps import STREAM, split_name
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
 from rota.stores.redis.insert import SECONDS_PER_JOB, transaction
@@ -93,9 +93,9 @@ def save_step(
     return msgpack.decode(transaction(client, "save_step", calls(), SECONDS_PER_JOB * len(children))[0], type=bool)
 
 
-def signal(client: Client, job: str, name: str, value: str, now: Micros | None) -> bool:
-    stored, state = _signalled(client.run("signal", compact_id(job), name, value, now=now))
-    if state is None or state.final:
+def signal(client: Client, job: str, name: str, value: str, now: Micros | None, *, keep: bool = False) -> bool:
+    stored, state = _signalled(client.run("signal", compact_id(job), name, value, keep, now=now))
+    if state is None or (state.final and not (keep and state in KEEPS_SIGNALS)):
         raise signal_refused(job, state)
     return stored
 

@@ -13,9 +13,9 @@ from msgspec.structs import replace
 from rota._utils.clock import Micros
 from rota.errors import ConfigError, StoreUnavailable
 from rota.model import Dependency, Inserted, NewJob, State
-from rota.model.workflows import AFTER
-from rota.rules.dependencies import AT_MOST_ONCE, CAUGHT, MISSING, unknown_parent
-from rota.rules.steps import GATHER, SIGNAL, STREAM, stored_name
+from rota.model.workflows import AFTER, Restart
+from rota.rules.dependencies import AT_MOST_ONCE, CAUGHT, LEADS_TO_ONCE, MISSING, unknown_parent
+from rota.rules.steps import GATHER, REJECTED, SIGNAL, STREAM, split_name, stored_name
 from rota.stores.base.dialect import Steps, postgres_state
 from rota.stores.base.gates import SIGNALS, WORKFLOWS, Gate
 from rota.stores.shared.batches import MAX_JOBS, is_linked
@@ -108,10 +108,13 @@ def link_children(job: str, name: str, children: Sequence[str], numbers: Iterabl
     yield "add_waits", {"job_id": job, "number": len(links)}
 
 
-def retry_finished(run: Run, finished: Mapping[str, State], now: Micros | None, *, fresh: bool = False) -> list[str]:
+def retry_finished(
+    run: Run, finished: Mapping[str, State], now: Micros | None, *, fresh: bool = False, restart: Restart | None = None
+) -> list[str]:
     """Requeue locked, finished jobs with the children that left no result, and make them wait again.
 
-    Returns the ids of all that were requeued. The others of `finished` have a key that is taken.
+    Returns the ids of all that were requeued. The others of `finished` have a key that is taken. `restart` does not apply to
+    the children.
     """
     retried: list[str] = []
     sequences: dict[str, str] = {}
@@ -125,7 +128,13 @@ def retry_finished(run: Run, finished: Mapping[str, State], now: Micros | None, 
         ids = sorted(moved)
         retried += ids
         sequences |= {id: name for id, name in names if id in moved}
-        delete_steps(run, [id for id in ids if fresh or level[id] is State.SUCCEEDED])
+        for id, mark in run("delete_rejections", {"ids": ids, "name": stored_name("", REJECTED)}):
+            run("delete_named", {"job_id": id, "names": [stored_name(split_name(mark)[0], SIGNAL)]})
+        if restart is None:
+            delete_steps(run, [id for id in ids if fresh or level[id] is State.SUCCEEDED])
+        else:
+            forget(run, ids, restart)
+            restart = None
         waits = run("delete_waits", {"ids": ids, "name": CAUGHT} | TAGS)
         listening.update(id for id, name in waits if name.endswith(TAGS[GATHER]))
         run("delete_predecessors", {"ids": ids})
@@ -146,7 +155,7 @@ def retry_finished(run: Run, finished: Mapping[str, State], now: Micros | None, 
     all_links = links + predecessors
     run_steps(run, _put_links(all_links, (), callers=False))
     if links:
-        run("mark_missing_children", {"ids": retried, "reason": MISSING})
+        run("mark_missing_children", {"ids": retried, "reason": MISSING, "once": AT_MOST_ONCE, "leads_to_once": LEADS_TO_ONCE})
     if linked := [row[0] for row in run("linked_jobs", {"ids": retried})]:
         listening.difference_update(link.job for link in all_links if link.name == AFTER)
         run("count_waits", {"ids": linked})
@@ -159,6 +168,15 @@ def delete_steps(run: Run, ids: list[str]) -> None:
     if ids:
         run("delete_steps", {"ids": ids} | TAGS)
         run("clear_streams", {"ids": ids} | TAGS)
+
+
+def forget(run: Run, ids: list[str], restart: Restart) -> None:
+    """Delete some of the steps, signals and items of these jobs."""
+    for id in ids:
+        for names in batches(list(restart.names)):
+            run("delete_named", {"job_id": id, "names": names})
+        for name, first, last in restart.items:
+            run("clear_items", {"job_id": id, "name": name, "number": first, "until": last})
 
 
 def reopen_followers(run: Run, retried: list[str]) -> list[str]:

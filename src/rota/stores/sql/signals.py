@@ -6,7 +6,8 @@ from collections.abc import Sequence
 
 from rota._utils.clock import Micros
 from rota.model import Link, State
-from rota.rules.dependencies import signal_refused
+from rota.rules.dependencies import CAUGHT, KEEPS_SIGNALS, signal_refused
+from rota.rules.steps import REJECTED, split_name, stored_name
 from rota.stores.base.dialect import Call, Steps
 from rota.stores.base.gates import SIGNALS
 from rota.stores.sql.database import Run, run_steps
@@ -15,13 +16,19 @@ from rota.stores.sql.rows import as_json
 from rota.stores.sql.workflows import claim_params
 
 
-def signal_steps(job: str, name: str, value: str, now: Micros | None, *, may_lock: bool, gate: bool = True) -> Steps[bool]:
+def signal_steps(
+    job: str, name: str, value: str, now: Micros | None, *, may_lock: bool, gate: bool = True, keep: bool = False
+) -> Steps[bool]:
     """Store a signal. Unless the transaction `may_lock` the job and finds it unlocked, `promote` wakes it afterwards."""
-    if not (yield "insert_signal", {"ids": [job], "name": name, "result": value}):
+    while not (yield "insert_signal", {"ids": [job], "name": name, "result": value}):
         state = next((State(state) for (state,) in (yield "job_state", {"ids": [job]})), None)
-        if state is None or state.final:
+        if keep and state in KEEPS_SIGNALS:
+            if any(State(locked) in KEEPS_SIGNALS for _, locked in (yield "lock_finished", {"ids": [job]})):
+                return (yield from _keep_steps(job, name, value, gate=gate))
+        elif state is None or state.final:
             raise signal_refused(job, state)
-        return False
+        elif (yield "has_signal", {"job_id": job, "name": name}):  # otherwise the job has just been retried
+            return False
     if gate:
         yield from require_steps(SIGNALS)
     if may_lock and any(locked for _, _, locked in (yield "lock_linked", {"ids": [job]})):
@@ -29,6 +36,18 @@ def signal_steps(job: str, name: str, value: str, now: Micros | None, *, may_loc
         yield "count_signal", {"job_id": job, "name": name}
     yield "notify", {}
     return True
+
+
+def _keep_steps(job: str, name: str, value: str, *, gate: bool) -> Steps[bool]:
+    """Store a signal to a finished job, whose lock makes a retry wait for the commit."""
+    step = split_name(name)[0]
+    rejected = stored_name(step, REJECTED)
+    yield "delete_unusable_signal", {"job_id": job, "name": name, "rejected": rejected, "caught": step + CAUGHT}
+    yield "delete_named", {"job_id": job, "names": [rejected]}
+    stored = bool((yield "keep_signal", {"job_id": job, "name": name, "result": value}))
+    if stored and gate:
+        yield from require_steps(SIGNALS)
+    return stored
 
 
 def add_links(run: Run, worker: str, job: str, claim: int, links: Sequence[Link]) -> bool:

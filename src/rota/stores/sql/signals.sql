@@ -8,6 +8,25 @@ select id, :name, 1, false, false, 'ended', 'succeeded', :result from rota_jobs 
 on conflict do nothing
 returning 1
 
+-- name: has_signal
+-- Whether a job has this signal or its timeout.
+select 1 from rota_links where job = :job_id and name = :name and n = 1
+
+-- name: delete_unusable_signal
+-- Delete a signal that was rejected, or a timeout that was not caught.
+delete from rota_links
+where job = :job_id and name = :name and n = 1 and (
+    (select true from rota_links where job = :job_id and name = :rejected and n = 0)
+    or (outcome <> 'succeeded' and (select true from rota_links where job = :job_id and name = :caught and n = 0) is null)
+)
+
+-- name: keep_signal
+-- Store a signal to a locked, finished job, unless it has that signal or its timeout.
+insert into rota_links (job, name, n, is_strict, output, stage, outcome, result)
+values (:job_id, :name, 1, false, false, 'counted', 'succeeded', :result)
+on conflict do nothing
+returning 1
+
 -- name: count_signal
 -- Note that a signal has woken its job.
 update rota_links set stage = 'counted' where job = :job_id and name = :name and n = 1
@@ -53,6 +72,15 @@ where job in :ids and (name like '%' || :signal or name like '%' || :gather)
       where job = l.job and name = substr(l.name, 1, length(l.name) - length(:signal)) || :name and n = 0
   ) is null
 returning job, name
+
+-- name: delete_rejections
+-- Delete the marks on the signals that these jobs rejected, and return them.
+delete from rota_links where job in :ids and name like '%' || :name
+returning job, name
+
+-- name: clear_items
+-- Delete the values of a range of items. Their links stay, so that readers find no gap.
+update rota_links set result = null where job = :job_id and name = :name and n between :number and :until
 
 -- name: clear_streams
 -- Delete the values of these jobs' items. `delete_steps` leaves the last of each stream, so that no number is used twice.

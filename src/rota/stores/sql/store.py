@@ -63,6 +63,8 @@ from rota.model import (
     WorkerRow,
 )
 from rota.model.queries import MAX_ERROR_LENGTH, FailedJob, UnfinishedCount
+from rota.model.workflows import Restart
+from rota.rules import dependencies
 from rota.rules.admission import Costs
 from rota.rules.limit_partitions import Partition
 from rota.rules.limit_sizes import Size, read_size
@@ -225,8 +227,11 @@ class SqlStore:
         # Of two claims of one job, only the later can be current.
         entries = {start.id: (start.claim, start.at_most_once) for start in sorted(starts, key=attrgetter("claim"))}
         call: Call = ("record_starts", {"worker": worker, "ids": list(entries), "entries": rows.as_json(entries)})
-        if any(start.at_most_once for start in starts):
-            owned, [[needs]] = self._database.send([call, ("needs", {})])
+        if once := [start.id for start in starts if start.at_most_once]:
+            unmarked: Call = ("unmarked_gathers", {"ids": once, "name": dependencies.AT_MOST_ONCE})
+            owned, [[needs]], gathers = self._database.send([call, ("needs", {}), unmarked])
+            if gathers:
+                self._database.transaction(lambda run: workflows.mark_gathers(run, gathers))
             if owned and needs < AT_MOST_ONCE.schema:
                 self._database.transaction(lambda run: run_steps(run, require_steps(AT_MOST_ONCE)))
         else:
@@ -444,6 +449,11 @@ class SqlStore:
             lambda run: run_steps(run, signals.signal_steps(job, name, value, now, may_lock=True))
         )
 
+    def keep_signal(self, job: str, name: str, value: str, now: Micros | None = None) -> bool:
+        return self._database.transaction(
+            lambda run: run_steps(run, signals.signal_steps(job, name, value, now, may_lock=True, keep=True))
+        )
+
     def add_links(self, worker: str, job: str, claim: int, links: Sequence[Link], *, durable: bool) -> bool:
         add = partial(signals.add_links, worker=worker, job=job, claim=claim, links=links)
         if durable:
@@ -485,6 +495,11 @@ class SqlStore:
         changes = self._database.transaction(lambda run: transitions.change(run, Transition.RETRY, ids, now, only, fresh=True))
         settle_if_pending(self._database, now)
         return [changes[job] for job in ids]
+
+    def retry_from(self, id: str, restart: Restart, now: Micros | None = None, only: Collection[State] = ()) -> Changed | None:
+        changed = self._database.transaction(lambda run: transitions.retry_from(run, id, restart, now, only))
+        settle_if_pending(self._database, now)
+        return changed
 
     def change(
         self, move: Transition, ids: Sequence[str], now: Micros | None = None, only: Collection[State] = ()

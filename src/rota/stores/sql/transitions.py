@@ -10,12 +10,13 @@ from rota._utils.clock import SECOND, Micros
 from rota.model import FINAL, TRANSITIONS, Adopted, Changed, Completion, Edit, JobRow, Lost, Settled, State, Transition
 from rota.model.jobs import EXPIRED
 from rota.model.starts import INTERRUPTED_PREFIX
+from rota.model.workflows import Restart
 from rota.rules.dependencies import RESTARTED
 from rota.stores.base.dialect import Params, Row
 from rota.stores.shared.completion import visible_state, was_requeued
 from rota.stores.sql import rows
 from rota.stores.sql.database import Run, run_steps
-from rota.stores.sql.links import delete_steps, reopen_followers, retry_finished
+from rota.stores.sql.links import delete_steps, forget, reopen_followers, retry_finished
 from rota.stores.sql.rows import as_json
 from rota.stores.sql.transactional import attempt_state
 
@@ -124,11 +125,17 @@ def _attempt_state(run: Run, completion: Completion, worker: str, row: JobRow | 
 
 
 def change(
-    run: Run, transition: Transition, ids: Sequence[str], now: Micros | None, only: Collection[State] = (), fresh: bool = False
+    run: Run,
+    transition: Transition,
+    ids: Sequence[str],
+    now: Micros | None,
+    only: Collection[State] = (),
+    fresh: bool = False,
+    restart: Restart | None = None,
 ) -> dict[str, Changed]:
     """Apply a transition to the jobs that allow it, and return each job's change. `only` restricts their states.
 
-    With `fresh`, a retry drops their steps.
+    With `fresh`, a retry drops their steps. With `restart`, it drops some.
     """
     before = _lock_states(run, list(dict.fromkeys(ids)))
     after: dict[str, State | None] = dict(before)
@@ -143,7 +150,7 @@ def change(
             if running:
                 run("request_cancel", {"ids": running})
         case Transition.RETRY:
-            if moved := _retry(run, waiting, {job: before[job] for job in finished}, now, fresh):
+            if moved := _retry(run, waiting, {job: before[job] for job in finished}, now, fresh, restart):
                 run("notify", {})
                 after |= _lock_states(run, moved)
         case Transition.DELETE:
@@ -161,21 +168,35 @@ def change(
     return {job: Changed(job, before.get(job), after.get(job)) for job in ids}
 
 
-def _retry(run: Run, waiting: list[str], finished: Mapping[str, State], now: Micros | None, fresh: bool) -> list[str]:
+def retry_from(run: Run, id: str, restart: Restart, now: Micros | None, only: Collection[State]) -> Changed | None:
+    """`ExtendedStore.retry_from`."""
+    if not _lock_states(run, [id]):
+        return Changed(id, None, None)
+    [[claim]] = run("claim_count", {"ids": [id]})
+    return change(run, Transition.RETRY, [id], now, only, restart=restart)[id] if claim == restart.claim else None
+
+
+def _retry(
+    run: Run, waiting: list[str], finished: Mapping[str, State], now: Micros | None, fresh: bool, restart: Restart | None
+) -> list[str]:
     """Retry these locked jobs, and return those that were not refused."""
-    children = run("unfinished_children", {"ids": [*waiting, *finished]}) if fresh else []
-    if fresh and (linked := [id for (id,) in run("linked_jobs", {"ids": waiting})]):
-        delete_steps(run, linked)
+    drops_steps, names = fresh or restart is not None, set(restart.names if restart else ())
+    children = run("unfinished_children", {"ids": [*waiting, *finished]}) if drops_steps else []
+    if drops_steps and (linked := [id for (id,) in run("linked_jobs", {"ids": waiting})]):
+        if restart is None:
+            delete_steps(run, linked)
+        else:
+            forget(run, linked, restart)
         for query in ("count_waits", "release_linked"):
             run(query, {"ids": linked, "now": now})
     if waiting:
         run("retry_waiting", {"ids": waiting, "now": now})
-    retried = retry_finished(run, finished, now, fresh=fresh)
+    retried = retry_finished(run, finished, now, fresh=fresh, restart=restart)
     if retried and (followers := reopen_followers(run, retried)):
         _recheck_last_holders(run, followers, now)
         run("wait_again", {"ids": followers})
     moved = {*waiting, *(id for id in retried if id in finished)}
-    if unwanted := [child for job, child in children if job in moved]:
+    if unwanted := [child for job, name, child in children if job in moved and (fresh or name in names)]:
         states = run("lock_unfinished", {"ids": unwanted})
         cancel_waiting(run, [id for id, state in states if state != State.RUNNING], RESTARTED, now)
         run("request_cancel", {"ids": [id for id, state in states if state == State.RUNNING]})

@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from rota._utils.clock import Micros
 from rota.model import KeptOutcome, Link, NewJob, State
 from rota.model.workflows import Joined
-from rota.rules.dependencies import DELETED, MISSING
+from rota.rules.dependencies import AT_MOST_ONCE, DELETED, LEADS_TO_ONCE, MISSING
 from rota.stores.base.dialect import Params, Row, Steps
 from rota.stores.base.gates import WORKFLOWS
 from rota.stores.shared.batches import chunked
@@ -42,6 +42,16 @@ def replace_children(
         add(run, chunk, now)
     run_steps(run, link_children(job, name, [child.id for child in new.values()], new))
     return True
+
+
+def mark_gathers(run: Run, gathers: Sequence[Row]) -> None:
+    """Note that a job of each of these gathers runs at most once. A gather is a job and a step."""
+    mark = AT_MOST_ONCE
+    while gathers:
+        for job, name in sorted(map(tuple, gathers)):
+            run("mark_gather", {"job_id": job, "name": name, "mark": name + mark})
+        mark = LEADS_TO_ONCE
+        gathers = run("unmarked_gathers", {"ids": [job for job, _ in gathers], "name": mark})
 
 
 def join_steps(worker: str, job: str, claim: int, links: Sequence[tuple[str, str]], *, prepared: bool) -> Steps[Joined]:

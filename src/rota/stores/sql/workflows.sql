@@ -137,6 +137,16 @@ delete from rota_links as l
 where job in :ids and name > ''
   and not ({is_item} and n = (select max(n) from rota_links where job = l.job and name = l.name))
 
+-- name: delete_named
+-- Delete a job's links with these names.
+delete from rota_links where job = :job_id and name in :names
+
+-- name: claim_count
+-- How often this job has been claimed.
+select claim from rota_jobs where id in :ids
+union all
+select claim from rota_history where id in :ids
+
 -- name: lock_claim
 -- Whether this claim is current. The job is locked until the transaction ends.
 select 1 from rota_jobs where id in :ids and worker = :worker and claim = :number
@@ -210,11 +220,26 @@ from rota_history
 where id in :ids and (state <> 'succeeded' or (result is null and reason is not null))
   and not coalesce((select at_most_once from rota_tasks where name = task), false)
 
+-- name: unmarked_gathers
+-- The jobs and steps that enqueued these jobs, unless the step has link 1 of this mark.
+select distinct job, name
+from rota_links as l
+where parent in :ids and n > 0 and name || '' > ''
+  and (select true from rota_links where job = l.job and name = l.name || :name and n = 1) is null
+
+-- name: mark_gather
+-- Store link 1 of a mark on a step that still exists.
+insert into rota_links (job, name, n, is_strict, output, stage, outcome)
+select job, :mark, 1, false, false, 'counted', 'succeeded' from rota_links where job = :job_id and name = :name and n = 0
+on conflict do nothing
+
 -- name: mark_missing_children
--- Mark the links of these retried jobs to the children that would have been repeated, but are gone.
+-- Mark the links of these retried jobs to the children that would have been repeated, but are gone, unless a new job in
+-- their place could repeat one that runs at most once.
 update rota_links as l
 set outcome = 'cancelled', reason = :reason, result = null
 where job in :ids and name > '' and stage || '' = 'ended' and (select true from rota_history where id = l.parent) is null
+  and (select true from rota_links where job = l.job and name in (l.name || :once, l.name || :leads_to_once) limit 1) is null
   and (outcome is null or outcome <> 'succeeded' or (
       select result is null and reason is not null
       from rota_links
@@ -226,8 +251,8 @@ where job in :ids and name > '' and stage || '' = 'ended' and (select true from 
 select n from rota_links where job = :job_id and name = :name and stage = 'counted' and outcome = 'cancelled' and reason = :reason
 
 -- name: unfinished_children
--- The unfinished jobs that the steps of these jobs enqueued, each after the job that did.
-select job, parent from rota_links where job in :ids and name > '' and stage || '' in ('new', 'open', 'abandoned')
+-- The unfinished jobs that the steps of these jobs enqueued, each after the job and the step that did.
+select job, name, parent from rota_links where job in :ids and name > '' and stage || '' in ('new', 'open', 'abandoned')
 
 -- name: ended_follower_links
 -- The links to these parents that have an outcome and whose jobs are waiting. Each is followed by the name of its job's last

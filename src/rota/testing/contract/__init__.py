@@ -50,6 +50,7 @@ from rota.testing.contract.pruning import Pruning
 from rota.testing.contract.queries import BoundedCounts, JobsOfLimits, Scanning
 from rota.testing.contract.quotas import Quotas
 from rota.testing.contract.races import Races
+from rota.testing.contract.restarts import GatheredAtMostOnce, RetriesFromSteps, SignalsForRetries
 from rota.testing.contract.schedules import Schedules, StoredSchedules
 from rota.testing.contract.search import Searching
 from rota.testing.contract.sequences import HaltingSequences, Sequences
@@ -84,6 +85,9 @@ class StoreContract(
     Sequences,
     HaltingSequences,
     Signals,
+    RetriesFromSteps,
+    SignalsForRetries,
+    GatheredAtMostOnce,
     Claiming,
     ManyQueues,
     Outcomes,

@@ -1,12 +1,20 @@
 -- flags: allocates-memory
--- Store a signal and wake its job, unless the job has that signal or its timeout: [now, id, name, value]. Returns whether it
--- was stored and the job's state, which is nil if it does not exist.
+-- Store a signal and wake its job, unless the job has that signal or its timeout: [now, id, name, value, keep]. Returns
+-- whether it was stored and the job's state, which is nil if it does not exist. With `keep`, the job may have failed or been
+-- cancelled.
 
-local id, name, value = unpack(input, 2, 4)
+local id, name, value, keep = unpack(input, 2, 5)
 
 local job = load(id)
-if not job or FINAL[job[STATE]] or load_link(id, link_field(name, 1)) then return done(record(false, job and job[STATE])) end
+local keeps = keep and job and FINAL[job[STATE]] and job[STATE] ~= 'succeeded'
+if not job or (FINAL[job[STATE]] and not keeps) then return done(record(false, job and job[STATE])) end
+local step, earlier = name:sub(1, -#SIGNAL - 1), load_link(id, link_field(name, 1))
+if earlier then
+  local uncaught = earlier[OUTCOME] ~= 'succeeded' and not has_mark(id, step .. CAUGHT)
+  if not (keeps and (uncaught or has_mark(id, step .. REJECTED))) then return done(record(false, job[STATE])) end
+end
 require_version(SIGNALS_VERSION)
+if keeps then delete_named(id, step .. REJECTED) end
 add_link(id, name, 1, {nil, false, false, 'succeeded', value})
 job[LINKED] = true
 wake(id, job)

@@ -63,12 +63,12 @@ local SIGNAL, GATHER, STREAM = '\31signal\0310', '\31gather\0310', '\31stream\03
 local function tag_of(field) return link_name(field):sub(-#SIGNAL) end
 
 -- Delete a job's steps, signals and items, and stop waiting for its children. Returns the children that had not finished. The
--- last item of a stream stays without its value, so that no number is used twice.
-local function drop_steps(id, job)
+-- last item of a stream stays without its value, so that no number is used twice. A set of `names` selects the links.
+local function drop_steps(id, job, names)
   local counts, unfinished = link_counts_key(id), {}
   each_link(id, function (field, link)
     local name = link_name(field)
-    if name == '' then return end
+    if name == '' or (names and not names[name]) then return end
     if tag_of(field) == STREAM and field == link_field(name, call('HGET', counts, name .. '\0last')) then
       link[LINK_RESULT] = nil
       return save_link(id, field, link)
@@ -80,13 +80,70 @@ local function drop_steps(id, job)
     if pending or not link[OUTCOME] then job[WAITS] = (job[WAITS] or 0) > 1 and job[WAITS] - 1 or nil end
   end)
   for _, field in ipairs(call('HKEYS', counts)) do
-    if link_name(field) ~= '' and tag_of(field) ~= STREAM then call('HDEL', counts, field) end
+    local name = link_name(field)
+    if name ~= '' and tag_of(field) ~= STREAM and (not names or names[name]) then call('HDEL', counts, field) end
   end
   return unfinished
 end
 
+-- Delete the values of ranges of items, each [name, first, last]. Their links stay, so that readers find no gap.
+local function clear_items(id, ranges)
+  for _, range in ipairs(ranges) do
+    for n = range[2], range[3] do
+      local field = link_field(range[1], n)
+      local link = load_link(id, field)
+      if link then
+        link[LINK_RESULT] = nil
+        save_link(id, field, link)
+      end
+    end
+  end
+end
+
+-- Delete a wait with its signal, or a mark.
+local function delete_named(id, name)
+  call('HDEL', links_key(id), link_field(name, 0), link_field(name, 1))
+  call('HDEL', link_counts_key(id), name .. '\0order', name .. '\0last')
+end
+
+local REJECTED = '\31rejected\0310'
+
+-- Delete the signals that a job rejected, with their waits and marks.
+local function drop_rejected(id)
+  for _, field in ipairs(call('HKEYS', link_counts_key(id))) do
+    local name = link_name(field)
+    if name:sub(-#REJECTED) == REJECTED then
+      delete_named(id, name)
+      delete_named(id, name:sub(1, -#REJECTED - 1) .. SIGNAL)
+    end
+  end
+end
+
 -- The same as in `rota.rules.dependencies`.
 local MISSING, CAUGHT, RUNS_ONCE = 'it is no longer stored, so it has to be enqueued again', '\31error\0310', '\31once\0310'
+
+local LEADS_TO_ONCE = '\31once\0311'
+
+local function has_mark(id, name)
+  return call('HEXISTS', links_key(id), link_field(name, 0)) == 1 or call('HEXISTS', links_key(id), link_field(name, 1)) == 1
+end
+
+-- Mark the gather that enqueued a job which runs at most once, and those above it.
+local function mark_gathers(child)
+  local mark = RUNS_ONCE
+  while child do
+    local members = call('ZRANGE', followers_key(child), 0, -1)
+    child = nil
+    for _, member in ipairs(members) do
+      local id, name = member:sub(1, 32), link_name(member:sub(33))
+      if name ~= '' and not load_link(id, link_field(name .. mark, 1)) then
+        add_link(id, name .. mark, 1, {nil, false, false, 'succeeded'})
+        child = id
+      end
+    end
+    mark = LEADS_TO_ONCE
+  end
+end
 
 -- Return whether a retry repeats a child that ended like this: it did not succeed, or its result was dropped.
 local function is_repeated(outcome, result, reason) return outcome ~= 'succeeded' or (not result and reason ~= nil) end
@@ -95,7 +152,9 @@ local function is_repeated(outcome, result, reason) return outcome ~= 'succeeded
 local function restore_outcome(id, field, link)
   local kept = call('HGET', kept_key(link[PARENT]), 'outcome')
   local outcome, result, reason = unpack(kept and cmsgpack.unpack(kept) or {}, 2, 4)
-  if link_name(field) ~= '' and is_repeated(outcome or link[OUTCOME], result, reason) then
+  local name = link_name(field)
+  local replaceable = name ~= '' and not has_mark(id, name .. RUNS_ONCE) and not has_mark(id, name .. LEADS_TO_ONCE)
+  if replaceable and is_repeated(outcome or link[OUTCOME], result, reason) then
     set_outcome(id, field, link, 'cancelled', nil, MISSING)
   elseif kept then
     set_outcome(id, field, link, outcome, result, reason)
@@ -109,8 +168,7 @@ local function drop_wait(id, name)
   local signal = load_link(id, link_field(name, 1))
   if signal and signal[OUTCOME] == 'succeeded' then return false end
   if load_link(id, link_field(name:sub(1, -#SIGNAL - 1) .. CAUGHT, 0)) then return false end
-  call('HDEL', links_key(id), link_field(name, 0), link_field(name, 1))
-  call('HDEL', link_counts_key(id), name .. '\0order', name .. '\0last')
+  delete_named(id, name)
   return true
 end
 
@@ -135,7 +193,6 @@ local reopened_links = {}
 -- Make a finished, unindexed job that is retried wait again for the parents that have not succeeded. They are looked at later, by
 -- `arm_reopened_links` or `promote`, because they may be retried too. Returns whether the job must wait before it runs.
 local function link_again(id, job)
-  if job[LINKED] and job[STATE] == 'succeeded' then drop_steps(id, job) end
   local listens, has_parents = false, false
   each_link(id, function (field, link)
     if tag_of(field) == STREAM then return end
@@ -147,7 +204,7 @@ local function link_again(id, job)
       return
     end
     if link[OUTCOME] and call('HEXISTS', links_key(id), link_field(link_name(field) .. CAUGHT, 0)) == 1 then return end
-    local repeats = link_name(field) ~= '' and call('HEXISTS', links_key(id), link_field(link_name(field) .. RUNS_ONCE, 0)) == 0
+    local repeats = link_name(field) ~= '' and not has_mark(id, link_name(field) .. RUNS_ONCE)
     local parent, kind = load(link[PARENT]), repeats and RETRY_CHILD or ARM
     if not parent then
       restore_outcome(id, field, link)

@@ -10,15 +10,26 @@ local function cancel_job(id, job, reason)
 end
 
 -- A job that was already due keeps its position in the queue. Earlier attempts no longer count. With `fresh` it loses its
--- steps. Call `reopen_followers` afterwards.
-local function retry_job(id, job, fresh)
+-- steps, and with `restart` a set of `names` and ranges of `items`. Call `reopen_followers` afterwards.
+local function retry_job(id, job, fresh, restart)
   local state, waiting = job[STATE], is_waiting(job)
   if FINAL[state] then
     if key_holder(job) then return end
     acquire_key(id, job)
   end
   unindex_job(id, job)
-  local children = fresh and job[LINKED] and drop_steps(id, job) or {}
+  local children = {}
+  if job[LINKED] then
+    if FINAL[state] then drop_rejected(id) end
+    if restart then
+      children = drop_steps(id, job, restart.names)
+      clear_items(id, restart.items)
+    elseif fresh then
+      children = drop_steps(id, job)
+    elseif state == 'succeeded' then
+      drop_steps(id, job)
+    end
+  end
   waiting = waiting and job[WAITS] ~= nil
   if not waiting then job[NOT_BEFORE], job[LISTENING] = nil, nil end
   if FINAL[state] then

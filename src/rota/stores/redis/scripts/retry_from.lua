@@ -1,0 +1,20 @@
+-- flags: none
+-- Retry a job that forgets some of its links: [now, id, only, claim, names, items], with the fields of `rota.model.Restart`.
+-- Returns the job's state before and after like `change`, or nil if it has been claimed since.
+
+local id, only, claim, names, items = unpack(input, 2, 6)
+
+local job = load(id)
+if job and job[CLAIM] ~= claim then return done(pack(nil)) end
+local before, allowed = job and job[STATE] or nil, not only
+for _, state in ipairs(only or {}) do allowed = allowed or state == before end
+if job and allowed and before ~= 'running' then
+  local restart = {names = {}, items = items}
+  for _, name in ipairs(names) do restart.names[name] = true end
+  retry_job(id, job, false, restart)
+  job = load(id)
+end
+local reply = record(before, job and job[STATE] or nil)
+arm_reopened_links(1000)
+if call('EXISTS', LINK_WORK) == 1 then settle(1000) end
+return done(reply)
