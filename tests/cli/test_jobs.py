@@ -112,7 +112,7 @@ def test_show_reports_what_a_job_carries_along(url: str, call: Call) -> None:
 
 def test_show_as_json_has_the_attempts_with_their_errors(shop: Shop, call: Call) -> None:
     told = call.json("jobs", "show", shop.refused[0].id)
-    assert set(told) == JOB | {"attempts", "parents", "steps"}
+    assert set(told) == JOB | {"attempts", "parents", "steps", "expects", "warnings"}
     (attempt,) = told["attempts"]
     assert set(attempt) == {"attempt", "outcome", "ended_at", "took", "worker", "error"}
     assert attempt["outcome"] == "failed"
@@ -137,6 +137,7 @@ def test_explain_as_json_has_the_documented_fields(shop: Shop, call: Call) -> No
         "run_at",
         "sentences",
         "signals",
+        "expects",
         "halted_by",
         "limit",
         "holders",

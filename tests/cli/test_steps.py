@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from cli.conftest import Call
-from rota import Rota
+from rota import Rota, current_job
 from rota.codec.signal_types import describe_type
 from support.orders import Orders
 
@@ -31,7 +31,7 @@ def test_a_signal_that_does_not_fit_is_refused_unless_forced(orders: Orders, cal
     orders.app.drain()
     assert f"approval: signal awaited, expects {APPROVAL}" in call("jobs", "show", job.id)
     explained = call.json("jobs", "explain", job.id)
-    assert (explained["expects"], APPROVAL in explained["sentences"][0]) == ({"approval": APPROVAL}, True)
+    assert (explained["expects"], APPROVAL in explained["sentences"][1]) == ({"approval": APPROVAL}, True)
     refused = call.result("jobs", "signal", job.id, "approval", '{"ok": "yes"}')
     assert refused.exit_code == 1
     assert f"value.ok: expected `bool`, got `str`. The job expects {APPROVAL}" in refused.stderr
@@ -61,3 +61,72 @@ def test_an_old_warning_is_shown_first(orders: Orders, call: Call) -> None:
     orders.app.drain()
     assert call("jobs", "show", job.id).splitlines()[1].split(maxsplit=1) == ["warning", "it skipped 'reserve'"]
     assert call.json("jobs", "show", job.id)["warnings"] == ["it skipped 'reserve'"]
+
+
+def test_a_retry_from_a_step_lists_what_runs_again_and_asks(orders: Orders, call: Call) -> None:
+    job = orders.failed()
+    retry = ("jobs", "retry", job.id, "--from-step", "labels")
+    plan = (
+        "  labels: enqueues its 2 jobs again\n  approval: the signal must be sent again\n  <b>ship: runs again\nkept: charge\n"
+    )
+    assert call(*retry, "--dry-run").endswith(plan)
+    dry = call.json(*retry, "--dry-run")
+    assert (dry["total"], len(dry["again"]), [step["name"] for step in dry["kept"]]) == (1, 3, ["charge"])
+    declined = call.result(*retry, input="n\n")
+    assert (declined.exit_code, plan in declined.stderr, job.refresh().status) == (1, True, "failed")
+    assert "retried (was failed)" in call(*retry, input="y\n")
+    orders.app.drain()
+    assert (orders.ran, job.steps()[-1].pending) == (["label", "label"], True)
+
+
+def test_the_list_has_the_jobs_that_a_kept_gather_retries(orders: Orders, call: Call) -> None:
+    tries: list[int] = []
+
+    @orders.app.task(name="invert", keep_result=True, max_attempts=1)
+    def invert(number: int) -> float:
+        tries.append(number)
+        return 1 / number
+
+    @orders.app.task(name="parts")
+    def parts() -> None:
+        try:
+            current_job().gather("parts", invert, [(0,), (1,)])
+        finally:
+            orders.save("report", "null")  # as a concurrent step would
+
+    job = parts.enqueue()
+    orders.app.drain()
+    retry = ("jobs", "retry", job.id, "--from-step", "report")
+    assert "parts: is kept, but retries its 1 job that did not succeed" in call(*retry, "--dry-run")
+    tries.clear()
+    call(*retry, "--yes")
+    orders.app.drain()
+    assert tries == [0]
+
+
+def test_a_retry_from_a_step_takes_one_job_and_a_step_that_it_has(orders: Orders, call: Call) -> None:
+    job = orders.failed()
+    assert "did you mean 'labels'?" in call.result("jobs", "retry", job.id, "--from-step", "label").stderr
+    call("jobs", "retry", "--status", "failed", "--from-step", "labels", "--yes", status=2)
+    call("jobs", "retry", job.id, "--from-step", "labels", "--fresh", "--yes", status=2)
+    assert job.refresh().status == "failed"
+
+
+@pytest.mark.parametrize("more", [("--followers",), ("--set", "address=Oslo")])
+def test_a_retry_from_a_step_combines_with_other_options(orders: Orders, call: Call, more: tuple[str, ...]) -> None:
+    job = orders.failed()
+    call("jobs", "retry", job.id, "--from-step", "<b>ship", "--yes", *more)
+    orders.app.drain()
+    assert (orders.ran, job.result()) == (["ship"], True)
+
+
+def test_a_signal_is_kept_for_the_retry_of_a_cancelled_job(orders: Orders, call: Call) -> None:
+    job = orders.order.enqueue()
+    orders.app.drain()
+    job.cancel()
+    signal = ("jobs", "signal", job.id, "approval", '{"ok": true}')
+    assert "pass --keep" in call.result(*signal).stderr
+    assert f"rota jobs retry {job.id}" in call(*signal, "--keep")
+    job.retry()
+    orders.app.drain()
+    assert job.result() is True

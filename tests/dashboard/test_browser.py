@@ -21,6 +21,7 @@ from rota.dashboard.server import serving
 from rota.dashboard.views import bulk
 from support import redis_servers
 from support.app_helpers import states
+from support.orders import Orders
 from support.workflows import Flow
 
 SCREENS = {"desktop": {"width": 1280, "height": 800}, "phone": {"width": 320, "height": 640}}
@@ -281,3 +282,32 @@ def test_a_workflow_is_followed_through_its_graph_and_retried(visits: Visits, me
         expect(page.locator(f"#node-{total.id} .detail")).to_have_text("Waits for 1 job")
         page.goto(f"{url}/jobs/{root.id}")
         usable(page)
+
+
+@pytest.mark.parametrize("screen", SCREENS)
+def test_a_signal_is_corrected_and_the_job_is_retried_from_a_step(visits: Visits, memory: Rota, screen: str) -> None:
+    orders, page = Orders(memory), visits.page(viewport=SCREENS[screen])
+    orders.broken, job = True, orders.order.enqueue()
+    memory.drain()
+    with served(memory, refresh=3_600) as url:
+        page.goto(f"{url}/jobs/{job.id}")
+        click(page, "Send the signal approval")
+        expect(page.get_by_role("dialog")).to_contain_text('Expects Approval as {"ok": bool')
+        page.get_by_label("Value as JSON").fill('{"ok": "yes"}')
+        click(page, "Send signal")
+        expect(page.locator("form").get_by_role("alert")).to_contain_text("value.ok: expected `bool`")
+        usable(page)
+        page.get_by_label("Value as JSON").fill('{"ok": true}')
+        click(page, "Send signal")
+        reports(page, "Sent the signal")
+        memory.drain()
+        page.reload()
+        usable(page)
+        click(page, "Retry from here: <b>ship", "link")
+        expect(page.locator("#kept")).to_contain_text("charge, labels, approval")
+        usable(page)
+        click(page, "Retry from this step")
+        reports(page, "Retried the job from the step '<b>ship'")
+    orders.broken = False
+    memory.drain()
+    assert (orders.ran, job.result()) == (["charge", "label", "label", "ship", "ship"], True)

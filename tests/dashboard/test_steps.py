@@ -41,3 +41,46 @@ def test_an_old_warning_is_shown_first_and_as_text(orders: Orders) -> None:
     page = client_of(orders.app, "viewer").get(f"/jobs/{job.id}")
     assert "it skipped '<marquee>' How it ended It succeeded" in text(page)
     assert "marquee" not in {tag for tag, _ in elements(page)}
+
+
+def test_a_signal_is_kept_for_the_retry_of_a_cancelled_job(orders: Orders) -> None:
+    job, client = orders.order.enqueue(), client_of(orders.app)
+    orders.app.drain()
+    job.cancel()
+    assert "Keep it for the job's retry" in text(client.get(f"/jobs/{job.id}"))
+    form = {"id": job.id, "name": "approval", "value": '{"ok": true}', "keep": "1"}
+    assert "Retry the job to deliver it" in text(post(client, "/jobs/signal", form))
+    job.retry()
+    orders.app.drain()
+    assert job.result() is True
+
+
+def test_a_stale_confirmation_retries_nothing(orders: Orders) -> None:
+    job, client = orders.order.enqueue(), client_of(orders.app)
+    orders.app.drain()
+    page = follow(client, client.get(f"/jobs/{job.id}"), "Retry from here")
+    form = {each["name"]: each["value"] for _, each in elements(page) if each.get("type") == "hidden"}
+    job.signal("approval", {"ok": True})
+    orders.app.drain()
+    page = post(client, "/jobs/from-step", form)
+    assert (page.status_code, job.refresh().status) == (409, "succeeded")
+    assert "approval The signal must be sent again <b>ship Runs again" in text(page)
+    assert "has no saved step 'pack'" in text(post(client, "/jobs/from-step", form | {"step": "pack"}))
+
+
+def test_edited_arguments_are_retried_from_a_step(orders: Orders) -> None:
+    job, client = orders.failed(), client_of(orders.app)
+    assert "and retry from charge labels approval <b>ship" in text(client.get(f"/jobs/arguments?id={job.id}"))
+    form = {"id": job.id, "claim": job.refresh().row.claim, "arg-address": "Oslo", "steps": "from", "from_step": "<b>ship"}
+    post(client, "/jobs/arguments", form)
+    orders.app.drain()
+    assert orders.ran == ["ship"]
+
+
+def test_a_viewer_gets_no_buttons(orders: Orders) -> None:
+    job, viewer = orders.order.enqueue(), client_of(orders.app, "viewer")
+    orders.app.drain()
+    page = text(viewer.get(f"/jobs/{job.id}"))
+    assert ("Signal of type Approval" in page, "Retry from here" in page, "Send" in page) == (True, False, False)
+    for path in ("from-step", "signal"):
+        assert viewer.get(f"/jobs/{path}?id={job.id}&step=charge").status_code == 403

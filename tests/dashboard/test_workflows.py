@@ -56,7 +56,7 @@ def test_steps_are_listed_as_text_and_redacted(memory: Rota) -> None:
     memory.drain()
     page = client_of(memory).get(f"/jobs/{job.id}")
     assert '<marquee> Saved {"payment": "p-1", "token": "[redacted]"}' in text(page)
-    assert "labels Succeeded 2 of 2 jobs succeeded cool off Sleeping" in text(page)
+    assert "labels Succeeded 2 of 2 jobs succeeded Retry from here cool off Sleeping" in text(page)
     assert "marquee" not in {tag for tag, _ in elements(page)}
 
 

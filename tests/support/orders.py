@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from dataclasses import dataclass
 
-from rota import Abandon, Rota, current_job
+from rota import Abandon, Job, Rota, current_job
 from rota.codec.signal_types import describe_type
 from rota.rules.steps import EXPECTS, SKIPPED, stored_name
 from rota.stores.fallback import extended
@@ -29,11 +29,11 @@ class Orders:
             self.ran.append("label")
 
         @app.task(name="order", keep_result=True)
-        def order() -> bool:
+        def order(address: str = "") -> bool:
             job = current_job()
             job.step("charge", self.ran.append, "charge")
             job.gather("labels", label, [(1,), (2,)])
-            self._save(stored_name("approval", EXPECTS, 0), describe_type(Approval))
+            self.save(stored_name("approval", EXPECTS, 0), describe_type(Approval))
             approval = job.receive("approval", Approval)
             job.step("<b>ship", self.ran.append, "ship")
             if self.broken:
@@ -43,7 +43,7 @@ class Orders:
         @app.task(name="stray")
         def stray(message: str) -> None:
             """Succeed with a warning that is older than the last 100 steps."""
-            self._save(stored_name("", SKIPPED, 0), json.dumps({"message": message}))
+            self.save(stored_name("", SKIPPED, 0), json.dumps({"message": message}))
             for number in range(100):
                 current_job().step(f"step {number}", int)
 
@@ -51,11 +51,20 @@ class Orders:
         def redeployed(last: str) -> None:
             """Wait for a signal whose type has changed many times."""
             for number in (10, *range(10)):
-                self._save(stored_name("reply", EXPECTS, number), last if number == 10 else describe_type(int))
+                self.save(stored_name("reply", EXPECTS, number), last if number == 10 else describe_type(int))
             current_job().receive("reply")
 
         self.order, self.stray, self.redeployed = order, stray, redeployed
 
-    def _save(self, name: str, text: str | None) -> None:
+    def failed(self) -> Job[bool]:
+        """Return an order that failed after its last step, and would not again."""
+        self.broken, job = True, self.order.enqueue(address="Olso")
+        job.signal("approval", {"ok": True})
+        self.app.drain()
+        self.broken = False
+        self.ran.clear()
+        return job
+
+    def save(self, name: str, text: str | None) -> None:
         row = self.app.get(current_job().id).row
         assert extended(self.app.store).save_step(row.worker or "", row.id, row.claim, name, text)

@@ -202,7 +202,10 @@ def retry_edited(
     if from_step is not None:
         check_step(store, [job.id], from_step, EDITABLE)
     elif fresh is None and flows.steps(job.id):
-        raise MoveRefused("the job has steps that were saved with its old arguments: choose to start over or to keep them")
+        raise MoveRefused(
+            "the job has steps that were saved with its old arguments: retry from the first one that they affect, "
+            "or choose to start over or to keep them"
+        )
     if not flows.set_arguments(job.id, job.args, args):
         raise MoveRefused(f"job {job.id} was changed meanwhile: look at it again")
     revived: list[Changed] = []

@@ -100,11 +100,12 @@ def _dependencies(job: JobRow, wait: Wait | None) -> list[str]:
     if wait is None:
         return []
     if wait.signals:
-        return [
-            f"It waits for the signal {name!r}: send it with rota jobs signal {job.id} {quote(name)} JSON."
-            + (f" It expects {wait.expects[name]}." if name in wait.expects else "")
-            for name in wait.signals
-        ]
+        sentences = []
+        for name in wait.signals:
+            sentences.append(f"It waits for the signal {name!r}: send it with rota jobs signal {job.id} {quote(name)} JSON.")
+            if name in wait.expects:
+                sentences.append(f"That signal's type is {wait.expects[name]}.")
+        return sentences
     return wait_sentences(wait, job.sequence) if job.blocked or wait.jobs else [f"It sleeps in the step {wait.step!r}."]
 
 

@@ -8,6 +8,7 @@ from werkzeug.wrappers import Response
 
 from rota.admin import arguments
 from rota.admin.followers import cancelled_followers, stranded_by
+from rota.admin.waits import steps_of
 from rota.dashboard import forms
 from rota.dashboard.formats import plural
 from rota.dashboard.page import Page
@@ -56,8 +57,9 @@ def edit(page: Page) -> Response:
             texts = _texts(page, fields)
             args = arguments.edited_payload(app, job, redactor, texts)
             fresh = {"drop": True, "keep": False}.get(values.get("steps", ""))
+            step = values.get("from_step", "") if values.get("steps") == "from" else None
             changed, revived = arguments.retry_edited(
-                page.store, job, args, app.now(), followers="followers" in values, fresh=fresh
+                page.store, job, args, app.now(), followers="followers" in values, fresh=fresh, from_step=step
             )
         except _REFUSALS as error:
             problem = str(error)
@@ -77,6 +79,7 @@ def edit(page: Page) -> Response:
         task=task,
         job=job,
         has_steps=bool(extended(page.store).steps(job.id)),
+        steps=list(dict.fromkeys(step.name for step in steps_of(page.store, job)[0] if step.name)),
         has_followers=bool(cancelled_followers(page.store, [job.id], _MAX_FOLLOWERS)[1]),
     )
 

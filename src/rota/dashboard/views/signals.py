@@ -25,7 +25,7 @@ def send(page: Page) -> Response:
         check = check_signal(page.store, job.id, name, value)
         if check.mismatch and "force" not in values:
             return _render(page, job, f"the value does not fit the signal's type: {check.mismatch}", misfit=True)
-        sent = page.app.signal(job.id, name, raw, keep=True) if "keep" in values else page.app.signal(job.id, name, raw)
+        sent = page.app.signal(job.id, name, raw, keep="keep" in values)
     except (ArgumentsError, ConfigError, MoveRefused) as error:
         return _render(page, job, str(error))
     target = f"jobs/{job.id}"

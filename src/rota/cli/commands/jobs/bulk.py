@@ -43,11 +43,14 @@ class Change:
     """The new values, for `Transition.EDIT`."""
     fresh: bool = False
     """Whether a retry drops the jobs' steps."""
+    from_step: str | None = None
+    """The first step that a retry by id drops."""
 
     def apply_to_ids(self, app: Rota, ids: Sequence[str], only: Sequence[State] = ()) -> list[Changed]:
         if self.edit is not None:
             return jobs.edit(app.store, self.edit, ids, app.now(), only)
-        return jobs.change(app.store, self.transition, ids, app.settings.kept, app.now(), only, fresh=self.fresh)
+        kept, now = app.settings.kept, app.now()
+        return jobs.change(app.store, self.transition, ids, kept, now, only, fresh=self.fresh, from_step=self.from_step)
 
     def apply_to_matching(
         self, app: Rota, where: Where, on_step: Callable[[Step], object], before: str | None, started_at: int | None

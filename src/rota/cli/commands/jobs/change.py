@@ -23,11 +23,12 @@ from rota.cli.commands.jobs.bulk import PAST_TENSE, BulkOptions, Change, bulk_ch
 from rota.cli.commands.jobs.filters import filter_options, filter_options_with, given_filters, resolve_id
 from rota.cli.commands.jobs.followers import print_dry_run, retry_matching
 from rota.cli.commands.jobs.found import change_found
+from rota.cli.commands.jobs.from_step import confirm_from_step, preview_from_step
 from rota.cli.loader.options import app_or_url_options, open_existing_app
 from rota.cli.output.console import echo
 from rota.cli.output.json import write_json
 from rota.cli.params import duration, timestamp
-from rota.model import FINAL, TRANSITIONS, UNFINISHED, Changed, State, Transition
+from rota.model import FINAL, TRANSITIONS, UNFINISHED, Changed, JobRow, State, Transition
 from rota.model.states import WAITING
 from rota.rules.options import edit_of
 
@@ -64,14 +65,17 @@ def _change_options(command: Callable[..., None]) -> Callable[..., None]:
 @click.option(
     "--stranded", is_flag=True, help="Select the cancelled jobs whose parent has been retried since. Implies --followers."
 )
-@click.option("--fresh", is_flag=True, help="Drop the jobs' saved steps, so that they start over.")
+@click.option("--from-step", metavar="NAME", help="Make one job forget this step and the later ones, and keep the earlier.")
+@click.option("--fresh", is_flag=True, help="Drop all the jobs' saved steps, so that every step runs again.")
 @click.option(
     "--set", "texts", multiple=True, metavar="NAME=VALUE", help="Change an argument of one failed job first. Can be repeated."
 )
 @click.option("--keep-steps", is_flag=True, help="With --set, keep the steps that were saved with the old arguments.")
 @filter_options
 @_change_options
-def retry(ctx: click.Context, fresh: bool, texts: tuple[str, ...], keep_steps: bool, **options: Any) -> None:
+def retry(
+    ctx: click.Context, from_step: str | None, fresh: bool, texts: tuple[str, ...], keep_steps: bool, **options: Any
+) -> None:
     """Queue jobs to run now, with a full set of attempts.
 
     Select jobs by id or by filter. A filter without --status matches failed jobs. A job cannot be retried while it is running
@@ -81,7 +85,7 @@ def retry(ctx: click.Context, fresh: bool, texts: tuple[str, ...], keep_steps: b
     Examples:
       rota jobs retry 0198c0de-0000-7000-8000-000000000000
       rota jobs retry 9f3a61 --followers
-      rota jobs retry 9f3a61 --fresh
+      rota jobs retry 9f3a61 --from-step ship
       rota jobs retry 9f3a61 --set email=ada@example.org
       rota jobs retry --failing --followers --task shop.tasks.charge
       rota jobs retry --queue mail --dry-run
@@ -89,41 +93,58 @@ def retry(ctx: click.Context, fresh: bool, texts: tuple[str, ...], keep_steps: b
     """
     if keep_steps and (fresh or not texts):
         raise click.UsageError("--keep-steps needs --set, and cannot be combined with --fresh")
-    if texts:
-        _retry_edited(ctx, texts, fresh or (False if keep_steps else None), **options)
+    if from_step is not None and (fresh or keep_steps):
+        raise click.UsageError("--from-step cannot be combined with --fresh or --keep-steps: pass only one")
+    if texts or from_step is not None:
+        _retry_one(ctx, texts, fresh or (False if keep_steps else None), from_step, **options)
     else:
         _change(ctx, Change(Transition.RETRY, fresh=fresh), **options)
 
 
-def _retry_edited(
+def _retry_one(
     ctx: click.Context,
     texts: tuple[str, ...],
     fresh: bool | None,
+    from_step: str | None,
     ids: tuple[str, ...],
     followers: bool,
     dry_run: bool,
+    yes: bool,
     as_json: bool,
     **options: Any,
 ) -> None:
+    """Retry a job with other arguments, from a step, or both."""
     if len(ids) != 1 or any(given_filters(ctx).values()) or options["stranded"] or options["before"]:
-        raise click.UsageError("--set changes one job: pass its id, and no filter")
+        raise click.UsageError(f"{'--set' if texts else '--from-step'} changes one job: pass its id, and no filter")
     values = {name: value for name, equals, value in (text.partition("=") for text in texts) if name and equals}
     if len(values) < len(texts):
         raise click.UsageError("--set takes NAME=VALUE, once for each name")
     app = open_existing_app(ctx)
     job = app.get(resolve_id(app, ids[0])).row
+    args = _edited(app, job, values) if values else None
+    if fresh is None and from_step is None and steps_of(app.store, job)[0]:
+        raise click.UsageError(
+            "the job has steps that were saved with its old arguments: "
+            "pass --from-step NAME to repeat those from NAME on, or else --fresh or --keep-steps"
+        )
+    if from_step is not None and dry_run:
+        preview_from_step(app, job, from_step, followers=followers, as_json=as_json)
+        return
+    if from_step is not None and not yes:
+        confirm_from_step(app, job, from_step, followers=followers)
+    if dry_run or args is None:
+        change_by_ids(ctx, app, Change(Transition.RETRY, from_step=from_step), [job.id], dry_run, as_json, followers)
+        return
+    changed, revived = retry_edited(app.store, job, args, app.now(), followers=followers, fresh=fresh, from_step=from_step)
+    audit(f"edited the arguments {list(values)!r} of job {job.id} and retried it")
+    _report(ctx, app, Transition.RETRY, [changed], revived, as_json)
+
+
+def _edited(app: Rota, job: JobRow, values: dict[str, str]) -> str:
     task, redactor = app.tasks.get(job.task), Redactor(app.tasks)
     if task is None and (unknown := values.keys() - {field.name for field in fields_of_job(job, None, redactor)}):
         raise click.UsageError(f"the job has no argument {min(unknown)!r}: check the name, or pass --app to add a parameter")
-    args = edited_payload(app, job, redactor, values)
-    if fresh is None and steps_of(app.store, job)[0]:
-        raise click.UsageError("the job has steps that were saved with its old arguments: pass --fresh or --keep-steps")
-    if dry_run:
-        change_by_ids(ctx, app, Change(Transition.RETRY), [job.id], dry_run, as_json, followers)
-        return
-    changed, revived = retry_edited(app.store, job, args, app.now(), followers=followers, fresh=fresh)
-    audit(f"edited the arguments {list(values)!r} of job {job.id} and retried it")
-    _report(ctx, app, Transition.RETRY, [changed], revived, as_json)
+    return edited_payload(app, job, redactor, values)
 
 
 @click.command(short_help="Cancel unfinished jobs.")
@@ -273,7 +294,7 @@ def change_by_ids(
         _print_dry_run(app, change.transition, ids, as_json)
         return
     if followers:
-        given, revived = retry_with_followers(app.store, ids, app.now(), fresh=change.fresh)
+        given, revived = retry_with_followers(app.store, ids, app.now(), fresh=change.fresh, from_step=change.from_step)
     else:
         given, revived = change.apply_to_ids(app, ids), []
     _report(ctx, app, change.transition, given, revived, as_json)

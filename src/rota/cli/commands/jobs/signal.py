@@ -42,7 +42,7 @@ def signal(ctx: click.Context, id: str, name: str, value: str, force: bool, keep
     app = open_existing_app(ctx)
     id = resolve_id(app, id)
     state = app.get(id).status
-    stopped = state in (State.FAILED, State.CANCELLED)
+    stopped = state.final and state is not State.SUCCEEDED
     if stopped and not keep:
         raise MoveRefused(f"job {id} has finished ({state}): pass --keep to keep the signal for its retry")
     check = check_signal(app.store, id, name, value)
@@ -52,7 +52,7 @@ def signal(ctx: click.Context, id: str, name: str, value: str, force: bool, keep
             f"{check.mismatch}. The job expects {check.expected}. Correct the value, or pass --force if the type has changed"
         )
     else:
-        sent = app.signal(id, name, raw, keep=True) if keep else app.signal(id, name, raw)
+        sent = app.signal(id, name, raw, keep=keep)
         problem = "another signal came first, or the wait timed out"
     if as_json:
         found = {"expects": check.expected and str(check.expected), "mismatch": check.mismatch, "warning": check.warning}

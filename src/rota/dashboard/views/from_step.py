@@ -1,0 +1,59 @@
+"""Confirms and applies the retry of a job from one of its steps."""
+
+from __future__ import annotations
+
+from werkzeug.wrappers import Response
+
+from rota.admin.followers import cancelled_followers, retry_with_followers, stranded_by
+from rota.admin.jobs import change, was_applied
+from rota.admin.retry_plan import RetryPlan, retry_plan
+from rota.dashboard import forms
+from rota.dashboard.formats import plural
+from rota.dashboard.page import Page
+from rota.errors import ConfigError, MoveRefused
+from rota.model import Changed, Transition
+
+_MAX_FOLLOWERS = 100
+
+
+def retry(page: Page) -> Response:
+    page.require_operator()
+    values, problem = page.request.values, None
+    job = page.job(values.get("id", ""))
+    try:
+        plan = retry_plan(page.store, job, values.get("step", ""))
+    except (ConfigError, MoveRefused) as error:
+        return page.redirect(f"jobs/{job.id}", f"{str(error)[:1].upper()}{str(error)[1:]}.", succeeded=False)
+    if page.request.method == "POST":
+        try:
+            plan.check_current(forms.integer(values, "claim"), values.get("state"))
+            return _apply(page, plan, followers="followers" in values)
+        except MoveRefused as error:
+            problem = str(error)
+    return page.render(
+        "from_step.html",
+        live=False,
+        status=409 if problem else 200,
+        problem=problem,
+        job=job,
+        plan=plan,
+        has_followers=bool(cancelled_followers(page.store, [job.id], _MAX_FOLLOWERS)[1]),
+    )
+
+
+def _apply(page: Page, plan: RetryPlan, *, followers: bool) -> Response:
+    job, now = plan.job, page.app.now()
+    revived: list[Changed] = []
+    if followers:
+        [changed], revived = retry_with_followers(page.store, [job.id], now, [job.state], from_step=plan.step)
+    else:
+        kept = page.app.settings.kept
+        [changed] = change(page.store, Transition.RETRY, [job.id], kept, now, [job.state], from_step=plan.step)
+    if changed.before is not job.state:
+        raise MoveRefused("the job has changed meanwhile, so it was not retried: check what would run again")
+    if not was_applied(Transition.RETRY, changed):
+        raise MoveRefused("the job was not retried, because an unfinished job has its unique key: cancel that one first")
+    what = f"from the step {plan.step!r}" + (f", with {plural(len(revived), 'follower')}" if revived else "")
+    page.audit("retry", f"retried job {job.id} {what}")
+    stranded = stranded_by(page.store, [changed], revived)
+    return page.redirect(f"jobs/{job.id}", f"Retried the job {what}.{f' {stranded.advice}.' if stranded.jobs else ''}")
