@@ -13,7 +13,7 @@
     ├── JobNotFound            no job has this id
     ├── MoveRefused            the job's state does not allow the operation
     ├── LeaseLost              the attempt no longer owns the job
-    ├── StepFailed             a step raised an error whose class a replay cannot find
+    ├── StepFailed             a replay did not cancel a step that an earlier run had cancelled
     ├── SoftTimeout            raised inside a task that has run for its soft timeout
     ├── WaitTimeout            the job did not finish in time
     └── ResultError            the result is not available
@@ -86,7 +86,7 @@ class LeaseLost(RotaError):
 
 
 class StepFailed(RotaError):
-    """A replay raises this for the saved error of a step if the error's own class is not imported."""
+    """A replay raises this for an async step that an earlier run cancelled, if the task does not cancel it again."""
 
 
 class SoftTimeout(RotaError):

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
 from itertools import islice
 from traceback import StackSummary
 from types import FrameType, TracebackType
@@ -32,6 +34,19 @@ _STORED_NAMES = {
 }
 """The names under which Rota's own exceptions are stored. Hooks and alerts match on them, so they do not follow a rename."""
 
+_reporting = ContextVar("rota.reporting", default=False)
+is_reporting = _reporting.get
+
+
+@contextmanager
+def reporting() -> Iterator[None]:
+    """Within the block, what a step's replayed error lacks is shown as missing, and does not fail the job."""
+    token = _reporting.set(True)
+    try:
+        yield
+    finally:
+        _reporting.reset(token)
+
 
 def failure_of(error: BaseException) -> Failure:
     """Return an exception's type, message and traceback, each escaped and truncated for storage.
@@ -58,7 +73,8 @@ def message_of(error: BaseException) -> str:
     """
     try:
         # Convert to a plain str: a subclass could override methods.
-        return str.__str__(str(error))
+        with reporting():
+            return str.__str__(str(error))
     except BaseException as odd:  # noqa: BLE001  # the exception's own code may raise anything
         return f"<its message cannot be shown: str() raised {type(odd).__name__}>"
 
@@ -82,7 +98,8 @@ def task_traceback(error: BaseException) -> TracebackType | None:
 
 def _trace(error: BaseException, message: str) -> str:
     try:
-        return "\n".join(_format_chain(error, message, set(), 0))
+        with reporting():
+            return "\n".join(_format_chain(error, message, set(), 0))
     except BaseException as odd:  # noqa: BLE001  # the exception may override standard attributes
         return f"{_type_name(error)}: {message[:MAX_MESSAGE_LENGTH]}\n(its traceback cannot be shown: {type(odd).__name__})"
 

@@ -10,7 +10,7 @@ from typing import assert_never
 from msgspec import Struct
 
 from rota._utils.clock import SECOND, Micros
-from rota.codec.failures import task_traceback
+from rota.codec.failures import reporting, task_traceback
 from rota.model import (
     Again,
     Cancelled,
@@ -118,7 +118,8 @@ def log_failed_attempt(event: Event, failure: Failure, error: BaseException | No
     extra = {"rota": event, "error_type": failure.type}
     record = log.makeRecord(log.name, level, file, line, "%s", (event,), exc_info, function, extra)
     record.exc_text = failure.trace if shown else None
-    log.handle(record)
+    with reporting():  # a handler may inspect the exception
+        log.handle(record)
 
 
 def log_ignored_outcome(job: Claimed, outcome: Outcome) -> None:
