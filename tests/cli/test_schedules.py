@@ -29,6 +29,7 @@ def test_schedules_are_listed_without_their_code(url: str, call: Call) -> None:
     assert moments == [datetime(2020, 1, day, 2, tzinfo=UTC) for day in (1, 2, 2, 3, 4, 5, 6)]
     assert [run["at"][:10] for run in told.pop("runs")] == ["2020-01-01"]
     assert told == {
+        "inherited": [],
         **dict.fromkeys(("args", "queue", "priority", "key")),
         "stored": False,
         "task": "report",
@@ -163,3 +164,13 @@ def test_an_added_schedule_has_the_fairness_key_of_its_arguments(url: str, call:
     call("schedules", "add", "export", "nightly", "acme", "--cron", "@daily", *target)
     with Rota(url) as app:
         assert app.run_schedule("export").row.fair == "acme"
+
+
+@pytest.mark.parametrize("url", ["sqlite"], indirect=True)
+def test_an_option_follows_the_task_unless_it_is_given(call: Call, digest: tuple[str, ...]) -> None:
+    added = call.json("schedules", "add", "digest", "daily", "7", "--cron", "@daily", "--queue", "slow", *digest)
+    assert added["inherited"] == ["priority", "max_attempts", "expires", "fair"]
+    edited = call.json("schedules", "edit", "digest", "daily", "--priority", "0", "--inherit", "queue", *digest)
+    assert (edited["inherited"], edited["queue"]) == (["queue", "max_attempts", "expires", "fair"], "default")
+    both = call.result("schedules", "edit", "digest", "daily", "--queue", "slow", "--inherit", "queue", *digest)
+    assert "both given and inherited" in both.output

@@ -117,3 +117,13 @@ def test_a_viewer_changes_nothing(app):
     responses = [post(client, f"/schedules/{action}", KEY | {"when": "@daily"}) for action in ("edit", "pause", "delete")]
     assert {each.status_code for each in (*responses, client.get("/schedules/edit"))} == {403}
     assert app.schedules() == before
+
+
+def test_an_empty_field_follows_the_task_and_an_edit_keeps_that(app):
+    client = client_of(app)
+    post(client, "/schedules/edit", NEW | {"queue": "", "priority": "0"})
+    form = fields(client.get("/schedules/edit", query_string=KEY))
+    post(client, "/schedules/edit", form)
+    assert app.schedules()[0].inherited == ("queue", "max_attempts", "expires", "fair")
+    post(client, "/schedules/edit", form | {"queue": "default", "priority": ""})
+    assert app.schedules()[0].inherited == ("priority", "max_attempts", "expires", "fair")

@@ -14,7 +14,7 @@ from rota.admin import history
 from rota.admin.counts import all_counts, unfinished_counts
 from rota.admin.failures import FailingJobs, read_failures, read_retrying
 from rota.admin.followers import find_stranded
-from rota.admin.schedules import stored_samples
+from rota.admin.schedules import due_stored, stored_samples
 from rota.admin.stalls import stalled_workers
 from rota.model import Count, Filter, JobRow, State, StoreWarning, WorkerRow
 from rota.model.queries import FailedJob
@@ -108,9 +108,7 @@ def check(
         declared,
         health.names,
         locked=locked,
-        stored=[]
-        if ProblemKind.SCHEDULE in ignore
-        else [*extended(store).due_schedules(_MAX_DUE, 0, now).due, *stored_samples(store)],
+        stored=[] if ProblemKind.SCHEDULE in ignore else [*due_stored(store, _MAX_DUE, now), *stored_samples(store)],
         stalls=[] if lock is not None or ProblemKind.STALLED in ignore else stalled_workers(store, counts, workers, current),
     )
     return [problem for problem in found if problem.name not in ignore]

@@ -103,6 +103,7 @@ def schedule_record(schedule: Schedule, states: Mapping[str, State] | None = Non
         "last_at": iso_timestamp(schedule.last_at),
         "missed": schedule.missed,
         "stored": schedule.stored,
+        "inherited": list(schedule.inherited),
         "args": None if job is None else json.loads(job.args),
         "queue": None if job is None else job.queue,
         "priority": None if job is None else job.priority,

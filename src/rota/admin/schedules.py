@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from itertools import islice
-from typing import Literal
+from typing import Any, Literal
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -16,12 +16,14 @@ from rota.errors import ConfigError
 from rota.model import NEVER, NewJob, ScheduleKey, ScheduleRow, State, StoredSchedule
 from rota.rules.cron_syntax import oversized_step
 from rota.rules.options import check_name
+from rota.rules.schedule_options import inherited
 from rota.rules.schedules import Timing, differs, last_runs, new_schedule, overdue, run_times
 from rota.rules.times import load_zone
 from rota.stores.base import Store
 from rota.stores.fallback import extended
 from rota.tasks.schedules import ScheduleRegistry
-from rota.tasks.stored_schedules import scheduled_job
+from rota.tasks.stored_schedules import TaskOptions, scheduled_job
+from rota.tasks.task import Task
 
 Status = Literal["active", "new", "changed", "overdue", "paused"]
 _UPCOMING = 5
@@ -73,6 +75,8 @@ class Schedule(Struct, frozen=True):
     catch_up: Micros | None = None
     runs: list[tuple[Micros, str]] = []
     """The time and job id of up to five last runs, latest first. A job is missing if it was pruned, or skipped for its key."""
+    inherited: tuple[str, ...] = ()
+    """The options that a stored schedule takes from its task at each run. `job` has the fairness key of the last run."""
 
     @property
     def next_at(self) -> Micros:
@@ -110,7 +114,11 @@ class Selection(Struct, frozen=True):
 
 
 def schedules(
-    store: Store, registry: ScheduleRegistry | None, now: Micros | None, wanted: Selection | None = None
+    store: Store,
+    registry: ScheduleRegistry | None,
+    now: Micros | None,
+    wanted: Selection | None = None,
+    tasks: Mapping[str, Task[..., Any, Any]] | None = None,
 ) -> list[Schedule]:
     """Return schedules, ordered by task and name. Read-only. Under one name, a schedule that this app declares comes first."""
     wanted = wanted or Selection()
@@ -118,11 +126,11 @@ def schedules(
     entries = {} if registry is None else registry.entries
     found = {(row.task, row.name): row for row in rows}
     stored = {each.key: each for each in extended(store).stored_schedules(list(islice(_keys(store, wanted), wanted.limit)))}
-    listed = []
+    listed, options = [], TaskOptions(store, tasks)
     for key in sorted(filter(wanted.matches, {*entries, *found, *stored}))[: wanted.limit]:
         entry, row = entries.get(key), found.get(key)
         if entry is None and key in stored:
-            listed.append(listed_stored(stored[key], present))
+            listed.append(listed_stored(options.apply(stored[key]), present))
         elif entry is None:
             listed.append(_listed(found[key], _status(found[key], None, present), None, None))
         else:
@@ -132,7 +140,10 @@ def schedules(
 
 
 def listed_stored(stored: StoredSchedule, now: Micros) -> Schedule:
-    return _listed(stored.state, _status(stored.state, None, now), stored.job, stored.catch_up, is_stored=True)
+    listed = _listed(
+        stored.state, _status(stored.state, None, now), replace(stored.job, id=""), stored.catch_up, is_stored=True
+    )
+    return replace(listed, inherited=inherited(stored.job))
 
 
 def timing_text(schedule: Schedule) -> str:
@@ -178,17 +189,27 @@ def all_stored(store: Store) -> Iterator[list[StoredSchedule]]:
 def stored_samples(store: Store) -> list[StoredSchedule]:
     """Return, of the first stored schedules of each task, one that is not paused for each queue."""
     samples: dict[tuple[str, str], StoredSchedule] = {}
-    after = ("", "")
+    after, options = ("", ""), TaskOptions(store)
     while keys := extended(store).schedule_keys(_SAMPLE, after):
-        for each in extended(store).stored_schedules(keys):
+        for each in map(options.apply, extended(store).stored_schedules(keys)):
             if not each.state.paused:
                 samples.setdefault((each.job.task, each.job.queue), each)
         after = keys[-1] if keys[0][0] != keys[-1][0] else (keys[-1][0], _LAST_NAME)
     return list(samples.values())
 
 
+def due_stored(store: Store, limit: int, now: Micros | None) -> list[StoredSchedule]:
+    """Return the stored schedules that have been due longest, with their current options."""
+    return list(map(TaskOptions(store).apply, extended(store).due_schedules(limit, 0, now).due))
+
+
 def extra_run(
-    store: Store | None, registry: ScheduleRegistry | None, task: str, name: str | None, now: Micros | None
+    store: Store | None,
+    registry: ScheduleRegistry | None,
+    task: str,
+    name: str | None,
+    now: Micros | None,
+    tasks: Mapping[str, Task[..., Any, Any]] | None = None,
 ) -> NewJob:
     """Return a new job of a declared or stored schedule, due now. Raises `ConfigError` unless exactly one schedule matches."""
     entries = {} if registry is None else registry.entries
@@ -197,10 +218,14 @@ def extra_run(
         keys = list(islice(_keys(store, Selection(task)), _MAX_NAMED)) + (
             [] if name is None else [(task, check_name("name", name))]
         )
-        jobs = {each.state.name: each.job for each in extended(store).stored_schedules(keys)} | jobs
+        options = TaskOptions(store, tasks)
+        found = extended(store).stored_schedules(keys)
+        jobs = {
+            each.state.name: (options.for_run(each) if name in (None, each.state.name) else each).job for each in found
+        } | jobs
     if not jobs:
-        tasks = ", ".join(sorted({of_task for of_task, _ in entries}))
-        hint = f"the tasks with a schedule are {tasks}" if tasks else "use the app that declares it, which has its arguments"
+        names = ", ".join(sorted({of_task for of_task, _ in entries}))
+        hint = f"the tasks with a schedule are {names}" if names else "use the app that declares it, which has its arguments"
         raise ConfigError(f"this app declares no schedule for task {brief(task)}, and none is stored: {hint}")
     listed = ", ".join(map(repr, sorted(jobs))) + (", …" if len(jobs) >= _MAX_NAMED else "")
     if name is None and len(jobs) > 1:

@@ -591,7 +591,7 @@ class Rota:
             self.schedule_registry,
             self.settings.history,
             unknown_task_remedy=self._host.unknown_task_remedy,
-            stored_schedules=StoredSchedules(self.hooks, self.max_payload),
+            stored_schedules=StoredSchedules(self.hooks, self.max_payload, self.tasks),
         )
 
     def beside(self, **options: Unpack[EmbeddedWorkerOptions]) -> EmbeddedWorker[Self]:
@@ -754,7 +754,7 @@ class Rota:
         name of the last schedule as `after`.
         """
         wanted = Selection(None if task is None else task_name(task), name, search, after, limit)
-        return schedules(self.store, self.schedule_registry, self.now(), wanted)
+        return schedules(self.store, self.schedule_registry, self.now(), wanted, self.tasks)
 
     aschedules = async_variant(schedules)
 
@@ -805,7 +805,8 @@ class Rota:
         returned instead. Raises `ConfigError` unless the schedule is stored or this app declares it.
         """
         store = None if self.eager else self.store
-        return self._client.enqueue([extra_run(store, self.schedule_registry, task_name(task), name, self.now())])[0]
+        job = extra_run(store, self.schedule_registry, task_name(task), name, self.now(), self.tasks)
+        return self._client.enqueue([job])[0]
 
     arun_schedule = async_variant(run_schedule)
 

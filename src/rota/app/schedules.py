@@ -14,11 +14,13 @@ from rota.model import NewJob, ScheduleChange, ScheduleRecords
 from rota.rules import schedule_changes
 from rota.rules.options import check_name, new_job
 from rota.rules.schedule_changes import ScheduleForm
+from rota.rules.schedule_options import updated, with_given
 from rota.rules.schedules import Timing
 from rota.stores.fallback import extended
 from rota.stores.sql.schedules import change_steps
 from rota.stores.transactions import WrongDatabase, arun_steps, async_adapter, check_known, run_steps, sync_adapter
 from rota.stores.transactions.locks import aconnection_lock, connection_lock
+from rota.tasks.stored_schedules import TaskOptions
 
 if TYPE_CHECKING:
     from rota.app.client import Client
@@ -60,13 +62,13 @@ class ScheduleEdit:
     def from_form(cls, client: Client, task: str, name: str, form: ScheduleForm, *, new: bool) -> ScheduleEdit:
         """Return the edit that adds a schedule, or changes some fields of one. Validates the task and the arguments."""
         key = check_name("task", task), check_name("name", name)
-        job = form.job(new_job("", task, "{}", None, client.defaults(task)))
+        job = form.job(with_given(new_job("", task, "{}", None, client.defaults(task)), ()))
         if new or form.args is not None:
             check_size(job.args.encode(), client.max_payload, "the payload of this schedule")
             client.check_task(job)
         if new:
             if (known := client.app.tasks.get(task)) is not None and known.fair is not None:
-                job = known.fair.add_to(job, *known.signature.decode(job.args))
+                job = updated(job, {"fair": known.fair.add_to(job, *known.signature.decode(job.args)).fair})
             return cls(client, "save_schedule", *key, partial(schedule_changes.add, form.timing(name), job), None)
         return cls(client, "save_schedule", *key, partial(schedule_changes.edit, *key, form), None)
 
@@ -80,7 +82,8 @@ class ScheduleEdit:
             return found
 
         extended(self._client.app.store).change_schedule(self._key, trial, self._client.app.now())
-        return results[-1]
+        app, stored = self._client.app, results[-1].stored
+        return ScheduleRecords(results[-1].declared, stored and TaskOptions(app.store, app.tasks).apply(stored))
 
     def apply(self) -> bool:
         app = self._client.app

@@ -94,7 +94,9 @@ class RotaBackend(BaseTaskBackend):  # type: ignore[misc]
         plain_args, plain_kwargs = json_value([args, kwargs])
         declared = self._state.executor(task.module_path).rota_task
         declared.signature.by_name(declared.signature.encode(tuple(plain_args), plain_kwargs, self.app.max_payload))
-        options = {"queue": task.queue_name, "priority": int(task.priority), **_due(task.run_after), **task.job_options}
+        always_set = {"queue": task.queue_name, "priority": int(task.priority)}
+        changed = {name: value for name, value in always_set.items() if value != getattr(declared.options, name)}
+        options = {**changed, **_due(task.run_after), **task.job_options}
         declared.using(connection=open_transaction(config), **options).save_schedule(timing, *plain_args, **plain_kwargs)
 
     def get_result(self, result_id: str) -> Any:

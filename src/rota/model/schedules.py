@@ -18,7 +18,7 @@ class StoredSchedule(Struct, frozen=True):
 
     state: ScheduleRow
     job: NewJob
-    """Each run gives it an id and a due time."""
+    """Each run gives it an id and a due time. Until then, its id marks the inherited options: see `rules.schedule_options`."""
     catch_up: Micros
     revision: str = ""
     """The store gives it a new value at every write, and a swap compares it."""

@@ -12,6 +12,7 @@ from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import NewJob, ScheduleRecords, StoredSchedule
 from rota.rules.options import check_attempts, check_name, check_priority
+from rota.rules.schedule_options import inherited, inheriting
 from rota.rules.schedules import (
     Timing,
     clock_was_corrected,
@@ -40,6 +41,8 @@ class ScheduleForm(Struct, frozen=True, kw_only=True):
     max_attempts: int | None = None
     key: str | None = None
     """An empty string removes the key."""
+    inherit: tuple[str, ...] = ()
+    """The options that follow the task from now on."""
 
     def timing(self, name: str, old: StoredSchedule | None = None) -> Timing:
         when = self.when if self.when is not None or old is None else old.state.cron
@@ -55,7 +58,10 @@ class ScheduleForm(Struct, frozen=True, kw_only=True):
 
     def job(self, old: NewJob) -> NewJob:
         key = old.key if self.key is None else check_name("key", self.key) if self.key else None
-        return replace(
+        given = {name for name in ("queue", "priority", "max_attempts") if getattr(self, name) is not None}
+        if both := sorted(given.intersection(self.inherit)):
+            raise ConfigError(f"{both[0]} is both given and inherited from the task: pass one of them")
+        job = replace(
             old,
             args=old.args if self.args is None else self.args,
             queue=old.queue if self.queue is None else check_name("queue", self.queue),
@@ -66,6 +72,7 @@ class ScheduleForm(Struct, frozen=True, kw_only=True):
             replace=old.replace and key is not None,
             max_delay=None if key is None else old.max_delay,
         )
+        return inheriting(job, {*inherited(old), *self.inherit} - given)
 
 
 def save(timing: Timing, job: NewJob, declared: Timing | None, found: ScheduleRecords, now: Micros) -> ScheduleRecords:

@@ -14,6 +14,7 @@ from rota.model import NewJob
 from rota.rules.cron import Cron
 from rota.rules.intervals import Every
 from rota.rules.options import Options, UserConnection, apply, check_name, new_job
+from rota.rules.schedule_options import with_given
 from rota.rules.schedules import timing_of
 from rota.tasks.calls import job_with_outputs
 from rota.tasks.enqueuer import Enqueuer
@@ -72,11 +73,12 @@ class NamedTask(Configurable["NamedTask"]):
         )
 
     def _template(self, args: tuple[Any, ...], kwargs: dict[str, Any], options: Options) -> NewJob:
-        check_schedule_options(self.name, options, {name for given in self._changes for name in given})
+        given = {name for each in self._changes for name, value in each.items() if value is not None}
+        check_schedule_options(self.name, options, given)
         text = encode_untyped(args, kwargs, self._client.max_payload)
         job = new_job("", self.name, text, self._client.capture_context(text), options)
         self._client.check_task(job)
-        return job
+        return with_given(job, given)
 
     def _new_jobs(self, calls: Iterable[Sequence[Any]], options: Options) -> Iterator[NewJob]:
         return each_call(calls, lambda args: self._new_job(args, {}, options))

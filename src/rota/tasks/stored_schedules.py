@@ -3,35 +3,86 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Container
+from collections.abc import Container, Mapping
 from contextlib import ExitStack, suppress
 from contextvars import Context, copy_context
 from functools import partial
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
 
 from rota._utils.clock import SECOND, Micros, to_datetime
 from rota._utils.ids import new_id
+from rota.codec import kind_and_message
 from rota.errors import ConfigError
-from rota.model import NewJob, ScheduledRun, ScheduleKey, StoredSchedule
+from rota.model import NewJob, ScheduledRun, ScheduleKey, StoredSchedule, TaskRow
+from rota.rules.schedule_options import DEFAULTS, inherited, updated
 from rota.rules.schedules import advance_due, with_run
-from rota.stores.base import ExtendedStore
+from rota.stores.base import ExtendedStore, Store
 from rota.stores.base.extended import Locked
 from rota.stores.shared.batches import MAX_CHARACTERS
 from rota.tasks.enqueue_hooks import HookedEnqueue
 from rota.tasks.hooks import Hooks
 from rota.tasks.metadata import with_schedule
 
+if TYPE_CHECKING:
+    from rota.tasks.task import Task
+
 log = logging.getLogger("rota")
 _BATCH = 250
 _MAX_WARNINGS = 1_000
 
 
+class TaskOptions:
+    """Gives stored schedules the current options of their tasks: as declared here, or else as a worker last stored them.
+
+    It reads each task from the store once, so use a new one for each batch.
+    """
+
+    def __init__(self, store: Store, tasks: Mapping[str, Task[..., Any, Any]] | None = None) -> None:
+        self._store = store
+        self._tasks = {} if tasks is None else tasks
+        self._rows: dict[str, TaskRow | None] = {}
+
+    def apply(self, schedule: StoredSchedule) -> StoredSchedule:
+        """Return the schedule with the current options, apart from the fairness key."""
+        name = schedule.job.task
+        if not inherited(schedule.job):
+            return schedule
+        if (task := self._tasks.get(name)) is None and name not in self._rows:
+            self._rows[name] = self._store.declared(name)
+        if (source := self._rows[name] if task is None else task.options) is None:
+            return schedule
+        return replace(schedule, job=updated(schedule.job, {option: getattr(source, option) for option in DEFAULTS}))
+
+    def for_run(self, schedule: StoredSchedule) -> StoredSchedule:
+        """Like `apply`, but also compute the fairness key, if the task is declared here."""
+        schedule = self.apply(schedule)
+        job = schedule.job
+        if (task := self._tasks.get(job.task)) is None or "fair" not in inherited(job):
+            return schedule
+        try:
+            key = copy_context().run(_fair_key, task, job)
+        except Exception as error:  # noqa: BLE001  # the task's own code must not stop the other schedules
+            label = f"schedule {schedule.state.name} of {job.task}"
+            log.warning("%s keeps its last fairness key, because computing it failed: %s", label, kind_and_message(error))
+            return schedule
+        return replace(schedule, job=updated(job, {"fair": key}))
+
+
+def _fair_key(task: Task[..., Any, Any], job: NewJob) -> str | None:
+    if task.fair is None:
+        return None
+    if job.context is not None:
+        task.client.restore_context(job.context)
+    return task.fair.add_to(replace(job, fair=None), *task.signature.decode(job.args)).fair
+
+
 class StoredSchedules:
     """Used by one thread at a time."""
 
-    def __init__(self, hooks: Hooks, max_payload: int) -> None:
+    def __init__(self, hooks: Hooks, max_payload: int, tasks: Mapping[str, Task[..., Any, Any]] | None = None) -> None:
+        self._tasks = tasks
         self._hooks = hooks
         self._max_payload = max_payload
         self._passed = 0
@@ -42,7 +93,8 @@ class StoredSchedules:
     def step(self, store: ExtendedStore, declared: Container[ScheduleKey], now: Micros | None) -> Micros | None:
         """Advance a batch of the due schedules. Return the time until the next is due, or zero to be called again now."""
         page = store.due_schedules(_BATCH, self._passed, now)
-        runs = [run for each in page.due if (run := self._next_run(each, each.key in declared, page.now)) is not None]
+        options = TaskOptions(store, self._tasks)
+        runs = [run for each in page.due if (run := self._next_run(each, options, each.key in declared, page.now)) is not None]
         advanced = self._enqueue(store, runs, now) if runs else 0
         self._advanced |= advanced > 0
         self._passed += len(page.due) - advanced
@@ -55,7 +107,7 @@ class StoredSchedules:
         waits = [] if page.next_at is None else [page.next_at - page.now]
         return min([SECOND, *waits] if passed else waits, default=None)
 
-    def _next_run(self, schedule: StoredSchedule, is_declared: bool, now: Micros) -> ScheduledRun | None:
+    def _next_run(self, schedule: StoredSchedule, options: TaskOptions, is_declared: bool, now: Micros) -> ScheduledRun | None:
         try:
             step = advance_due(schedule.state, schedule.catch_up, now)
         except ConfigError as error:  # this worker lacks its time zone
@@ -65,6 +117,7 @@ class StoredSchedules:
             self._warn(schedule, "is skipped, because the code declares a schedule of that name: delete the stored one")
         if step.run_at is None or is_declared:
             return ScheduledRun(schedule, step.row, None)
+        schedule = options.for_run(schedule)  # stored with the run, for workers that cannot find the options themselves
         job = scheduled_job(schedule.job, schedule.state.name, step.run_at)
         return ScheduledRun(schedule, with_run(step.row, step.run_at, job.id), job)
 

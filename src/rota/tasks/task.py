@@ -23,6 +23,7 @@ from rota.rules.intervals import Every
 from rota.rules.limits import Declared
 from rota.rules.options import Options, Parents, UserConnection, apply, explicit_options, new_job
 from rota.rules.retry import RetryPolicy
+from rota.rules.schedule_options import with_given
 from rota.rules.schedules import timing_of
 from rota.stores.transactions import check_known
 from rota.tasks.calls import job_with_outputs
@@ -198,6 +199,7 @@ class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
 
         Any worker enqueues its runs, until `Rota.delete_schedule`. Saving the same timing keeps the next run, and a new one
         counts from now. A paused schedule stays paused. With a `connection`, the change is part of your transaction.
+        Each run has the task's current options, except those given with `using`.
 
         Raises `ArgumentsError` like `enqueue`, and `ConfigError` for an invalid expression or a name that code declares.
 
@@ -210,13 +212,13 @@ class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
         True
         >>> app.close()
         """
-        self._task.client.save_schedule(timing_of(when), self._template(args, kwargs, with_context=True), self._connection)
+        job = with_given(self._template(args, kwargs, with_context=True), self._given)
+        self._task.client.save_schedule(timing_of(when), job, self._connection)
 
     async def asave_schedule(self, when: str | Cron | Every, /, *args: P.args, **kwargs: P.kwargs) -> None:
         """Async version of `save_schedule`."""
-        await self._task.client.asave_schedule(
-            timing_of(when), self._template(args, kwargs, with_context=True), self._connection
-        )
+        job = with_given(self._template(args, kwargs, with_context=True), self._given)
+        await self._task.client.asave_schedule(timing_of(when), job, self._connection)
 
     def _template(self, args: tuple[Any, ...], kwargs: dict[str, Any], *, with_context: bool) -> NewJob:
         """Return the job of a schedule, without an id."""

@@ -40,7 +40,7 @@ class Scheduler:
         fail: Callable[[str], None],
     ) -> None:
         self._app = app
-        self._stored = StoredSchedules(app.hooks, app.max_payload)
+        self._stored = StoredSchedules(app.hooks, app.max_payload, app.tasks)
         self._store = store
         self._registration = registration
         self._poll = poll

@@ -26,6 +26,7 @@ from rota.model import State
 from rota.rules import schedule_changes
 from rota.rules.intervals import Every
 from rota.rules.schedule_changes import ScheduleForm
+from rota.rules.schedule_options import INHERITABLE
 
 _COLUMNS = (
     name_column("task"),
@@ -148,7 +149,8 @@ def show(ctx: click.Context, task: str, name: str, as_json: bool) -> None:
 def add(ctx: click.Context, /, **given: Any) -> None:
     """Store a schedule NAME for TASK, and show its next runs. ARGS are read as by `rota send`.
 
-    The task must be in --app, which also validates the arguments, or be known from a worker.
+    The task must be in --app, which also validates the arguments, or be known from a worker. Each run has the task's current
+    options, except those given here.
 
     \b
     Examples:
@@ -161,6 +163,9 @@ def add(ctx: click.Context, /, **given: Any) -> None:
 
 
 @schedules.command("edit", short_help="Change a stored schedule.")
+@click.option(
+    "--inherit", multiple=True, type=click.Choice(INHERITABLE), help="Follow the task in this option again. Repeatable."
+)
 @_fields
 def edit(ctx: click.Context, /, **given: Any) -> None:
     """Change the stored schedule NAME of TASK, and show its next runs. What is not given stays as it is.
@@ -296,6 +301,8 @@ def _show(ctx: click.Context, app: Rota, schedule: Schedule, as_json: bool) -> N
     echo(f"schedule {schedule.name} of {schedule.task}: {timing_text(schedule)}; {schedule.status}, {source}")
     if (job := schedule.job) is not None:
         echo(f"arguments {job.args}, queue {job.queue}, priority {job.priority}" + (f", key {job.key}" if job.key else ""))
+    if schedule.inherited:
+        echo(f"follows its task in {', '.join(schedule.inherited)}")
     for at in schedule.upcoming:
         echo(f"  next {local_time(at, schedule.zone)}")
     for at, id in schedule.runs:

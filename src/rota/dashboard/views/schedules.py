@@ -54,8 +54,8 @@ def form(page: Page) -> Response:
         "zone": "" if schedule.cron.startswith("@every") else schedule.zone,
         "catch_up": f"{(schedule.catch_up or 0) / SECOND:.12g}s",
         "args": job.args if is_public else "",
-        "queue": job.queue,
-        "priority": str(job.priority),
+        "queue": "" if "queue" in schedule.inherited else job.queue,
+        "priority": "" if "priority" in schedule.inherited else str(job.priority),
         "key": job.key or "",
     }
     return _render_form(page, values)
@@ -147,6 +147,7 @@ def _form_of(values: Mapping[str, str]) -> ScheduleForm:
         queue=queue or None,
         priority=forms.integer(values, "priority"),
         key=values.get("key", "").strip(),
+        inherit=tuple(name for name in ("queue", "priority") if name in values and not values[name].strip()),
     )
 
 
