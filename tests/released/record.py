@@ -139,9 +139,10 @@ def record_redis() -> None:
 
 
 def fill(kind: str, url: str) -> None:
-    from released import FIRST
+    from released import FIRST, SECOND
 
-    shop = pkgutil.resolve_name("released.shop:Shop" if COMMIT == FIRST else "released.workshop:Workshop")(url, Path("outbox"))
+    program = {FIRST: "shop:Shop", SECOND: "workshop:Workshop"}.get(COMMIT, "agency:Agency")
+    shop = pkgutil.resolve_name(f"released.{program}")(url, Path("outbox"))
     with closing(shop.app):
         write(f"{kind}-contents", {"ids": shop.fill(), "contents": shop.contents()})
 

@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 
 import rota
-from released import RELEASES, SECOND, differences, recorded, run_module
+from released import RELEASES, differences, recorded, run_module
 from released.failures import PRIVATE, stored_name
 from released.surface import breaks, describe
 
@@ -31,9 +31,10 @@ def test_a_module_has_its_names_with_compatible_signatures(release: str, path: s
 
 
 def test_django_names_metrics_and_routes_are_still_there() -> None:
-    old, new = recorded("extras", SECOND), run_module("extras")
-    assert [line for path, each in old.pop("django").items() for line in breaks(each, new["django"][path], path)] == []
-    assert differences(old, new) == []
+    new = run_module("extras")
+    for old in (recorded("extras", release) for release in RELEASES[1:]):
+        assert [line for path, each in old.pop("django").items() for line in breaks(each, new["django"][path], path)] == []
+        assert differences(old, new) == []
 
 
 @pytest.mark.parametrize("path", ["rota", "rota.stores", "rota.testing"])
