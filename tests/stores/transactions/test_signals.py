@@ -81,3 +81,25 @@ def test_a_signal_to_a_job_that_is_deleted_before_the_commit_is_deleted_too(post
             job.signal("other", connection=connection)
     postgres_shop.app.drain()
     assert postgres_shop.app.store.links(job.id, 10) == []
+
+
+def test_a_kept_signal_commits_and_rolls_back_with_the_transaction(shop: Shop, on: Callable[..., None]) -> None:
+    job = ask(shop, timeout=0).enqueue()
+    shop.app.drain()
+
+    async def use(own: Own) -> None:
+        async def send(value: int) -> bool:
+            with shop.app.within(own.connection):
+                return job.signal("answer", value, keep=True) if own.blocking else await job.asignal("answer", value, keep=True)
+
+        with suppress(Undone):
+            async with own.transaction():
+                assert await send(1)
+                raise Undone
+        async with own.transaction():
+            assert [await send(2), await send(3)] == [True, False]
+
+    on(use)
+    job.retry()
+    shop.app.drain()
+    assert job.result() == 2
