@@ -6,21 +6,27 @@ BIN := .venv/bin
 WITH_ROTA := .venv/.installed-rota
 WITH_DASHBOARD := .venv/.installed-dashboard
 WITH_GUESTBOOK := .venv/.installed-guestbook
-INSTALLED := .venv/.installed
+WITH_TEST := .venv/.installed-test
+WITH_SLOW := .venv/.installed-slow
+WITH_STATIC := .venv/.installed-static
+WITH_DOCS := .venv/.installed-docs
+INSTALLED := .venv/.installed-dev
+# The versions to install. `make LOCK=` takes the newest ones in a new .venv.
+LOCK ?= constraints.txt
 MERMAID := docs/assets/mermaid.min.js
 TYPED := tests/typed/correct.py
 
-PIP := $(BIN)/python -m pip install --quiet --disable-pip-version-check
+PIP := $(BIN)/python -m pip install --quiet --disable-pip-version-check $(addprefix --constraint ,$(LOCK))
 # Dependency groups need pip 25.1. `--editable .` makes the groups' `rota[...]` mean this checkout.
 install_group = $(PIP) 'pip>=25.1' && $(PIP) --editable . --group $(1)
 
 # Two test processes more than there are processors, for tests mostly wait, but at most four: each starts servers of its own.
 # They start hundreds of processes, which are not to compile Rota each time, even where Python is told to keep no bytecode.
 WORKERS ?= $(shell $(PYTHON) -c 'import os; print(min(4, 2 + (os.cpu_count() or 1)))')
-PYTEST = $(BIN)/python -m compileall -q src examples tests && $(BIN)/python -m pytest --numprocesses $(WORKERS) --dist worksteal
+PYTEST = $(BIN)/python -m compileall -q src examples tests && $(BIN)/python -m pytest --numprocesses $(WORKERS) --dist worksteal --durations 20
 
 .DEFAULT_GOAL := help
-.PHONY: help docs setup demo dashboard guestbook test test-slow static bench bench-all clean
+.PHONY: help docs setup demo dashboard guestbook test test-slow test-full static lock bench bench-all clean
 
 help: ## list what can be made
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-10s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
@@ -36,21 +42,30 @@ dashboard: $(WITH_DASHBOARD) ## run a sample shop with the web dashboard in fron
 guestbook: $(WITH_GUESTBOOK) ## serve the guestbook of examples/, with an embedded worker that sends its mail
 	@$(BIN)/python -m examples.guestbook
 
-test: $(INSTALLED) ## run the quick tests, which need only Python and PyPI
+test: $(WITH_TEST) ## run the quick tests, which need only Python and PyPI
 	@$(PYTEST) -m "not slow"
 
-test-slow: $(INSTALLED) ## run all other tests; some fetch programs from Debian and conda-forge
+test-slow: $(WITH_SLOW) ## run the slow tests; some fetch programs from Debian and conda-forge
 	@$(PYTEST) -m slow
 
-static: $(INSTALLED) ## check format, types and layers
+test-full: $(WITH_SLOW) ## run every test on every store and with every version of the libraries
+	@$(PYTEST) --full
+
+static: $(WITH_STATIC) ## check format, types and layers
 	$(BIN)/ruff check .
 	$(BIN)/ruff format --check .
 	$(BIN)/mypy
 	$(BIN)/pyright --pythonpath $(BIN)/python $(TYPED)
 	$(BIN)/lint-imports --no-logo --no-cache
 
-docs: $(INSTALLED) $(MERMAID) ## build the documentation site into site/; a broken link fails the build
+docs: $(WITH_DOCS) $(MERMAID) ## build the documentation site into site/; a broken link fails the build
 	$(BIN)/zensical build --strict --clean
+
+lock: ## update constraints.txt after a change of dependencies; `make lock UPGRADE=1` takes the newest versions
+	@test -x $(BIN)/python || $(PYTHON) -m venv .venv
+	@test -x $(BIN)/uv || $(BIN)/python -m pip install --quiet uv
+	echo '--editable .' | $(BIN)/uv --system-certs pip compile --quiet --universal --python-version 3.11 --group dev --no-emit-package rota \
+	  --no-annotate --custom-compile-command 'make lock' $(if $(UPGRADE),--upgrade) --output-file constraints.txt -
 
 bench: $(INSTALLED) ## measure Rota, its limits and its peers, and update the published figures (about ten minutes)
 	@$(BIN)/python -m bench
@@ -63,11 +78,11 @@ clean: ## remove what was made here, .venv included
 	find . -name __pycache__ -prune -exec rm -rf {} +
 
 # The site serves its own copy of Mermaid, in the major version that the theme expects.
-$(MERMAID): | $(INSTALLED)
+$(MERMAID): | $(WITH_DOCS)
 	mkdir -p build $(@D)
 	tar -xzf "build/$$($(BIN)/npm pack --silent --pack-destination build mermaid@12)" -C $(@D) --strip-components 2 package/dist/$(@F)
 
-$(WITH_ROTA): pyproject.toml
+$(WITH_ROTA): pyproject.toml $(LOCK)
 	@command -v $(PYTHON) >/dev/null || { echo "There is no $(PYTHON) here. Name yours: make PYTHON=/path/to/python3.11"; exit 1; }
 	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || \
 	  { echo "Rota needs Python 3.11 or newer, and $(PYTHON) is $$($(PYTHON) -V). Name another: make PYTHON=python3.12"; exit 1; }
@@ -79,10 +94,6 @@ $(WITH_DASHBOARD): $(WITH_ROTA)
 	$(PIP) --editable '.[dashboard,metrics]'
 	@touch $@
 
-$(WITH_GUESTBOOK): $(WITH_ROTA)
-	$(call install_group,guestbook)
-	@touch $@
-
-$(INSTALLED): $(WITH_ROTA)
-	$(call install_group,dev)
+$(WITH_GUESTBOOK) $(WITH_TEST) $(WITH_SLOW) $(WITH_STATIC) $(WITH_DOCS) $(INSTALLED): .venv/.installed-%: $(WITH_ROTA)
+	$(call install_group,$*)
 	@touch $@

@@ -9,6 +9,7 @@ import sys
 import threading
 from collections.abc import Iterator
 from contextlib import ExitStack, closing
+from itertools import groupby
 from pathlib import Path
 from time import monotonic
 from typing import TYPE_CHECKING
@@ -17,7 +18,7 @@ import pytest
 
 from rota.stores import open_store
 from rota.stores.base import Store
-from support.stores import fresh_url, ready_url
+from support.stores import fresh_url, kinds, ready_url
 
 if TYPE_CHECKING:
     from support.postgres_servers import PostgresServer
@@ -36,7 +37,6 @@ if signal.getsignal(signal.SIGHUP) is signal.SIG_IGN:
 
 pytest_plugins = ["support.browser", "support.tiers"]
 
-STORES = ("sqlite", "memory", "postgres", "redis")
 PAIRS = (("sqlite", "postgres"), ("postgres", "redis"), ("redis", "sqlite"))
 """Each kind that processes can share, once on either side."""
 PATIENCE = 10.0
@@ -71,17 +71,19 @@ def pytest_collection() -> Iterator[None]:
 
 @pytest.hookimpl(trylast=True)  # after `-m` has deselected
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Slow tests go first, in each process, so that none of them is what everything waits for at the end.
+    """Tests with a timeout of their own go first in each process, so that the run does not wait for one at the end.
 
-    pytest-xdist gives each process a stretch of this list to begin with, all of the same length.
+    pytest-xdist gives each process a stretch of this list to begin with, all of the same length. The tests of a file stay
+    together, because each process that runs one of them builds the file's environments, sites and large stores again.
     """
     processes = getattr(config, "workerinput", {}).get("workercount", 1)
-    long = [item for item in items if item.get_closest_marker("slow") or item.get_closest_marker("timeout")]
+    long = [item for item in items if item.get_closest_marker("timeout")]
+    files = [list(tests) for _, tests in groupby(long, lambda item: item.path)]
     chosen, total = set(long), len(items)
     others = [item for item in items if item not in chosen]
     items.clear()
     for process in range(processes):
-        first = long[process::processes]
+        first = [item for tests in files[process::processes] for item in tests]
         more = max(0, (total - len(items)) // (processes - process) - len(first))
         items += first + others[:more]
         del others[:more]
@@ -135,16 +137,16 @@ def sqlite_tables(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return path
 
 
-@pytest.fixture(params=STORES)
+@pytest.fixture(params=kinds("sqlite", "memory", "postgres", "redis"))
 def store_url(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[str]:
-    """The URL of an empty store of each kind, whose tables are there."""
+    """The URL of an empty store whose tables are there: a SQLite file, or each kind for a test marked `all_stores`."""
     with ready_url(request.param, request, tmp_path) as url:
         yield url
 
 
-@pytest.fixture(params=["sqlite", "postgres"])
+@pytest.fixture(params=kinds("sqlite", "postgres"))
 def shared_url(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[str]:
-    """The URL of an empty store of each kind that others can reach by SQL: other processes, and connections of their own.
+    """The URL of an empty store that others can reach by SQL: other processes, and connections of their own.
 
     Its tables are not made yet.
     """
@@ -152,7 +154,7 @@ def shared_url(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[str]:
         yield url
 
 
-@pytest.fixture(params=PAIRS, ids="-".join)
+@pytest.fixture(params=kinds(*PAIRS), ids="-".join)
 def urls(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[tuple[str, str]]:
     """The URLs of two empty stores that other processes can reach: where jobs are, and where they are to go."""
     with ExitStack() as stack:

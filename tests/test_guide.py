@@ -8,6 +8,8 @@ import pytest
 
 from rota import Rota
 
+pytestmark = pytest.mark.all_stores(quick=True, memory=True)
+
 START = datetime.fromtimestamp(1_000, UTC)
 MOMENTS = [0, 0, 0, 0, 3_000, 60_000, 60_000, 60_000, *[at for at in (1_000_000, 10_000_000, 100_000_000) for _ in range(2)]]
 TRANSCRIPT = """\

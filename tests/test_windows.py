@@ -20,7 +20,7 @@ from support.wine import windows_python
 from support.workers import eventually
 
 pytestmark = [
-    pytest.mark.slow,
+    pytest.mark.full,
     pytest.mark.timeout(900),
     pytest.mark.skipif((sys.platform, platform.machine()) != ("linux", "x86_64"), reason="Wine needs Linux on x86-64"),
 ]

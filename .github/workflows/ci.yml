@@ -71,11 +71,16 @@ jobs:
           rota worker --app tasks:app --burst
           python -c "from tasks import app; assert [job.result() for job in app.jobs()] == [3]"
 
-  slow:
+  full:
+    name: full (${{ matrix.lock && 'locked' || 'newest' }} versions)
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-latest
     container: python:3.11-bookworm # the slow tier fetches servers and a browser from Debian
-    timeout-minutes: 90
+    timeout-minutes: 120
+    strategy:
+      fail-fast: false
+      matrix:
+        lock: [constraints.txt, ""]
     steps:
       - uses: actions/checkout@v4
-      - run: make test-slow
+      - run: make test-full LOCK=${{ matrix.lock }}

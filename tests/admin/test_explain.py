@@ -11,6 +11,8 @@ from rota.stores.sql.store import SqlStore
 from support.app_helpers import joined
 from support.apps import Clock
 
+pytestmark = pytest.mark.all_stores
+
 
 def test_a_queued_job_is_behind_those_with_more_priority_or_due_before_it(clocked: Rota, clock: Clock) -> None:
     joined(clocked, tasks=["t"])

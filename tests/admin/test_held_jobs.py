@@ -11,6 +11,8 @@ from rota.rules.health import ProblemKind
 from support.app_helpers import admitted, joined, states
 from support.apps import Clock
 
+pytestmark = pytest.mark.all_stores
+
 
 @pytest.fixture
 def held(clocked: Rota) -> Job[Any]:

@@ -15,6 +15,8 @@ from rota.model import JobRow
 from support.app_helpers import claimed
 from support.apps import Clock
 
+pytestmark = pytest.mark.all_stores
+
 
 def test_a_cancelled_job_does_not_run(app: Rota) -> None:
     waiting, later = app.send("t"), app.named("t").using(delay=3600).enqueue()

@@ -11,6 +11,8 @@ from rota.rules.health import JOB_PROBLEMS
 from rota.rules.history import INDEX, MINUTE, Batch, Cell, Index, roll_up, series_name
 from support.apps import Clock, clock, clocked
 
+pytestmark = pytest.mark.all_stores
+
 __all__ = ["clock", "clocked"]
 
 

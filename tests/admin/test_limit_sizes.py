@@ -11,6 +11,8 @@ from rota import ConfigError, Limit, Rota, State
 from support.app_helpers import admitted
 from support.apps import Clock
 
+pytestmark = pytest.mark.all_stores
+
 
 def test_a_size_that_is_set_counts_at_once_and_until_it_is_cleared(clocked: Rota, clock: Clock) -> None:
     clocked.task(name="call", rate="1/h")(lambda: None)

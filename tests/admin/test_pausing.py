@@ -13,6 +13,8 @@ from rota.rules.health import ProblemKind
 from support.app_helpers import claimed
 from support.apps import Clock
 
+pytestmark = pytest.mark.all_stores
+
 
 @pytest.fixture
 def mailed(clocked: Rota) -> Rota:

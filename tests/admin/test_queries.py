@@ -12,6 +12,8 @@ from rota.admin.redaction import Redactor
 from rota.errors import ConfigError
 from support.apps import app, memory
 
+pytestmark = pytest.mark.all_stores
+
 __all__ = ["app", "memory"]
 
 

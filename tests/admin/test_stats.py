@@ -14,6 +14,8 @@ from rota.rules.health import Problem, ProblemKind
 from support.app_helpers import claimed, joined
 from support.apps import Clock
 
+pytestmark = pytest.mark.all_stores
+
 
 def test_an_empty_store_has_every_state_and_nothing_in_it(app: Rota) -> None:
     stats = app.stats()

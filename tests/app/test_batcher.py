@@ -14,6 +14,8 @@ from rota._utils.ids import new_id
 from rota.app.batcher import AsyncBatcher
 from rota.model import Inserted, NewJob
 
+pytestmark = pytest.mark.all_stores
+
 
 class Counter:
     """Takes jobs in like a store, keeps the sizes of the groups they came in, and can be held up and told to refuse."""

@@ -13,6 +13,8 @@ import pytest
 
 from rota import ArgumentsError, NotSupported, PayloadTooLarge, Rota
 
+pytestmark = pytest.mark.all_stores
+
 MANY = 100_000
 
 

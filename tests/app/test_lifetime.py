@@ -13,6 +13,8 @@ import pytest
 
 from rota import Rota, State
 
+pytestmark = pytest.mark.all_stores
+
 
 def test_an_app_may_be_closed_and_used_again(app: Rota) -> None:
     for _ in range(3):

@@ -12,6 +12,8 @@ import pytest
 
 from rota import Rota
 
+pytestmark = pytest.mark.all_stores
+
 THREADS, PROCESSES, ROUNDS = 20, 4, 10
 
 

@@ -10,6 +10,8 @@ from rota import Abandon, Job, MoveRefused, Rota, State
 from support.app_helpers import claimed
 from support.apps import Clock
 
+pytestmark = pytest.mark.all_stores
+
 
 @pytest.fixture
 def pay(clocked: Rota) -> Callable[..., None]:

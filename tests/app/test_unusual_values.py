@@ -10,6 +10,8 @@ from rota import EventKind, ResultNotKept, Rota, State
 from rota._utils.ids import new_id
 from rota.model import NewJob
 
+pytestmark = pytest.mark.all_stores
+
 
 class Mute(Exception):
     def __str__(self) -> str:

@@ -13,7 +13,7 @@ import pytest
 from celery_backend import environments
 from rota import Rota
 from support.redis_servers import serving
-from support.stores import fresh_database, fresh_url
+from support.stores import fresh_database, fresh_url, kinds, only_full
 from support.workers import eventually
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
@@ -34,13 +34,13 @@ def run_tests(version, file, url, folder):
     run(folder, environments.python(version), "-m", "pytest", "-q", "-x", "--tb=short", file, SHOP_STORE=url)
 
 
-@pytest.mark.parametrize(("version", "kind"), [("5.5", "postgres"), ("5.6", "sqlite"), ("5.7", "redis")])
+@pytest.mark.parametrize(("version", "kind"), [("5.5", "sqlite"), only_full("5.6", "postgres"), ("5.7", "redis")])
 def test_an_application_keeps_its_meaning(version, kind, request, tmp_path):
     with fresh_url(kind, request, tmp_path) as url:
         run_tests(version, "behaviour.py", url, tmp_path)
 
 
-@pytest.mark.parametrize("kind", ["postgres", "redis"])
+@pytest.mark.parametrize("kind", kinds("postgres", "redis"))
 def test_a_django_project(kind, request, tmp_path):
     with fresh_database(kind, request, tmp_path) as url:
         run_tests("5.7", "with_django.py", url, tmp_path)

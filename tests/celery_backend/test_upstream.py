@@ -13,7 +13,7 @@ import pytest
 
 from celery_backend import environments
 from support.redis_servers import HOST, serving
-from support.stores import fresh_url
+from support.stores import fresh_url, only_full
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(3600)]
 
@@ -40,7 +40,7 @@ PART = (
 )
 
 
-@pytest.mark.parametrize("in_process", [False, True], ids=["prefork", "in process"])
+@pytest.mark.parametrize("in_process", [only_full(False), True], ids=["prefork", "in process"])
 @pytest.mark.parametrize("kind", ["sqlite", "postgres", "redis"] if WHOLE else ["postgres"])
 def test_celerys_integration_tests_pass(kind, in_process, request, tmp_path):
     shutil.copytree(environments.upstream_tests("5.7"), tmp_path, dirs_exist_ok=True)

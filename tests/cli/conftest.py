@@ -16,7 +16,7 @@ from click.testing import CliRunner, Result
 
 from rota import Abandon, Job, Rota, current_job
 from rota.cli.group import rota
-from support.stores import fresh_url
+from support.stores import fresh_url, kinds
 
 SHOP = """
 import logging
@@ -42,7 +42,7 @@ def slow(seconds: float) -> None:
 """
 
 
-@pytest.fixture(params=["sqlite", "postgres", "redis"])
+@pytest.fixture(params=kinds("sqlite", "postgres", "redis"))
 def url(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[str]:
     """An empty store that several processes can share, of each kind."""
     with fresh_url(request.param, request, tmp_path) as url:

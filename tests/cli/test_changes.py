@@ -121,10 +121,12 @@ def test_filters_may_stand_before_the_verb(shop: Shop, call: Call) -> None:
     assert {job["queue"] for job in call.json("jobs")["jobs"]} == {"mail"}
 
 
+@pytest.mark.all_stores
 def test_a_key_is_a_filter(shop: Shop, call: Call) -> None:
     assert "cancelled 1 of 1 job" in call("jobs", "cancel", "--key", "later", "--yes")
 
 
+@pytest.mark.all_stores
 def test_many_jobs_are_changed_in_steps(shop: Shop, call: Call) -> None:
     shop.greet.enqueue_many((str(number),) for number in range(1_200))
     assert "deleted 1201 of 1201 jobs" in call("jobs", "delete", "--status", "queued", "--yes")
@@ -155,6 +157,7 @@ def test_a_job_that_is_finished_or_unknown_is_not_edited(shop: Shop, call: Call)
     assert shop.waiting.refresh().priority == 1
 
 
+@pytest.mark.all_stores
 def test_a_filter_names_what_waits_by_the_queue_that_it_is_on(shop: Shop, call: Call) -> None:
     assert "edited 2 of 2 jobs" in call("jobs", "edit", "--from-queue", "mail", "--queue", "post", "--yes")
     assert {shop.waiting.refresh().queue, shop.later.refresh().queue} == {"post"}
@@ -252,6 +255,7 @@ def test_only_what_was_looked_at_and_not_changed_is_reported_to_have_stayed(
     ]
 
 
+@pytest.mark.all_stores
 def test_jobs_that_arrive_during_the_confirmation_stay(shop: Shop, call: Call, monkeypatch: pytest.MonkeyPatch) -> None:
     new = []
 

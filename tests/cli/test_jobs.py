@@ -24,6 +24,7 @@ def test_jobs_are_listed_the_newest_first(shop: Shop, call: Call) -> None:
     assert len(ids) == 6
 
 
+@pytest.mark.all_stores
 def test_filters_narrow_the_list(shop: Shop, call: Call) -> None:
     def ids(*args: str) -> set[str]:
         return {job["id"] for job in call.json("jobs", *args)["jobs"]}
@@ -41,6 +42,7 @@ def test_an_empty_filter_does_not_widen_a_change(shop: Shop, call: Call, option:
     assert shop.waiting.refresh().status == "queued"
 
 
+@pytest.mark.all_stores
 def test_pages_follow_one_another(shop: Shop, call: Call) -> None:
     seen = []
     before: list[str] = []
@@ -77,6 +79,7 @@ def test_json_has_the_documented_fields(shop: Shop, call: Call) -> None:
     assert 0 <= job["took"] < 5
 
 
+@pytest.mark.all_stores
 def test_show_reports_everything(shop: Shop, call: Call) -> None:
     told = call("jobs", "show", shop.refused[0].id)
     for part in (
@@ -153,6 +156,7 @@ def test_explain_as_json_has_the_documented_fields(shop: Shop, call: Call) -> No
     assert "pass --app to see this task's limits" in told["sentences"][-1]
 
 
+@pytest.mark.all_stores
 def test_the_end_of_an_id_is_enough(shop: Shop, call: Call) -> None:
     assert call.json("jobs", "show", shop.greeted.id[-8:])["id"] == shop.greeted.id
     assert call.json("jobs", "show", shop.greeted.id.upper())["id"] == shop.greeted.id

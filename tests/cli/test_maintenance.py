@@ -18,6 +18,7 @@ from rota.model import TransferLock
 STATES = ["scheduled", "queued", "held", "running", "succeeded", "failed", "cancelled"]
 
 
+@pytest.mark.all_stores
 def test_stats_shows_queues_states_and_the_oldest_wait(shop: Shop, call: Call) -> None:
     told = call("stats")
     assert "6 jobs" in told
@@ -48,6 +49,7 @@ def test_stats_of_an_empty_store(call: Call) -> None:
     assert call.json("stats")["oldest_wait"] is None
 
 
+@pytest.mark.all_stores
 def test_check_is_quiet_and_fine_where_all_is_well(call: Call) -> None:
     assert call("check") == "all is well\n"
     assert call.json("check") == {"ok": True, "problems": [], "paused": []}
@@ -62,6 +64,7 @@ def test_check_ends_with_status_1_where_there_is_a_problem(shop: Shop, call: Cal
     call("check", "--max-wait", "soon", status=2)
 
 
+@pytest.mark.all_stores
 def test_purge_deletes_what_is_old_enough(shop: Shop, call: Call) -> None:
     assert "no finished job is old enough" in call("purge")
     assert call.json("purge", "--failed", "0", "--dry-run") == {"dry_run": True, "jobs": {"failed": 2}, "total": 2}
@@ -73,6 +76,7 @@ def test_purge_deletes_what_is_old_enough(shop: Shop, call: Call) -> None:
     assert {job.status for job in shop.app.jobs()} == {"queued", "scheduled"}
 
 
+@pytest.mark.all_stores
 def test_purge_deletes_no_job_that_comes_of_age_when_nothing_was_to_be_asked(
     shop: Shop, call: Call, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -89,6 +93,7 @@ def test_purge_deletes_no_job_that_comes_of_age_when_nothing_was_to_be_asked(
     assert shop.waiting.refresh().status is State.SUCCEEDED
 
 
+@pytest.mark.all_stores
 def test_purge_of_a_locked_store_is_refused_where_there_is_something_to_delete(shop: Shop, call: Call) -> None:
     shop.app.store.seal(TransferLock("a move", shop.app.url, "sqlite:////there.db", 1, leaving=True))
     assert "no finished job is old enough" in call("purge")

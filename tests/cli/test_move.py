@@ -20,6 +20,8 @@ from rota.model import WorkerRow
 from support.stores import fresh_url
 from support.transfers import contents, digest, fill, opened, some
 
+pytestmark = pytest.mark.all_stores
+
 
 @pytest.fixture
 def files(tmp_path: Path) -> tuple[str, str]:

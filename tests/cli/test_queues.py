@@ -21,6 +21,7 @@ def queue(call: Call, name: str) -> dict[str, Any]:
     return dict(found)
 
 
+@pytest.mark.all_stores
 def test_queues_are_listed_with_their_jobs(shop: Shop, call: Call) -> None:
     heads, mail = [line.split() for line in call("queues").splitlines()]
     assert heads == ["QUEUE", "SCHEDULED", "QUEUED", "RUNNING", "OLDEST", "PAUSED"]
@@ -47,6 +48,7 @@ def test_a_queue_is_paused_until_it_is_resumed(shop: Shop, call: Call) -> None:
     assert len(shop.app.drain()) == 1
 
 
+@pytest.mark.all_stores
 def test_a_queue_is_paused_for_a_while_and_until_a_time(shop: Shop, call: Call) -> None:
     call("queues", "pause", "mail", "--for", "10m")
     told = queue(call, "mail")

@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
+import pytest
+
 from cli.conftest import Call, Shop
+
+pytestmark = pytest.mark.all_stores
 
 
 def test_stats_by_task_and_queue(shop: Shop, call: Call) -> None:

@@ -25,6 +25,7 @@ GLANCE = {"at", "store", "window", "took", "rates", "queues", "workers", "limits
 ANSI = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]")
 
 
+@pytest.mark.all_stores
 def test_one_look_reports_queues_workers_limits_and_failures(shop: Shop, call: Call) -> None:
     @shop.app.task(name="shop.call", queue="calls", rate=Limit("1/h", name="partner"))
     def partner() -> None: ...
@@ -75,6 +76,7 @@ def test_a_store_without_jobs_has_a_look_as_well(call: Call) -> None:
     assert call.json("top")["queues"] == []
 
 
+@pytest.mark.all_stores
 def test_a_job_that_is_due_is_one_that_waits_although_no_worker_queued_it(url: str, call: Call) -> None:
     with Rota(url) as app:
         app.named("t").using(delay=0.01).enqueue()

@@ -53,6 +53,7 @@ def stopped(process: subprocess.Popen[str], number: int = signal.SIGTERM) -> lis
     return told.splitlines()
 
 
+@pytest.mark.all_stores
 def test_jobs_are_run_and_reported_in_lines(folder: Path, url: str, app: Rota) -> None:
     greeted, broken = app.send("shop.greet", "Ada"), app.named("shop.broken").using(max_attempts=2).enqueue()
     with worker(folder, url, "--name", "front") as process:
@@ -120,6 +121,7 @@ def test_only_named_queues_are_served(folder: Path, url: str, app: Rota) -> None
     assert warning[8:].startswith(" warning: no job is on queue 'reports', which this worker serves, and no task ")
 
 
+@pytest.mark.all_stores
 def test_ctrl_c_stops_without_a_traceback(folder: Path, url: str, app: Rota) -> None:
     running = app.send("shop.slow", 30.0)
     with worker(folder, url, "--shutdown-timeout", "30s") as process:

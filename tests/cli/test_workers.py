@@ -24,6 +24,7 @@ def test_where_nobody_works_that_is_reported(call: Call) -> None:
     assert call.json("workers") == {"workers": [], "more": False}
 
 
+@pytest.mark.all_stores
 def test_workers_are_listed_with_the_jobs_that_they_run(url: str, call: Call) -> None:
     go = threading.Event()
     with Rota(url) as app:

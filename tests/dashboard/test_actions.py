@@ -15,6 +15,8 @@ from rota.admin import search
 from rota.dashboard.views import bulk
 from support.app_helpers import states
 
+pytestmark = pytest.mark.all_stores
+
 
 @pytest.fixture(autouse=True)
 def _log_actions(caplog: pytest.LogCaptureFixture) -> None:

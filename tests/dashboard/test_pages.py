@@ -22,6 +22,8 @@ from support.app_helpers import joined
 from support.apps import Clock
 from support.redis_servers import serving
 
+pytestmark = pytest.mark.all_stores
+
 
 def test_every_page_works_empty_and_full_on_every_store(app: Rota) -> None:
     client = client_of(app)

@@ -10,6 +10,8 @@ import pytest
 from django_backend.core_project import SITE, Project, database_of, wait_until
 from rota import Rota
 
+pytestmark = pytest.mark.all_stores
+
 MAIL = {"EMAIL_BACKEND": "rota.mail.django.EmailBackend", "ROTA_MAILER": "shop.mail.mailer"}
 ON_POSTGRES = pytest.mark.parametrize("shared_url", ["postgres"], indirect=True)
 

@@ -18,6 +18,7 @@ from support.app_helpers import NOT_AWAITED, claimed, nothing
 from support.apps import Clock
 
 
+@pytest.mark.all_stores
 def test_one_job_is_run_and_reported(app: Rota) -> None:
     @app.task(name="add", keep_result=True)
     def add(a: int, b: int) -> int:
@@ -88,6 +89,7 @@ def test_inside_a_running_loop_too(app: Rota) -> None:
     asyncio.run(main())
 
 
+@pytest.mark.all_stores
 def test_task_functions_that_use_the_app_themselves_do_not_lock_up(app: Rota) -> None:
     """More drains at once than the app has threads, each of whose bodies needs one in turn."""
 
@@ -149,6 +151,7 @@ def test_a_job_whose_arguments_no_longer_fit_fails_readably(app: Rota) -> None:
     assert (broken.refresh().status, len(app.jobs())) == (State.FAILED, 2)
 
 
+@pytest.mark.all_stores
 def test_the_store_has_no_worker_left_afterwards(app: Rota) -> None:
     app.send("t")
     app.run_one()
@@ -156,6 +159,7 @@ def test_the_store_has_no_worker_left_afterwards(app: Rota) -> None:
     assert app.workers() == []
 
 
+@pytest.mark.all_stores
 def test_jobs_of_lost_workers_are_taken_back(clocked: Rota, clock: Clock, caplog: pytest.LogCaptureFixture) -> None:
     app = clocked
     app.task(name="t")(lambda: None)
@@ -169,6 +173,7 @@ def test_jobs_of_lost_workers_are_taken_back(clocked: Rota, clock: Clock, caplog
     assert "lost t on attempt 1" in caplog.text
 
 
+@pytest.mark.all_stores
 def test_the_claim_holds_for_five_minutes(clocked: Rota) -> None:
     leases = []
     clocked.task(name="t")(lambda: leases.extend(clocked.workers()))

@@ -16,6 +16,8 @@ from rota.tasks.current_job import CurrentJob
 from support.effects import Connection, connect, effects, note_effect, prepare, ready, transaction
 from support.postgres_servers import PostgresServer
 
+pytestmark = pytest.mark.all_stores(quick=True)
+
 
 @pytest.fixture
 def store_url(shared_url: str) -> str:

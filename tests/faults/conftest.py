@@ -11,10 +11,10 @@ from fleet import Fleet
 from rota import Rota
 from support.postgres_servers import PostgresServer
 from support.redis_servers import RedisServer, serving
-from support.stores import fresh_url
+from support.stores import fresh_url, kinds
 
 
-@pytest.fixture(params=["sqlite", "postgres", "redis"])
+@pytest.fixture(params=kinds("sqlite", "postgres", "redis"))
 def shared_url(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[str]:
     """The URL of an empty store of each kind that others can reach."""
     with fresh_url(request.param, request, tmp_path) as url:

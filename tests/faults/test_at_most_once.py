@@ -26,6 +26,7 @@ def start_counts(ledger: Path) -> Counter[str]:
     return Counter(line.job for line in lines(ledger))
 
 
+@pytest.mark.all_stores
 def test_a_crash_fails_no_prefetched_job(app: Rota, fleet: Fleet, ledger: Path) -> None:
     jobs = app.named("one attempt").using(max_attempts=1).enqueue_many([(str(ledger), n == 300) for n in range(600)])
     ids = [job.id for job in jobs]
@@ -37,6 +38,7 @@ def test_a_crash_fails_no_prefetched_job(app: Rota, fleet: Fleet, ledger: Path) 
 
 
 @pytest.mark.parametrize("moved", [False, True])
+@pytest.mark.all_stores
 def test_a_killed_worker_fails_the_job(app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path, moved: bool) -> None:
     job = app.send("thread", str(ledger), 600)
     first = worker(fleet)

@@ -25,7 +25,7 @@ from support.fault_proxy import FaultProxy, Link
 from support.pgbouncer import bouncing
 from support.postgres_servers import PostgresServer
 from support.redis_servers import Sentinel, serving
-from support.stores import ready_url
+from support.stores import only_full, ready_url
 from support.workers import eventually, working
 
 TIMEOUT = 1.0
@@ -40,6 +40,8 @@ FAULTS: dict[str, Callable[[Link], None]] = {
     "cut": Link.cut,
 }
 SILENT = ("silence", "no replies")
+FAULT_CASES = [only_full("silence"), "no replies", "delay", "cut"]
+"""The client sees the same in both silent faults. With "no replies" the server has also done the work."""
 
 WORKER_CONNECTIONS = [
     ("postgres", "channel"),
@@ -104,7 +106,7 @@ def succeeds(app: Rota, task: str = "note") -> None:
     eventually(lambda: job.refresh().status is State.SUCCEEDED, WITHIN)
 
 
-@pytest.mark.parametrize("fault", FAULTS)
+@pytest.mark.parametrize("fault", FAULT_CASES)
 @pytest.mark.parametrize(("kind", "role"), WORKER_CONNECTIONS)
 def test_a_worker_outlives_a_fault_on_any_connection(
     app: Rota, proxied: Rota, proxy: FaultProxy, role: str, fault: str, caplog: pytest.LogCaptureFixture
@@ -174,7 +176,7 @@ def test_a_claim_that_arrives_after_the_worker_gave_up_on_it_is_released(
         eventually(lambda: job.refresh().status is State.SUCCEEDED, WITHIN)
 
 
-@pytest.mark.parametrize("fault", FAULTS)
+@pytest.mark.parametrize("fault", FAULT_CASES)
 @pytest.mark.parametrize("way", ENQUEUES)
 @pytest.mark.parametrize("kind", ["postgres", "redis", "pgbouncer"])
 def test_an_enqueue_ends_after_a_fault_and_the_next_one_works(

@@ -22,6 +22,7 @@ pytestmark = pytest.mark.timeout(300)
 UNIX_ONLY = ["SIGALRM", "SIGQUIT", "SIGHUP", "SIGUSR1", "SIGUSR2", "SIGCHLD", "setitimer", "alarm", "pause"]
 
 
+@pytest.mark.all_stores
 def test_parent_and_child_both_enqueue_after_a_fork(app: Rota, fleet: Fleet) -> None:
     forking = fleet.program("fault_fork")
     assert forking.wait() == 0, forking.log

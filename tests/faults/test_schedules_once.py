@@ -14,7 +14,7 @@ from rota._utils.clock import SECOND, to_datetime
 from rota.tasks.metadata import schedule_of
 from support.workers import eventually, grown
 
-pytestmark = pytest.mark.timeout(300)
+pytestmark = [pytest.mark.all_stores, pytest.mark.timeout(300)]
 
 
 def test_each_second_of_the_stores_clock_has_one_job(app: Rota, fleet: Fleet) -> None:

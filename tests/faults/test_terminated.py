@@ -28,6 +28,7 @@ def finish(app: Rota, fleet: Fleet, ids: list[str]) -> Program:
 
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize("after", [False, True], ids=["before", "after"])
+@pytest.mark.all_stores
 def test_a_signal_at_any_call_of_the_store_loses_nothing(app: Rota, fleet: Fleet, ledger: Path, after: bool) -> None:
     jobs = app.named("nap").enqueue_many([(0.02,)] * 300)
     row = fleet.worker(sigterm=(24, after), poll=0.1)  # often, for there is a call that late where no job is left too
@@ -61,6 +62,7 @@ def test_four_deploys_during_one_job_use_up_no_attempt(app: Rota, fleet: Fleet, 
 
 @pytest.mark.timeout(300)
 @pytest.mark.smoke
+@pytest.mark.all_stores
 def test_what_ends_in_the_time_given_is_recorded(app: Rota, fleet: Fleet, ledger: Path) -> None:
     jobs = app.named("nap").enqueue_many([(1.0,)] * 4)
     worker = fleet.worker()

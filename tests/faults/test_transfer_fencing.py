@@ -11,9 +11,10 @@ from fleet import PATIENCE, Fleet
 from rota import Rota, StoreError
 from rota.admin.transfer import TransferResult, move
 from support.execution_log import starts
+from support.stores import only_full
 from support.workers import eventually
 
-pytestmark = pytest.mark.timeout(300)
+pytestmark = [pytest.mark.all_stores, pytest.mark.timeout(300)]
 
 
 def moved(source: str, target: str) -> TransferResult:
@@ -29,7 +30,9 @@ def moved(source: str, target: str) -> TransferResult:
     return eventually(done, within=PATIENCE)
 
 
-@pytest.mark.parametrize("tasks", [(), ("until",), ("auntil",), ("quick",) * 500], ids=["idle", "thread", "loop", "outcomes"])
+@pytest.mark.parametrize(
+    "tasks", [only_full(()), ("until",), only_full(("auntil",)), ("quick",) * 500], ids=["idle", "thread", "loop", "outcomes"]
+)
 def test_a_worker_that_wakes_after_a_move_exits_with_one_message(
     tasks: tuple[str, ...], app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path
 ) -> None:

@@ -22,6 +22,8 @@ from rota.stores.base import Store
 from support.app_helpers import claimed, joined
 from support.workers import eventually, working
 
+pytestmark = pytest.mark.all_stores
+
 
 def test_known_series_start_at_zero(app):
     app.task(name="bill", queue="bills", concurrency=Limit(1, name="bank"))(lambda: None)

@@ -22,6 +22,8 @@ from support.apps import app
 from support.pgbouncer import bouncing
 from support.workers import eventually, working
 
+pytestmark = pytest.mark.all_stores(memory=True)
+
 __all__ = ["app"]
 
 

@@ -18,6 +18,16 @@ if TYPE_CHECKING:
 _numbers = count(1)
 
 
+def kinds(default: object, *others: object) -> list[object]:
+    """Return the parameters of a store fixture. The others run only for tests marked `all_stores`, or with `--full`."""
+    return [default, *(pytest.param(kind, marks=pytest.mark.other_store) for kind in others)]
+
+
+def only_full(*values: object) -> object:
+    """Return a case for `parametrize` that runs only with `--full`."""
+    return pytest.param(*values, marks=pytest.mark.full)
+
+
 @contextmanager
 def fresh_url(kind: str, request: pytest.FixtureRequest, folder: Path) -> Iterator[str]:
     """The URL of an empty store of this kind, which is gone afterwards."""

@@ -14,7 +14,8 @@ import redis
 
 from support import conda_forge
 from support.redis_servers import SLOTS, RedisServer, Sentinel, free_port, serving
-from support.redis_versions import FETCHING, FOLDER, VERSIONS, program
+from support.redis_versions import FETCHING, FOLDER, NEWEST, VERSIONS, program
+from support.stores import only_full
 from support.workers import eventually
 
 OWNER = """
@@ -69,7 +70,7 @@ def test_a_server_is_of_the_version_that_was_asked_for(version: str) -> None:
 
 
 @pytest.mark.timeout(FETCHING)
-@pytest.mark.parametrize("version", VERSIONS)
+@pytest.mark.parametrize("version", [version if version == NEWEST else only_full(version) for version in VERSIONS])
 def test_every_version_keeps_what_it_acknowledged_when_it_is_killed(version: str) -> None:
     with serving(version) as server:
         write(server, "word", "kept")

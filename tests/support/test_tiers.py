@@ -1,19 +1,67 @@
-"""The rules of the test tiers name things that exist, and a quick test cannot fetch a program."""
+"""The rules of the test tiers name things that exist and choose the right stores, and a quick test cannot fetch a program."""
 
 from __future__ import annotations
 
+import os
+import re
+import subprocess
+import sys
 from collections.abc import Callable
 from importlib.util import find_spec
+from pathlib import Path
 
 import pytest
 
 from support import pgbouncer, redis_versions, system_postgres, tiers
 
+SAMPLE = """
+import pytest
+from support.stores import kinds
+
+@pytest.fixture(params=kinds("sqlite", "memory", "redis"))
+def url(): ...
+
+def test_one(url): ...
+
+@pytest.mark.all_stores
+def test_all(url): ...
+
+@pytest.mark.all_stores(quick=True, memory=True)
+def test_quick(url): ...
+
+@pytest.mark.full
+def test_rare(): ...
+"""
+
 
 def test_the_rules_name_existing_files() -> None:
-    paths = (*tiers.PROCESS_TESTS, *tiers.LONG_TESTS, *tiers.STORE_INDEPENDENT, *tiers.STORE_DEPENDENT, tiers.CONTRACT)
+    paths = (
+        *tiers.PROCESS_TESTS,
+        *tiers.LONG_TESTS,
+        *tiers.BROWSER_TESTS,
+        *tiers.STORE_TESTS,
+        *tiers.ALL_STORES,
+        tiers.CONTRACT,
+    )
     assert [path for path in paths if not (tiers.TESTS / path).exists()] == []
     assert [name for name in tiers.CONTRACT_IN_MEMORY if not find_spec(f"rota.testing.contract.{name}")] == []
+
+
+@pytest.mark.parametrize(
+    ("options", "expected"),
+    [
+        (["-m", "not slow"], "one[sqlite] all[sqlite] quick[sqlite] quick[memory] quick[redis]"),
+        (["-m", "slow"], "all[redis]"),
+        (["-m", "slow", "--full"], "one[memory] one[redis] all[memory] all[redis] rare"),
+    ],
+    ids=["quick", "slow", "full"],
+)
+def test_markers_choose_the_stores_of_each_tier(tmp_path: Path, options: list[str], expected: str) -> None:
+    (tmp_path / "test_sample.py").write_text(SAMPLE)
+    command = [sys.executable, "-m", "pytest", "-p", "support.tiers", "--collect-only", "-q", *options]
+    environment = os.environ | {"PYTHONPATH": str(tiers.TESTS), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
+    output = subprocess.check_output(command, cwd=tmp_path, env=environment, text=True)
+    assert re.findall(r"::test_(\S+)", output) == expected.split()
 
 
 @pytest.mark.parametrize(

@@ -1,14 +1,15 @@
-"""A pytest plugin that decides which tests are slow. `make test` runs the others, and `make test-slow` runs these.
+"""A pytest plugin that sorts tests into three tiers.
 
-A test is slow if it has the `slow` marker or a rule here gives it one. Paths are prefixes, relative to `tests/`.
+`make test` runs the quick tier, and `make test-slow` the tests marked `slow`. Tests marked `full` run only with `--full`.
+The rules here add those markers. Paths are prefixes, relative to `tests/`.
 """
 
 from __future__ import annotations
 
 import os
-from collections import defaultdict
 from collections.abc import Iterator
 from pathlib import Path
+from zlib import crc32
 
 import pytest
 
@@ -71,41 +72,59 @@ LONG_TESTS = (
 )
 """Each of these takes ten seconds or more in all, mostly by repeating a case for many drivers or faults. They are slow."""
 
-STORE_INDEPENDENT = ("admin/", "app/", "cli/", "execution/", "guestbook/", "mail/", "tasks/", "testing/", "worker/")
-"""These run on one store (or one pair of stores) in the quick tier, and on the others in the slow tier."""
-
-STORE_DEPENDENT = (
-    "execution/test_transactional_completion.py",
-    "tasks/test_limits.py",
-    "worker/test_limits.py",
-    "worker/test_lost_leases.py",
-    "worker/test_wakeups.py",
+BROWSER_TESTS = (
+    "dashboard/test_browser.py",
+    "dashboard/test_on_call.py",
+    "docs/test_search.py",
+    "guestbook/browser",
+    "support/test_browser.py",
 )
-"""Exceptions to `STORE_INDEPENDENT`: they run on every real store in the quick tier."""
+"""These import Playwright, which `make test` does not install. They are slow, and the quick tier does not collect them."""
+
+STORE_TESTS = ("released/", "stores/")
+"""The store is their subject: they are marked `all_stores(quick=True)`."""
+
+ALL_STORES = (
+    "faults/test_real_starts.py",
+    "faults/test_stalled_workers.py",
+    "tasks/test_random_steps.py",
+    "tasks/test_signals.py",
+    "tasks/test_step_replays.py",
+    "tasks/test_steps.py",
+)
+"""These are marked `all_stores`."""
 
 CONTRACT = "stores/test_contract.py"
 CONTRACT_IN_MEMORY = ("lifetime", "races", "limit_races", "wakeups")
-"""The contract's modules in which `memory://` differs from a SQLite file. The rest is slow on `memory://`."""
+"""The contract's modules in which `memory://` differs from a SQLite file."""
+STOCK_SAMPLE = 8
+"""Without `--full`, one contract test in this many also runs on a distribution's Postgres."""
 
 FETCHING_FIXTURES = frozenset({"driven", "stock_postgres_server"})
-STORE_PREFERENCE = ("sqlite", "memory", "postgres", "redis")
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.addoption("--full", action="store_true", help="run every test on every store, and the tests marked `full`")
+
+
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    return (config.getoption("markexpr") == "not slow" and _relative(collection_path).startswith(BROWSER_TESTS)) or None
 
 
 @pytest.hookimpl(tryfirst=True)  # before `-m` deselects
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    variants: defaultdict[tuple[str, ...], list[pytest.Item]] = defaultdict(list)
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     for item in items:
-        path = _path(item)
-        is_long = path.startswith(PROCESS_TESTS + LONG_TESTS)
-        if _fetches(item) or _repeats_contract(item) or (is_long and not item.get_closest_marker("smoke")):
+        path = _relative(item.path)
+        if path.startswith(STORE_TESTS + ALL_STORES):
+            in_memory = path == CONTRACT and item.function.__module__.rpartition(".")[2] in CONTRACT_IN_MEMORY
+            item.add_marker(pytest.mark.all_stores(quick=path.startswith(STORE_TESTS), memory=in_memory))
+        if _is_repetition(item, path):
+            item.add_marker(pytest.mark.full)
+        if _is_slow(item, path):
             item.add_marker(pytest.mark.slow)
-        elif path.startswith(STORE_INDEPENDENT) and _stores(item) and not item.get_closest_marker("slow"):
-            variants[_without_stores(item)].append(item)
-    for same_test in variants.values():
-        _, *others = sorted(same_test, key=lambda item: [STORE_PREFERENCE.index(kind) for kind in _stores(item)])
-        for item in others:
-            if _stores(item) == ["memory"] or not _path(item).startswith(STORE_DEPENDENT):
-                item.add_marker(pytest.mark.slow)
+    if not config.getoption("full"):
+        config.hook.pytest_deselected(items=[item for item in items if item.get_closest_marker("full")])
+        items[:] = [item for item in items if not item.get_closest_marker("full")]
 
 
 @pytest.hookimpl(wrapper=True)
@@ -118,36 +137,38 @@ def pytest_runtest_protocol(item: pytest.Item) -> Iterator[None]:
         os.environ.pop(QUICK_TEST, None)
 
 
-def _path(item: pytest.Item) -> str:
-    return item.path.as_posix().removeprefix(f"{TESTS.as_posix()}/")
-
-
-def _parameters(item: pytest.Item) -> list[object]:
-    return list(item.callspec.params.values()) if hasattr(item, "callspec") else []
-
-
-def _stores(item: pytest.Item) -> list[str]:
-    """Return the kinds of store that the test is parametrized with, alone or in pairs."""
-    found = []
-    for value in _parameters(item):
-        parts = value if isinstance(value, tuple) else (value,)
-        if all(isinstance(part, str) and part in STORE_PREFERENCE for part in parts):
-            found += parts
-    return found
-
-
-def _without_stores(item: pytest.Item) -> tuple[str, ...]:
-    """Return a key that is equal for cases of one test that differ only in their stores."""
-    name, _, case = item.nodeid.partition("[")
-    return (name, *(part for part in case.removesuffix("]").split("-") if part not in STORE_PREFERENCE))
-
-
-def _fetches(item: pytest.Item) -> bool:
-    versions = (value for value in _parameters(item) if isinstance(value, str) and value in VERSIONS)
-    return any(version != NEWEST for version in versions) or not FETCHING_FIXTURES.isdisjoint(getattr(item, "fixturenames", ()))
-
-
-def _repeats_contract(item: pytest.Item) -> bool:
-    if _path(item) != CONTRACT or _stores(item) != ["memory"]:
+def _is_repetition(item: pytest.Item, path: str) -> bool:
+    """Return whether the case repeats its test on a store that the test did not ask for."""
+    if path == CONTRACT and "stock_postgres_server" in item.fixturenames:
+        return crc32(item.name.encode()) % STOCK_SAMPLE != 0
+    if not item.get_closest_marker("other_store"):
         return False
-    return item.function.__module__.rpartition(".")[2] not in CONTRACT_IN_MEMORY
+    if "memory" in _words(item):
+        return not _asks_for(item, "memory")
+    return not item.get_closest_marker("all_stores")
+
+
+def _is_slow(item: pytest.Item, path: str) -> bool:
+    words, fixtures = _words(item), getattr(item, "fixturenames", ())
+    on_server = words & {"postgres", "redis"} and "request" in fixtures
+    return bool(
+        item.get_closest_marker("full")
+        or (path.startswith(PROCESS_TESTS + LONG_TESTS + BROWSER_TESTS) and not item.get_closest_marker("smoke"))
+        or (on_server and not _asks_for(item, "quick"))
+        or any(word in VERSIONS and word != NEWEST for word in words)
+        or FETCHING_FIXTURES.intersection(fixtures)
+    )
+
+
+def _asks_for(item: pytest.Item, option: str) -> bool:
+    return any(marker.kwargs.get(option) for marker in item.iter_markers("all_stores"))
+
+
+def _words(item: pytest.Item) -> set[str]:
+    """Return the strings among the case's parameters, such as kinds of store and versions of Redis."""
+    values = item.callspec.params.values() if hasattr(item, "callspec") else ()
+    return {value for value in values if isinstance(value, str)}
+
+
+def _relative(path: Path) -> str:
+    return path.as_posix().removeprefix(f"{TESTS.as_posix()}/")

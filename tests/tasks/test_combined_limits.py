@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+import pytest
+
 from rota import EventKind, Limit, Rota
 from support.app_helpers import states
 from support.apps import Clock
+
+pytestmark = pytest.mark.all_stores
 
 MINUTE = 60.0
 

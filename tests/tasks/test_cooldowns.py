@@ -12,6 +12,8 @@ from support import isolated_tasks as isolated
 from support.app_helpers import admitted, states
 from support.apps import Clock
 
+pytestmark = pytest.mark.all_stores
+
 
 def test_a_reported_limit_holds_every_job_under_it_until_then(clocked: Rota, clock: Clock) -> None:
     partner = Limit("10/s", name="partner")

@@ -11,6 +11,8 @@ from rota import Abandon, ArgumentsError, ConfigError, JobFailed, JobNotFound, L
 from rota._utils.ids import new_id
 from support.workers import working
 
+pytestmark = pytest.mark.all_stores
+
 
 @dataclass
 class Page:

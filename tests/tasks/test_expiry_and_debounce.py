@@ -24,6 +24,8 @@ from rota.testing import Clock, assert_enqueued, assert_not_enqueued
 from support.postgres_servers import PostgresServer
 from support.workers import eventually, working
 
+pytestmark = pytest.mark.all_stores
+
 PAST = datetime(2020, 1, 1, tzinfo=UTC)
 START = datetime(2030, 1, 1, tzinfo=UTC)
 ONE_STORE = pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)

@@ -10,6 +10,8 @@ from rota import EventKind, NotSupported, Retry, Rota, Snooze, State
 from support.app_helpers import admitted, states
 from support.apps import Clock
 
+pytestmark = pytest.mark.all_stores(quick=True)
+
 MINUTE = 60.0
 
 

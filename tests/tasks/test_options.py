@@ -112,6 +112,7 @@ def test_using_does_not_change_the_task_itself(quiet: Rota) -> None:
     assert (job.queue, job.priority, job.key) == ("default", 0, None)
 
 
+@pytest.mark.all_stores
 def test_unusual_names_go_the_whole_way_on_every_store(app: Rota) -> None:
     ran = []
     for name in WORDS:
@@ -126,6 +127,7 @@ def test_unusual_names_go_the_whole_way_on_every_store(app: Rota) -> None:
     assert {(count.queue, count.task) for count in app.stats().counts} == {(name, name) for name in WORDS}
 
 
+@pytest.mark.all_stores
 def test_what_can_be_no_name_is_refused_in_filters_by_the_same_rule(app: Rota) -> None:
     for name in NO_NAMES:
         for kind in ("queue", "task", "key"):
@@ -141,6 +143,7 @@ def test_a_delay_counts_from_the_clock(clocked: Rota, clock: Clock) -> None:
     assert (job.status, job.run_at, job.created_at) == (State.SCHEDULED, clock.now + timedelta(minutes=1), clock.now)
 
 
+@pytest.mark.all_stores
 def test_a_time_in_the_past_makes_a_job_due_at_once_and_before_others(clocked: Rota, clock: Clock) -> None:
     clocked.send("second")
     first = clocked.named("first").using(run_at=clock.now - timedelta(days=1)).enqueue()
@@ -153,6 +156,7 @@ def test_a_time_of_another_zone_is_the_same_time(app: Rota) -> None:
     assert app.named("later").using(run_at=there).enqueue().run_at == NOON
 
 
+@pytest.mark.all_stores
 def test_a_delay_of_a_thousand_years_is_cut_to_a_century(clocked: Rota, clock: Clock) -> None:
     job = clocked.named("later").using(delay=1e18).enqueue()
     assert job.run_at == clock.now + timedelta(days=36_500)
@@ -161,12 +165,14 @@ def test_a_delay_of_a_thousand_years_is_cut_to_a_century(clocked: Rota, clock: C
 @pytest.mark.parametrize(
     "moment", [datetime.min.replace(tzinfo=UTC), datetime.max.replace(tzinfo=UTC), datetime(1969, 7, 20, tzinfo=UTC)]
 )
+@pytest.mark.all_stores
 def test_every_time_of_the_calendar_can_be_stored(app: Rota, moment: datetime) -> None:
     there = moment.replace(tzinfo=UTC)
     assert app.named("later").using(run_at=there).enqueue().run_at == there
 
 
 @pytest.mark.parametrize("priority", [2**31 - 1, -(2**31 - 1)])
+@pytest.mark.all_stores
 def test_the_largest_priorities_can_be_stored(app: Rota, priority: int) -> None:
     assert app.named("t").using(priority=priority, max_attempts=2**31 - 1).enqueue().priority == priority
     assert app.run_one() is not None

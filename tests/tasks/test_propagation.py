@@ -87,6 +87,7 @@ def test_a_task_function_in_a_worker_sees_it_and_leaves_nothing_to_the_next(app:
     assert [each[0] for each in seen] == ["acme", None, "globex", None]
 
 
+@pytest.mark.all_stores
 def test_each_of_many_carries_it(app: Rota) -> None:
     seen = seen_by(app)
     with setting(tenant="acme"):
@@ -112,6 +113,7 @@ def test_coroutines_that_enqueue_at_once_carry_their_own(app: Rota) -> None:
     assert sorted(each[0] for each in seen) == sorted(f"tenant {number}" for number in range(20))
 
 
+@pytest.mark.all_stores
 def test_every_attempt_sees_it_also_after_a_retry_by_hand(app: Rota) -> None:
     seen = seen_by(app)
     with setting(tenant="acme"):
@@ -243,6 +245,7 @@ def test_what_would_not_come_back_is_refused_at_the_enqueue(app: Rota, value: ob
     assert app.jobs() == []
 
 
+@pytest.mark.all_stores
 def test_odd_values_come_back(app: Rota) -> None:
     seen = seen_by(app)
     odd = ["\0", "日本語 🎉", "\\ \t \n \r \x1b", [], {}, None, 0, 2**62, "x" * 100_000]

@@ -14,6 +14,8 @@ from rota.admin.arguments import retry_edited
 from rota.model import Transition
 from stores.test_features import Without
 
+pytestmark = pytest.mark.all_stores
+
 
 class Orders:
     """A task that runs the steps which it is given. Each emits its name."""

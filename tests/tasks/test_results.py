@@ -73,6 +73,7 @@ def returning(app: Rota, value: Any, kind: Any = Any, **options: Any) -> Any:
     return job
 
 
+@pytest.mark.all_stores
 def test_a_result_comes_back_as_it_was(app: Rota) -> None:
     for kind, value in RESULTS:
         result = returning(app, value, kind).result()
@@ -187,6 +188,7 @@ def test_a_job_that_is_not_finished_has_no_result_yet(app: Rota) -> None:
         job.result()
 
 
+@pytest.mark.all_stores
 def test_wait_ends_when_the_job_does(app: Rota) -> None:
     job = app.named("noop").enqueue()
     app.task(name="noop")(lambda: None)
@@ -197,6 +199,7 @@ def test_wait_ends_when_the_job_does(app: Rota) -> None:
     assert job.status == "succeeded"
 
 
+@pytest.mark.all_stores
 def test_a_coroutine_waits_without_blocking_its_loop(app: Rota) -> None:
     app.task(name="noop")(lambda: None)
 
@@ -233,6 +236,7 @@ def test_waiting_for_a_finished_job_returns_at_once(app: Rota) -> None:
     assert job.wait(timeout=0).status == "cancelled"
 
 
+@pytest.mark.all_stores
 def test_waiting_for_a_job_that_goes_is_reported(app: Rota) -> None:
     job = app.send("t")
     app.delete(job.id)
@@ -240,6 +244,7 @@ def test_waiting_for_a_job_that_goes_is_reported(app: Rota) -> None:
         job.wait(timeout=30)
 
 
+@pytest.mark.all_stores
 def test_attempts_that_did_not_succeed_are_remembered_with_their_traces(app: Rota) -> None:
     said = iter(["first", "second"])
 

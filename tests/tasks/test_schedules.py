@@ -17,6 +17,8 @@ from rota.testing import Clock, drain_through, emptied
 from rota.testing.contract.helpers import join
 from support.workers import eventually, working
 
+pytestmark = pytest.mark.all_stores
+
 START = datetime(2030, 1, 1, tzinfo=UTC)
 
 

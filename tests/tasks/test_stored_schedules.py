@@ -18,6 +18,8 @@ from rota.tasks import stored_schedules
 from rota.testing import Clock, drain_through, emptied
 from support.workers import eventually, working
 
+pytestmark = pytest.mark.all_stores
+
 START = datetime(2030, 1, 1, tzinfo=UTC)
 
 

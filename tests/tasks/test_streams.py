@@ -11,6 +11,8 @@ from rota import Abandon, ConfigError, JobNotFound, ResultError, Rota, Step, cur
 from rota.tasks.streams import StreamReader
 from support.workers import eventually, working
 
+pytestmark = pytest.mark.all_stores
+
 
 def test_steps_are_visible_to_handles_hooks_and_followers(app):
     seen = []

@@ -20,6 +20,8 @@ from support.app_helpers import claimed
 from support.execution_log import lines, starts
 from support.workers import eventually, working
 
+pytestmark = pytest.mark.all_stores
+
 IN_MEMORY = pytest.mark.parametrize("store_url", ["memory"], indirect=True)
 
 

@@ -40,6 +40,7 @@ def test_a_job_cancelled_while_it_waits_never_starts(app: Rota) -> None:
     assert not begun.is_set()
 
 
+@pytest.mark.all_stores
 def test_a_running_coroutine_is_cancelled_and_cleans_up(app: Rota) -> None:
     begun, cleaned = threading.Event(), threading.Event()
 
@@ -105,6 +106,7 @@ def test_a_plain_task_function_may_look_and_end(app: Rota) -> None:
         assert job.wait(PATIENCE).status is State.CANCELLED
 
 
+@pytest.mark.all_stores
 def test_a_task_function_that_finishes_in_spite_of_the_cancel_has_succeeded(app: Rota) -> None:
     @app.task(keep_result=True)
     def slow() -> str:
@@ -118,6 +120,7 @@ def test_a_task_function_that_finishes_in_spite_of_the_cancel_has_succeeded(app:
         assert job.wait(PATIENCE).result() == "done"
 
 
+@pytest.mark.all_stores
 def test_a_job_that_was_claimed_and_cancelled_before_its_slot_came_does_not_start(app: Rota) -> None:
     """Quick jobs teach the worker to claim ahead; what it holds then is cancelled behind a slow one."""
     go, ran = threading.Event(), []
@@ -140,6 +143,7 @@ def test_a_job_that_was_claimed_and_cancelled_before_its_slot_came_does_not_star
     assert set(answers) <= {State.CANCELLED, State.RUNNING}
 
 
+@pytest.mark.all_stores
 def test_a_cancel_is_either_in_time_or_too_late(app: Rota, ledger: Path) -> None:
     """A thousand cancels race the claims: what was answered `cancelled` never begins."""
 

@@ -22,6 +22,8 @@ from rota.worker.hooks import HookThread
 from support.effects import connect, ready, transaction
 from support.workers import eventually, working
 
+pytestmark = pytest.mark.all_stores
+
 
 @pytest.mark.parametrize("first", [0, 1])
 def test_of_two_attempts_of_a_job_that_end_at_once_each_is_reported_for_itself(

@@ -11,6 +11,8 @@ from rota import Rota, State, outputs
 from rota.worker import Worker
 from support.workers import working
 
+pytestmark = pytest.mark.all_stores
+
 
 @pytest.fixture
 def app(store_url: str) -> Iterator[Rota]:

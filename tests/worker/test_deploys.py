@@ -10,6 +10,8 @@ from rota import Rota, State
 from rota.testing.contract.helpers import worker_row
 from support.workers import eventually, working
 
+pytestmark = pytest.mark.all_stores
+
 LEFT = "it was left to a worker that knows its task"
 
 

@@ -12,6 +12,8 @@ from rota import Rota, Task
 from rota.model import State
 from support.workers import eventually, working
 
+pytestmark = pytest.mark.all_stores
+
 PATIENCE = 30.0
 SELDOM: dict[str, Any] = {"poll": 600.0, "lease": 1800.0}
 """How a worker looks and beats by itself long after a test gave up waiting: what starts before, it was rung for."""

@@ -16,6 +16,8 @@ from support.app_helpers import claimed
 from support.fault_proxy import FaultProxy
 from support.workers import eventually, working
 
+pytestmark = pytest.mark.all_stores
+
 PATIENCE = 30.0
 
 

@@ -18,6 +18,8 @@ from rota.stores.shared.history import history_of, roll_up_pending
 from rota.testing.contract.helpers import NOW, claim, join, new, put
 from support.workers import eventually, working
 
+pytestmark = pytest.mark.all_stores
+
 
 @pytest.fixture
 def frequent_flushes(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -84,6 +84,7 @@ def test_hooks_run_where_the_task_function_does(app: Rota) -> None:
     assert places["plain"] != places["coroutine"]
 
 
+@pytest.mark.all_stores
 def test_ends_are_reported_once_they_are_recorded(app: Rota) -> None:
     told: dict[str, object] = {}
 
@@ -185,6 +186,7 @@ def test_a_cancelled_or_released_job_calls_no_hook(app: Rota) -> None:
 
 
 @pytest.mark.parametrize("max_attempts", [1, 2])
+@pytest.mark.all_stores
 def test_the_worker_that_takes_a_lost_job_back_reports_it(store_url: str, max_attempts: int) -> None:
     told: list[tuple[object, ...]] = []
     tenant: ContextVar[str] = ContextVar("tenant")

@@ -18,6 +18,8 @@ from rota.model import ClaimRequest, State, WorkerRow
 from rota.stores.sql.store import SqlStore
 from support.workers import eventually, working
 
+pytestmark = pytest.mark.all_stores(quick=True)
+
 PATIENCE = 30.0
 
 

@@ -18,6 +18,8 @@ from rota.stores.sql.store import SqlStore
 from support.execution_log import account, note, noted, starts
 from support.workers import eventually, working
 
+pytestmark = pytest.mark.all_stores(quick=True)
+
 PATIENCE = 30.0
 LEASE = 60
 SHORT = 1.5

@@ -15,6 +15,8 @@ from rota.model import State
 from rota.worker import Worker
 from support.workers import eventually, working
 
+pytestmark = pytest.mark.all_stores
+
 PATIENCE = 30.0
 SELDOM: dict[str, Any] = {"poll": 600.0, "lease": 1800.0}
 """How a worker looks and beats by itself long after a test gave up waiting: what starts before, it was rung for."""

@@ -13,6 +13,8 @@ from rota.rules.prefetch import MAX_CLAIM_BYTES, Prefetch
 from rota.worker.dispatch import fetcher
 from support.workers import eventually, working
 
+pytestmark = pytest.mark.all_stores
+
 PATIENCE = 30.0
 
 

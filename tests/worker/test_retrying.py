@@ -27,6 +27,7 @@ def test_the_policy_reports_how_long_the_next_attempt_waits(app: Rota) -> None:
     assert (job.attempt, job.reason) == (1, "no")
 
 
+@pytest.mark.all_stores
 def test_a_job_that_is_out_of_attempts_stays_failed_with_each_attempt_remembered(app: Rota) -> None:
     @app.task(retry=0, max_attempts=3)
     def bad() -> None:
@@ -59,6 +60,7 @@ def test_a_task_function_may_give_up(app: Rota) -> None:
     assert (job.status, job.attempt, job.reason) == (State.FAILED, 1, "order 42 was refunded")
 
 
+@pytest.mark.all_stores
 def test_a_snooze_uses_no_attempt(app: Rota) -> None:
     naps = []
 
@@ -75,6 +77,7 @@ def test_a_snooze_uses_no_attempt(app: Rota) -> None:
 
 
 @pytest.mark.parametrize("answer", [None, "abc", float("nan"), -5, 1e18])
+@pytest.mark.all_stores
 def test_an_absurd_wait_hurts_nobody_else(app: Rota, answer: object) -> None:
     @app.task(retry=lambda attempt, error: answer)
     def bad() -> None:
@@ -105,6 +108,7 @@ def test_a_retry_function_that_exits_fails_its_own_job_only(app: Rota) -> None:
         assert good.enqueue().wait(PATIENCE).status is State.SUCCEEDED
 
 
+@pytest.mark.all_stores
 def test_a_delayed_retry_is_picked_up_by_another_worker(app: Rota) -> None:
     tried = []
 
@@ -121,6 +125,7 @@ def test_a_delayed_retry_is_picked_up_by_another_worker(app: Rota) -> None:
         assert job.wait(PATIENCE).status is State.SUCCEEDED
 
 
+@pytest.mark.all_stores
 def test_a_job_due_later_starts_when_it_is_due(app: Rota) -> None:
     began: list[datetime] = []
 
@@ -134,6 +139,7 @@ def test_a_job_due_later_starts_when_it_is_due(app: Rota) -> None:
     assert began[0] >= job.run_at
 
 
+@pytest.mark.all_stores
 def test_a_job_of_an_unknown_task_is_released_with_backoff_and_then_fails(store_url: str) -> None:
     at = [datetime.now(UTC)]
     ticking = threading.Lock()

@@ -20,6 +20,8 @@ from rota.worker.slots import Slots
 from support.workers import eventually, working
 from worker import quota_tasks
 
+pytestmark = pytest.mark.all_stores
+
 
 @pytest.fixture(autouse=True)
 def no_prefetch(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -14,6 +14,8 @@ from rota.stores.base.gates import Gate
 from support.app_helpers import claimed
 from support.workers import eventually, working
 
+pytestmark = pytest.mark.all_stores
+
 PATIENCE = 30.0
 FUTURE = Gate(schema=999, layout=999)
 

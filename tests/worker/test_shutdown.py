@@ -20,6 +20,7 @@ from worker import isolated_tasks
 PATIENCE = 30.0
 
 
+@pytest.mark.all_stores
 def test_a_stop_leaves_waiting_and_future_jobs_as_they_are(app: Rota) -> None:
     begun, go = threading.Event(), threading.Event()
 
@@ -52,6 +53,7 @@ def test_a_stop_by_its_program_speaks_of_no_signals(app: Rota, caplog: pytest.Lo
     assert said == "stopping: 0 running, with 5 s to finish"
 
 
+@pytest.mark.all_stores
 def test_no_thread_is_left_after_a_stop(app: Rota) -> None:
     @app.task
     def plain() -> None: ...
@@ -66,6 +68,7 @@ def test_no_thread_is_left_after_a_stop(app: Rota) -> None:
     assert not [thread for thread in set(threading.enumerate()) - before if thread.is_alive()]
 
 
+@pytest.mark.all_stores
 def test_every_outcome_is_written_before_the_stop_ends(app: Rota) -> None:
     done = []
 
@@ -83,6 +86,7 @@ def test_every_outcome_is_written_before_the_stop_ends(app: Rota) -> None:
         assert states[State.SUCCEEDED] == len(done) == len(set(done))
 
 
+@pytest.mark.all_stores
 def test_what_runs_on_after_the_time_is_released_without_an_attempt(app: Rota) -> None:
     go = threading.Event()
 

@@ -5,6 +5,8 @@ from __future__ import annotations
 import threading
 from pathlib import Path
 
+import pytest
+
 from rota import Rota
 from rota.model import State
 from support.execution_log import account, most_at_once, starts
@@ -38,6 +40,7 @@ def test_slots_are_shared_by_threads_coroutines_and_processes(isolated: Rota, le
     assert account(isolated, [job.id for job in jobs], ledger).starts == 18
 
 
+@pytest.mark.all_stores
 def test_the_larger_priority_runs_first_and_the_older_among_equals(app: Rota) -> None:
     order: list[str] = []
 
@@ -62,6 +65,7 @@ def test_only_the_named_queues_are_served(app: Rota) -> None:
     assert other.refresh().status is State.QUEUED
 
 
+@pytest.mark.all_stores
 def test_jobs_prefetched_behind_a_slow_one_are_released(app: Rota) -> None:
     go = threading.Event()
 

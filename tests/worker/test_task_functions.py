@@ -101,6 +101,7 @@ def test_a_process_serves_one_task_function_after_another(isolated: Rota) -> Non
 
 
 @pytest.mark.skipif(not Path("/proc/self/fd").exists(), reason="the system does not tell what a process has open")
+@pytest.mark.all_stores
 def test_an_isolated_task_functions_process_inherits_no_connection(isolated: Rota) -> None:
     with working(isolated):
         theirs = set(isolated_tasks.open_files.enqueue().wait(PATIENCE).result())
@@ -195,6 +196,7 @@ def test_a_context_variable_set_in_a_task_function_is_gone_in_the_next(app: Rota
 @pytest.mark.parametrize(
     "finish", [lambda function: asyncio.run(function()), lambda function: async_to_sync(function)()], ids=["run", "to_sync"]
 )
+@pytest.mark.all_stores
 def test_a_plain_task_function_may_run_a_loop_and_enqueue_by_both_ways(
     app: Rota, concurrency: int, finish: Callable[[Callable[[], Coroutine[Any, Any, None]]], None]
 ) -> None:
@@ -227,6 +229,7 @@ def test_a_task_function_knows_its_own_job(app: Rota) -> None:
         current_job()
 
 
+@pytest.mark.all_stores
 def test_progress_arrives_while_the_task_function_runs(app: Rota) -> None:
     go = threading.Event()
 

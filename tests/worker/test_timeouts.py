@@ -45,6 +45,7 @@ def test_a_stuck_thread_is_recorded_at_the_limit_and_its_slot_replaced(app: Rota
         go.set()
 
 
+@pytest.mark.all_stores
 def test_what_a_timed_out_thread_returns_later_changes_nothing(app: Rota) -> None:
     go, ended = threading.Event(), threading.Event()
 

@@ -15,6 +15,8 @@ from support.effects import connect, effects, note_effect, prepare, ready, trans
 from support.workers import eventually, working
 from worker import completion_tasks
 
+pytestmark = pytest.mark.all_stores
+
 
 @pytest.fixture
 def store_url(shared_url: str) -> str:

@@ -74,6 +74,7 @@ BODIES = {
 
 
 @pytest.mark.parametrize("body", BODIES)
+@pytest.mark.all_stores
 def test_a_failure_of_any_kind_is_stored_and_its_neighbours_are_not_concerned(app: Rota, body: str) -> None:
     bad = app.task(name="bad", max_attempts=1)(BODIES[body])
 
@@ -98,6 +99,7 @@ def test_a_failure_of_any_kind_is_stored_and_its_neighbours_are_not_concerned(ap
 @pytest.mark.parametrize(
     "payload", ['{"number":', "[]", "", "null", '{"number": "seven"}', '{"*": 5}', '{"other": 1}', "\\x00"]
 )
+@pytest.mark.all_stores
 def test_a_payload_that_cannot_be_read_fails_its_job_readably(app: Rota, payload: str) -> None:
     @app.task
     def add(number: int) -> None: ...
@@ -140,6 +142,7 @@ def test_a_result_that_cannot_be_stored_does_not_run_the_work_again(store_url: s
     assert times == [1]
 
 
+@pytest.mark.all_stores
 def test_a_result_that_is_no_number_is_refused_alike_on_every_store_and_the_work_stays_done(app: Rota) -> None:
     times = []
 

@@ -18,6 +18,8 @@ from rota.admin.transfer.endpoints import Endpoint
 from rota.model import TransferLock
 from support.transfers import FEW, contents, fill, ids, interrupted, opened, some
 
+pytestmark = pytest.mark.all_stores
+
 
 def test_a_move_goes_on_from_wherever_it_was_interrupted(urls: tuple[str, str], small_pages: None) -> None:
     source, target = urls

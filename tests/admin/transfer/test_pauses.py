@@ -13,6 +13,8 @@ from rota.admin.transfer.endpoints import Endpoint
 from rota.model import PauseRow, TransferLock
 from support.transfers import opened, some
 
+pytestmark = pytest.mark.all_stores
+
 moving = import_module("rota.admin.transfer.transfer")
 
 

@@ -17,6 +17,8 @@ from support.newer_schema import END, migrated
 from support.stores import fresh_database
 from support.transfers import ids, interrupted, opened, some
 
+pytestmark = pytest.mark.all_stores
+
 
 def refused(source: str, target: str, words: str) -> str:
     """What is said of a move that is refused; the source is as open as it was, and a look is refused likewise."""

@@ -4,10 +4,14 @@ from __future__ import annotations
 
 from datetime import UTC, datetime
 
+import pytest
+
 from rota import Rota
 from rota._utils.clock import to_datetime
 from rota.admin.transfer import move
 from rota.testing import Clock, drain_through
+
+pytestmark = pytest.mark.all_stores
 
 
 def test_a_move_neither_doubles_a_scheduled_run_nor_loses_one(urls: tuple[str, str]) -> None:

@@ -15,6 +15,8 @@ from rota.admin.transfer.endpoints import Endpoint
 from rota.model import TransferLock
 from support.transfers import FEW, ids, opened, some
 
+pytestmark = pytest.mark.all_stores
+
 moving = import_module("rota.admin.transfer.transfer")
 
 

@@ -17,6 +17,8 @@ from support.pgbouncer import bouncing
 from support.postgres_servers import PostgresServer
 from support.transfers import contents, digest, fill, ids, opened, shop, some
 
+pytestmark = pytest.mark.all_stores
+
 
 def test_everything_arrives_and_the_source_keeps_it(urls: tuple[str, str], small_pages: None) -> None:
     source, target = urls

@@ -13,6 +13,8 @@ from rota.admin.transfer.preflight import check
 from stores.test_features import Without
 from support.workflows import Flow
 
+pytestmark = pytest.mark.all_stores
+
 
 def test_half_finished_workflows_go_on_in_the_target(urls: tuple[str, str]) -> None:
     with Rota(urls[0]) as app:

@@ -10,7 +10,7 @@ from psycopg.conninfo import conninfo_to_dict
 
 from django_backend.acceptance.projects import Project
 from support import django_environments
-from support.stores import fresh_database
+from support.stores import fresh_database, kinds
 from support.workers import eventually
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(django_environments.FETCHING)]
@@ -52,7 +52,7 @@ def unlimited():
 """
 
 
-@pytest.mark.parametrize("store", ["sqlite", "postgres", "redis"])
+@pytest.mark.parametrize("store", kinds("postgres", "sqlite", "redis"))
 def test_six_processes_never_exceed_a_limit_of_two(store: str, request: pytest.FixtureRequest, tmp_path: Path) -> None:
     project = Project(django_environments.python("django-6.1"), tmp_path)
     project.run("django-admin", "startproject", "shop", ".")

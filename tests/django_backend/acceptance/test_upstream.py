@@ -9,7 +9,7 @@ import pytest
 
 from django_backend.acceptance.projects import Project
 from support import django_environments
-from support.stores import fresh_url
+from support.stores import fresh_url, kinds
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(django_environments.FETCHING)]
 
@@ -27,7 +27,7 @@ NOT_APPLICABLE = {
 }
 
 
-@pytest.mark.parametrize("store", ["sqlite", "postgres", "redis"])
+@pytest.mark.parametrize("store", kinds("postgres", "sqlite", "redis"))
 def test_djangos_own_tests_pass(store: str, request: pytest.FixtureRequest, tmp_path: Path) -> None:
     project = Project(django_environments.python("django-6.1"), tmp_path)
     runner, tests = Path(__file__).with_name("upstream_runner.py"), django_environments.upstream_tests("django-6.1")

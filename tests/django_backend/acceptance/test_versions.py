@@ -9,17 +9,19 @@ from pathlib import Path
 import pytest
 
 from support import django_environments
+from support.stores import only_full
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(django_environments.FETCHING)]
 
 HERE = Path(__file__).parent
 
 
-@pytest.mark.parametrize("version", ["6.1", "6.0"])
-def test_the_backends_tests_pass(version: str) -> None:
+@pytest.mark.parametrize("version", ["6.1", only_full("6.0")])
+def test_the_backends_tests_pass(version: str, pytestconfig: pytest.Config) -> None:
     python = django_environments.python(f"django-{version}")
     assert subprocess.check_output([python, "-m", "django", "version"], text=True).startswith(version)
-    _run_tests(python)
+    # The `test_core_` files exercise Django's tasks framework, which Django 6 brings in place of the backport.
+    _run_tests(python, *(["--full"] if pytestconfig.getoption("full") else ["-k", "not slow or test_core_"]))
 
 
 def test_the_quick_tests_and_pytest_django_pass_with_the_lowest_versions() -> None:

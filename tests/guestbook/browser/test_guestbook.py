@@ -23,7 +23,7 @@ from guestbook.browser.server import (
 )
 from guestbook.browser.visits import Visits
 from mail.sinks import sink
-from support.stores import fresh_database
+from support.stores import fresh_database, kinds
 from support.workers import eventually
 
 CONFIRM = "Confirm your address"
@@ -35,7 +35,7 @@ REFUSED = "That address and that password do not belong together"
 OTHER_PASSWORD = "another walk in the woods"
 
 
-@pytest.fixture(scope="module", params=["sqlite", "postgres"])
+@pytest.fixture(scope="module", params=kinds("sqlite", "postgres"))
 def served(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Guestbook, Letters]]:
     """A guestbook for all tests of this module, with a mail server."""
     folder = tmp_path_factory.mktemp("guestbook")

@@ -14,7 +14,7 @@ from playwright.sync_api import Page, expect
 from guestbook.browser.server import Guestbook, Letters, confirm, newcomer, sign_up
 from mail.sinks import HANG, free_port, odd, sink
 from rota import Rota, State
-from support.stores import fresh_database
+from support.stores import fresh_database, kinds
 from support.workers import eventually
 
 CONFIRM = "Confirm your address"
@@ -22,7 +22,7 @@ CONFIRM = "Confirm your address"
 Serve = Callable[[str], Guestbook]
 
 
-@pytest.fixture(params=["sqlite", "postgres"])
+@pytest.fixture(params=kinds("sqlite", "postgres"))
 def serve(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Serve]:
     """Starts a guestbook whose mail goes to this URL."""
     with ExitStack() as until_the_end:

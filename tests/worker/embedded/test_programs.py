@@ -86,6 +86,7 @@ def test_a_second_signal_releases_at_once(programs: Programs, number: signal.Sig
         assert handed_back(app, id)
 
 
+@pytest.mark.all_stores
 def test_a_fork_has_no_worker_and_reports_how_to_get_one(programs: Programs) -> None:
     program = programs.script("embedded_fork.py", "start")
     assert program.ended() == 0
@@ -126,6 +127,7 @@ def test_a_plain_application_that_knows_no_lifespan_has_a_worker_too(programs: P
         assert app.workers() == []
 
 
+@pytest.mark.all_stores
 def test_a_server_for_wsgi_that_forks_has_a_worker_in_each_process(programs: Programs) -> None:
     with Rota(programs.url) as app:
         server = programs.python("-m", "gunicorn", "-c", str(HERE / "embedded_gunicorn.py"))
@@ -142,6 +144,7 @@ def test_a_server_for_wsgi_that_forks_has_a_worker_in_each_process(programs: Pro
 
 
 @on_sqlite
+@pytest.mark.all_stores
 def test_a_simple_server_for_wsgi_starts_it_with_the_first_request(programs: Programs) -> None:
     with Rota(programs.url) as app:
         server = programs.script("embedded_wsgi.py")
