@@ -1,86 +1,43 @@
-"""The pages that a reader follows from an empty folder work when their files are saved and their commands are typed."""
+"""The pages that a reader follows from an empty folder work in a new environment, with the files and commands shown."""
 
 from __future__ import annotations
 
 import os
-import re
-import shlex
-import subprocess
 import sys
 from pathlib import Path
 
-import httpx
 import pytest
 
-from support.redis_servers import free_port
-from support.workers import eventually
+from docs.reader import DOCS, WALKTHROUGHS, reading
 
-pytestmark = pytest.mark.slow
-
-DOCS = Path(__file__).parents[2] / "docs"
-SERVERS = ("rota worker", "rota dashboard", "flask")
-VARYING = re.compile(r"^\d\d:\d\d:\d\d |  \[.*\]$")
-"""The time, id and duration in a log line."""
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]  # they install packages
 
 
-class Reader:
-    def __init__(self, folder: Path) -> None:
-        self.folder = folder
-        self.servers: dict[str, subprocess.Popen] = {}
-        self.output = folder / "output.log"
-        self.environment = {name: value for name, value in os.environ.items() if not name.startswith(("ROTA_", "PYTEST_"))}
-        self.environment["PYTHONUNBUFFERED"] = "1"
-
-    def save(self, text: str) -> None:
-        path = self.folder / text.splitlines()[0].removeprefix("# ")
-        path.parent.mkdir(parents=True, exist_ok=True)
-        path.write_text(text)
-        if path.parent != self.folder:
-            (path.parent / "__init__.py").touch()
-
-    def type(self, line: str) -> None:
-        words = shlex.split(line)
-        if words[0] == "curl":
-            eventually(lambda: httpx.post(words[-1], timeout=60, trust_env=False).is_success)
-            return
-        command = [sys.executable, *words[1:]] if words[0] == "python" else [sys.executable, "-m", *words]
-        if not line.startswith(SERVERS):
-            subprocess.run(command, cwd=self.folder, env=self.environment, check=True, timeout=120)
-            return
-        self.stop(line)
-        if line.startswith("rota dashboard"):
-            command += ["--port", str(free_port())]
-        with self.output.open("a") as output:
-            self.servers[line] = subprocess.Popen(command, cwd=self.folder, env=self.environment, stdout=output, stderr=output)
-        if line.startswith("rota dashboard"):
-            self.see("Dashboard: http")
-
-    def see(self, text: str) -> None:
-        eventually(lambda: VARYING.sub("", text) in self.output.read_text())
-
-    def stop(self, line: str) -> None:
-        if server := self.servers.pop(line, None):
-            server.terminate()
-            server.wait(60)
+@pytest.fixture(scope="module")
+def installed(tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
+    """The variables of a terminal in which the installation page was followed."""
+    environment = {name: value for name, value in os.environ.items() if not name.startswith(("ROTA_", "PYTEST_", "PYTHON"))}
+    python = tmp_path_factory.mktemp("python")
+    # Whole lines, as on a terminal: unbuffered, the words of a `print` would mix with another thread's log line.
+    (python / "sitecustomize.py").write_text("import sys\nsys.stdout.reconfigure(line_buffering=True)\n")
+    environment |= {"PYTHONPATH": str(python), "NO_PROXY": "127.0.0.1", "no_proxy": "127.0.0.1"}
+    # Of the tests' own environment only Python is on the path, so that a missing installation shows.
+    (python / "python3").symlink_to(Path(sys.executable).resolve())
+    others = [folder for folder in os.get_exec_path() if Path(folder) != Path(sys.prefix, "bin")]
+    environment["PATH"] = os.pathsep.join([str(python), *others])
+    with reading(tmp_path_factory.mktemp("installed"), environment) as reader:
+        reader.follow(DOCS / "getting-started" / "installation.md")
+    return reader.environment
 
 
-@pytest.mark.parametrize("page", ["getting-started/tutorial.md", "how-to/project-layout.md"])
-def test_a_page_works_from_an_empty_folder(page: str, tmp_path: Path) -> None:
-    text = (DOCS / page).read_text("utf-8").replace("8000", str(free_port()))
-    reader, seen = Reader(tmp_path), 0
-    try:
-        for language, block in re.findall(r"(?ms)^```(\w+)\n(.*?)^```", text):
-            if language in {"python", "ini"}:
-                reader.save(block)
-            elif language == "console":
-                for line in block.splitlines():
-                    reader.type(line.removeprefix("$ "))
-            elif reader.servers:
-                for line in block.splitlines():
-                    reader.see(line)
-                    seen += 1
-        assert seen
-        assert all(server.poll() is None for server in reader.servers.values())
-    finally:
-        for line in list(reader.servers):
-            reader.stop(line)
+@pytest.mark.parametrize("page", WALKTHROUGHS, ids=lambda page: page.stem)
+def test_a_page_works_from_an_empty_folder(page: Path, installed: dict[str, str], tmp_path: Path) -> None:
+    with reading(tmp_path, installed) as reader:
+        reader.follow(page)
+        assert reader.lines_read
+
+
+@pytest.mark.parametrize("page", sorted((DOCS / "how-to").glob("*.md")), ids=lambda page: page.stem)
+def test_a_how_to_runs_beside_a_real_worker(page: Path) -> None:
+    assert page in WALKTHROUGHS
+    assert "memory://" not in page.read_text("utf-8")
