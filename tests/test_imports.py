@@ -2,6 +2,7 @@
 
 import subprocess
 import sys
+from functools import cache
 
 import pytest
 
@@ -20,6 +21,7 @@ def test_enqueueing_into_a_sqlite_store_does_not_import(module: str) -> None:
     assert module not in _imported_by("import rota; app = rota.Rota('memory://'); app.task(name='t')(lambda: None).enqueue()")
 
 
+@cache
 def _imported_by(code: str) -> set[str]:
     program = f"{code}\nimport sys\nprint(*sys.modules)"
     done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True)
