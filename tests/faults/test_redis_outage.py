@@ -283,7 +283,7 @@ def test_nothing_piles_up_while_the_server_is_unavailable_and_each_scheduled_run
 def test_a_step_waits_for_the_store_however_long_it_is_down(
     frail_redis: RedisServer, url: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("rota.execution.steps._SAVE_SECONDS", 0.5)
+    monkeypatch.setattr("rota.execution.steps.run._SAVE_SECONDS", 0.5)
     restarts = []
 
     def charge() -> None:

@@ -33,7 +33,6 @@ class Orders:
             job = current_job()
             job.step("charge", self.ran.append, "charge")
             job.gather("labels", label, [(1,), (2,)])
-            self.save(stored_name("approval", EXPECTS, 0), describe_type(Approval))
             approval = job.receive("approval", Approval)
             job.step("<b>ship", self.ran.append, "ship")
             if self.broken:

@@ -106,15 +106,32 @@ def test_retries_edits_and_other_signals_do_not_skip_or_extend_the_wait(timed):
     assert job.refresh().status == "failed"
 
 
-def test_a_value_of_the_wrong_type_fails_the_job_until_it_starts_over(app):
+def test_a_value_of_the_wrong_type_fails_the_job_and_a_retry_drops_it(app):
     job = declare_ask(app).enqueue()
     job.signal("approval", {"ok": "yes"})
     app.drain()
     assert (job.refresh().status, job.attempt) == ("failed", 1)
     assert "the signal 'approval' does not fit its type: value.ok" in job.reason
-    assert job.retry(fresh=True).signal("approval", Decision(ok=False))
+    assert job.retry().signal("approval", Decision(ok=False))
     app.drain()
     assert job.result() is False
+
+
+def test_a_signal_that_the_job_acted_on_is_not_dropped_when_a_deploy_changes_its_type(timed):
+    kinds = [int]
+
+    @timed.task
+    def ask() -> None:
+        current_job().receive("amount", kinds[0])
+        current_job().sleep("wait", 60)
+
+    job = ask.enqueue()
+    job.signal("amount", 5)
+    timed.drain()
+    kinds[0] = str
+    drain_through(timed, minutes=1)
+    assert "from_step='amount'" in job.refresh().reason
+    assert not job.retry().signal("amount", "six")
 
 
 def test_waiting_again_for_a_signal_that_timed_out_fails_instead_of_looping(memory):

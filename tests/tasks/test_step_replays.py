@@ -1,22 +1,17 @@
 """A job with steps behaves like its function run once: caught errors, stops, attempts, and the calls of a gather."""
 
 import asyncio
-import errno
 import threading
 import time
 import uuid
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
-from decimal import Decimal
-from enum import Enum
-from types import SimpleNamespace
 
 import pytest
 
-from rota import Abandon, JobFailed, Retry, Snooze, StepFailed, current_job
+from rota import Abandon, JobFailed, Retry, Snooze, current_job
 from rota.admin.waits import steps_of
-from rota.codec.step_errors import SavedError, decode_error, encode_error, restore_error, save_error
 from support.workers import eventually, working
 
 
@@ -85,7 +80,7 @@ def test_an_error_that_was_compensated_fails_the_job_at_once_and_in_a_manual_ret
     assert len(memory.drain()) == 1
     assert (job.refresh().status, shop.log) == ("failed", ["refund"])
     assert job.reason.startswith("no courier")
-    assert "fresh=True" in job.reason
+    assert "from_step=" in job.reason
 
 
 def test_an_error_that_no_step_follows_is_retried(memory, shop):
@@ -180,48 +175,12 @@ def test_a_step_that_the_task_timed_out_stays_timed_out(memory, shop, in_handler
     assert (shop.log[-1], shop.calls) == ("refund", 1)
 
 
-class HttpError(OSError):
-    def __init__(self, *, response):
-        super().__init__(f"status {response.status}")
-        self.response, self.retries = response, 2
-
-
 class Shy(Exception):
     def __init__(self):
         self.secret = object()
 
     def __str__(self):
         return f"shy {self.secret is not None}"
-
-
-def restored(error):
-    return restore_error(decode_error(encode_error(save_error(error))))
-
-
-def test_a_saved_error_keeps_its_class_message_and_plain_attributes():
-    class Local(KeyError):
-        pass
-
-    group = ExceptionGroup("both", [ValueError(1), Shy()])
-    for error in (Local("k"), OSError(errno.ENOENT, "gone", "file"), Shy(), Snooze(5), group, ValueError(object(), "\0")):
-        assert isinstance(restored(error), type(error))
-        assert str(restored(error)) == save_error(error).message
-    assert restored(OSError(errno.ENOSPC, "full")).errno == errno.ENOSPC
-    assert restored(group).subgroup(Shy) is not None
-    error = restored(HttpError(response=SimpleNamespace(status=404, raw=object())))
-    assert (type(error), error.response.status, error.retries) == (HttpError, 404, 2)
-
-
-class Code(Enum):
-    DECLINED = 1
-
-
-def test_a_saved_error_keeps_enums_slots_and_its_cause():
-    error = OSError(errno.ENOENT, "gone", "file")
-    error.code, error.amounts, error.__cause__ = Code.DECLINED, {1: (Decimal("1.50"),)}, TimeoutError("slow")
-    again = restored(error)
-    assert (again.filename, again.code, again.amounts) == ("file", Code.DECLINED, {1: (Decimal("1.50"),)})
-    assert type(again.__cause__) is TimeoutError
 
 
 @pytest.mark.parametrize("use", [lambda e: e.secret == 1, lambda e: bool(e.secret), lambda e: getattr(e.secret, "code", None)])
@@ -380,7 +339,7 @@ def test_a_retry_does_not_repeat_a_deleted_job_that_may_have_gathered_some(memor
     job.retry()
     memory.drain()
     assert (job.refresh().status, shop.calls) == ("failed", 1)
-    assert "fresh=True" in job.reason
+    assert "from_step=" in job.reason
 
 
 def test_a_debounced_call_does_not_replace_a_job_with_steps(app):
@@ -394,12 +353,6 @@ def test_a_debounced_call_does_not_replace_a_job_with_steps(app):
     app.drain()
     second = publish.using(key="page", replace=True).enqueue(2)
     assert [run_to_end(app, job).result() for job in (first, second)] == [[1, 1], [2, 2]]
-
-
-def test_an_error_of_an_unknown_class_is_a_step_failed_with_its_known_base():
-    error = restore_error(SavedError([("missing.module", "Declined"), ("builtins", "ValueError")], "no"))
-    assert (isinstance(error, StepFailed), isinstance(error, ValueError), str(error)) == (True, True, "no")
-    assert str(restore_error(SavedError([("os", "system")], "no"))) == "system: no"
 
 
 @pytest.mark.parametrize("how", ["return", "raise", "step", "inside a step"])
@@ -419,7 +372,7 @@ def test_a_swallowed_suspension_still_suspends(memory, shop, how):
 
     job = order.enqueue()
     memory.drain()
-    assert (job.refresh().status, shop.log, [step.name for step in memory.store.steps(job.id)]) == ("scheduled", [], ["wait"])
+    assert (job.refresh().status, shop.log, [step.name for step in job.steps()]) == ("scheduled", [], ["wait"])
     assert run_to_end(memory, job).status == "succeeded"
 
 
@@ -585,6 +538,8 @@ CALLS = {
     "the next page of ids": ([10_000_000, 10_000_001], [10_000_002, 10_000_003], None),
     "another uuid": ([str(uuid.uuid4())], [str(uuid.uuid4())], None),
     "a time in milliseconds": ([int(NOW * 1000)], [int(NOW * 1000) + 1], [int(NOW * 1000)]),
+    "a coordinate": ([48.856613], [52.520008], None),
+    "labelled coordinates": ([("from", 48.856613), ("to", 41.9028)], [("from", 52.520008), ("to", 59.9139)], None),
     "a time": ([NOW], [NOW + 1], [NOW]),
     "reordered with a time": ([("bo", NOW), ("cy", NOW)], [("cy", NOW + 1), ("bo", NOW + 1)], ["cy", "bo"]),
     "replaced with a time": ([("bo", NOW), ("cy", NOW)], [("abe", NOW + 1), ("bo", NOW + 1)], None),

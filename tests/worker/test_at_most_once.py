@@ -112,7 +112,7 @@ def test_its_steps_go_on_until_the_shutdown_timeout(app: Rota) -> None:
 
 @IN_MEMORY
 def test_an_outage_that_outlasts_its_wait_does_not_repeat_it(app: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("rota.execution.steps._OUTAGE_SECONDS", 0.0)
+    monkeypatch.setattr("rota.execution.steps.run._OUTAGE_SECONDS", 0.0)
 
     class Unreadable(Observed):
         def steps(self, job: str) -> None:

@@ -33,6 +33,14 @@ def running_loop() -> AbstractEventLoop | None:
     return loop
 
 
+def has_ready_callback(loop: AbstractEventLoop, matches: Callable[[Context], bool]) -> bool | None:
+    """Return whether the loop is about to run a callback in a matching context, or `None` if this kind of loop hides that."""
+    try:
+        return any(matches(handle._context) for handle in loop._ready.copy())  # type: ignore[attr-defined]
+    except AttributeError:
+        return None
+
+
 def call_outside_loop(call: Callable[[], T]) -> T:
     """Make the call in this thread, or in another if this one is running an event loop."""
     if running_loop() is None:

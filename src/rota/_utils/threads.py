@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import sys
 import threading
-from collections.abc import Awaitable, Callable
+from collections import deque
+from collections.abc import Awaitable, Callable, Coroutine
 from contextlib import suppress
 from contextvars import copy_context
 from functools import partial
@@ -20,31 +21,74 @@ async def in_new_thread(call: Callable[[], T], name: str = "rota-inline") -> T:
 
     A pool would not do: the call may wait for coroutines that need the pool's threads.
     """
-    loop = running_loop()
-    if loop is None:
-        return await without_asyncio(call)
-    ended = loop.create_future()
-    values: list[T] = []
-    errors: list[BaseException] = []
+    return await SerialThread(name).run(call)
 
-    def run() -> None:
-        try:
-            values.append(call())
-        except BaseException as error:  # noqa: BLE001  # raised again in the awaiting coroutine
-            errors.append(error)
-        with suppress(RuntimeError):  # the loop is closed, so nothing awaits the result
-            loop.call_soon_threadsafe(lambda: None if ended.done() else ended.set_result(None))
 
-    thread = threading.Thread(target=copy_context().run, args=(run,), name=name, daemon=False)
+class SerialThread:
+    """Runs the blocking calls of coroutines one after another, in one thread that lasts while there are any."""
+
+    def __init__(self, name: str) -> None:
+        self._name = name
+        self._calls: deque[tuple[Callable[[], None], Callable[[threading.Thread | None], None]]] = deque()
+        self._lock = threading.Lock()
+
+    async def run(self, call: Callable[[], T]) -> T:
+        """Make a call in a copy of the caller's context. If the caller is cancelled, the call is made all the same."""
+        loop = running_loop()
+        if loop is None:
+            return await without_asyncio(call)
+        ended = loop.create_future()
+        values: list[T] = []
+        errors: list[BaseException] = []
+
+        def run() -> None:
+            try:
+                values.append(call())
+            except BaseException as error:  # noqa: BLE001  # raised again in the awaiting coroutine
+                errors.append(error)
+
+        def report(ending: threading.Thread | None) -> None:
+            with suppress(RuntimeError):  # the loop is closed, so nothing awaits the result
+                loop.call_soon_threadsafe(lambda: None if ended.done() else ended.set_result(ending))
+
+        with self._lock:
+            self._calls.append((partial(copy_context().run, run), report))
+            is_first = len(self._calls) == 1
+        if is_first:
+            try:
+                threading.Thread(target=self._serve, name=self._name, daemon=False).start()
+            except RuntimeError:  # the interpreter is exiting, or the system is out of threads
+                self._serve()
+        if (ending := await ended) not in (None, threading.current_thread()):
+            ending.join()  # it has nothing left to do
+        if errors:
+            raise errors.pop()
+        return values[0]
+
+    def _serve(self) -> None:
+        is_last = False
+        while not is_last:
+            run, report = self._calls[0]
+            run()
+            with self._lock:
+                self._calls.popleft()
+                is_last = not self._calls
+            report(threading.current_thread() if is_last else None)
+
+
+def run_to_end(coroutine: Coroutine[Any, Any, T]) -> T:
+    """Run a coroutine that never yields, so that blocking code can share it."""
     try:
-        thread.start()
-    except RuntimeError:  # the interpreter is exiting, or the system is out of threads
-        return call()
-    await ended
-    thread.join()  # it has nothing left to do
-    if errors:
-        raise errors.pop()
-    return values[0]
+        coroutine.send(None)
+    except StopIteration as end:
+        value: T = end.value
+        return value
+    raise RuntimeError("a blocking call has awaited something")
+
+
+def current_flow() -> object:
+    """Return the running asyncio task, or else the thread."""
+    return (running_loop() and sys.modules["asyncio"].current_task()) or threading.current_thread()
 
 
 async def without_asyncio(call: Callable[[], T]) -> T:

@@ -187,6 +187,7 @@ class Rota:
         at_most_once: bool = False,
         soft_timeout: float | timedelta | str | None = None,
         fair: Callable[..., object] | None = None,
+        strict_steps: bool = False,
     ) -> TaskDecorator: ...
     @hint_keywords("declaration")
     def task(
@@ -208,6 +209,7 @@ class Rota:
         at_most_once: bool = False,
         soft_timeout: float | timedelta | str | None = None,
         fair: Callable[..., object] | None = None,
+        strict_steps: bool = False,
     ) -> Any:
         """Declare a function as a task, with `@app.task` or `@app.task(queue="mail")`.
 
@@ -226,6 +228,7 @@ class Rota:
         - `rate`: a rate limit across all workers: a string such as `"10/m"`, a `Limit` or a list of these. Starts are evenly
           spaced unless a `Limit` has a `burst`.
         - `fair`: a function of the job's arguments that returns its tenant. Tenants with due jobs take turns.
+        - `strict_steps`: fail a job that skips saved steps when it runs again, instead of recording a warning.
 
         Raises `ConfigError` for an invalid option or a duplicate name.
         """
@@ -249,6 +252,7 @@ class Rota:
             check_name("task", name)
         check_flag("keep_result", keep_result)
         check_flag("isolated", isolated)
+        check_flag("strict_steps", strict_steps)
 
         def declare(function: Callable[..., Any]) -> Task[..., Any, Any]:
             check_function(function)
@@ -270,6 +274,7 @@ class Rota:
                 at_most_once=at_most_once,
                 soft_timeout=soft_limit,
                 fair=None if fair is None else FairKey(task_name, function, fair),
+                strict_steps=strict_steps,
             )
             self._register(task)
             return task

@@ -20,6 +20,7 @@ from rota.app.schedules import ScheduleEdit
 from rota.app.signals import Signal
 from rota.app.step_scope import StepScope
 from rota.app.together import Together, parents_together
+from rota.codec import Signature
 from rota.errors import ArgumentsError, ConfigError, JobNotFound, NotSupported, ResultError
 from rota.execution.eager import run_eagerly
 from rota.execution.eager_workflows import EagerWorkflows
@@ -59,6 +60,8 @@ class Client:
         self.app = app
         self.max_payload = app.max_payload
         self.hooks = app.hooks
+        self.replays_always = False
+        """Set by `rota.testing.replay_after_each_step`."""
         self.batcher = AsyncBatcher(self._insert_batch, partial(self._insert_batch, again=True))
         self.eager_workflows = EagerWorkflows(lambda job: self._enqueue_eagerly([job]))
         self._inserting = threading.local()
@@ -265,6 +268,9 @@ class Client:
     def keeps_result(self, task: str) -> bool | None:
         """Return whether the task keeps its results, or `None` if it is not declared here."""
         return None if (known := self.app.tasks.get(task)) is None else known.keep_result
+
+    def signature_of(self, task: str) -> Signature | None:
+        return None if (known := self.app.tasks.get(task)) is None else known.signature
 
     def runs_at_most_once(self, task: str) -> bool:
         """Return whether the task is declared here with `at_most_once`."""

@@ -22,6 +22,7 @@ TASK_OPTIONS = (
     "at_most_once",
     "soft_timeout",
     "fair",
+    "strict_steps",
 )
 APP_OPTIONS = ("keep_succeeded", "keep_failed", "keep_cancelled", "max_payload", "history")
 DASHBOARD_OPTIONS = ("trusted_origins", "redact", "title", "links", "refresh", "max_wait", "max_pause", "ignore")

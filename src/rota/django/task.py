@@ -36,6 +36,7 @@ class RotaTask(Task):  # type: ignore[misc]
     at_most_once: Any = UNSET
     soft_timeout: Any = UNSET
     fair: Any = UNSET
+    strict_steps: Any = UNSET
 
     def using(
         self,

@@ -8,6 +8,7 @@ from contextvars import copy_context
 from typing import Any, assert_never
 
 from rota._utils.contexts import own_copies
+from rota.codec.failures import reporting
 from rota.errors import StoreError
 from rota.execution.attempt import Attempt
 from rota.execution.before_hooks import HookLoop, handle_hook_error
@@ -94,7 +95,7 @@ class AfterHooks:
     def _call_one(self, hook: Hook, job: CurrentJob, argument: object, context: str | None) -> None:
         enter(job)
         try:
-            with own_copies(), ExitStack() as contexts:
+            with own_copies(), reporting(), ExitStack() as contexts:
                 if context is not None and self._restore is not None:
                     self._restore(context)
                 self._enter_contexts(contexts, job)

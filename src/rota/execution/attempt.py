@@ -18,7 +18,7 @@ from msgspec.structs import replace
 from rota._utils.clock import SECOND, Micros, machine_now, monotonic, monotonic_ns
 from rota._utils.contexts import mutable, own_copies
 from rota._utils.memory import clear_frames
-from rota._utils.threads import in_new_thread
+from rota._utils.threads import current_flow, in_new_thread, run_to_end
 from rota.codec import failure_of
 from rota.codec.json_values import check_size
 from rota.codec.pending import PENDING_PREFIX
@@ -29,7 +29,7 @@ from rota.execution.before_hooks import acall_wrapped, call_wrapped
 from rota.execution.inputs import filled_arguments
 from rota.execution.steps import Steps
 from rota.model import SUCCEEDED, Again, Cancelled, Claimed, Completion, Failed, Failure, Link, Outcome, Permits, Succeeded
-from rota.model.control import Abandon, Halt, Snooze, Suspend, find_job_control
+from rota.model.control import Abandon, Halt, Retry, Snooze, Suspend, find_job_control
 from rota.model.jobs import EXPIRED
 from rota.rules.limit_sizes import Rate
 from rota.rules.options import timeout_in
@@ -80,6 +80,7 @@ class Attempt:
         "ended",
         "finished",
         "finishing",
+        "flow",
         "interrupted",
         "job",
         "may_have_run",
@@ -153,6 +154,8 @@ class Attempt:
         """When the job began to wait for a slot, from `monotonic`."""
         self.waited_at = -math.inf
         """When the task last polled for another job in `Job.wait`, from `monotonic`."""
+        self.flow: object = None
+        """The asyncio task or thread that calls the task function."""
         self._steps: Steps | None = None
         self.wrapped = False
         """Whether `around` hooks were called for this attempt and, in an isolated process, ran to their end."""
@@ -246,6 +249,13 @@ class Attempt:
                 self._steps = Steps(self)
             return self._steps
 
+    @property
+    def may_have_steps(self) -> bool:
+        """Whether the task has used steps, or an earlier run may have saved some. A process opens no store to find out."""
+        if self._steps is not None or self.job.claim == 1:
+            return self._steps is not None
+        return self.task.strict_steps or self.task.client.app.lazy_store.is_open
+
     def link_store(self) -> WorkflowStore:
         return self.task.client.link_store()
 
@@ -300,6 +310,8 @@ class Attempt:
         `finishing`, so at least one of the two sees the other.
         """
         self.check_not_halted()
+        if self._steps is not None:
+            self._steps.check_nothing_skipped()
         if result is not UNSET and not self.task.keep_result:
             raise ConfigError(
                 f"finish_within got a result, but {self.task.name} keeps none: declare it with @app.task(keep_result=True)"
@@ -312,7 +324,7 @@ class Attempt:
                 "roll back your transaction"
             )
         self.result = success.result
-        items = [] if self._steps is None or self._steps.writer is None else self._steps.writer.unwritten()
+        items = [] if self._steps is None else self._steps.streams.unwritten()
         return Completion(self.job.id, self.job.claim, success, self.took, places=self.permits), self.progress, items
 
 
@@ -349,6 +361,7 @@ async def aperform(attempt: Attempt) -> Outcome:
         args, kwargs = attempt.task.signature.decode_to_run(text)
         job = CurrentJob(attempt.job, attempt)
         enter(job)
+        attempt.flow = current_flow()
         copies = own_copies() if mutable.get() else None
         try:
             if attempt.job.context is not None:
@@ -357,11 +370,15 @@ async def aperform(attempt: Attempt) -> Outcome:
                 value = await _awrapped(attempt, job, args, kwargs)
             else:
                 value = await (attempt.task.entry_point or attempt.task.function)(*args, **kwargs)
+        except BaseException as error:
+            if attempt._steps is not None and not isinstance(error, GeneratorExit):
+                await attempt._steps.finish(error, blocking=False)
+            raise
         finally:
             if copies is not None:
                 copies.__exit__(*sys.exc_info())
-            if attempt._steps is not None and attempt._steps.writer is not None:
-                await in_new_thread(attempt._steps.end_streams)
+        if attempt.may_have_steps:
+            await attempt.steps().finish(None, blocking=False)
         _check_returned(attempt, value)
     except BaseException as error:  # noqa: BLE001  # as above; a cancellation arrives here too
         return _failed(attempt, error)
@@ -395,18 +412,31 @@ def classify_error(attempt: Attempt, error: BaseException) -> End:
             if error.error is None:
                 return _stopped(attempt.stop or LOST)
             error = error.error
-        elif reason is None and (advice := (final := steps.why_final(error)) or steps.why_stuck()) is not None:
-            control = find_job_control(error)
-            if isinstance(control, Snooze) and not final:
-                log.warning("job %s (%s) is snoozed, and %s", attempt.job.id, attempt.job.task, advice)
-            elif final or not isinstance(control, Suspend | Abandon):
-                failure = failure_of(cause := error if final else control or error)
-                return Raised(cause, replace(failure, message=f"{failure.message or failure.type} ({advice})"), bool(final))
+        elif reason is None and (end := _after_saved_error(attempt, steps, error)) is not None:
+            return end
     if (control := find_job_control(error)) is not None:
         return Raised(control, failure_of(control))
     if reason is None:
         return Raised(error, failure_of(error))
     return _stopped(reason)
+
+
+def _after_saved_error(attempt: Attempt, steps: Steps, error: BaseException) -> Raised | None:
+    """Return the end of a run that has not got past the saved error of a step, with the way out."""
+    control = find_job_control(error)
+    cause: BaseException | None = control
+    advice: str | None
+    if final := steps.errors.why_final(error):
+        advice, cause = final, error
+    elif isinstance(control, Suspend | Abandon) or (advice := steps.errors.why_stuck()) is None:
+        return None
+    elif isinstance(control, Snooze):
+        if (in_handler := steps.errors.why_stuck(error)) is None:
+            log.warning("job %s (%s) is snoozed, and %s", attempt.job.id, attempt.job.task, advice)
+            return None
+        advice, cause = in_handler, Retry(control.wait / SECOND, str(control))  # every replay gets here, so it uses attempts
+    failure = failure_of(error if final else control or error)
+    return Raised(cause or error, replace(failure, message=f"{failure.message or failure.type} ({advice})"), bool(final))
 
 
 def not_started(attempt: Attempt) -> End:
@@ -492,18 +522,25 @@ def _stopped(reason: str, *, started: bool = True) -> End:
 def _call(attempt: Attempt, args: tuple[Any, ...], kwargs: dict[str, Any]) -> object:
     job = CurrentJob(attempt.job, attempt)
     enter(job)
+    attempt.flow = current_flow()
     copies = own_copies() if mutable.get() else None  # no `with`, which would cost every job two calls
     try:
         if attempt.job.context is not None:
             attempt.task.client.restore_context(attempt.job.context)
         if attempt.task.hooks.has_before:
-            return _wrapped(attempt, job, args, kwargs)
-        return (attempt.task.entry_point or attempt.task.function)(*args, **kwargs)
+            value = _wrapped(attempt, job, args, kwargs)
+        else:
+            value = (attempt.task.entry_point or attempt.task.function)(*args, **kwargs)
+    except BaseException as error:
+        if attempt._steps is not None:
+            run_to_end(attempt._steps.finish(error, blocking=True))
+        raise
     finally:
         if copies is not None:
             copies.__exit__(*sys.exc_info())
-        if attempt._steps is not None:
-            attempt._steps.end_streams()
+    if attempt.may_have_steps:
+        run_to_end(attempt.steps().finish(None, blocking=True))
+    return value
 
 
 def _wrapped(attempt: Attempt, job: CurrentJob, args: tuple[Any, ...], kwargs: dict[str, Any]) -> object:

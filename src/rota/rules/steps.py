@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
-import re
 from base64 import urlsafe_b64encode
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
+from datetime import datetime
 from hashlib import blake2b
 from typing import NamedTuple
+
+import msgspec
 
 from rota._utils.clock import SECOND, Micros
 
@@ -20,7 +23,7 @@ GATHER = "gather"
 STREAM = "stream"
 """The tag of a stream, whose items are the links from 1 up."""
 SEEN = "seen"
-"""The tag of a mark that records when a concurrent wait first found its signal."""
+"""The tag of a `rota.rules.replay.Mark`."""
 EXPECTS = "expects"
 """The tag of a mark that describes the type of a signal. It precedes the wait. The one with the highest number counts."""
 REJECTED = "rejected"
@@ -32,10 +35,6 @@ ONCE = "once"
 _SEPARATOR = "\x1f"
 """A step's own name has no control characters."""
 _DIGEST_LENGTH = 8
-_GENERATED_DIGITS = 8
-"""A time or a random number has at least this many digits."""
-_TIMESTAMP = re.compile(r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d")
-_NUMBER = re.compile(r"(?:^|:)(\d+)(\.\d+)?}?$")
 _DAY = 86_400
 
 
@@ -52,6 +51,16 @@ def split_name(stored: str) -> tuple[str, str]:
     """
     step, _, rest = stored.partition(_SEPARATOR)
     return step, rest.partition(_SEPARATOR)[0]
+
+
+def number_in(stored: str) -> int:
+    """Return the number in a stored name that has a tag."""
+    return int(stored.rpartition(_SEPARATOR)[2])
+
+
+def retry_from(step: str) -> str:
+    """Return the advice for a job that cannot get past a saved step."""
+    return f"retry the job from that step (from_step={step!r}, --from-step)"
 
 
 class Match(NamedTuple):
@@ -71,8 +80,8 @@ def call_keys(calls: Iterable[Sequence[str]]) -> dict[str, int]:
 def match_calls(saved: Mapping[str, int], calls: Sequence[Sequence[str]], now: Micros) -> Match | None:
     """Find the job of each call among the `saved` keys, or return `None` if a call has none. A call is a list of JSON values.
 
-    An argument that differs in every call, such as the current time, is ignored if the others still tell the calls apart, or if
-    it looks like the current time.
+    An argument that differs in every call is ignored if it is within a day of `now`, or if it is no fraction and the other
+    arguments still tell the calls apart. Jobs that pass the current time or a request id rely on that.
 
     >>> saved = call_keys([['"bo"'], ['"cy"']])
     >>> match_calls(saved, [['"cy"'], ['"bo"']], 0).positions, match_calls(saved, [['"abe"'], ['"bo"']], 0)
@@ -88,8 +97,9 @@ def match_calls(saved: Mapping[str, int], calls: Sequence[Sequence[str]], now: M
     stable = [at for at in columns if not {call[at] for call in old}.isdisjoint(call[at] for call in new)]
     before, after = (_positions("".join(call[at] for at in stable) for call in side) for side in (old, new))
     distinct = len(after) > 1 and all(key.endswith(".0") for key in after)
-    times = all(_is_time(call[at], now) for call in calls for at in columns if at not in stable)
-    return Match([before[key] for key in after], True) if before.keys() == after.keys() and (distinct or times) else None
+    changed = [_plain(call[at]) for call in calls for at in columns if at not in stable]
+    ignored = all(_is_today(value, now / SECOND) or (distinct and not isinstance(value, float)) for value in changed)
+    return Match([before[key] for key in after], True) if before.keys() == after.keys() and ignored else None
 
 
 def _positions(digests: Iterable[str]) -> dict[str, int]:
@@ -110,10 +120,17 @@ def _split(key: str) -> list[str]:
     return [digests[at : at + _DIGEST_LENGTH] for at in range(0, len(digests), _DIGEST_LENGTH)]
 
 
-def _is_time(value: str, now: Micros) -> bool:
-    """Return whether a value is a timestamp, a long fraction, or today's Unix time in any unit. An id is none of these."""
-    if (number := _NUMBER.search(value)) is None:
-        return _TIMESTAMP.search(value) is not None
-    if number[2]:
-        return len(number[1] + number[2]) > _GENERATED_DIGITS
-    return any(abs(int(number[1][:30]) / 1000**unit - now / SECOND) < _DAY for unit in range(4))
+def _plain(text: str) -> object:
+    """Return a value, or the value of a record's field."""
+    value = msgspec.json.decode(text)
+    return next(iter(value.values())) if isinstance(value, dict) and len(value) == 1 else value
+
+
+def _is_today(value: object, now: float) -> bool:
+    """Return whether a value is within a day of `now`, as a Unix time in any unit or as an ISO 8601 date with a time."""
+    with suppress(ValueError, OverflowError, OSError):
+        if isinstance(value, int | float):
+            return any(abs(value / 1000**unit - now) < _DAY for unit in range(4))
+        if isinstance(value, str) and ":" in value:
+            return abs(datetime.fromisoformat(value).timestamp() - now) < _DAY
+    return False

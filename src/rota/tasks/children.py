@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence, Set
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from typing import Any
 
 import msgspec
+from msgspec.structs import replace
 
 from rota.codec import Signature
-from rota.codec.registry import REGISTERED
 from rota.codec.values import brief, fields_of
 from rota.errors import ConfigError
 from rota.model import Inserted, Link, NewJob
@@ -23,6 +23,7 @@ from rota.tasks.named_task import NamedTask
 from rota.tasks.task import BoundTask
 
 _MAX_FIELDS = 10
+_MAX_NAMES_LENGTH = 4_000
 _encode = msgspec.json.Encoder(order="sorted").encode
 
 
@@ -54,17 +55,41 @@ class Children:
         calls = _listed(calls)
         return _values(calls, self.new_jobs(calls))
 
-    def equal(self, calls: Iterable[Sequence[Any]], links: Iterable[Link]) -> bool:
-        """Return whether the stored jobs have these arguments once decoded. A registered type's JSON may differ each time."""
-        if not REGISTERED or self.signature is None:
-            return False
-        new, ids = list(self.new_jobs(calls)), [link.parent or "" for link in links]
-        stored = {row.id: row.args for row in self.client.rows(ids)}
-        decode = self.signature.by_name
-        try:
-            return all(decode(job.args) == decode(stored[id]) for job, id in zip(new, ids, strict=True))
-        except Exception:  # noqa: BLE001  # a job was pruned, the numbers differ, or a value's own code raised
-            return False
+    def fields(self, jobs: Iterable[NewJob]) -> list[str]:
+        """Return the names of the arguments and of the fields in them, unless they are too many to be those of types."""
+        names = {name for job in jobs for name in _names(msgspec.json.decode(job.args))}
+        return sorted(names) if sum(len(name) + 1 for name in names) <= _MAX_NAMES_LENGTH else []
+
+    def values_without_new_defaults(self, calls: Iterable[Sequence[Any]], fields: Set[str]) -> list[list[str]] | None:
+        """Like `values`, with only these `fields`. Return `None` unless the task would get the same values from those."""
+        jobs = list(self.new_jobs(calls))
+        older = [replace(job, args=msgspec.json.encode(_only(msgspec.json.decode(job.args), fields)).decode()) for job in jobs]
+        if fields and self.signature is not None:
+            decode = self.signature.by_name
+            with suppress(Exception):  # a new field is required, or a value's own code raised
+                if all(decode(job.args) == decode(old.args) for job, old in zip(jobs, older, strict=True)):
+                    return _values(calls, older)
+        return None
+
+    def find_equal(self, calls: Iterable[Sequence[Any]], links: Sequence[Link]) -> list[int] | None:
+        """Return the index of each call's job, if the stored jobs have these arguments once decoded.
+
+        The JSON may differ after a deploy, and that of a registered type each time.
+        """
+        if self.signature is None:
+            return None
+        decode, stored = (
+            self.signature.by_name,
+            {row.id: row.args for row in self.client.rows([each.parent or "" for each in links])},
+        )
+        with suppress(Exception):  # a job was pruned, a call has none, or a value's own code raised
+            left = {at: decode(stored[link.parent or ""]) for at, link in enumerate(links)}
+            positions = []
+            for new in (decode(job.args) for job in self.new_jobs(calls)):
+                positions.append(next(at for at, old in left.items() if old == new))
+                del left[positions[-1]]
+            return positions
+        return None
 
     def result(self, link: Link) -> Any:
         """Return the result of a job that succeeded."""
@@ -101,6 +126,7 @@ def children_of(task: object, client: Enqueuer) -> Children:
             lambda calls: task._new_jobs(calls, options),
             client.keeps_result(task.name),
             client.runs_at_most_once(task.name),
+            client.signature_of(task.name),
         )
     else:
         raise ConfigError(f"gather got {brief(task)}: pass a task, and its calls as a list of tuples")
@@ -133,6 +159,19 @@ def _fields(value: object) -> list[object]:
     if isinstance(value, dict) and 0 < len(value) <= _MAX_FIELDS:
         return [{name: value[name]} for name in sorted(value)]
     return [value]
+
+
+def _names(value: object) -> Iterator[str]:
+    if isinstance(value, dict):
+        yield from value
+    for item in value.values() if isinstance(value, dict) else value if isinstance(value, list) else ():
+        yield from _names(item)
+
+
+def _only(value: object, names: Set[str]) -> object:
+    if isinstance(value, dict):
+        return {name: _only(item, names) for name, item in value.items() if name in names}
+    return [_only(item, names) for item in value] if isinstance(value, list) else value
 
 
 def _has_set(value: object) -> bool:

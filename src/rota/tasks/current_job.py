@@ -251,6 +251,11 @@ def running_job() -> CurrentJob | None:
     return _current.get(None)
 
 
+def is_in_running_job(context: Context) -> bool:
+    """Return whether a context belongs to the job that is running here."""
+    return context.get(_current) is _current.get(None)
+
+
 def attempt_of(job: CurrentJob) -> Stoppable:
     """Return the attempt behind a job, for instrumentation. Reading it does not count as noticing a stop request."""
     return job._attempt

@@ -32,6 +32,8 @@ class StoredItem(msgspec.Struct, array_like=True, frozen=True, gc=False):
     total: int
     """The size of all the job's items up to this one."""
     value: msgspec.Raw
+    call: int = 0
+    """How often that run had called the step's function."""
 
 
 decode_item = msgspec.json.Decoder(StoredItem).decode
@@ -41,13 +43,15 @@ class StreamItem(tuple[int, T], Generic[T]):
     """An item of a stream, as yielded by `Job.stream`. It unpacks as `n, value`."""
 
     claim: int
-    """Which run of the job emitted it. A step that is repeated emits its items again, with a higher `claim`."""
+    """Which run of the job emitted it."""
     step: str | None
     """The innermost step in which it was emitted."""
+    try_id: str
+    """Which call of the step's function emitted it. When a step's items arrive with another, discard its earlier ones."""
 
-    def __new__(cls, pair: tuple[int, T], claim: int = 1, step: str | None = None) -> Self:
+    def __new__(cls, pair: tuple[int, T], claim: int = 1, step: str | None = None, call: int = 0) -> Self:
         item = super().__new__(cls, pair)
-        item.claim, item.step = claim, step
+        item.claim, item.step, item.try_id = claim, step, f"{claim}.{call}"
         return item
 
     @property
@@ -112,6 +116,6 @@ class StreamReader:
     def _item(self, n: int, text: str) -> StreamItem[Any]:
         stored = decode_item(text)
         try:
-            return StreamItem((n, self._decode(bytes(stored.value).decode())), stored.claim, stored.step)
+            return StreamItem((n, self._decode(bytes(stored.value).decode())), stored.claim, stored.step, stored.call)
         except ArgumentsError as error:
             raise ResultError(f"job {self._job}, item {n}: {error}") from None

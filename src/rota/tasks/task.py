@@ -270,6 +270,7 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
         at_most_once: bool = False,
         soft_timeout: Micros | None = None,
         fair: FairKey | None = None,
+        strict_steps: bool = False,
     ) -> None:
         super().__init__(self, options)
         self._client = desk
@@ -288,6 +289,7 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
         self.keep_result = keep_result
         self.isolated = isolated
         self.at_most_once = at_most_once
+        self.strict_steps = strict_steps
         self.is_coroutine = is_coroutine
         self.limits = limits
         self.fair = fair

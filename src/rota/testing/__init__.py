@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     )
     from rota.testing.clock import Clock
     from rota.testing.drain import adrain_through, drain_through
+    from rota.testing.replays import replay_after_each_step
     from rota.testing.stores import emptied, fresh_store
 
 __all__ = [
@@ -35,6 +36,7 @@ __all__ = [
     "emptied",
     "enqueued",
     "fresh_store",
+    "replay_after_each_step",
 ]
 
 _MODULES = {
@@ -43,6 +45,7 @@ _MODULES = {
     "adrain_through": "drain",
     "fresh_store": "stores",
     "emptied": "stores",
+    "replay_after_each_step": "replays",
 }
 """The module of each name that is not an assertion."""
 

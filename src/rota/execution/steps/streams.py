@@ -1,4 +1,4 @@
-"""Buffers the items that an attempt emits, and writes them in batches from a thread."""
+"""Buffers the items that a run emits, and writes them in batches from a thread."""
 
 from __future__ import annotations
 
@@ -6,12 +6,18 @@ import threading
 import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
+from functools import partial
 
 import msgspec
 
 from rota._utils.clock import monotonic
-from rota.errors import PayloadTooLarge, StoreError
+from rota.codec.untyped import encode_value
+from rota.errors import LeaseLost, PayloadTooLarge, StoreError
+from rota.execution.inputs import suspended_if_unavailable
+from rota.execution.steps.run import Call, Run
 from rota.model import Claimed, Link, State
+from rota.model.control import Halt
+from rota.rules.options import check_name
 from rota.rules.steps import STREAM, stored_name
 from rota.tasks.streams import StoredItem, decode_item
 
@@ -25,6 +31,59 @@ _INTERVAL = 0.025
 _RETRY_DELAY = 0.25
 _IDLE_TIMEOUT = 5.0
 """Seconds without an item after which the thread ends."""
+
+
+class Streams:
+    """The streams of a run."""
+
+    def __init__(self, run: Run) -> None:
+        self._run = run
+        self._writer: StreamWriter | None = None
+
+    @property
+    def is_open(self) -> bool:
+        return self._writer is not None
+
+    def open(self) -> StreamWriter:
+        """Read the numbers of the last items."""
+        job, client = self._run.job, self._run.client
+        write = partial(client.signal_store().add_links, *self._run.claim, durable=False)
+        with suspended_if_unavailable():
+            last = self._run.signal_store().last_items(job.id) if job.claim > 1 else []
+        with self._run.lock:
+            self._writer = self._writer or StreamWriter(job, last, MAX_PAYLOADS * client.max_payload, write)
+            return self._writer
+
+    def emit(self, name: str, value: object, call: Call | None) -> None:
+        """`call` is the step in which the item is emitted."""
+        run = self._run
+        text = encode_value(value, f"the item of the stream {check_name('stream', name)!r}", run.client.max_payload)
+        if run.attempt.ended is not None:
+            raise LeaseLost(f"the attempt of job {run.job.id} ({run.job.task}) has ended: emit from the task function")
+        writer = self._writer or self.open()
+        if writer.refused:
+            run.lose()
+        writer.add(name, text, *((None, 0) if call is None else (call.step, call.number)))
+
+    def unwritten(self) -> list[Link]:
+        return [] if self._writer is None else self._writer.unwritten()
+
+    def flush(self) -> None:
+        """Write the emitted items, or end the run."""
+        if self._writer is not None:
+            self._run.persist(self._writer.flush)
+
+    def close(self) -> None:
+        """Write the last items. A failure is kept in the run's `halt`, so that it hides no error of the task."""
+        if self._writer is not None:
+            try:
+                with suppress(Halt):
+                    if not self._run.attempt.finishing:
+                        self.flush()
+                with suppress(StoreError):  # the task's transaction may have rolled back
+                    self._writer.flush()
+            finally:
+                self._writer.close()
 
 
 class StreamWriter:
@@ -45,7 +104,7 @@ class StreamWriter:
         self.refused = False
         """Whether the store has refused a write, because the job is no longer this attempt's."""
 
-    def add(self, name: str, text: str, step: str | None) -> None:
+    def add(self, name: str, text: str, step: str | None, call: int) -> None:
         value, stream = text.encode(), stored_name(name, STREAM)
         with self._changed:
             total = self._total + len(value) + len(name) + len(step or "") + _ITEM_SIZE
@@ -55,7 +114,7 @@ class StreamWriter:
                     f"{self._limit:,} bytes; emit less, or fewer and larger items, or raise max_payload"
                 )
             self._total, self._numbers[stream] = total, self._numbers.get(stream, 0) + 1
-            item = msgspec.json.encode(StoredItem(self._job.claim, step, total, msgspec.Raw(value))).decode()
+            item = msgspec.json.encode(StoredItem(self._job.claim, step, total, msgspec.Raw(value), call)).decode()
             self._buffer.append(Link(self._job.id, stream, self._numbers[stream], outcome=State.SUCCEEDED, result=item))
             if not self._has_thread:
                 with suppress(RuntimeError):  # without a thread, the next flush writes it

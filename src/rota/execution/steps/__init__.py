@@ -1,0 +1,19 @@
+"""Durable steps of one attempt: `step`, `sleep`, `gather`, `receive` and `emit` of `CurrentJob`.
+
+Each module owns one part of the state:
+
+- `run`: what ends the run, and the calls of steps that are in progress.
+- `journal`: what is saved, and the one writer that saves more.
+- `replay` and `order`: the order in which steps return, and the saved steps that the run has skipped.
+- `errors`: the errors of steps, and whether the task has caught them.
+- `waits` and `gathers`: sleeps, signals and gathered jobs.
+- `values` and `streams`: the value of a new step, and emitted items.
+
+`runner.Steps` combines them.
+"""
+
+from rota.execution.steps.gathers import GatherFailed
+from rota.execution.steps.runner import Steps
+from rota.execution.steps.waits import SignalTimeout
+
+__all__ = ["GatherFailed", "SignalTimeout", "Steps"]

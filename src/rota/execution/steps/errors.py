@@ -1,0 +1,229 @@
+"""The errors that steps have raised in a run, and whether the task has caught them.
+
+An error that the task has caught is saved for good, so that every replay takes the same branch. Among concurrent steps, that
+may not be known yet when the next step is saved. Such an error is replayed too, but forgotten if the run fails without having
+caught it.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections import Counter
+from collections.abc import Container, Iterator
+from dataclasses import dataclass
+from traceback import walk_tb
+from typing import Any, NoReturn
+from weakref import WeakSet
+
+from msgspec.structs import asdict, replace
+
+from rota._utils.loops import running_loop
+from rota.codec.step_errors import encode_error, restore_error, save_error
+from rota.execution.steps.journal import Journal
+from rota.execution.steps.replay import Replay
+from rota.execution.steps.run import Call, Run
+from rota.model.control import Halt
+from rota.rules.replay import FailedTry, Mark, StoredError
+from rota.rules.steps import retry_from
+
+CANCELLED = [("", "CancelledError")]
+"""The classes of a saved cancellation."""
+_POOLS = ("concurrent.futures.thread", "multiprocessing.pool")
+
+
+@dataclass(eq=False)
+class Raised:
+    """An exception that a call has raised into the task."""
+
+    error: BaseException
+    call: Call
+    peers: Container[object]
+    """The asyncio tasks that existed then."""
+
+    @property
+    def is_unread(self) -> bool:
+        """Whether it lies in an asyncio task or in a pool's `Future`, whose result nobody has asked for."""
+        if not self.call.in_thread:
+            return bool(getattr(self.call.flow, "_log_traceback", False))
+        return next(self._passed_pool(), False)
+
+    def _passed_pool(self) -> Iterator[bool]:
+        """Follow the exception's traceback, from where it was last caught."""
+        return (frame.f_globals.get("__name__") in _POOLS for frame, _ in walk_tb(self.error.__traceback__))
+
+    def is_behind(self, call: Call, main: object) -> bool:
+        """Return whether this call is made by code that can have seen the exception, and not by a sibling."""
+        return call.flow is main or not (call.in_thread or call.flow in self.peers)
+
+    def was_caught(self, call: Call, main: object) -> bool:
+        """Return whether this call shows that the task has caught the exception."""
+        if any(self.error is each for each in causes(sys.exception())):
+            return True
+        if self.is_unread:
+            return False
+        if self.call.in_thread and self.call.flow is not main:  # a pool's thread goes on to its next call in any case
+            return call.flow is self.call.flow and not any(self._passed_pool())
+        return call.flow is self.call.flow or self.is_behind(call, main)
+
+
+@dataclass(eq=False)
+class _Error(Raised):
+    saved: FailedTry
+    mark: str | None = None
+    """The mark that holds it until it is caught."""
+    is_read: bool = False
+    """Whether a step has begun while it lay in no task or `Future`."""
+    went_on: bool = False
+    """Whether a step has begun in code that can have seen it."""
+
+    @property
+    def may_be_caught(self) -> bool:
+        return self.went_on or (self.is_read and not (self.is_unread or self.saved.cancelled))
+
+
+class Errors:
+    """Saves and replays the errors of steps."""
+
+    def __init__(self, run: Run, journal: Journal, replay: Replay) -> None:
+        self._run = run
+        self._journal = journal
+        self._replay = replay
+        self.tries: Counter[str] = Counter()
+        """How often each step has raised in this run."""
+        self.latest: dict[str, FailedTry] = {}
+        """The error of each step whose last call has raised one."""
+        self._open: list[_Error] = []
+        self._caught: list[_Error] = []
+        self._peers: WeakSet[Any] | None = None
+
+    def peers(self) -> Container[object]:
+        """Return the asyncio tasks that exist. Errors between two steps share one copy."""
+        if (loop := running_loop()) is None:
+            return ()
+        if self._peers is None:
+            self._peers = WeakSet(sys.modules["asyncio"].all_tasks(loop))
+        return self._peers
+
+    def stored(self, call: Call) -> StoredError | None:
+        return self._journal.history.errors.get(call.ended)
+
+    def raised(self, call: Call, error: BaseException, saved: FailedTry | None = None) -> None:
+        """Note a new error of a step. It replaces an earlier one of the same call, which the task never got."""
+        saved = replace(saved or failed_try(error), seconds=self._run.seconds, inner_tries=dict(call.inner_tries))
+        with self._run.lock:
+            self._open = [each for each in self._open if each.call is not call]
+            # A replay need not come to a step that was cancelled before it began, or with its job.
+            is_ordered = (call.was_begun or call.waits) and not self._run.attempt.interrupted and self._run.halt is None
+            mark = self._replay.ended(call, saved) if is_ordered else None
+            self._open.append(_Error(error, call, self.peers(), saved, mark))
+            self.count(call, saved)
+
+    def raise_again(self, call: Call, stored: StoredError) -> NoReturn:
+        if stored.error.classes == CANCELLED:
+            self._run.abandon(
+                f"the step {call.step!r} was cancelled in an earlier run and the task went on, but this run does not cancel "
+                f"it: {retry_from(call.step)}"
+            )
+        try:
+            error = restore_error(stored.error, call.step, self._run.attempt.task.function)
+        except Halt as halt:
+            self._run.fail(halt.error or RuntimeError(halt))
+        self.replayed(call, error, stored)
+        raise error
+
+    def replayed(self, call: Call, error: BaseException, stored: StoredError) -> None:
+        with self._run.lock:
+            (self._caught if stored.mark is None else self._open).append(
+                _Error(error, call, self.peers(), stored.error, stored.mark)
+            )
+            self.count(call, stored.error)
+
+    def count(self, call: Call, saved: FailedTry) -> None:
+        """Note that a step has raised, or would have if its function had been called."""
+        self.latest[call.step] = saved
+        for name, tries in (saved.inner_tries | {call.step: call.tries + 1}).items():
+            self.tries[name], outer = tries, call.outer
+            while outer is not None:
+                outer.inner_tries[name], outer = tries, outer.outer
+
+    def note(self, call: Call) -> bool:
+        """Queue the errors that the task has caught, now that this call begins. Return whether to write before it goes on."""
+        main, due = self._run.attempt.flow, False
+        with self._run.lock:
+            self._peers = None
+            self.latest.pop(call.step, None)
+            for each in list(self._open) if self._run.halt is None else ():
+                went_on = each.is_behind(call, main)
+                # A manual retry repeats a gather or a wait unless its error is saved for good.
+                if each.call.step == call.step or each.was_caught(call, main) or (went_on and each.call.waits):
+                    self._save(each)
+                    due = True
+                    continue
+                due |= went_on and not each.went_on
+                each.went_on |= went_on
+                each.is_read |= not each.is_unread
+        return due
+
+    def forget_uncaught(self, leaving: BaseException) -> bool:
+        """Queue that the next attempt tries the steps again whose errors the task has not caught. Return whether to write."""
+        left = set(map(id, causes(leaving)))
+        with self._run.lock:
+            uncaught = [each for each in self._open if id(each.error) in left or not each.may_be_caught]
+            marks, unwritten = [each.mark for each in uncaught if each.mark], dict(self._journal.unwritten())
+            if unwritten.keys() >= set(marks):
+                return False
+            self._journal.mark("", Mark(forgotten=marks, strict=any(each.went_on for each in uncaught)))
+        return True
+
+    def why_final(self, error: BaseException) -> str | None:
+        """If every replay would raise this error again, return the advice for the job's reason."""
+        if isinstance(error, BaseExceptionGroup) and (found := next(filter(None, map(self.why_final, error.exceptions)), None)):
+            return found
+        step = next((each.call.step for each in self._caught if each.error is error), None)
+        return (
+            step and f"the job went on after this error of the step {step!r}, so the step is not repeated: {retry_from(step)}"
+        )
+
+    def why_stuck(self, error: BaseException | None = None) -> str | None:
+        """Return advice for a run that ends without a new error of a step, although a step has never got past its error.
+
+        With `error`, only if that was raised while the saved error was handled.
+        """
+        chain = list(causes(error))
+        stuck = (each for each in self._caught if each.call.step in self.latest and not each.saved.cancelled)
+        found = next((each for each in stuck if error is None or any(each.error is cause for cause in chain)), None)
+        if found is None or self._open:
+            return None
+        step = found.call.step
+        return f"the step {step!r} is not repeated, because the job went on after its error: {retry_from(step)}"
+
+    def close(self) -> None:
+        """Free the task's variables, to which errors refer."""
+        self._open, self._caught = [], []
+
+    def _save(self, error: _Error) -> None:
+        for handled in causes(sys.exception()):  # the replay of a timeout need not wait for it
+            if error.saved.cancelled and isinstance(handled, TimeoutError) and handled.__cause__ is error.error:
+                error.saved = replace(error.saved, classes=[("builtins", "TimeoutError")], cancelled=False)
+        self._open.remove(error)
+        self._caught.append(error)
+        self._journal.add(error.call.ended, encode_error(error.saved).decode())
+
+
+def failed_try(error: BaseException) -> FailedTry:
+    return FailedTry(**asdict(save_error(error)))
+
+
+def causes(error: BaseException | None) -> Iterator[BaseException]:
+    """Yield an exception, those that led to it, and the members of groups."""
+    seen: set[int] = set()
+    left = [error]
+    while left:
+        if (each := left.pop()) is not None and id(each) not in seen:
+            seen.add(id(each))
+            yield each
+            left += [each.__cause__, each.__context__, *(each.exceptions if isinstance(each, BaseExceptionGroup) else ())]
+
+
+def is_cancellation(error: BaseException) -> bool:
+    return (asyncio := sys.modules.get("asyncio")) is not None and isinstance(error, asyncio.CancelledError)

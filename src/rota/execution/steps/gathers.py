@@ -1,0 +1,167 @@
+"""Enqueues the jobs of a gather, and finds out whether they have finished."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from functools import partial
+from typing import Any
+
+import msgspec
+from msgspec.structs import replace
+
+from rota._utils.clock import Micros, machine_now
+from rota.errors import JobFailed
+from rota.execution.inputs import each_link, suspended_if_unavailable
+from rota.execution.steps.journal import Journal
+from rota.execution.steps.replay import Replay
+from rota.execution.steps.run import Call, Run
+from rota.execution.steps.waits import Waits
+from rota.model import Link, State, Transition, Waiting
+from rota.model.control import Abandon, Suspend
+from rota.rules.dependencies import AT_MOST_ONCE, LEADS_TO_ONCE, MISSING
+from rota.rules.options import check_flag
+from rota.rules.replay import FailedTry
+from rota.rules.steps import GATHER, ONCE, Match, call_keys, match_calls, retry_from, stored_name
+from rota.stores.fallback import extended, implements
+from rota.tasks.children import Children, children_of
+from rota.tasks.steps import Timeout
+
+_FIELD = "field "
+"""Begins the keys of a saved gather that name the fields in its arguments."""
+
+
+class GatherFailed(JobFailed, Abandon):
+    """A job of a `gather` did not succeed. Uncaught, this fails the job at once: another attempt would find the same."""
+
+    __module__ = "rota.execution.steps"  # stored failures have this path
+
+
+class Gathers:
+    """The gathers of a run."""
+
+    def __init__(self, run: Run, journal: Journal, replay: Replay, waits: Waits) -> None:
+        self._run = run
+        self._journal = journal
+        self._replay = replay
+        self._waits = waits
+
+    def gather(self, call: Call, task: object, calls: Iterable[Sequence[Any]], timeout: Timeout, fail_fast: bool) -> list[Any]:
+        """Return the results, or raise `Suspend` or `GatherFailed`. It blocks."""
+        run, name = self._run, call.step
+        children, deadline = children_of(task, run.client), self._waits.deadline(timeout)
+        listens, is_new = check_flag("fail_fast", fail_fast) or timeout is not None, name not in self._journal.saved
+        if listens:
+            deadline = self._waits.begin(call, stored_name(name, GATHER), deadline)
+        if is_new:
+            self._enqueue(call, children, calls)
+        with suspended_if_unavailable():
+            counts = run.reader().waiting([run.job.id], name).get(run.job.id)
+            if counts is not None and counts.open:
+                self._wait(call, counts, deadline if listens else None, fail_fast)
+            calls = calls if is_new else list(calls)
+            links = [] if counts is None else list(self._links(name))
+            positions = range(len(links)) if is_new else self._match(name, children, calls, links)
+            if not is_new:
+                matched = [(links[at], each) for at, each in zip(positions, calls, strict=True)]
+                if replaced := self._replace_missing(name, children, matched):  # a gather that listens waits in its next run
+                    raise Suspend(0, f"waits for {replaced:,} jobs of the step {name!r}", parked=not listens)
+            if failed := [link for link in links if link.outcome is not State.SUCCEEDED]:
+                call.unsuccessful = failed
+                raise GatherFailed(
+                    f"{len(failed):,} of the {len(links):,} jobs of the step {name!r} did not succeed; "
+                    f"job {failed[0].parent} {failed[0].outcome}: {failed[0].reason}" + self._advice(name, failed[0])
+                )
+            return [children.result(links[at]) for at in positions]
+
+    def _advice(self, name: str, failed: Link) -> str:
+        """Name the way out if a plain retry would not repeat this job of a gather."""
+        links = partial(self._run.reader().links, self._run.job.id, 1)
+        if failed.reason != MISSING and links(name + AT_MOST_ONCE):
+            return f" (they run at most once, so retry them yourself first; to enqueue all anew, {retry_from(name)})"
+        if failed.reason == MISSING or (links(name + LEADS_TO_ONCE) and not self._run.client.rows([failed.parent or ""])):
+            return f" (check what it did, and {retry_from(name)})"
+        return ""
+
+    def _enqueue(self, call: Call, children: Children, calls: Iterable[Sequence[Any]]) -> None:
+        self._run.check_not_stopped()
+        with children.created(calls) as (jobs, values):
+            if children.at_most_once:
+                self._journal.add(stored_name(call.step, ONCE), "null")
+            names = [f"task {children.task}", *(_FIELD + field for field in children.fields(jobs))]
+            saved = {"jobs": len(jobs)} | dict.fromkeys(names, 0) | call_keys(values)  # older workers read only numbers
+            self._replay.add(call, call.step, msgspec.json.encode(saved).decode(), jobs)
+            self._journal.flush()
+
+    def _links(self, name: str) -> Iterator[Link]:
+        return each_link(self._run.reader(), self._run.job.id, name)
+
+    def _wait(self, call: Call, counts: Waiting, deadline: Micros | None, fail_fast: bool) -> None:
+        """Suspend the job, or cancel the unfinished jobs of its gather and raise. Return if there are none after all."""
+        jobs = f"{counts.open:,} of the {counts.total:,} jobs of the step {call.step!r}"
+        if deadline is None:
+            raise Suspend(0, f"waits for {jobs}", parked=True)
+        links = self._links(call.step) if fail_fast and counts.failed else ()
+        failed = next((each for each in links if each.outcome not in (None, State.SUCCEEDED) and each.reason != MISSING), None)
+        if failed is None:
+            self._waits.listen_until(deadline, f"waits for {jobs}")
+        call.unsuccessful = [each for each in self._links(call.step) if each.outcome is not State.SUCCEEDED]
+        if unfinished := [each.parent or "" for each in call.unsuccessful if each.outcome is None]:
+            self._run.check_not_stopped()
+            self._run.client.change(Transition.CANCEL, unfinished)
+            why = "the timeout has passed" if failed is None else f"job {failed.parent} {failed.outcome}: {failed.reason}"
+            raise GatherFailed(f"{jobs} were cancelled, because {why}")
+
+    def _replace_missing(self, name: str, children: Children, calls: list[tuple[Link, Sequence[Any]]]) -> int:
+        """Enqueue the calls again whose jobs a manual retry found pruned or deleted, and return how many.
+
+        Nothing is known of what those jobs did, so a call is not repeated if it could lead to a job that runs at most once.
+        """
+        run, client = self._run, self._run.client
+        missing = {link.n: call for link, call in calls if link.reason == MISSING}
+        if (
+            not missing
+            or client.may_run_at_most_once(children.task)
+            or not implements(client.workflow_store(), "replace_children")
+        ):
+            return 0
+        run.check_not_stopped()
+        with children.created(list(missing.values())) as (jobs, _):
+            new = dict(zip(missing, jobs, strict=True))
+            if not extended(client.app.lazy_store.open()).replace_children(*run.claim, name, new, client.app.now()):
+                run.lose()
+        return len(new)
+
+    def _match(self, name: str, children: Children, calls: Iterable[Sequence[Any]], links: list[Link]) -> list[int]:
+        """Return the index of each call's job. Fail the job unless these are the calls that an earlier run enqueued."""
+        keys = self._journal.fields(name, "jobs", "gather")
+        count, values = keys.pop("jobs"), children.values(calls)
+        fields = {key.removeprefix(_FIELD) for key in list(keys) if key.startswith(_FIELD) and not keys.pop(key)}
+        advice = "compute the calls in a step, so that every run has the same"
+        if not keys:  # earlier releases saved only the number
+            match = Match(list(range(len(values)))) if len(values) <= count else None
+        elif keys.pop(f"task {children.task}", None) is None:
+            match = None
+        elif (match := match_calls(keys, values, machine_now())) is None or match.changed:
+            if (known := children.values_without_new_defaults(calls, fields)) is not None:
+                match = match_calls(keys, known, machine_now()) or match
+            if (match is None or match.changed) and (positions := children.find_equal(calls, links)) is not None:
+                match = Match(positions)
+        # Without results, a call that has dropped out, perhaps because its job did its work, misleads nobody.
+        if match is None or (len(values) < count and children.keeps_result is not False):
+            self._run.abandon(
+                f"the step {name!r} enqueued {count:,} calls, and this run passes {len(values):,} that are not the same: "
+                f"{advice}, and {retry_from(name)}"
+            )
+        if match.changed:
+            self._replay.depart(
+                f"an argument of the step {name!r} has changed in every call, and the results are for the old values; {advice}",
+                name,
+            )
+        return match.positions
+
+
+def as_raised(link: Link, error: FailedTry) -> Link:
+    """Return the link to a gathered job as it was when the gather raised, so that every replay reads the same."""
+    if (outcome := error.outcomes.get(link.n)) is None:
+        return link
+    return replace(link, outcome=outcome[0], reason=outcome[1], result=None)

@@ -1,0 +1,176 @@
+"""What a job has saved, and the one queue through which a run saves more."""
+
+from __future__ import annotations
+
+import logging
+import threading
+from collections import Counter, deque
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from typing import NamedTuple
+
+import msgspec
+
+from rota.codec.step_errors import TYPES
+from rota.errors import StoreError
+from rota.execution.inputs import suspended_if_unavailable
+from rota.execution.steps.run import Run
+from rota.model import NewJob
+from rota.rules.replay import History, Mark, read_history
+from rota.rules.steps import GATHER, SEEN, SIGNAL, SKIPPED, split_name, stored_name
+from rota.stores.base import WorkflowStore
+from rota.stores.fallback import extended, implements
+
+log = logging.getLogger("rota")
+
+_PROGRESS = ("", SIGNAL, GATHER, *TYPES)
+"""The tags of the links by which a job gets further."""
+
+
+class _Entry(NamedTuple):
+    name: str
+    text: str
+    children: Sequence[NewJob]
+
+
+class Journal:
+    """Entries are written in the order in which they were added, by whoever calls `flush` first."""
+
+    def __init__(self, run: Run, before_write: Callable[[], None]) -> None:
+        self._run = run
+        self._before_write = before_write
+        self.is_loaded = False
+        self.history = History()
+        self.saved: dict[str, str] = {}
+        """The entries of earlier runs and of this one, by stored name. Some of the latter may still be queued."""
+        self.postponed: set[str] = set()
+        """The steps of this run that are saved only with the task's block or transaction."""
+        self.joined: set[str] = set()
+        """Those of them that were written in a transaction."""
+        self.has_progressed = False
+        """Whether this run has saved a new step or wait."""
+        self._unreached: str | None = None
+        """The step that earlier runs saved last, until this run comes to it."""
+        self._numbers: Counter[tuple[str, str]] = Counter()
+        self._queue: deque[_Entry] = deque()
+        self._written = self._last_warning = 0
+        self._writing = threading.Lock()
+
+    def load(self, *, patient: bool = True) -> None:
+        """Read the saved steps, unless that has been done. If `patient`, a job that cannot be suspended waits out an outage."""
+        if self.is_loaded:
+            return
+        with suspended_if_unavailable():
+            saved = self._read(self._run.reader() if patient else self._run.client.link_store())
+        with self._run.lock:
+            if not self.is_loaded:
+                self.saved, self.history = saved, read_history(saved.items())
+                self._unreached = next((step for step, tag in map(split_name, reversed(saved)) if tag in _PROGRESS), None)
+                self.is_loaded = True
+
+    def value(self, step: str) -> tuple[str, str] | None:
+        """Return the stored name and the JSON of a step's value."""
+        return next(((name, self.saved[name]) for tag in ("", *TYPES) if (name := stored_name(step, tag)) in self.saved), None)
+
+    def fields(self, name: str, required: str, kind: str) -> dict[str, int]:
+        """Return the saved value of a wait, or fail the job if it is no such wait."""
+        fields: dict[str, int] = {}
+        with suppress(msgspec.MsgspecError):
+            fields = msgspec.json.decode(self.saved[name], type=dict[str, int])
+        if required not in fields:
+            self._run.abandon(f"the saved step {name!r} is not a {kind}: give a changed step a new name")
+        return fields
+
+    def reached(self, step: str) -> None:
+        if step == self._unreached:
+            self._unreached = None
+
+    def add(self, name: str, text: str, children: Sequence[NewJob] = ()) -> None:
+        """Queue an entry."""
+        with self._run.lock:
+            self.saved[name] = text
+            self._queue.append(_Entry(name, text, children))
+
+    def add_numbered(self, step: str, tag: str, text: str) -> str:
+        """Queue an entry under the lowest number that is free, and return its stored name."""
+        with self._run.lock:
+            while (name := stored_name(step, tag, self._numbers[step, tag])) in self.saved:
+                self._numbers[step, tag] += 1
+            self.add(name, text)
+        return name
+
+    def mark(self, step: str, mark: Mark) -> str:
+        return self.add_numbered(step, SEEN, msgspec.json.encode(mark).decode())
+
+    def warn(self, message: str) -> None:
+        """Log that the run departs from the saved steps, and queue that for the job's page."""
+        text = msgspec.json.encode({"message": message}).decode()
+        log.warning("job %s (%s): %s", self._run.job.id, self._run.job.task, message)
+        with self._run.lock:
+            if not any(each == text for name, each in self.saved.items() if split_name(name)[1] == SKIPPED):
+                self.add_numbered("", SKIPPED, text)
+                self._last_warning = self._written + len(self._queue)
+
+    @property
+    def has_warning(self) -> bool:
+        """Whether a warning is queued."""
+        return self._written < self._last_warning
+
+    def went_on_after(self, name: str) -> bool:
+        """Return whether the task can have got the outcome of this wait: a mark says so, or later steps were saved."""
+        step = split_name(name)[0]
+        if self.history.seconds is not None and name not in self.history.unordered:
+            return stored_name(step, SEEN) in self.saved
+        with self._run.lock:
+            return next((each for each in reversed(self.saved) if split_name(each)[1] in _PROGRESS), name) != name
+
+    def unwritten(self) -> list[tuple[str, str]]:
+        with self._run.lock:
+            return [(entry.name, entry.text) for entry in self._queue]
+
+    def flush(self) -> None:
+        """Write the entries that were added before this call, or end the run."""
+        with self._run.lock:
+            end = self._written + len(self._queue)
+        while self._written < end:
+            with self._writing:
+                if self._written < end:
+                    self._write(self._queue[0])
+                    with self._run.lock:
+                        self._queue.popleft()
+                        self._written += 1
+
+    def find_committed(self) -> None:
+        """Note the postponed steps that the task's transactions have committed."""
+        if self.postponed:
+            for name, text in self._read(self._run.reader()).items():
+                step, tag = split_name(name)
+                if name not in self.saved and step in self.postponed and tag in _PROGRESS:
+                    self.saved[name] = text
+                    self._count_progress()
+
+    def _read(self, store: WorkflowStore) -> dict[str, str]:
+        return {link.name: link.result or "null" for link in store.steps(self._run.job.id)}
+
+    def _write(self, entry: _Entry) -> None:
+        run, store = self._run, self._run.client.workflow_store()
+        if run.stopped is not None and isinstance(run.stopped.error, StoreError):
+            raise run.stopped  # the entry has had its time
+        self._before_write()
+        run.persist(lambda: store.save_step(*run.claim, *entry, run.client.app.now()))
+        if split_name(entry.name)[1] in _PROGRESS:
+            self._count_progress()
+
+    def _count_progress(self) -> None:
+        """The job has a new step, so its attempts count from this one."""
+        attempt, self.has_progressed = self._run.attempt, True
+        # A job whose step names differ in every run never gets further, and must run out of attempts.
+        if (
+            attempt.job.attempt > 1
+            and self._unreached is None
+            and not attempt.interrupted
+            and implements(self._run.client.workflow_store(), "reset_attempts")
+        ):
+            with suppress(StoreError):
+                extended(self._run.client.app.lazy_store.open()).reset_attempts(*self._run.claim)
+                attempt.count_as_first()

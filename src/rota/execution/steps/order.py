@@ -1,0 +1,222 @@
+"""Lets concurrent steps return one at a time, in the order in which they were saved."""
+
+from __future__ import annotations
+
+import math
+import threading
+from collections.abc import Callable, Container, Mapping
+from dataclasses import dataclass, field
+from enum import Enum, auto
+from heapq import heappop, heappush
+from itertools import count
+
+from rota._utils.clock import monotonic
+from rota._utils.loops import has_ready_callback, running_loop
+from rota.rules.replay import Position, just_before
+from rota.rules.steps import split_name
+from rota.tasks.current_job import is_in_running_job
+
+_POLL = 1.0
+"""Seconds after which a waiter looks again, although nothing has woken it."""
+_REPLAY_PAUSE = 0.025
+"""Seconds that a thread has to act on a saved outcome before the next is returned. Nothing shows when it has."""
+_PAUSE = 0.002
+"""The same for a new outcome. Those rarely end together."""
+_MAX_YIELDS = 100
+"""How often a waiter yields to the job's other coroutines, of which one may spin for ever."""
+
+
+class Goal(Enum):
+    """What a call waits for."""
+
+    TURN = auto()
+    """All the events before its own have passed."""
+    REPLAYED = auto()
+    """All the saved events have passed."""
+    QUIET = auto()
+    """All events have passed, so a wait that is over can take the next turn."""
+    LAST = auto()
+    """The same, and no wait is over or still looking. Only then may one suspend the job."""
+
+
+@dataclass(eq=False)
+class Waiter:
+    goal: Goal
+    flow: object
+    event: str | None = None
+    wake: Callable[[], object] = lambda: None
+    yields: int = 0
+    since: float = field(default_factory=monotonic)
+
+
+@dataclass
+class _Recipient:
+    """The asyncio task or thread that got the latest outcome."""
+
+    flow: object
+    until: float
+    loop: object = field(default_factory=running_loop)
+
+
+class Order:
+    """The events of one scope that have yet to pass. The caller holds the run's lock, and does the sleeping."""
+
+    def __init__(self, events: Mapping[str, Position], skipped: Container[str]) -> None:
+        self._positions = dict(events)
+        self._heap: list[tuple[Position, str]] = []
+        self._expected: set[str] = set()
+        """The events that later ones wait for."""
+        self._saved = set(events)
+        self._saved_left = 0
+        self._skipped = {event for event in events if split_name(event)[0] in skipped}
+        """The events that a run has gone on without. They are expected again once one of them comes."""
+        self._present: set[str] = set()
+        self._waiters: dict[Goal, dict[object, Waiter]] = {goal: {} for goal in Goal}
+        self._recipient: _Recipient | None = None
+        self._has_acted = True
+        """Whether the task has acted on the last saved outcome that it got."""
+        self._numbers = count(len(events))
+        self.looking = 0
+        """The number of waits that are reading the store."""
+        self.running = 0
+        """The number of step functions that are running."""
+        self.moved_at = monotonic()
+        for event in events.keys() - self._skipped:
+            self._expect(event)
+
+    @property
+    def is_replayed(self) -> bool:
+        return not self._saved_left
+
+    @property
+    def is_stalled(self) -> bool:
+        """Whether the next event is of a step that the task has not called."""
+        return (head := self.head()) is not None and head not in self._present and not self.running
+
+    def head(self) -> str | None:
+        while self._heap and self._heap[0][1] not in self._expected:
+            heappop(self._heap)
+        return self._heap[0][1] if self._heap else None
+
+    def is_before(self, event: str | None, position: Position) -> bool:
+        return event in self._positions and self._positions[event or ""] < position
+
+    def has(self, event: str) -> bool:
+        return event in self._positions
+
+    def arrive(self, flow: object, event: str | None) -> None:
+        """Note that a flow has called a step. If the step has an event, it will wait for its turn."""
+        if self._recipient is not None and self._recipient.flow is flow and self._recipient.loop is None:
+            self._recipient = None
+        if event is not None:
+            self._restore(event)
+            self._present.add(event)
+        self.wake()
+
+    def append(self, event: str) -> str | None:
+        """Give a new outcome the next turn after the other new ones. Return the saved event that it goes before, if any."""
+        saved = (entry for entry in self._heap if entry[1] in self._expected and entry[1] in self._saved)
+        position, before = min(saved) if self._saved_left else ((math.inf, math.inf), None)
+        self._positions[event] = just_before(position, next(self._numbers))
+        self._saved.discard(event)
+        self._expect(event)
+        self._present.add(event)
+        return before
+
+    def passed(self, event: str) -> None:
+        """Note that the run has come to an event that takes no turn, or that its call has ended."""
+        if event in self._positions:
+            self._restore(event)
+            self.withdraw(event)
+            del self._positions[event]
+
+    def withdraw(self, event: str) -> None:
+        """Let later events go on without this one. It keeps its place, in case its step is called again."""
+        if event == self.head():
+            self.moved_at = monotonic()
+        self._present.discard(event)
+        if event in self._expected:
+            self._expected.remove(event)
+            self._saved_left -= event in self._saved
+        self.wake()
+
+    def skip(self) -> list[str]:
+        """Go on without the next events, up to one whose step has been called, and return them."""
+        skipped = []
+        while (head := self.head()) is not None and head not in self._present:
+            skipped.append(head)
+            self._skipped.add(head)
+            self.withdraw(head)
+        return skipped
+
+    def add(self, waiter: Waiter) -> None:
+        self._waiters[waiter.goal][waiter.event or waiter] = waiter
+
+    def remove(self, waiter: Waiter) -> None:
+        self._waiters[waiter.goal].pop(waiter.event or waiter, None)
+        self.wake()
+
+    def pause(self, waiter: Waiter) -> float | None:
+        """Return the seconds that a waiter sleeps before it asks again, or `None` if it may go on."""
+        if waiter.goal is Goal.REPLAYED and self.is_replayed and self._has_acted:
+            return None
+        if waiter is not self._next():
+            return _POLL
+        if (pause := self._handover(waiter)) is None:
+            self._has_acted = True
+            if waiter.goal is Goal.LAST:
+                self.hand_to(waiter.flow, replayed=False)
+        return pause
+
+    def hand_to(self, flow: object, *, replayed: bool) -> None:
+        self._recipient = _Recipient(flow, monotonic() + (_REPLAY_PAUSE if replayed else _PAUSE))
+        self._has_acted = not replayed
+
+    def wake(self) -> None:
+        if (waiter := self._next()) is not None:
+            waiter.wake()
+        if self.is_replayed and self._has_acted:
+            for waiter in self._waiters[Goal.REPLAYED].values():
+                waiter.wake()
+            self._waiters[Goal.REPLAYED].clear()
+
+    def _next(self) -> Waiter | None:
+        if self.is_replayed and not self._has_acted and self._waiters[Goal.REPLAYED]:
+            return next(iter(self._waiters[Goal.REPLAYED].values()))
+        if (head := self.head()) is not None:
+            return self._waiters[Goal.TURN].get(head)
+        waiters = self._waiters[Goal.QUIET] or ({} if self.looking else self._waiters[Goal.LAST])
+        return next(iter(waiters.values()), None)
+
+    def _handover(self, waiter: Waiter) -> float | None:
+        """Let the task act on one outcome before it gets the next, so that those who await both see only the first.
+
+        On an event loop, it has acted when none of the job's callbacks is ready. A thread has acted when it has ended or
+        called its next step; otherwise it gets a pause.
+        """
+        recipient, loop = self._recipient, running_loop()
+        if loop is not None and (busy := has_ready_callback(loop, is_in_running_job)) is not None:
+            waiter.yields += 1
+            if busy and waiter.yields <= _MAX_YIELDS:
+                return 0.0
+            if recipient is not None and recipient.loop is loop:
+                return None
+        if recipient is None:
+            return None
+        ended = isinstance(recipient.flow, threading.Thread) and not recipient.flow.is_alive()
+        left = recipient.until - monotonic()
+        return None if ended or left <= 0 or recipient.flow is waiter.flow else min(left, _PAUSE)
+
+    def _restore(self, event: str) -> None:
+        if event in self._skipped:
+            for each in self._skipped & self._positions.keys():
+                self._expect(each)
+            self._skipped.clear()
+            self.moved_at = monotonic()
+        self._expect(event)
+
+    def _expect(self, event: str) -> None:
+        if event not in self._expected:
+            self._expected.add(event)
+            self._saved_left += event in self._saved
+            heappush(self._heap, (self._positions[event], event))

@@ -1,0 +1,258 @@
+"""Keeps a run on the path of the earlier ones: records the order of concurrent steps, repeats it, and notices departures."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+
+from rota._utils.clock import monotonic
+from rota._utils.loops import running_loop
+from rota._utils.threads import interruptible_sleep, sleep
+from rota.execution.steps.journal import Journal
+from rota.execution.steps.order import Goal, Order, Waiter
+from rota.execution.steps.run import Call, Run
+from rota.model import NewJob
+from rota.rules.replay import FailedTry, Mark, began
+from rota.rules.steps import retry_from, split_name
+
+_PATIENCE = 4.0
+"""Seconds that a replay waits for a saved step that the task has not called, besides the time that earlier runs took."""
+_MAX_EXTRA_PATIENCE = 60.0
+_MAX_LISTED = 5
+
+
+class Replay:
+    """Nothing waits or is marked until a step is called from another asyncio task or thread than the task function's."""
+
+    def __init__(self, run: Run, journal: Journal, *, strict: bool) -> None:
+        self._run = run
+        self._journal = journal
+        self._strict = strict
+        self._orders: dict[str, Order] = {}
+        self._saw_other_flow = False
+        self._began: dict[str, str | None] = {}
+        """The `began` events that no mark holds yet."""
+        self._began_at = 0.0
+        self._retries = False
+        """Whether the run has come to a step whose error was forgotten, so that new steps may follow before saved ones."""
+        self._patience: float | None = None
+        self._warned = False
+
+    @property
+    def is_concurrent(self) -> bool:
+        return self._saw_other_flow or self._journal.history.seconds is not None
+
+    @property
+    def is_running(self) -> bool:
+        """Whether the function of any step is running."""
+        return any(order.running for order in list(self._orders.values()))
+
+    @property
+    def patience(self) -> float:
+        """How long the run waits for the task to do what it did in earlier runs."""
+        return _PATIENCE + min(2 * (self._journal.history.seconds or 0.0) + 1, _MAX_EXTRA_PATIENCE)
+
+    def arrive(self, call: Call, stored: str | None) -> None:
+        """Find a call's place in the order. `stored` is the name of its value or wait, if that is saved."""
+        history = self._journal.history
+        with self._run.lock:
+            self._saw_other_flow |= call.flow is not self._run.attempt.flow
+            order, self._began_at = self._order(call.scope), self._run.seconds
+            if call.outer is not None and history.inside.get(call.ended) != call.scope and stored is None:
+                history.inside[call.ended] = call.scope
+                self._journal.mark("", Mark(inside={call.ended: call.scope}))
+            has_error = call.ended in history.errors
+            if order.has(call.ended):
+                call.event = call.ended
+                self._retries |= not (has_error or call.waits)
+            elif stored is not None and order.has(stored) and not (call.waits or has_error):
+                call.event = stored
+            order.arrive(call.flow, call.event)
+            if order.has(beginning := began(call.step, call.tries)):
+                call.was_begun = True
+                order.passed(beginning)
+            if call.waits and stored is not None:
+                order.passed(stored)
+            call.before = order.head()
+            if has_error and call.ended in history.unordered and history.seconds is None:
+                self.leave(call)  # an earlier release saved it later than it was raised
+
+    async def before_new(self, call: Call) -> None:
+        """Let a step begin that has no saved outcome: after all that have one, as in the run that saved them."""
+        if call.event is not None:  # it failed, and takes the place of that try
+            return
+        with self._run.lock:
+            order = self._order(call.scope)
+            # It may hold a thread or a semaphore that the saved steps need, and that the failed try gave back at this point.
+            follows_retry = self._retries and order.is_before(order.head(), self._journal.history.retried_at)
+        was_overtaken = began(call.step, call.tries) in self._journal.history.overtaken
+        if not follows_retry or was_overtaken or call.flow is self._run.attempt.flow:
+            await self._wait(call, Goal.REPLAYED, f"began the new step {call.step!r}")
+
+    async def before_return(self, call: Call) -> None:
+        await self._wait(call, Goal.REPLAYED, "returned")
+
+    @contextmanager
+    def running(self, call: Call) -> Iterator[None]:
+        """Surround the call of a step's function."""
+        with self._run.lock:
+            order = self._order(call.scope)
+            order.running += 1
+            if self.is_concurrent and not call.was_begun:
+                self._began[began(call.step, call.tries)] = call.before
+            call.was_begun = True
+        try:
+            yield
+        finally:
+            with self._run.lock:
+                order.running -= 1
+                order.moved_at = monotonic()
+
+    @contextmanager
+    def looking(self, call: Call) -> Iterator[None]:
+        """Surround the reads by which a wait finds out whether it is over."""
+        with self._run.lock:
+            order = self._order(call.scope)
+            order.looking += 1
+        try:
+            yield
+        finally:
+            with self._run.lock:
+                order.looking -= 1
+                order.wake()
+
+    def add(self, call: Call, name: str, text: str, children: Sequence[NewJob] = ()) -> None:
+        """Queue the value of a step, or the beginning of a wait."""
+        with self._run.lock:
+            if name in self._journal.saved:  # in one block, which saves its steps at its end
+                self._run.fail_for_repeat(call.step)
+            if self.is_concurrent:
+                self._mark_run(call)
+                if not (call.waits or call.is_placed or call.event):
+                    self._place(call, name)
+            self._journal.add(name, text, children)
+
+    def ended(self, call: Call, error: FailedTry | None = None) -> str | None:
+        """Queue the place at which a try has ended without a value in the journal. Return the mark's name, if it needs one."""
+        with self._run.lock:
+            if not self.is_concurrent:
+                return None
+            self._mark_run(call)
+            before = None if call.event else self._order(call.scope).append(call.ended)
+            call.event, call.is_placed = call.event or call.ended, True
+            return self._journal.mark(call.step, Mark(call.tries, error, call.waits, before))
+
+    async def turn(self, call: Call) -> None:
+        """Wait until a call may return its outcome."""
+        if call.event is not None:
+            await self._wait(call, Goal.TURN, f"returned the step {call.step!r}")
+            self.leave(call)
+
+    async def quiet(self, call: Call, *, last: bool = False) -> None:
+        """Wait until no outcome is on its way to the task. With `last`, also let the waits that are over go first."""
+        await self._wait(call, Goal.LAST if last else Goal.QUIET, f"waited in the step {call.step!r}")
+
+    def is_next(self, call: Call) -> bool:
+        with self._run.lock:
+            return call.event in (None, self._order(call.scope).head())
+
+    def leave(self, call: Call, *, may_return: bool = False) -> None:
+        """Give up a call's turn. With `may_return`, the next call of its step gets that."""
+        with self._run.lock:
+            if (event := call.event) is not None:
+                order, call.event = self._order(call.scope), None
+                if event == order.head() and not may_return:
+                    order.hand_to(call.flow, replayed=not call.is_placed)
+                (order.withdraw if may_return else order.passed)(event)
+
+    def check_skipped(self, scope: str, what: str) -> None:
+        """Go on without the saved steps that come next and have not been called, or fail the job."""
+        history = self._journal.history
+        with self._run.lock:
+            events = self._order(scope).skip()
+            names = [step for step in dict.fromkeys(split_name(each)[0] for each in events) if step not in history.skipped]
+            if not names or self._run.halt is not None or self._run.attempt.must_stop():
+                return
+            saved = list(dict.fromkeys(split_name(each)[0] for each in events if history.is_outcome(each)))
+            if saved := [step for step in saved if step not in history.skipped]:
+                self._report(saved, what)
+            history.skipped.update(names)
+            self._journal.mark("", Mark(skipped=names))
+
+    def depart(self, message: str, step: str) -> None:
+        """Record that the run departs from the saved steps, or fail the job if it must not."""
+        if self._strict or self._journal.history.strict:
+            self._run.abandon(f"{message}: make the task take the same path in every run, or {retry_from(step)}")
+        self._journal.warn(message)
+
+    def _report(self, steps: list[str], what: str) -> None:
+        more = f" and {len(steps) - _MAX_LISTED:,} more" if len(steps) > _MAX_LISTED else ""
+        listed = f"step{'s' * (len(steps) > 1)} {', '.join(map(repr, steps[:_MAX_LISTED]))}{more}"
+        if not self._warned:
+            self.depart(f"the task skipped the saved {listed} before it {what}", steps[0])
+        self._warned = self.is_concurrent  # a lost order may skip at every step
+
+    def _order(self, scope: str) -> Order:
+        if scope not in self._orders:
+            self._orders[scope] = Order(self._journal.history.events[scope], self._journal.history.skipped)
+        return self._orders[scope]
+
+    def _place(self, call: Call, name: str) -> None:
+        """Give a new value its turn. Its link records that, unless saved steps come after it."""
+        if self._order(call.scope).is_replayed:
+            self._order(call.scope).append(name)
+            call.event, call.is_placed = name, True
+        else:
+            self.ended(call)
+
+    def _mark_run(self, call: Call) -> None:
+        """Queue the steps that have begun before this call ends, so that a replay holds its outcome until they have."""
+        history, own = self._journal.history, began(call.step, call.tries)
+        others, self._began = {event: before for event, before in self._began.items() if event != own or before}, {}
+        if others or history.seconds is None or 2 * history.seconds + 1 < min(self._began_at, _MAX_EXTRA_PATIENCE):
+            history.seconds = max(history.seconds or 0.0, self._began_at)
+            self._journal.mark("", Mark(seconds=round(self._began_at, 1), began=others))
+
+    async def _wait(self, call: Call, goal: Goal, what: str) -> None:
+        if not self.is_concurrent or (call.blocking and running_loop() is not None):
+            # A call that blocks the event loop would keep the other steps from coming.
+            if goal is Goal.REPLAYED and not self.is_concurrent:
+                self.check_skipped(call.scope, what)
+            return
+        waiter, woken = Waiter(goal, call.flow, call.event if goal is Goal.TURN else None), threading.Event()
+        with self._run.lock:
+            order = self._order(call.scope)
+        try:
+            while True:
+                pause_for, wake = (None, woken.set) if call.blocking else interruptible_sleep()
+                with self._run.lock:
+                    waiter.wake = wake
+                    order.add(waiter)
+                    woken.clear()
+                    if (pause := self._pause(order, waiter, call, what)) is None:
+                        return
+                if pause_for is None:
+                    woken.wait(pause)
+                else:
+                    await (pause_for if pause else sleep)(pause)
+        finally:
+            with self._run.lock:
+                order.remove(waiter)
+
+    def _pause(self, order: Order, waiter: Waiter, call: Call, what: str) -> float | None:
+        """Like `Order.pause`. At the deadline, go on without the steps that the task has not called."""
+        while (pause := order.pause(waiter)) is not None and order.is_stalled:
+            self._run.check_not_stopped()
+            since = max(order.moved_at, waiter.since)
+            if (left := since + self._patience_from(since) - monotonic()) > 0:
+                return min(pause, left)
+            self._patience = min(self._patience_from(since) / 2, 1.0)  # so that a run that has lost the order still ends
+            self.check_skipped(call.scope, what)
+        return pause
+
+    def _patience_from(self, since: float) -> float:
+        if self._patience is not None:
+            return self._patience
+        deadline = self._run.attempt.deadline
+        return self.patience if deadline is None else min(self.patience, (deadline - since) / 2)

@@ -1,0 +1,217 @@
+"""One run of a task function that uses steps: its calls of steps, its access to the store, and what ends it."""
+
+from __future__ import annotations
+
+import threading
+import time
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field
+from typing import Any, NoReturn, Protocol, TypeVar, cast
+
+from rota._utils.clock import Micros, machine_now, monotonic
+from rota._utils.threads import SerialThread, current_flow
+from rota.errors import StoreError, StoreUnavailable
+from rota.model import AFTER, Claimed, Link
+from rota.model.control import Abandon, Halt, Suspend
+from rota.rules.replay import TOP, ended
+from rota.stores.base import SignalStore, WorkflowStore
+from rota.stores.base.extended import Locked
+from rota.tasks.task import Task
+
+T = TypeVar("T")
+
+_SAVE_SECONDS = 30.0
+"""How long saving a step is retried while the store is locked or full. Its function has already run by then."""
+_OUTAGE_SECONDS = 3600.0
+"""The same while the store cannot be read either."""
+
+
+class StepAttempt(Protocol):
+    """What steps need of `rota.execution.attempt.Attempt`, which documents it."""
+
+    job: Claimed
+    task: Task[..., Any, Any]
+    worker: str
+    interrupted: bool
+    stop_noticed: bool
+    finishing: bool
+    ended: int | None
+    deadline: float | None
+    flow: object
+
+    @property
+    def stops_for_good(self) -> bool: ...
+    def must_stop(self) -> bool: ...
+    def disown(self) -> None: ...
+    def count_as_first(self) -> None: ...
+
+
+@dataclass(eq=False)
+class Call:
+    """One call of a step, a sleep, a gather or a `receive`."""
+
+    step: str
+    outer: Call | None
+    """The step whose function makes this call."""
+    blocking: bool
+    waits: bool = False
+    flow: object = field(default_factory=current_flow)
+    """The asyncio task or thread that makes it."""
+    tries: int = 0
+    """How many errors the step has raised before."""
+    number: int = 0
+    """How often this run has called the step's function, counting this call."""
+    event: str | None = None
+    """Its place in the replay order."""
+    before: str | None = None
+    """The event that was next when it was made."""
+    has_arrived: bool = False
+    """Whether `tries` and `event` are known."""
+    is_locked: bool = False
+    """Whether the task's transaction keeps the store's own connection from writing."""
+    is_placed: bool = False
+    """Whether it got its place in this run."""
+    was_begun: bool = False
+    """Whether this try's function has been called, in this run or an earlier one."""
+    halted: bool = False
+    """Whether a step inside it has ended the run."""
+    inner_tries: dict[str, int] = field(default_factory=dict)
+    unsuccessful: Sequence[Link] = ()
+    """For a gather that raises, the links to the jobs that have not succeeded."""
+
+    @property
+    def ended(self) -> str:
+        return ended(self.step, self.tries)
+
+    @property
+    def scope(self) -> str:
+        return TOP if self.outer is None else self.outer.ended
+
+    @property
+    def in_thread(self) -> bool:
+        return isinstance(self.flow, threading.Thread)
+
+
+class Run:
+    """Shared by the parts of `Steps`. Thread-safe."""
+
+    def __init__(self, attempt: StepAttempt) -> None:
+        self.attempt = attempt
+        self.client = attempt.task.client
+        self.job = attempt.job
+        self.claim = (attempt.worker, attempt.job.id, attempt.job.claim)
+        self.lock = threading.RLock()
+        """Guards the state of all parts. It is never held during I/O."""
+        self.stopped: Halt | None = None
+        self.suspensions: dict[str, Suspend] = {}
+        self._began = monotonic()
+        self._thread = SerialThread("rota-steps")
+
+    @property
+    def halt(self) -> Halt | Suspend | None:
+        """What ends this run, whether or not the task function let it pass."""
+        return self.stopped or next(iter(list(self.suspensions.values())), None)
+
+    @property
+    def seconds(self) -> float:
+        """How long the run has used steps."""
+        return monotonic() - self._began
+
+    def now(self) -> Micros:
+        """The job was due, so the store's clock has passed that time even if this machine's has not."""
+        return max(self.client.app.now() or machine_now(), self.job.due)
+
+    async def io(self, call: Call | None, work: Callable[[], T]) -> T:
+        """Do blocking work for a call. All the job's coroutines share one thread, so their work keeps its order."""
+        return work() if call is not None and call.blocking else await self._thread.run(work)
+
+    def reader(self) -> WorkflowStore:
+        """Return the store to read. A job that runs at most once cannot be suspended for an outage, so it waits."""
+        store = self.client.workflow_store()
+        return cast(WorkflowStore, _Patient(store, self.attempt)) if self.attempt.task.at_most_once else store
+
+    def signal_store(self) -> SignalStore:
+        """Like `reader`. Raises `NotSupported` if the store lacks signals."""
+        self.client.signal_store()
+        return cast(SignalStore, self.reader())
+
+    def persist(self, write: Callable[[], bool]) -> None:
+        """Repeat a write until the store takes it. `write` returns whether the attempt still owns the job."""
+        began = locked_since = monotonic()
+        wait = 0.05
+        while True:
+            try:
+                held = write()
+                break
+            except StoreUnavailable as error:
+                if self.attempt.interrupted:
+                    self.stop(error)
+                if not self._is_readable():
+                    locked_since = monotonic()
+                now = monotonic()
+                if error.for_good or now >= locked_since + _SAVE_SECONDS or now >= began + _OUTAGE_SECONDS:
+                    self.fail(error)
+            except StoreError as error:
+                self.fail(error)
+            time.sleep(wait)
+            wait = min(wait * 2, 1.0)
+        if not held:
+            self.lose()
+
+    def check_not_stopped(self) -> None:
+        if self.stopped is not None:
+            raise self.stopped
+        if self.attempt.must_stop():
+            self.stop()
+
+    def stop(self, cause: BaseException | None = None) -> NoReturn:
+        self.attempt.stop_noticed = True
+        self.stopped = self.stopped or Halt(f"the attempt of job {self.job.id} ({self.job.task}) must stop")
+        raise self.stopped from cause
+
+    def lose(self) -> NoReturn:
+        self.attempt.disown()
+        self.stop()
+
+    def fail(self, error: Exception) -> NoReturn:
+        """End the run with an error that the task must not mistake for one of a step's function."""
+        self.stopped = self.stopped or Halt(str(error), error)
+        raise self.stopped from error
+
+    def abandon(self, reason: str) -> NoReturn:
+        """Fail the job at once."""
+        self.fail(Abandon(reason))
+
+    def fail_for_repeat(self, step: str) -> NoReturn:
+        self.abandon(
+            f"{self.job.task} uses the step name {step!r} twice: give each step its own, in a loop with the index or the "
+            "item's id in it"
+        )
+
+    def _is_readable(self) -> bool:
+        with suppress(StoreUnavailable):
+            self.client.workflow_store().links(self.job.id, 1, AFTER)
+            return True
+        return False
+
+
+class _Patient:
+    """Repeats the calls to a store while that is unavailable, until the attempt must stop."""
+
+    def __init__(self, store: WorkflowStore, attempt: StepAttempt) -> None:
+        self._store = store
+        self._attempt = attempt
+
+    def __getattr__(self, name: str) -> Callable[..., object]:
+        def call(*args: object, **kwargs: object) -> object:
+            deadline = monotonic() + _OUTAGE_SECONDS
+            while True:
+                try:
+                    return getattr(self._store, name)(*args, **kwargs)
+                except StoreUnavailable as error:
+                    if error.for_good or isinstance(error, Locked) or self._attempt.must_stop() or monotonic() >= deadline:
+                        raise
+                time.sleep(0.5)
+
+        return call

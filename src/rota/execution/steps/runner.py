@@ -1,0 +1,428 @@
+"""`Steps`: takes each call of a step through the journal, the replay order and the saved errors."""
+
+from __future__ import annotations
+
+import inspect
+import sys
+from collections import Counter
+from collections.abc import Callable, Coroutine, Iterable, Iterator, Sequence
+from contextlib import contextmanager, suppress
+from contextvars import ContextVar
+from datetime import datetime
+from functools import partial
+from typing import Any, NoReturn, TypeVar
+
+from msgspec.structs import replace
+
+from rota._utils.clock import Duration, monotonic
+from rota._utils.threads import in_new_thread, run_to_end, sleep
+from rota.codec import Signature
+from rota.errors import ConfigError, RotaError, StoreError
+from rota.execution.inputs import each_link, suspended_if_unavailable
+from rota.execution.steps.errors import CANCELLED, Errors, Raised, causes, failed_try, is_cancellation
+from rota.execution.steps.gathers import GatherFailed, Gathers, as_raised
+from rota.execution.steps.journal import Journal
+from rota.execution.steps.replay import Replay
+from rota.execution.steps.run import Call, Run, StepAttempt
+from rota.execution.steps.streams import Streams
+from rota.execution.steps.values import NewStep, decode_value, result_codec
+from rota.execution.steps.waits import SignalTimeout, Waits
+from rota.model import AFTER, State
+from rota.model.control import Halt, Suspend
+from rota.rules.options import check_name
+from rota.rules.replay import TOP, FailedTry, StoredError
+from rota.rules.steps import SIGNAL, stored_name
+from rota.tasks.parents import Parent
+from rota.tasks.steps import StepScope, Timeout
+
+T = TypeVar("T")
+
+_ENDED_EARLY = "its gather ended before it had finished"
+
+_outer: ContextVar[Call | None] = ContextVar("rota_steps", default=None)
+"""The call whose function is running here."""
+
+
+class Steps:
+    """The steps of a running job. Any thread of the task may use it. Implements `rota.tasks.steps.StepRunner`.
+
+    The blocking methods share the coroutines of the async ones, which never yield for a blocking call.
+    """
+
+    def __init__(self, attempt: StepAttempt) -> None:
+        self._run = run = Run(attempt)
+        self._replays_always = run.client.replays_always
+        self.streams = Streams(run)
+        self._journal = Journal(run, self.streams.flush)
+        self._replay = Replay(run, self._journal, strict=attempt.task.strict_steps or self._replays_always)
+        self._waits = Waits(run, self._journal, self._replay)
+        self._gathers = Gathers(run, self._journal, self._replay, self._waits)
+        self.errors = Errors(run, self._journal, self._replay)
+        self._used: set[str] = set()
+        self._replayed_in_block: set[str] = set()
+        """The steps that were replayed in a transaction, which the task may repeat after an error."""
+        self._numbers: Counter[str] = Counter()
+        self._suspended: dict[str, Raised] = {}
+        self._unraised: dict[str, Suspend] = {}
+        """The suspensions of concurrent waits for signals, until it is their turn."""
+
+    def step(
+        self, name: str, function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any], connection: object = None
+    ) -> Any:
+        codec, scope = result_codec(self._run, name, function), self._run.client.step_scope(connection, is_async=False)
+        with self._using(name, blocking=True) as call:
+            if (saved := run_to_end(self._begin_step(call, scope))) is not None:
+                return self._replayed(call, codec, saved)
+            try:
+                with self._calling(call), self._replay.running(call), scope.watching():
+                    value = function(*args, **kwargs)
+                if inspect.isawaitable(value):
+                    if isinstance(value, Coroutine):
+                        value.close()  # otherwise Python warns that it was never awaited
+                    self._run.fail(ConfigError(f"the function of the step {name!r} is async: write `await job.astep(…)`"))
+                return run_to_end(self._save(call, scope, codec, value))
+            except Exception:
+                run_to_end(self._replay.turn(call))
+                raise
+
+    async def astep(
+        self, name: str, function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any], connection: object = None
+    ) -> Any:
+        codec, scope = result_codec(self._run, name, function), self._run.client.step_scope(connection, is_async=True)
+        with self._using(name, blocking=False) as call, self._cancellable(call):
+            if (saved := await self._begin_step(call, scope)) is not None:
+                return self._replayed(call, codec, saved)
+            try:
+                with self._calling(call), self._replay.running(call), scope.watching():
+                    value = function(*args, **kwargs)
+                    if inspect.isawaitable(value):
+                        value = await value
+                return await self._save(call, scope, codec, value)
+            except Exception:
+                await self._replay.turn(call)
+                raise
+
+    def sleep(self, name: str, until: Duration | datetime) -> None:
+        run_to_end(self._wait(name, name, lambda call: self._waits.sleep(call, until), blocking=True))
+
+    async def asleep(self, name: str, until: Duration | datetime) -> None:
+        await self._wait(name, name, lambda call: self._waits.sleep(call, until))
+
+    def gather(self, name: str, task: object, calls: Iterable[Sequence[Any]], timeout: Timeout, fail_fast: bool) -> list[Any]:
+        look = partial(self._gathers.gather, task=task, calls=calls, timeout=timeout, fail_fast=fail_fast)
+        return run_to_end(self._wait(name, name, look, blocking=True))
+
+    async def agather(
+        self, name: str, task: object, calls: Iterable[Sequence[Any]], timeout: Timeout, fail_fast: bool
+    ) -> list[Any]:
+        look = partial(self._gathers.gather, task=task, calls=calls, timeout=timeout, fail_fast=fail_fast)
+        return await self._wait(name, name, look, runs_task_code=True)
+
+    def receive(self, name: str, kind: object, timeout: Timeout) -> Any:
+        look = partial(self._waits.receive, kind=kind, timeout=timeout)
+        return run_to_end(self._wait(name, stored_name(check_name("step", name), SIGNAL), look, blocking=True))
+
+    async def areceive(self, name: str, kind: object, timeout: Timeout) -> Any:
+        look = partial(self._waits.receive, kind=kind, timeout=timeout)
+        return await self._wait(name, stored_name(check_name("step", name), SIGNAL), look)
+
+    def emit(self, name: str, value: object) -> None:
+        self.streams.emit(name, value, _outer.get())
+
+    async def aemit(self, name: str, value: object) -> None:
+        if not self.streams.is_open:
+            await self._run.io(None, self.streams.open)
+        self.emit(name, value)
+
+    def after(self, step: str | None) -> Iterator[Parent]:
+        name = AFTER if step is None else check_name("step", step)
+        store, error = self._run.reader(), self.errors.latest.get(name)
+
+        def parents() -> Iterator[Parent]:
+            try:
+                with suspended_if_unavailable():
+                    for link in each_link(store, self._run.job.id, name):
+                        yield self._run.client.parent(link if error is None else as_raised(link, error))
+            except Suspend as suspend:
+                self._suspend(Call(AFTER, None, blocking=True), suspend)
+                raise
+
+        return parents()
+
+    @property
+    def halt(self) -> Halt | Suspend | None:
+        """What ends this run, whether or not the task function let it pass."""
+        return self._run.halt
+
+    def last_halt(self) -> Halt | Suspend | None:
+        """Like `halt`, once the task function has ended. Of concurrent waits, one that listens must not wait for the others."""
+        halt, waits = self.halt, [*list(self._run.suspensions.values()), *list(self._unraised.values())]
+        if not isinstance(halt, Suspend) or halt.__cause__ is not None or not any(each.listens for each in waits):
+            return halt
+        timed = [each.wait for each in waits if not each.parked]
+        return Suspend(min(timed, default=0), str(halt), parked=not timed, listens=True)
+
+    def check_nothing_skipped(self) -> None:
+        """Call it before the task completes its job in a transaction."""
+        if not self._replay.is_concurrent:
+            self._replay.check_skipped(TOP, "finished")
+
+    async def finish(self, error: BaseException | None, *, blocking: bool) -> None:
+        """Write what is left when the task function has returned or raised. A failure is kept in `halt`."""
+        run, call = self._run, Call("", None, blocking)
+        try:
+            if not (run.attempt.finishing or run.attempt.interrupted or run.stopped):
+                if error is None and run.halt is None:
+                    await self._check_return(call)
+                forgets = error is not None and run.halt is None and self.errors.forget_uncaught(error)
+                if forgets or self._journal.has_warning:
+                    await run.io(call, self._journal.flush)
+        except Suspend as suspend:
+            self._suspend(call, suspend)
+        except Halt:
+            pass
+        finally:
+            if self.streams.is_open:
+                await run.io(call, self.streams.close)
+
+    def close(self) -> None:
+        """Count the steps that the task's transactions committed, and free the task's variables."""
+        self.errors.close()
+        if self._run.attempt.job.attempt > 1:
+            with suppress(StoreError):
+                self._journal.find_committed()
+
+    async def _check_return(self, call: Call) -> None:
+        if not self._journal.is_loaded and self._run.job.claim > 1:  # the task may have skipped all its steps
+            with suppress(Suspend, RotaError):  # an outage must not repeat a task that has none
+                await self._run.io(call, lambda: self._journal.load(patient=False))
+        await self._replay.before_return(call)
+        self._replay_if_asked()
+
+    async def _arrive(self, call: Call, stored: Callable[[], str | None], *, locked: bool = False) -> StoredError | None:
+        """Save the errors that the task has caught, find the call's place, and return its saved error.
+
+        If the task has `locked` the store, the errors are saved with the next step.
+        """
+        run, journal = self._run, self._journal
+        if not journal.is_loaded:
+            await run.io(call, journal.load)
+        if journal.postponed and not locked and (call.step in journal.postponed or run.attempt.job.attempt > 1):
+            with suspended_if_unavailable():
+                await run.io(call, journal.find_committed)
+        with run.lock:
+            due, call.tries = self.errors.note(call), self.errors.tries[call.step]
+            self._replay.arrive(call, stored())
+            journal.reached(call.step)
+            call.has_arrived, call.is_locked, error = True, locked, self.errors.stored(call)
+        if (due or call.outer is not None) and not locked and journal.unwritten():
+            await run.io(call, journal.flush)
+        return error
+
+    async def _begin_step(self, call: Call, scope: StepScope) -> StoredError | tuple[str, str] | None:
+        """Return a step's saved error or value when it is its turn, or `None` when its function may be called."""
+        locked = scope.locks_store() if call.blocking else await scope.alocks_store()
+        error = await self._arrive(call, lambda: (self._journal.value(call.step) or (None,))[0], locked=locked)
+        if error is not None and error.error.cancelled:
+            await self._await_cancellation(call, error)
+        if (saved := error or self._journal.value(call.step)) is not None:
+            if error is None and call.step in self._journal.postponed:
+                self._run.fail_for_repeat(call.step)
+            if error is None and scope.in_block:
+                self._replayed_in_block.add(call.step)
+            await self._saved_turn(call)
+            return saved
+        self._check_may_begin()
+        await self._replay.before_new(call)
+        if call.outer is None and not scope.in_block:
+            self._replay_if_asked()
+        if self._journal.has_warning and not locked:
+            await self._run.io(call, self._journal.flush)
+        self._check_may_begin()
+        scope.check() if call.blocking else await scope.acheck()
+        self._numbers[call.step] += 1
+        call.number = self._numbers[call.step]
+        return None
+
+    async def _saved_turn(self, call: Call) -> None:
+        """Wait for the turn of a saved outcome. The task got it before, so a timeout around the step must not prevent that."""
+        while True:
+            try:
+                return await self._replay.turn(call)
+            except BaseException as error:
+                if not is_cancellation(error) or self._run.halt is not None or self._run.attempt.must_stop():
+                    raise
+
+    async def _await_cancellation(self, call: Call, stored: StoredError) -> None:
+        """Replay a step that the task cancelled: wait until it does so again. Return if that does not come."""
+        left = 0.0 if call.blocking else self._replay.patience + stored.error.seconds
+        while left > 0 and not self._run.attempt.must_stop():
+            began = monotonic()
+            await sleep(min(left, 0.25))
+            left -= (monotonic() - began) * self._replay.is_next(call)
+
+    def _replayed(self, call: Call, codec: Signature, saved: StoredError | tuple[str, str]) -> Any:
+        if isinstance(saved, StoredError):
+            self._raise_again(call, saved)
+        return decode_value(self._run, codec, *saved)
+
+    def _raise_again(self, call: Call, saved: StoredError) -> NoReturn:
+        self._free_block()
+        self.errors.raise_again(call, saved)
+
+    async def _save(self, call: Call, scope: StepScope, codec: Signature, value: object) -> Any:
+        new = NewStep(self._run, self._journal, self._replay, call, codec, value)
+        if (
+            self.streams.is_open
+            and scope.in_block
+            and not (scope.locks_store() if call.blocking else await scope.alocks_store())
+        ):
+            await self._run.io(call, self.streams.flush)
+        with self._calling(call):
+            scope.save(new) if call.blocking else await scope.asave(new)
+        await self._replay.turn(call)
+        return new.value
+
+    async def _wait(
+        self, name: str, stored: str, look: Callable[[Call], T], *, blocking: bool = False, runs_task_code: bool = False
+    ) -> T:
+        """Return the outcome of a sleep, gather or signal, or suspend the job. `stored` is the name of its beginning."""
+        run, replay = self._run, self._replay
+        with self._using(name, blocking=blocking, waits=True) as call:
+            for suspended in list(self._suspended.values()):  # concurrent waits may begin after one has suspended
+                if suspended.was_caught(call, run.attempt.flow):
+                    raise suspended.error
+            self._replayed_in_block.clear()
+            if (error := await self._arrive(call, lambda: stored if stored in self._journal.saved else None)) is not None:
+                await self._saved_turn(call)
+                self._raise_again(call, error)
+            if stored not in self._journal.saved:
+                await replay.before_new(call)
+                if call.outer is None:
+                    self._replay_if_asked()
+            races = stored != name and not (blocking or call.in_thread or call.flow is run.attempt.flow)
+            try:
+                with replay.looking(call):
+                    value = await (in_new_thread(lambda: look(call)) if runs_task_code else run.io(call, lambda: look(call)))
+            except Suspend as suspend:
+                if races:
+                    await self._suspend_last(call, suspend)
+                raise
+            except (GatherFailed, SignalTimeout) as failure:
+                if call.event is None:
+                    await replay.quiet(call)
+                self._free_block()
+                self.errors.raised(call, failure, _with_outcomes(failed_try(failure), call))
+                await replay.turn(call)
+                raise
+            if call.event is not None:
+                await self._saved_turn(call)
+            elif replay.is_concurrent and (races or stored not in self._journal.history.unordered):
+                await replay.quiet(call)
+                replay.ended(call)
+                await run.io(call, self._journal.flush)
+                await replay.turn(call)
+            return value
+
+    async def _suspend_last(self, call: Call, suspend: Suspend) -> None:
+        """Let the waits that are over return first. The task may then cancel this one, as the loser of a race."""
+        self._replay.leave(call)
+        self._unraised[call.step] = suspend
+        try:
+            await self._replay.quiet(call, last=True)
+        finally:
+            if not self._run.suspensions:  # otherwise another wait's suspension may have cancelled it, and its deadline counts
+                del self._unraised[call.step]
+
+    @contextmanager
+    def _using(self, name: str, *, blocking: bool, waits: bool = False) -> Iterator[Call]:
+        """Reserve a step's name for this run, and remember a suspension. If the block raises, the step may be tried again."""
+        call, run = Call(check_name("step", name), _outer.get(), blocking, waits), self._run
+        with run.lock:
+            if name in self._used:
+                run.fail_for_repeat(name)
+            self._used.add(name)
+            earlier = self._suspended.pop(name, None)
+            run.suspensions.pop(name, None)
+        try:
+            yield call
+        except BaseException as error:
+            self._used.discard(name)
+            if isinstance(suspend := error if isinstance(error, Suspend) else earlier and earlier.error, Suspend):
+                self._suspend(call, suspend)
+            outer = call.outer
+            while outer is not None and isinstance(error, Suspend | Halt):
+                outer.halted, outer = True, outer.outer
+            self._replay.leave(call, may_return=waits and is_cancellation(error))
+            raise
+        self._replay.leave(call)
+        if name in self._journal.postponed:
+            self._used.discard(name)  # after a rollback, the task may run it again
+
+    def _suspend(self, call: Call, suspend: Suspend) -> None:
+        with self._run.lock:
+            if not any(each is suspend for each in self._run.suspensions.values()):
+                self._run.suspensions[call.step] = suspend
+                self._suspended[call.step] = Raised(suspend, call, self.errors.peers())
+
+    @contextmanager
+    def _calling(self, call: Call) -> Iterator[None]:
+        """Remember the error of a step's function. A function that was stopped or suspended has neither error nor value."""
+        token = _outer.set(call)
+        try:
+            yield
+        except Exception as error:
+            if self._run.attempt.interrupted or self._run.attempt.stop_noticed:
+                self._run.stop(error)
+            if not (call.halted and self.halt):
+                self._free_block()
+                self.errors.raised(call, error)
+                raise
+        finally:
+            with suppress(ValueError):  # the garbage collector closes an abandoned coroutine in another context
+                _outer.reset(token)
+        if call.halted and (halt := self.halt) is not None:
+            raise halt
+
+    @contextmanager
+    def _cancellable(self, call: Call) -> Iterator[None]:
+        """Remember the cancellation of an async step like an error, unless the job is going to resume there."""
+        attempt = self._run.attempt
+        try:
+            yield
+        except BaseException as error:
+            if is_cancellation(error) and call.has_arrived and (not attempt.interrupted or attempt.stops_for_good):
+                self._free_block()
+                if (stored := self.errors.stored(call)) is not None:
+                    self.errors.replayed(call, error, stored)
+                else:
+                    if call.event != call.ended:
+                        self._replay.leave(call)
+                    self.errors.raised(call, error, FailedTry(CANCELLED, "", cancelled=not attempt.interrupted))
+            raise
+
+    def _free_block(self) -> None:
+        """A step has raised, so the task may repeat its transaction."""
+        with self._run.lock:
+            self._used -= self._replayed_in_block
+            self._replayed_in_block = set()
+
+    def _check_may_begin(self) -> None:
+        """Raise unless a step's function may be called. A job that is cancelled for good may still clean up."""
+        if (halt := self.halt) is not None:
+            raise halt
+        if not (self._run.attempt.stops_for_good and any(map(is_cancellation, causes(sys.exception())))):
+            self._run.check_not_stopped()
+
+    def _replay_if_asked(self) -> None:
+        if self._replays_always and self._journal.has_progressed and not self._replay.is_running and self.halt is None:
+            self._journal.flush()
+            raise Suspend(0, "is replayed after a step")
+
+
+def _with_outcomes(error: FailedTry, call: Call) -> FailedTry:
+    """Add how the unsuccessful jobs of a gather had ended. They may yet succeed, by finishing late or in a manual retry."""
+    outcomes = {
+        link.n: (link.outcome or State.CANCELLED, link.reason if link.outcome else _ENDED_EARLY) for link in call.unsuccessful
+    }
+    return replace(error, outcomes=outcomes)

@@ -1,0 +1,113 @@
+"""Encodes and decodes the value of a step, by its function's return annotation."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+import msgspec
+
+from rota._utils.signatures import read_signature
+from rota.codec import Signature
+from rota.codec.dates import unfaked
+from rota.codec.json_values import check_size, encode_json
+from rota.codec.step_errors import TYPES
+from rota.codec.values import brief
+from rota.errors import ArgumentsError, ConfigError
+from rota.execution.steps.journal import Journal
+from rota.execution.steps.replay import Replay
+from rota.execution.steps.run import Call, Run
+from rota.execution.steps.waits import MIN_SLEEP
+from rota.model.control import Suspend
+from rota.model.workflows import Joined
+from rota.rules.steps import ERROR, retry_from, split_name, stored_name
+
+
+def result_codec(run: Run, name: str, function: Callable[..., Any]) -> Signature:
+    """Return the codec for a step's value. It is checked before the function runs."""
+    if not callable(function):
+        run.fail(ConfigError(f"the step {name!r} got {brief(function)}: pass a function and its arguments, without calling it"))
+    try:
+        read_signature(function)
+    except (TypeError, ValueError):  # some built-in functions have none
+        return Signature(lambda: None)
+    codec = Signature(function)
+    try:
+        codec.check_result()
+    except ArgumentsError as error:
+        run.abandon(f"the value of the step {name!r} could not be saved: {error}")
+    return codec
+
+
+def decode_value(run: Run, codec: Signature, stored: str, text: str) -> Any:
+    name, tag = split_name(stored)
+    try:
+        return msgspec.json.decode(text, type=TYPES[tag]) if tag else codec.decode_result(text)
+    except ArgumentsError as error:
+        run.abandon(
+            f"the saved value of the step {name!r} cannot be read: {error}; restore the type that it had, or {retry_from(name)}"
+        )
+
+
+class NewStep:
+    """A step whose function has returned. Implements `rota.tasks.steps.NewStep`."""
+
+    def __init__(self, run: Run, journal: Journal, replay: Replay, call: Call, codec: Signature, value: object) -> None:
+        self._run = run
+        self._journal = journal
+        self._replay = replay
+        self._call = call
+        self._name, self._text = _encode(run, call.step, codec, value)
+        self._is_postponed = False
+        self.value = decode_value(run, codec, self._name, self._text)
+        """The value as a replay will get it."""
+        self.claim = run.claim
+
+    @property
+    def links(self) -> list[tuple[str, str]]:
+        errors = [(name, text) for name, text in self._journal.unwritten() if split_name(name)[1] == ERROR]
+        return [*(errors if self._call.is_locked else ()), (self._name, self._text)]
+
+    def save(self) -> None:
+        self._replay.add(self._call, self._name, self._text)
+        self._journal.flush()
+
+    async def asave(self) -> None:
+        self._replay.add(self._call, self._name, self._text)
+        await self._run.io(None, self._journal.flush)
+
+    def postponed(self) -> None:
+        """The step returns before it is saved, and at once: the steps before it may be waiting for its transaction."""
+        self._journal.postponed.add(self._call.step)
+        if not self._is_postponed:
+            self._is_postponed = True
+            self._replay.ended(self._call)
+            self._replay.leave(self._call)
+
+    def joined(self, result: Joined) -> None:
+        step = self._call.step
+        if result is Joined.LOST:
+            self._run.lose()
+        if result is Joined.EXISTS:
+            if step in self._journal.joined:
+                self._run.fail_for_repeat(step)
+            raise Suspend(MIN_SLEEP, f"an earlier attempt has just committed the step {step!r}")
+        self._journal.joined.add(step)
+        self.postponed()
+
+
+def _encode(run: Run, name: str, codec: Signature, value: object) -> tuple[str, str]:
+    """Return the stored name and the JSON of a step's value."""
+    tag = ""
+    try:
+        try:
+            text = codec.encode_result(value)
+        except ArgumentsError:
+            if not (tag := next((tag for tag, kind in TYPES.items() if unfaked(type(value)) is kind), "")):
+                raise
+            text = encode_json(value).decode()
+        check_size(text.encode(), run.client.max_payload, "its value")
+    except ArgumentsError as error:  # another attempt would repeat the function's effects and fail again
+        problem = str(error).replace("annotate the parameter", "annotate the function's result")
+        run.abandon(f"the step {name!r} ran, but its value cannot be saved: {problem}")
+    return stored_name(name, tag), text

@@ -1,0 +1,137 @@
+"""Finds out whether a sleep is over, or a signal has come. Each method blocks, and raises `Suspend` if the job must wait."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from datetime import datetime
+from typing import Any
+
+import msgspec
+
+from rota._utils.clock import SECOND, Duration, Micros, to_duration, to_timestamp
+from rota.codec.signal_types import describe_type
+from rota.codec.typed import value_decoder
+from rota.errors import ArgumentsError, NotSupported, WaitTimeout
+from rota.execution.inputs import suspended_if_unavailable
+from rota.execution.steps.journal import Journal
+from rota.execution.steps.replay import Replay
+from rota.execution.steps.run import Call, Run
+from rota.model import NEVER, Link, State
+from rota.model.control import Abandon, Suspend
+from rota.rules.steps import EXPECTS, REJECTED, SIGNAL, retry_from, stored_name
+from rota.stores.base import SignalStore
+from rota.stores.base.extended import Locked
+from rota.stores.base.gates import SIGNALS
+from rota.tasks.saved_steps import read_signal
+from rota.tasks.steps import Timeout
+
+MIN_SLEEP: Micros = SECOND // 100
+
+
+class SignalTimeout(WaitTimeout, Abandon):
+    """The signal of a `receive` did not come in time. Uncaught, this fails the job at once."""
+
+    __module__ = "rota.execution.steps"  # stored failures have this path
+
+
+class Waits:
+    """The sleeps and signals of a run."""
+
+    def __init__(self, run: Run, journal: Journal, replay: Replay) -> None:
+        self._run = run
+        self._journal = journal
+        self._replay = replay
+
+    def sleep(self, call: Call, until: Duration | datetime) -> None:
+        now = self._run.now()
+        wake = to_timestamp(until, "until") if isinstance(until, datetime) else now + to_duration(until, "until")
+        if call.step in self._journal.saved:
+            wake = self._journal.fields(call.step, "until", "sleep")["until"]
+        else:
+            self._save(call, call.step, wake)
+        if wake > now and not self._run.client.app.eager:
+            raise Suspend(max(wake - now, MIN_SLEEP), f"sleeps in the step {call.step!r}")
+
+    def receive(self, call: Call, kind: object, timeout: Timeout) -> Any:
+        """Return the signal's value, or raise `SignalTimeout`."""
+        run, name, stored = self._run, call.step, stored_name(call.step, SIGNAL)
+        decode, deadline, store = self._decoder(name, kind), self.deadline(timeout), run.signal_store()
+        if run.client.app.eager and deadline == NEVER:
+            raise NotSupported(
+                f"eager mode cannot wait for the signal {name!r}: pass a timeout, or use rota.testing.fresh_store(app)"
+            )
+        if call.tries:
+            run.abandon(f"the wait for the signal {name!r} has timed out for good: wait again under another name")
+        with suspended_if_unavailable():
+            if (signal := read_signal(store, run.job.id, stored)) is None:
+                self._expect(name, kind)
+            deadline = self.begin(call, stored, deadline)
+            if signal is None:
+                self.listen_until(deadline, f"waits for the signal {name!r}")
+                self._time_out(store, name)
+                signal = read_signal(store, run.job.id, stored)
+        if signal is None:  # a fresh retry has dropped it
+            run.lose()
+        if signal.result is None:
+            raise SignalTimeout(f"the signal {name!r} did not come in time")
+        try:
+            return decode(signal.result)
+        except ArgumentsError as error:
+            if self._journal.went_on_after(stored):  # it has fitted, and the job may have acted on it
+                run.abandon(f"{error}; restore the type that it had, or {retry_from(name)} and send it again")
+            self._journal.add(stored_name(name, REJECTED), "null")
+            self._journal.flush()
+            run.abandon(f"{error}; retry the job, which drops this signal, and send it again")
+
+    def deadline(self, timeout: Timeout) -> Micros:
+        if isinstance(timeout, datetime):
+            return min(to_timestamp(timeout, "timeout"), NEVER)
+        return NEVER if timeout is None else self._run.now() + to_duration(timeout, "timeout")
+
+    def begin(self, call: Call, name: str, deadline: Micros) -> Micros:
+        """Save the deadline of a wait under this stored name, or return the one that an earlier run saved."""
+        if name in self._journal.saved:
+            return self._journal.fields(name, "until", "wait")["until"]
+        with suspended_if_unavailable():
+            self._run.signal_store().require(SIGNALS)
+        self._save(call, name, deadline)
+        return deadline
+
+    def listen_until(self, deadline: Micros, reason: str) -> None:
+        """Suspend the job unless the deadline has passed."""
+        if deadline == NEVER:
+            raise Suspend(0, reason, parked=True, listens=True)
+        if (left := deadline - self._run.now()) > 0 and not self._run.client.app.eager:
+            raise Suspend(max(left, MIN_SLEEP), reason, listens=True)
+
+    def _save(self, call: Call, name: str, until: Micros) -> None:
+        self._run.check_not_stopped()
+        self._replay.add(call, name, msgspec.json.encode({"until": until}).decode())
+        self._journal.flush()
+
+    def _decoder(self, name: str, kind: object) -> Callable[[str], Any]:
+        try:
+            return value_decoder(kind, f"the signal {name!r}")
+        except ArgumentsError as error:
+            self._run.abandon(str(error))
+
+    def _expect(self, name: str, kind: object) -> None:
+        """Save the signal's type for those who send it, unless that is saved already."""
+        text, latest, number = describe_type(kind) or "null", "null", 0
+        while (saved := self._journal.saved.get(stored_name(name, EXPECTS, number))) is not None:
+            latest, number = saved, number + 1
+        if text != latest:
+            self._run.check_not_stopped()
+            self._journal.add(stored_name(name, EXPECTS, number), text)
+            self._journal.flush()
+
+    def _time_out(self, store: SignalStore, name: str) -> None:
+        """Store the timeout in the signal's place, unless the signal is first."""
+        self._run.check_not_stopped()
+        link = Link(self._run.job.id, stored_name(name, SIGNAL), 1, outcome=State.CANCELLED)
+        try:
+            held = store.add_links(*self._run.claim, [link], durable=True)
+        except Locked:
+            raise Suspend(SECOND, f"an open transaction has sent the signal {name!r}", listens=True) from None
+        if not held:
+            self._run.lose()

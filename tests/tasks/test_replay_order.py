@@ -1,0 +1,391 @@
+"""A replay takes the path of the first run, or the job says that it did not."""
+
+import asyncio
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor, as_completed, wait
+from contextlib import suppress
+from dataclasses import dataclass, field
+
+import pytest
+
+from rota import JobFailed, NotSupported, Rota, Snooze, current_job
+from rota.execution.steps.replay import Replay
+from rota.testing import Clock, drain_through, replay_after_each_step
+from support.workers import eventually, working
+
+
+@pytest.fixture
+def timed():
+    with Rota("memory://", clock=Clock()) as app:
+        yield app
+
+
+@pytest.fixture
+def impatient(monkeypatch):
+    monkeypatch.setattr(Replay, "patience", 0.1)
+
+
+def finish(app, job):
+    drain_through(app, days=1)
+    return job.refresh()
+
+
+def warnings(job):
+    return [step.error for step in job.steps() if step.kind == "warning"]
+
+
+def is_replay():
+    return current_job().excused > 0
+
+
+def test_a_race_keeps_its_winner_whatever_the_task_awaits_before_the_step(timed):
+    @timed.task(keep_result=True, strict_steps=True)
+    async def order() -> list[str]:
+        job, won = current_job(), asyncio.Event()
+
+        async def fast() -> str:
+            await asyncio.sleep(0.1)
+            return await job.astep("fast", str, "fast")
+
+        async def slow() -> str:
+            await won.wait()
+            return "slow"
+
+        tasks = [asyncio.create_task(job.astep("slow", slow)), asyncio.ensure_future(asyncio.shield(asyncio.shield(fast())))]
+        done, rest = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+        won.set()
+        await asyncio.gather(*rest)
+        await job.asleep("wait", 60)
+        return [task.result() for task in done]
+
+    assert finish(timed, order.enqueue()).result() == ["fast"]
+
+
+def test_a_race_in_threads_keeps_its_winner(timed):
+    won = threading.Event()
+
+    @timed.task(keep_result=True, strict_steps=True)
+    def order() -> str:
+        job = current_job()
+
+        def fast() -> str:
+            time.sleep(0.05)
+            return job.step("fast", str, "fast")
+
+        with ThreadPoolExecutor(2) as pool:
+            winner = next(as_completed([pool.submit(job.step, "slow", lambda: str(won.wait(30))), pool.submit(fast)])).result()
+            won.set()
+        job.sleep("wait", 60)
+        return winner
+
+    assert finish(timed, order.enqueue()).result() == "fast"
+
+
+def test_a_hedged_call_is_replayed_with_its_hedge_and_the_loser_is_not_called_again(timed):
+    calls = []
+
+    @timed.task(keep_result=True, strict_steps=True)
+    async def ask() -> bool:
+        job, hedged = current_job(), asyncio.Event()
+
+        async def second() -> None:
+            calls.append("second")
+            hedged.set()
+            await asyncio.sleep(30)
+
+        tasks = [asyncio.create_task(job.astep("first", hedged.wait))]
+        if not (await asyncio.wait(tasks, timeout=0.05))[0]:
+            tasks.append(asyncio.create_task(job.astep("second", second)))
+            await tasks[0]
+            tasks[1].cancel()
+        await job.asleep("wait", 60)
+        return len(tasks) == 2
+
+    assert (finish(timed, ask.enqueue()).result(), calls) == (True, ["second"])
+
+
+def test_a_timeout_does_not_end_a_saved_step_that_waits_for_its_turn(timed):
+    @timed.task(keep_result=True, strict_steps=True)
+    async def both() -> list[int]:
+        job = current_job()
+
+        async def early() -> int:
+            await asyncio.sleep(0.3 if is_replay() else 0)
+            return await job.astep("early", int, 1)
+
+        async def late() -> int:
+            if not is_replay():
+                await first
+            async with asyncio.timeout(0.05 if is_replay() else 30):
+                return await job.astep("late", int, 2)
+
+        results = await asyncio.gather(first := asyncio.create_task(early()), late())
+        await job.asleep("wait", 60)
+        return results
+
+    assert finish(timed, both.enqueue()).result() == [1, 2]
+
+
+def test_concurrent_steps_share_one_thread(memory):
+    before, peak = threading.active_count(), []
+
+    @memory.task
+    async def crawl() -> None:
+        async def page(n: int) -> None:
+            await current_job().astep(f"page {n}", int)
+            peak.append(threading.active_count())
+
+        await asyncio.gather(*map(page, range(200)))
+
+    crawl.enqueue()
+    memory.drain()
+    assert (len(peak), max(peak) - before <= 5) == (200, True)
+
+
+def test_an_unread_future_is_no_caught_error(timed):
+    log = []
+
+    def ship() -> None:
+        log.append("ship")
+        if log.count("ship") == 1:
+            raise ConnectionError
+
+    @timed.task(strict_steps=True)
+    def order() -> None:
+        job = current_job()
+        with ThreadPoolExecutor(1) as pool:
+            wait([shipping := pool.submit(job.step, "ship", ship)])
+        job.step("pack", log.append, "pack")
+        job.sleep("wait", 60)
+        shipping.result()
+
+    assert (finish(timed, order.enqueue()).status, log) == ("succeeded", ["ship", "pack", "ship"])
+
+
+def test_a_job_that_acted_on_an_error_in_a_future_does_not_succeed_on_another_branch(timed, impatient):
+    log = []
+
+    @timed.task
+    def order() -> None:
+        job = current_job()
+        with ThreadPoolExecutor(1) as pool:
+            shipping = pool.submit(job.step, "ship", lambda: 1 / len(log))
+        if shipping.exception():
+            job.step("refund", log.append, "refund")
+        shipping.result()
+
+    assert "skipped the saved step 'refund' before it returned" in finish(timed, order.enqueue()).reason
+
+
+def test_one_retry_repeats_all_the_steps_of_a_pool_that_failed(timed):
+    failed, runs = set(), []
+
+    def fetch(n: int) -> int:
+        if n % 3 == 0 and n not in failed:
+            failed.add(n)
+            raise ConnectionError
+        return n
+
+    @timed.task(keep_result=True, strict_steps=True)
+    def crawl() -> list[int]:
+        job = current_job()
+        runs.append(job.attempt)
+        with ThreadPoolExecutor(2) as pool:
+            pages = [pool.submit(lambda n: job.step(f"store {n}", int, job.step(f"get {n}", fetch, n)), n) for n in range(8)]
+        results = [page.result() for page in pages]
+        job.sleep("wait", 60)
+        return results
+
+    assert (finish(timed, crawl.enqueue()).result(), len(runs)) == (list(range(8)), 3)
+
+
+@pytest.mark.parametrize("strict", [False, True])
+@pytest.mark.parametrize(("then", "text"), [("step", "began the new step 'ship'"), ("return", "returned"), ("", "returned")])
+def test_skipped_steps_are_recorded_or_fail_the_job(timed, caplog, strict, then, text):
+    log = []
+
+    @timed.task(strict_steps=strict)
+    def order() -> None:
+        job = current_job()
+        if not is_replay():
+            job.step("reserve", int)
+        if then or not is_replay():
+            job.sleep("wait", 60)
+        if then == "step":
+            job.step("ship", log.append, "ship")
+            job.sleep("again", 60)
+
+    job = finish(timed, order.enqueue())
+    steps = "step 'reserve'" if then else "steps 'reserve', 'wait'"
+    message = f"the task skipped the saved {steps} before it {text}"
+    if strict:
+        assert (job.status, log, job.reason.startswith(message)) == ("failed", [], True)
+        assert "from_step='reserve'" in job.reason
+    else:
+        assert (job.status, warnings(job), caplog.text.count(message)) == ("succeeded", [message], 1)
+
+
+def test_reordered_and_nested_steps_are_not_skipped(timed):
+    @timed.task(strict_steps=True)
+    def order() -> None:
+        job = current_job()
+        for name in "ba" if is_replay() else "ab":
+            job.step(name, lambda name=name: job.step(f"inside {name}", int))
+        job.step("outer", lambda: [job.step("first", int), job.sleep("wait", 60), job.step("second", int)])
+        job.sleep("again", 60)
+
+    assert finish(timed, order.enqueue()).status == "succeeded"
+
+
+def test_concurrent_steps_wait_once_for_one_that_a_deploy_removed(timed, monkeypatch):
+    @timed.task(keep_result=True)
+    async def crawl() -> list[str]:
+        job, seen = current_job(), []
+
+        async def page(name: str) -> None:
+            seen.append(await job.astep(name, str, name))
+
+        await asyncio.gather(*map(page, "cb" if is_replay() else "abc"))
+        monkeypatch.setattr(Replay, "patience", 1000 if is_replay() else 0.1)
+        await job.asleep("wait", 60)
+        await job.asleep("again", 60)
+        return seen
+
+    job = finish(timed, crawl.enqueue())
+    assert (job.result(), [text.partition(" before")[0] for text in warnings(job)]) == (
+        ["b", "c"],
+        ["the task skipped the saved step 'a'"],
+    )
+
+
+def test_a_step_that_is_not_cancelled_again_fails_the_job(timed, impatient):
+    @timed.task
+    async def order() -> None:
+        job = current_job()
+        with suppress(Exception):
+            async with asyncio.timeout(None if is_replay() else 0.05):
+                await job.astep("ship", asyncio.sleep, 30)
+        await job.asleep("wait", 60)
+
+    assert "this run does not cancel it" in finish(timed, order.enqueue()).reason
+
+
+def test_a_snooze_on_a_saved_error_uses_attempts(timed):
+    @timed.task(max_attempts=3)
+    def order() -> None:
+        try:
+            current_job().step("ship", int, "never")
+        except ValueError:
+            current_job().step("tell", int)
+            raise Snooze(60) from None
+
+    job = finish(timed, order.enqueue())
+    assert (job.status, job.attempt, "from_step='ship'" in job.reason) == ("failed", 3, True)
+
+
+def test_a_gather_that_ended_early_shows_the_same_outcomes_in_every_run(app):
+    seen, begun, shown = [], threading.Event(), threading.Event()
+
+    @app.task(keep_result=True)
+    def quote(late: bool) -> int:
+        if late:
+            begun.set()
+            assert shown.wait(30)
+            return 1
+        assert begun.wait(30)
+        raise JobFailed("none")
+
+    @app.task
+    def buy() -> None:
+        job = current_job()
+        with suppress(JobFailed):
+            job.gather("quotes", quote.using(max_attempts=1), [(False,), (True,)], fail_fast=True)
+        seen.append([(each.status, each.reason) for each in job.after("quotes")])
+        job.step("show", shown.set)
+        job.receive("approval")
+
+    job = buy.enqueue()
+    with working(app):
+        eventually(lambda: app.jobs(task=quote.name, status="succeeded"))
+        job.signal("approval")
+        job.wait(30)
+    assert seen[-1] == seen[0] == [("failed", "none"), ("cancelled", "its gather ended before it had finished")]
+
+
+@dataclass
+class Page:
+    url: str
+
+
+@dataclass
+class NewPage:
+    url: str
+    language: str = "en"
+    tags: list[str] = field(default_factory=list)
+
+
+@pytest.mark.parametrize(
+    ("keep", "language", "status"), [(0, "en", "succeeded"), (60, "en", "succeeded"), (60, "de", "failed")]
+)
+def test_a_gather_survives_a_new_field_with_its_default(tmp_path, keep, language, status):
+    def release(kind, *extra):
+        app = Rota(f"sqlite:///{tmp_path}/jobs.db", keep_succeeded=keep)
+
+        def fetch(pages):
+            return pages[0].url
+
+        fetch.__annotations__ = {"pages": list[kind], "return": str}
+        fetch = app.task(name="fetch", keep_result=True)(fetch)
+
+        @app.task(name="research")
+        def research() -> None:
+            urls = "ba" if extra else "ab"
+            results.append(current_job().gather("all", fetch, [([kind(url, *extra)],) for url in urls]))
+            current_job().receive("approval")
+
+        return app
+
+    results = []
+    with release(Page) as old, release(NewPage, language) as new:
+        job = old.send("research")
+        old.drain()
+        job.signal("approval")
+        assert [event.kind for event in new.drain()] == [status]
+    assert results[1:] == ([["b", "a"]] if status == "succeeded" else [])
+
+
+def test_a_replay_after_each_step_repeats_no_step_and_uses_no_attempt(memory):
+    runs, calls = [], []
+
+    @memory.task(max_attempts=1)
+    def order() -> None:
+        runs.append(1)
+        for name in "abc":
+            current_job().step(name, calls.append, name)
+
+    job = order.enqueue()
+    with replay_after_each_step(memory):
+        memory.drain()
+    assert (job.refresh().status, len(runs), calls) == ("succeeded", 4, ["a", "b", "c"])
+    with Rota("memory://", eager=True) as eager, pytest.raises(NotSupported), replay_after_each_step(eager):
+        pass
+
+
+def test_each_try_of_a_step_emits_under_its_own_id(timed):
+    answers = [["no", None], ["never", None], ["pay", "it"]]
+
+    def answer() -> None:
+        for word in answers.pop(0):
+            current_job().emit("tokens", word + "")
+
+    @timed.task
+    def ask() -> None:
+        try:
+            current_job().step("model", answer)
+        except TypeError:
+            current_job().step("model", answer)
+
+    items = list(finish(timed, ask.enqueue()).stream("tokens"))
+    assert [item.value for item in items if item.try_id == items[-1].try_id] == ["pay", "it"]
+    assert len({item.try_id for item in items}) == 3
