@@ -36,7 +36,7 @@ async def events(id: str, last_event_id: Annotated[int, Header(ge=0, lt=2**31)] 
 
     async def lines() -> AsyncIterator[str]:
         async for item in job.astream("page", after=last_event_id):
-            yield f"id: {item.n}\ndata: {json.dumps(item.value | {'claim': item.claim})}\n\n"
+            yield f"id: {item.n}\ndata: {json.dumps(item.value | {'try_id': item.try_id})}\n\n"
         yield f"event: end\ndata: {job.status}\n\n"
 
     return StreamingResponse(lines(), media_type="text/event-stream", headers={"Cache-Control": "no-store"})
