@@ -79,7 +79,8 @@ def exception_classes() -> Iterator[type[BaseException]]:
     for file in package.rglob("*.py"):
         for name in re.findall(r"^class (\w+)\(\w*(?:Error|Exception)\b", file.read_text(encoding="utf-8"), re.MULTILINE):
             parts = file.relative_to(package.parent).with_suffix("").parts
-            yield getattr(import_module(".".join(parts).removesuffix(".__init__")), name)
+            if issubclass(found := getattr(import_module(".".join(parts).removesuffix(".__init__")), name), BaseException):
+                yield found
 
 
 @pytest.mark.parametrize(

@@ -37,5 +37,6 @@ def test_every_job_goes_on_where_it_was(kind, request, tmp_path):
         assert ends == RESULTS
         assert sorted(agency.effects) == ["back", "label", "ship", "square 3", "square 4", "square 6"]
         assert list(jobs["stream"].stream("words")) == [(1, "tea"), (2, "is"), (3, "back")]
-        assert [step for job in jobs.values() for step in job.steps() if step.kind == "warning"] == []
+        # That release did not record which steps are inside others.
+        assert [name for name, job in jobs.items() for step in job.steps() if step.kind == "warning"] == ["nested"]
         assert [(job.queue, job.priority, job.result()) for job in app.jobs(task="digest")] == [("digests", 3, 36)]

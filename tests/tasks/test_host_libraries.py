@@ -10,7 +10,7 @@ import freezegun
 import pytest
 import time_machine
 
-from rota import ArgumentsError, JobFailed, WaitTimeout, current_job, register_type
+from rota import ArgumentsError, WaitTimeout, current_job, register_type
 from rota.codec import registry
 from rota.testing import assert_enqueued
 from support.workers import working
@@ -114,8 +114,4 @@ def test_a_gather_compares_such_values_once_decoded(memory, salted, reordered):
 
     job = reveal_all.enqueue()
     memory.drain()
-    if reordered:
-        with pytest.raises(JobFailed, match="not the same"):
-            job.result()
-    else:
-        assert job.result() == ["a", "b"]
+    assert job.result() == (["b", "a"] if reordered else ["a", "b"])

@@ -86,9 +86,9 @@ class History:
     """The `began` events of those runs."""
 
     def is_outcome(self, event: str) -> bool:
-        """Return whether an event stands for a saved value, wait or error."""
+        """Return whether an event stands for a saved value, wait or error. A step that was cancelled has done nothing."""
         tag = split_name(event)[1]
-        return event in self.errors if tag == ERROR else tag != _BEGAN
+        return (event in self.errors and not self.errors[event].error.cancelled) if tag == ERROR else tag != _BEGAN
 
 
 _decode_mark = msgspec.json.Decoder(Mark | None).decode
