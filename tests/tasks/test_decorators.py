@@ -158,6 +158,28 @@ def test_a_wrapper_that_reads_keywords_gets_them_however_the_job_was_enqueued(ap
     assert result_of(app, locked("{name}{mark}")(greet), "ada", "?") == "ada?"
 
 
+@pytest.mark.parametrize("how", ["enqueue", "send", "output", "schedule"])
+def test_a_wrapper_that_cannot_be_read_gets_the_arguments_as_they_were_passed(app: Rota, how: str) -> None:
+    opaque = eval("lambda *args, **kwargs: [list(args), kwargs]")
+    task = app.task(name="opaque", keep_result=True)(functools.wraps(lambda name, mark: None)(opaque))
+    if how == "schedule":
+        task.save_schedule("0 0 * * *", "ada", mark="?")
+        job = app.run_schedule("opaque")
+    else:
+        name = app.task(name="who", keep_result=True)(lambda: "ada").enqueue().output if how == "output" else "ada"
+        job = app.send("opaque", name, mark="?") if how == "send" else task.enqueue(name, mark="?")
+    by_name = task.enqueue(name="ada", mark="?")
+    app.drain()
+    assert (job.result(), by_name.result()) == ([["ada"], {"mark": "?"}], [[], {"name": "ada", "mark": "?"}])
+
+
+def test_a_key_function_gets_the_arguments_as_they_were_passed(app: Rota) -> None:
+    def cached(f: Function, key: Function) -> Function:
+        return functools.wraps(f)(lambda *args, **kwargs: key(*args, **kwargs) and f(*args, **kwargs))
+
+    assert result_of(app, cached(greet, lambda first: first), "ada") == "ada!"
+
+
 def test_a_wrapper_that_takes_only_positional_arguments_gets_them(app: Rota) -> None:
     assert result_of(app, functools.wraps(greet)(lambda *args: greet(*args)), "ada", "?") == "ada?"
 

@@ -8,7 +8,13 @@ from contextlib import suppress
 from functools import cached_property, partial
 from typing import Any
 
+import msgspec
+from msgspec.structs import replace
+
 from rota._utils.signatures import read_signature
+from rota.model import NewJob
+from rota.tasks.current_job import running_job
+from rota.tasks.metadata import positional_in, with_positional
 from rota.tasks.wrappers import Wrapper, read_wrapper
 
 Function = Callable[..., Any]
@@ -19,7 +25,7 @@ _NEEDS_A_LOOP = frozenset({"create_task", "current_task", "ensure_future", "gath
 
 
 class Decorated:
-    """A decorated function that takes a job's arguments, which are stored by name, and passes them as its wrappers expect.
+    """A decorated function that takes a job's arguments, which are stored by name, and passes them as the caller did.
 
     Its signature is the one that callers see: without the parameters that a wrapper supplies, and with those that it adds.
     The wrappers are read on first use.
@@ -31,7 +37,9 @@ class Decorated:
         self.__qualname__ = getattr(function, "__qualname__", type(function).__qualname__)
 
     def __call__(self, /, *args: Any, **kwargs: Any) -> Any:
-        for name in self._by_position[len(args) :]:
+        names, needed, most = self._positions
+        passed = min(_passed_by_position(), most) if most > needed else 0
+        for name in names[len(args) : max(needed, passed)]:
             if name not in kwargs:
                 break
             args += (kwargs.pop(name),)
@@ -41,14 +49,27 @@ class Decorated:
     def __signature__(self) -> inspect.Signature:
         return self._outside[0]
 
-    @cached_property
-    def _by_position(self) -> tuple[str, ...]:
-        signature, count = self._outside
-        return tuple(name for name, each in signature.parameters.items() if each.kind <= each.POSITIONAL_OR_KEYWORD)[:count]
+    def recorded(self, job: NewJob, args: tuple[Any, ...]) -> NewJob:
+        """Add to a new job how many arguments were passed by position, if a wrapper could tell the difference."""
+        _, needed, most = self._positions
+        return replace(job, context=with_positional(job.context, len(args))) if min(len(args), most) > needed else job
 
     @cached_property
-    def _outside(self) -> tuple[inspect.Signature, int]:
-        """The signature of the outermost wrapper, and how many arguments it needs by position."""
+    def _positions(self) -> tuple[list[str], int, int]:
+        """The positional parameters, how many are always passed by position, and how many at most.
+
+        Between the two, the caller's way counts. An argument that a wrapper looks up by name stays a keyword.
+        """
+        signature, needed, wrappers = self._outside
+        names = [name for name, each in signature.parameters.items() if each.kind <= each.POSITIONAL_OR_KEYWORD]
+        if all(each is not None and each.only_forwards for each in wrappers):
+            return names, needed, 0
+        named = {name for each in wrappers if each is not None for name in each.keywords | each.defaulted}
+        return names, needed, next((index for index, name in enumerate(names) if name in named), len(names))
+
+    @cached_property
+    def _outside(self) -> tuple[inspect.Signature, int, list[Wrapper | None]]:
+        """The signature of the outermost wrapper, how many arguments it needs by position, and all wrappers."""
         wrappers: list[tuple[Function, Wrapper | None]] = []
         layer = self._function
         while (inner := _inside(layer)) is not None and len(wrappers) < _MAX_LAYERS:
@@ -61,7 +82,22 @@ class Decorated:
             if wrapper is not None:
                 signature = signature if stated else wrapper.signature(signature)
                 count = wrapper.positionals(signature, count)
-        return signature, count
+        return signature, count, [wrapper for _, wrapper in wrappers]
+
+
+def _passed_by_position() -> int:
+    """Return how many arguments of the running job were passed by position. A job sent by name lists them in its payload."""
+    if (job := running_job()) is None:
+        return 0
+    claimed = job._claimed
+    return positional_in(claimed.context) or len(_decode_payload(claimed.args).positional)
+
+
+class _Payload(msgspec.Struct):
+    positional: list[msgspec.Raw] = msgspec.field(default_factory=list, name="*")
+
+
+_decode_payload = msgspec.json.Decoder(_Payload).decode
 
 
 def as_called(function: Function) -> Function:

@@ -1,4 +1,4 @@
-"""Job metadata: strings that `on_enqueue` hooks attach to a job, and the scheduled run that it belongs to.
+"""Job metadata: strings that `on_enqueue` hooks attach to a job, the scheduled run that it belongs to, and how it was called.
 
 They are stored in the job's context under reserved names. Workers ignore context names that they do not know, so workers of
 earlier versions run such jobs unchanged.
@@ -13,11 +13,13 @@ from rota.codec.values import brief
 
 RESERVED_NAME = "rota.metadata"
 SCHEDULE_NAME = "rota.schedule"
+POSITIONAL_NAME = "rota.positional"
 
 
 class _Context(msgspec.Struct):
     metadata: dict[str, str] = msgspec.field(default_factory=dict, name=RESERVED_NAME)
     schedule: tuple[str, Micros] | None = msgspec.field(default=None, name=SCHEDULE_NAME)
+    positional: int = msgspec.field(default=0, name=POSITIONAL_NAME)
 
 
 _decoder = msgspec.json.Decoder(_Context)
@@ -39,6 +41,15 @@ def with_metadata(context: str | None, metadata: str) -> str:
 def with_schedule(context: str | None, name: str, run_at: Micros) -> str:
     """Add the schedule's name and the time of its run to an encoded context."""
     return _with_member(context, SCHEDULE_NAME, msgspec.json.encode((name, run_at)).decode())
+
+
+def with_positional(context: str | None, count: int) -> str:
+    """Add to an encoded context how many arguments the caller passed by position."""
+    return _with_member(context, POSITIONAL_NAME, str(count))
+
+
+def positional_in(context: str | None) -> int:
+    return _read(context).positional
 
 
 def metadata_of(context: str | None) -> dict[str, str]:

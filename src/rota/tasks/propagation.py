@@ -14,7 +14,7 @@ from rota.codec.roundtrip import find_loss, has_subclass
 from rota.codec.values import brief
 from rota.errors import ArgumentsError, ConfigError
 from rota.rules.options import TIMEOUT_NAME
-from rota.tasks.metadata import RESERVED_NAME, SCHEDULE_NAME
+from rota.tasks.metadata import POSITIONAL_NAME, RESERVED_NAME, SCHEDULE_NAME
 
 _UNSET = object()
 
@@ -32,7 +32,7 @@ class ContextPropagator:
                 raise ConfigError(f"context contains {brief(variable)}, which is not a ContextVar: remove it")
             if variable.name in self._variables:
                 raise ConfigError(f"two context variables are named {variable.name}: give one of them another name")
-            if variable.name in (RESERVED_NAME, SCHEDULE_NAME):
+            if variable.name in (RESERVED_NAME, SCHEDULE_NAME, POSITIONAL_NAME):
                 raise ConfigError(f"the context variable name {variable.name} is reserved for job metadata: rename it")
             if variable.name == TIMEOUT_NAME:
                 raise ConfigError(f"the context variable name {TIMEOUT_NAME} is reserved for a job's timeout: rename it")

@@ -27,7 +27,7 @@ from rota.rules.schedule_options import with_given
 from rota.rules.schedules import timing_of
 from rota.stores.transactions import check_known
 from rota.tasks.calls import job_with_outputs
-from rota.tasks.decorators import as_called, entry_point
+from rota.tasks.decorators import Decorated, as_called, entry_point
 from rota.tasks.enqueuer import Enqueuer
 from rota.tasks.fairness import FairKey
 from rota.tasks.hooks import AroundHook, EnqueueHook, FailureHook, StartHook, SuccessHook, When
@@ -227,7 +227,7 @@ class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
         task._check_not_method(args)
         text = task.signature.encode(args, kwargs, task.client.max_payload)
         job = new_job("", task.name, text, task.client.capture_context(text) if with_context else None, self._options)
-        return job if task.fair is None else task.fair.add_to(job, args, kwargs)
+        return task._completed(job, args, kwargs)
 
     def _new_jobs(self, calls: Iterable[Sequence[Any]]) -> Iterator[NewJob]:
         return each_call(calls, lambda args: self._new_job(args, {}))
@@ -242,9 +242,9 @@ class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
             failure = error
         else:
             new = new_job(new_id(), task.name, text, task.client.capture_context(text), self._options)
-            return new if task.fair is None else task.fair.add_to(new, args, kwargs)
+            return new if task.fair is None and task._decorated is None else task._completed(new, args, kwargs)
         if job := job_with_outputs(task.client, task.name, (args, kwargs), self._options, task.signature, task.limits):
-            return job if task.fair is None else task.fair.add_to(job, args, kwargs)
+            return task._completed(job, args, kwargs)
         raise failure
 
 
@@ -295,7 +295,9 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
         self.fair = fair
         self.on_loop = is_coroutine and not isolated
         """Whether its jobs run on a worker's event loop."""
-        self.signature = Signature(as_called(function), keep_result)
+        called = as_called(function)
+        self.signature = Signature(called, keep_result)
+        self._decorated = called if isinstance(called, Decorated) else None
         self.entry_point = entry_point(function)
         """What a job calls in place of a decorated function."""
         self.second_import = False
@@ -324,6 +326,11 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
     @client.setter
     def client(self, client: Enqueuer) -> None:
         self._client = client
+
+    def _completed(self, job: NewJob, args: tuple[Any, ...], kwargs: dict[str, Any]) -> NewJob:
+        """Add what the task derives from a call."""
+        job = job if self._decorated is None else self._decorated.recorded(job, args)
+        return job if self.fair is None else self.fair.add_to(job, args, kwargs)
 
     def __set_name__(self, owner: type, name: str) -> None:
         if self.is_method:

@@ -22,7 +22,7 @@ from rota.errors import ConfigError
 from rota.model import TRANSITIONS, State, Transition
 from rota.rules.dependencies import cancelled_by
 from rota.stores.fallback import extended
-from rota.tasks.metadata import SCHEDULE_NAME, schedule_of
+from rota.tasks.metadata import POSITIONAL_NAME, SCHEDULE_NAME, schedule_of
 
 PAGE_SIZE = 50
 SEARCH_SECONDS = 0.12
@@ -106,6 +106,7 @@ def show(page: Page, id: str) -> Response:
     context = job.context and page.site.redactor.payload(job.context)
     if isinstance(context, dict):
         context.pop(SCHEDULE_NAME, None)
+        context.pop(POSITIONAL_NAME, None)
     return page.render(
         "job.html",
         job=job,
