@@ -51,8 +51,18 @@ def test_a_batch_counts_once_unless_it_has_no_writer() -> None:
     assert roll_up(index, [anonymous, anonymous])[0].pairs == [(NOW, "q", "t", Activity(succeeded=3))]
 
 
+RAN = Activity(succeeded=1, run=Histogram.of([1000]))
+
+
+def test_jobs_that_never_start_use_up_no_name_of_a_task_that_runs() -> None:
+    strays = [(NOW, f"q{number}", f"t{number}", Activity(retried=1)) for number in range(600)]
+    index, _ = roll_up(Index(), [Batch("", 1, strays)], {f"idle{number}": Depth(1) for number in range(600)}, NOW)
+    assert sum(task != OTHER for _, _, task, _ in index.pairs) == 100
+    assert (NOW, "pay", "charge", RAN) in roll_up(index, [Batch("", 1, [(NOW, "pay", "charge", RAN)])])[0].pairs
+
+
 def test_names_beyond_the_cap_are_counted_as_other() -> None:
-    entries = [(NOW, f"q{number % 700}", f"t{number}", ONE) for number in range(2_000)]
+    entries = [(NOW, f"q{number % 700}", f"t{number}", RAN) for number in range(2_000)]
     index, gains = roll_up(Index(), [Batch("", 1, entries)], {f"idle{number}": Depth(1) for number in range(9)}, NOW)
     assert len(index.queues) == MAX_NAMES + 1
     assert sum(task != OTHER for _, _, task, _ in index.pairs) == MAX_NAMES

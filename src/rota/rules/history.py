@@ -19,9 +19,9 @@ HOUR: Micros = 60 * MINUTE
 RETENTION: Mapping[Micros, Micros] = {MINUTE: 24 * HOUR, HOUR: 30 * 24 * HOUR}
 """How long the points of each step are kept."""
 MAX_NAMES = 500
-"""The most queues, and the most pairs of queue and task, that are recorded by name."""
+"""The most queues, and the most pairs of queue and task, that get a name by a job that ran. As many queues may only wait."""
 _MAX_STRAYS = 100
-"""The number of pairs from which a task gets no name by jobs that never started, such as those that no worker knows."""
+"""The most pairs that get a name although none of their jobs has started, such as those that no worker knows."""
 OTHER = "(other)"
 """The name under which further queues and tasks are recorded."""
 _MAX_WRITERS = 5_000
@@ -118,15 +118,22 @@ def roll_up(
             for step in RETENTION:
                 gains.setdefault((step, scope, floor(at, step)), []).append(cell)
 
-    def queue_name(queue: str, at: Micros) -> str:
-        name = queue if queue in queues or len(queues) < MAX_NAMES else OTHER
+    ran = {pair for pair, (_, total) in pairs.items() if total.run.count}
+    ran_queues = {queue for queue, _ in ran}
+
+    def queue_name(queue: str, at: Micros, has_run: bool = False) -> str:
+        name = queue if queue in queues or len(ran_queues if has_run else queues) < MAX_NAMES else OTHER
         queues[name] = max(at, queues.get(name, at))
         return name
 
     for (at, queue, task), parts in sorted(minutes.items()):
-        name, activity = queue_name(queue, at), Activity.merge(parts)
-        is_stray = not activity.run.count and activity.attempts == activity.released + activity.failed
-        pair = (name, task if (name, task) in pairs or len(pairs) < (_MAX_STRAYS if is_stray else MAX_NAMES) else OTHER)
+        activity = Activity.merge(parts)
+        name = queue_name(queue, at, has_run := bool(activity.run.count))
+        is_free = len(ran) < MAX_NAMES if has_run else len(pairs) - len(ran) < _MAX_STRAYS
+        pair = (name, task if is_free or (name, task) in pairs else OTHER)
+        if has_run:
+            ran.add(pair)
+            ran_queues.add(name)
         latest, total = pairs.get(pair, (at, Activity()))
         pairs[pair] = max(at, latest), Activity.merge([total, activity])
         add([(), (name,), pair], at, Cell(activity))
