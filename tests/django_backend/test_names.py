@@ -54,6 +54,12 @@ def test_a_project_keeps_its_own_app_command_and_urls_named_rota(tmp_path: Path)
 
 
 @pytest.mark.slow
+def test_the_shell_imports_no_model_of_rota_as_job(tmp_path: Path) -> None:
+    code = "print('Job' in globals(), RotaJob._meta.label)"
+    output = python(tmp_path, "-m", "django", "shell", "-v0", "-c", code, DATABASES={"default": sqlite(tmp_path)})
+    assert output.strip() == "False rota.Job"
+
+
 def test_a_worker_takes_djangos_flags_and_names_the_remedy_for_an_unknown_task(tmp_path: Path) -> None:
     flags = ("--settings=bakery.settings", "--pythonpath", ".", "--skip-checks", "--traceback", "--no-color")
     with Rota(f"sqlite:///{tmp_path}/real.db") as app:

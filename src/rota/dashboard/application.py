@@ -27,6 +27,8 @@ from rota.errors import ConfigError, JobNotFound, NotSupported, RotaError, Store
 from rota.rules.health import ignored_names
 
 _STATIC = Path(__file__).with_name("static")
+_TYPES = {"js": "text/javascript", "css": "text/css", "svg": "image/svg+xml", "woff2": "font/woff2"}
+"""`mimetypes` would take them from the machine, and many Windows registries call a script plain text."""
 _ERRORS: tuple[tuple[type[RotaError], int, str], ...] = (
     (StoreSealed, 409, "The store is read-only"),
     (StoreUnavailable, 503, "The store is unavailable"),
@@ -147,6 +149,7 @@ class Dashboard:
 
 def _static_file(request: Request) -> Response:
     try:
-        return send_from_directory(_STATIC, request.path.removeprefix("/static/"), request.environ)
+        kind = _TYPES.get(request.path.rpartition(".")[2], "text/plain")
+        return send_from_directory(_STATIC, request.path.removeprefix("/static/"), request.environ, mimetype=kind)
     except ValueError:  # a null byte in the path
         raise NotFound from None

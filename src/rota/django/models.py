@@ -23,3 +23,8 @@ class Job(models.Model):  # type: ignore[misc]
         managed = False
         default_permissions = ("view", "change")
         base_manager_name = "objects"
+
+
+# `manage.py shell` imports every model under its `__name__`, which would hide a project's own `Job`.
+Job.__name__ = "RotaJob"
+RotaJob = Job
