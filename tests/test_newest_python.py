@@ -13,7 +13,18 @@ from support.django_environments import ROOT, TEST_TOOLS, UV
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
-LIBRARIES = ("hypothesis", "pydantic", "numpy", "attrs", "freezegun", "time-machine", "aiosqlite", "fastapi", "markupsafe")
+LIBRARIES = (
+    "hypothesis",
+    "pydantic",
+    "numpy",
+    "attrs",
+    "freezegun",
+    "time-machine",
+    "aiosqlite",
+    "fastapi",
+    "markupsafe",
+    "requests",
+)
 """What these tests import besides Rota's extras."""
 
 

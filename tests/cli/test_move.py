@@ -17,7 +17,7 @@ from cli.conftest import Call, command, environment, on_terminal
 from cli.conftest import run as in_process
 from rota._utils.ids import new_id
 from rota.model import WorkerRow
-from support.stores import fresh_url
+from support.stores import fresh_url, only_full
 from support.transfers import contents, digest, fill, opened, some
 
 pytestmark = pytest.mark.all_stores
@@ -166,7 +166,7 @@ def test_a_bar_reports_how_far_it_is_on_a_terminal(files: tuple[str, str], tmp_p
     assert "both have the same 5000 jobs: 5000 queued" in said
 
 
-@pytest.mark.parametrize("line", ["moved: 1", "moved: 12", "checked: 12"])
+@pytest.mark.parametrize("line", ["moved: 1", only_full("moved: 12"), "checked: 12"])
 def test_a_move_that_is_killed_goes_on_and_ends_with_the_same(line: str, urls: tuple[str, str], tmp_path: Path) -> None:
     source, target = urls
     fill(source, 1)

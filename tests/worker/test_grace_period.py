@@ -14,6 +14,7 @@ from rota.model import State
 from rota.worker import Worker
 from support.app_helpers import claimed
 from support.fault_proxy import FaultProxy
+from support.stores import only_full
 from support.workers import eventually, working
 
 pytestmark = pytest.mark.all_stores
@@ -31,7 +32,7 @@ def standing(app: Rota) -> None:
         eventually(lambda: not any(job.status is not State.SUCCEEDED for job in app.jobs()))
 
 
-RESCUERS = pytest.mark.parametrize("rescue", [Rota.run_one, Rota.drain, burst, standing])
+RESCUERS = pytest.mark.parametrize("rescue", [only_full(Rota.run_one), Rota.drain, burst, standing])
 
 
 @pytest.mark.slow

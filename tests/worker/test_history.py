@@ -44,7 +44,8 @@ def test_running_workers_flush_on_a_timer_and_count_each_attempt_once(store_url:
     with Rota(store_url) as app:
         task = app.task(name="tests.task")(lambda: None)
         put(app.store, new(args="{}"))
-        assert claim(app.store, join(app.store, now=NOW))  # by a worker whose lease expired long ago
+        # The lease expired long ago. It is short because the rescue's grace period grows with it.
+        assert claim(app.store, join(app.store, now=NOW, lease=SECOND))
         with working(app), working(app):
             for _ in range(40):
                 task.enqueue()
