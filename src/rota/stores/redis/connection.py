@@ -9,6 +9,7 @@ from typing import Any
 import redis
 from redis.connection import AbstractConnection
 
+from rota.errors import ConfigError
 from rota.stores.shared.deadline import Deadline
 
 _PING = b"*1\r\n$4\r\nPING\r\n"
@@ -29,6 +30,7 @@ class Connection:
         """Published messages that arrived before the reply to a ping."""
         try:
             connection.connect()  # type: ignore[no-untyped-call]
+            _check_driver(connection)
             self._set_timeout(reply_timeout)
         except BaseException:
             self.close()
@@ -178,6 +180,16 @@ class Connection:
         """Raise if closed. The driver would silently reconnect, losing pending replies and subscriptions."""
         if self.closed:
             raise redis.ConnectionError("the connection was closed")
+
+
+def _check_driver(connection: AbstractConnection) -> None:
+    """Raise unless the open connection has its socket in `_sock`. The driver has no public way to poll it."""
+    sock = getattr(connection, "_sock", None)
+    if not (hasattr(sock, "fileno") and hasattr(sock, "settimeout")):
+        raise ConfigError(
+            f"redis-py {redis.__version__} does not expose a connection's socket as this Rota expects: install a newer Rota, "
+            "or an older version of the package redis"
+        )
 
 
 def _is_message(reply: object) -> bool:
