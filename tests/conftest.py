@@ -106,6 +106,14 @@ def stock_postgres_server() -> Iterator[PostgresServer]:
     yield from _serving(StockPostgresServer())
 
 
+@pytest.fixture(scope="session")
+def awkward_postgres_server() -> Iterator[PostgresServer]:
+    """A distribution's Postgres with a Turkish locale and unusual settings. The wheel's build has no locales."""
+    from support.postgres_servers import AwkwardPostgresServer
+
+    yield from _serving(AwkwardPostgresServer())
+
+
 def _serving(server: PostgresServer) -> Iterator[PostgresServer]:
     try:
         server.start()

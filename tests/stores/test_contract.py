@@ -20,3 +20,13 @@ class TestStockPostgres(StoreContract):
     def store_url(self, stock_postgres_server: PostgresServer) -> Iterator[str]:
         with stock_postgres_server.tables() as url:
             yield url
+
+
+@pytest.mark.slow
+class TestAwkwardPostgres(StoreContract):
+    """The contract in a Turkish database, on a server whose settings change how SQL is read and results are written."""
+
+    @pytest.fixture
+    def store_url(self, awkward_postgres_server: PostgresServer) -> Iterator[str]:
+        with awkward_postgres_server.tables() as url:
+            yield url

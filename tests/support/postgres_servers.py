@@ -327,6 +327,40 @@ class StockPostgresServer(PostgresServer):
                 raise RuntimeError(f"the PostgreSQL in {self._installation.bin} cannot load its JIT compiler: reinstall it")
 
 
+AWKWARD = {
+    "standard_conforming_strings": "off",
+    "backslash_quote": "off",
+    "array_nulls": "off",
+    "transform_null_equals": "on",
+    "quote_all_identifiers": "on",
+    "DateStyle": "SQL,DMY",
+    "IntervalStyle": "sql_standard",
+    "TimeZone": "Pacific/Chatham",
+    "timezone_abbreviations": "India",
+    "extra_float_digits": "-15",
+    "bytea_output": "escape",
+    "client_encoding": "LATIN5",
+    "search_path": "",
+    "default_transaction_isolation": "serializable",
+    "default_transaction_deferrable": "on",
+    "row_security": "off",
+    "xmloption": "document",
+}
+"""Settings that change how SQL is read or its results are written."""
+
+
+class AwkwardPostgresServer(StockPostgresServer):
+    """Has the `AWKWARD` settings and a Turkish database, whose collation ignores punctuation and sorts digits as numbers."""
+
+    defaults: Mapping[str, str] = {**SETTINGS, **AWKWARD}
+
+    def start(self) -> None:
+        super().start()
+        with self.connect("template1") as admin:
+            admin.execute("drop database postgres")
+            admin.execute("create database postgres template template0 locale_provider icu icu_locale 'tr-u-ka-shifted-kn'")
+
+
 @cache
 def _pristine(installation: Installation, user: str | None) -> Path:
     """The data of a server that never ran, to be copied: making it takes five times as long. It is gone after this process."""

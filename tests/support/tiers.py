@@ -98,9 +98,10 @@ CONTRACT = "stores/test_contract.py"
 CONTRACT_IN_MEMORY = ("lifetime", "races", "limit_races", "wakeups")
 """The contract's modules in which `memory://` differs from a SQLite file."""
 STOCK_SAMPLE = 8
-"""Without `--full`, one contract test in this many also runs on a distribution's Postgres."""
+"""Without `--full`, one contract test in this many also runs on each of the `STOCK_FIXTURES`."""
 
-FETCHING_FIXTURES = frozenset({"driven", "stock_postgres_server"})
+STOCK_FIXTURES = frozenset({"stock_postgres_server", "awkward_postgres_server"})
+FETCHING_FIXTURES = STOCK_FIXTURES | {"driven"}
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -139,7 +140,7 @@ def pytest_runtest_protocol(item: pytest.Item) -> Iterator[None]:
 
 def _is_repetition(item: pytest.Item, path: str) -> bool:
     """Return whether the case repeats its test on a store that the test did not ask for."""
-    if path == CONTRACT and "stock_postgres_server" in item.fixturenames:
+    if path == CONTRACT and STOCK_FIXTURES.intersection(item.fixturenames):
         return crc32(item.name.encode()) % STOCK_SAMPLE != 0
     if not item.get_closest_marker("other_store"):
         return False

@@ -224,6 +224,8 @@ class StoreWarning(StrEnum):
     """Postgres transactions are not `read committed`."""
     LONG_TRANSACTION = "long-transaction"
     """An open Postgres transaction blocks vacuum."""
+    NOTIFY_QUEUE = "notify-queue"
+    """Postgres's queue of notifications is at least half full."""
     ENCODING = "encoding"
     """The Postgres database cannot store every character."""
     PUBLIC_ACCESS = "public-access"
@@ -268,3 +270,5 @@ class Migration(Struct, frozen=True):
     """A note about those processes; may be empty."""
     locks: list[str]
     """What the migration blocks while it runs, by table."""
+    concurrent_sql: str = ""
+    """For an index that is built without blocking writes, its statements. They cannot run in a transaction."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 import threading
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor, wait
 from urllib.parse import parse_qs, unquote, urlsplit
 
 import psycopg
@@ -15,6 +16,7 @@ from rota import Rota
 from rota.errors import StoreError, StoreUnavailable
 from rota.stores.postgres import migrate
 from rota.stores.sql import queries
+from rota.stores.sql.migrate import script
 from support.newer_schema import GO_ON, newer
 from support.postgres_servers import PostgresServer
 from support.workers import eventually
@@ -100,6 +102,28 @@ def test_a_migration_limits_its_wait_for_a_table_and_names_the_blocker(
             assert app.migrate() == ["0999_later"]
 
 
+def test_an_automatic_migration_beside_a_backup_only_ever_waits_briefly_and_names_it(
+    url: str, postgres_server: PostgresServer, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+) -> None:
+    monkeypatch.setattr(migrate, "_LOCK_TIMEOUT", 1.5)
+    monkeypatch.setattr(migrate, "_PAUSE", 0.3)
+    read = sql.SQL("select 1 from {}.rota_jobs").format(sql.Identifier(schema_of(url)))
+    with Rota(url) as app, psycopg.connect(postgres_server.url(), application_name="pg_dump") as backup:
+        app.migrate()
+        backup.execute(read)
+        with newer(GO_ON), Rota(url) as late, postgres_server.connect() as running, ThreadPoolExecutor() as pool:
+            running.execute("set lock_timeout = '1s'")
+            sending = pool.submit(late.send, "x")
+            while not wait([sending], 0.01).done:
+                running.execute(read)
+            holder = rf"rota_jobs.*process {backup.info.backend_pid} holds the lock \(pg_dump"
+            with pytest.raises(StoreUnavailable, match=holder):
+                sending.result()
+            assert re.search(f"is waiting to lock {holder}", caplog.text)
+            backup.rollback()
+            late.send("x")
+
+
 def test_a_prepared_transaction_that_holds_a_table_is_named(
     url: str, postgres_server: PostgresServer, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -137,27 +161,28 @@ def test_a_user_without_the_create_privilege_learns_which_role_has_it(postgres_s
 
 
 def test_no_migration_is_of_what_cannot_be_in_a_transaction() -> None:
-    """All that are due run in one, and what `--sql` prints does too."""
+    """All that are due run in one, and what `--sql` prints does too. Only Postgres's concurrent indexes are left out."""
     apart = re.compile(
         r"\bconcurrently\b|\bvacuum\b|alter type .* add value|alter system|create database|^pragma", re.IGNORECASE
     )
     for kind in ("sqlite", "postgres"):
-        for _, name, text in queries.migrations(kind):
+        for name, text in script(kind):
             assert not [statement for statement in queries.statements(text) if apart.search(statement)], name
 
 
 def test_a_migration_does_not_deadlock_with_a_transaction_that_uses_its_tables_in_another_order(
     url: str, postgres_server: PostgresServer, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(migrate, "_LOCK_TRIES", 400)  # however slow this test's own thread is
-    script = "-- Older processes go on.\n"
-    script += "alter table rota_history add column colour text;\nalter table rota_jobs add column colour text;\n"
+    monkeypatch.setattr(migrate, "_LOCK_TIMEOUT", 60.0)  # however slow this test's own thread is
+    monkeypatch.setattr(migrate, "_PAUSE", 0.01)
+    text = "-- Older processes go on.\n"
+    text += "alter table rota_history add column colour text;\nalter table rota_jobs add column colour text;\n"
     ran: list[list[str]] = []
     with Rota(url) as app, psycopg.connect(postgres_server.url()) as worker:
         app.migrate()
         schema = sql.Identifier(schema_of(url))
         worker.execute(sql.SQL("select 1 from {}.rota_jobs").format(schema))
-        with newer(script), Rota(url) as late:
+        with newer(text), Rota(url) as late:
             migration = threading.Thread(target=lambda: ran.append(late.migrate()))
             migration.start()
             waiting = "select 1 from pg_locks where not granted and pg_backend_pid() = any(pg_blocking_pids(pid))"

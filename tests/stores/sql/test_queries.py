@@ -74,6 +74,12 @@ ONLY_POSTGRES = {
     "server_identity",
     "horizon",
     "survey",
+    "standard_strings",
+    "set_encoding",
+    "valid_indexes",
+    "try_lock_indexes",
+    "no_timeouts",
+    "notify_queue_usage",
 }
 
 

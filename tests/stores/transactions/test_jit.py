@@ -50,7 +50,11 @@ def compiled(server: PostgresServer, url: str) -> list[str]:
             " where datname = %s and jit_functions > 0",
             [urlsplit(url).path[1:]],
         ).fetchall()
-    switches = ("select set_config($1, $2, $3) where current_setting(", "::integer is null or pg_backend_pid()")
+    switches = (
+        "select set_config($1, $2, $3) where current_setting(",
+        "::integer is null or pg_backend_pid()",
+        "select set_config($1, $2, $3), set_config($4, $5, $6)",
+    )
     return [query for (query,) in rows if not any(switch in query for switch in switches)]
 
 

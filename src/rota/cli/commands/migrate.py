@@ -72,7 +72,10 @@ def migrate(ctx: click.Context, plan: bool, check: bool, as_json: bool, sql: boo
     if sql:
         if not has_tables(app.url):
             raise click.UsageError(f"{open_store(app.url).url} has no tables, so there is no SQL to print: remove --sql")
-        _print_sql(_pending_steps(app) if plan else app.schema())
+        if plan:
+            _print_pending_sql(app)
+        else:
+            _print_sql(app.schema())
     elif plan:
         _plan(app, as_json)
     else:
@@ -140,19 +143,23 @@ def _describe_current(app: Rota) -> str:
     )
 
 
-def _pending_steps(app: Rota) -> Sequence[tuple[str, str]]:
-    """Return the name and SQL of each pending migration."""
-    pending, exists = {migration.name for migration in app.pending()}, app.there()
+def _print_pending_sql(app: Rota) -> None:
+    """Print the pending migrations, and after their transaction the indexes that are built concurrently."""
+    pending, exists = {migration.name: migration.concurrent_sql for migration in app.pending()}, app.there()
     if any(name.startswith("restore_") for name in pending):
         raise click.ClickException("some of the store's tables were dropped: run `rota migrate` without --sql to create them")
-    return [(name, text) for name, text in app.schema() if name in pending or (name.startswith("0000_") and not exists)]
+    steps = [(name, text) for name, text in app.schema() if not exists or (name in pending and not pending[name])]
+    if steps:
+        _print_sql(steps)
+    elif not pending:
+        echo("-- no pending migrations")
+    for name, text in pending.items():
+        if text:
+            echo(f"\n-- {name}: run this outside a transaction, and again if it is interrupted\n{text}")
 
 
 def _print_sql(steps: Sequence[tuple[str, str]]) -> None:
     """Print the steps as one transaction, so that a failure changes nothing."""
-    if not steps:
-        echo("-- no pending migrations")
-        return
     echo("begin;\n")
     for name, text in steps:
         echo(f"-- {name}\n{text}\n")

@@ -18,6 +18,7 @@ from rota.stores.postgres import health
 from rota.stores.postgres.channel import PostgresChannel
 from rota.stores.postgres.copy import can_copy, copy
 from rota.stores.postgres.dialect import PostgresDialect
+from rota.stores.postgres.indexes import IndexBuilder
 from rota.stores.postgres.migrate import Migrator, schema_params
 from rota.stores.postgres.pool import PlanMode, Pool
 from rota.stores.postgres.queries import Queries
@@ -78,12 +79,14 @@ class PostgresDatabase:
         self._wake_channel: str | None = None
         """The notification channel that only this store's worker channels listen to, once one does."""
         self._ranges = Ranges(self.read)
+        self._indexes = IndexBuilder(pool, queries)
 
     def open(self) -> None:
         self._opened.do(self._ensure_schema)
 
     def close(self) -> None:
         self._opened.undo()
+        self._indexes.stop()
         self._pool.close()
 
     def clone(self) -> PostgresDatabase:
@@ -102,15 +105,17 @@ class PostgresDatabase:
         return self._pool.has_spare
 
     def migrate(self) -> list[str]:
-        ran = self._migrate(restore=True) if not self._is_compatible() or self.pending() else []
+        ran = self._migrate(explicit=True) if not self._is_compatible() or self.pending() else []
         self._opened.done()
-        return ran
+        return ran + self._indexes.build()
 
     def pending(self) -> list[Migration]:
         with self._pool.session(self._queries, "generic") as session:
             [(has_tables, _)] = session.run("tables", self._schema_params())
             sizes = {str(table): int(rows) for table, rows in session.run("sizes", self._schema_params())}
-            return pending(session.run if has_tables else None, self.kind, sizes)
+            if not has_tables:
+                return pending(None, self.kind, sizes)
+            return pending(session.run, self.kind, sizes) + self._indexes.pending(session)
 
     def exists(self) -> bool:
         with self._pool.session(self._queries, "generic") as session:
@@ -119,7 +124,7 @@ class PostgresDatabase:
 
     def schema(self) -> list[tuple[str, str]]:
         name, text = "0000_schema", f"create schema if not exists {self._queries.quoted};"
-        return [(name, text), *((name, self._queries.qualify(text)) for name, text in script(self.kind))]
+        return [(name, text), *((name, self._queries.qualify(_portable(text))) for name, text in script(self.kind))]
 
     def read(self, query: str, params: Params) -> list[Row]:
         self.open()
@@ -211,6 +216,8 @@ class PostgresDatabase:
         self._ranges.check_soon()
         channel = PostgresChannel(self._pool, self._queries, name, self._ranges)
         self._wake_channel = name if channel.wakes_one else None
+        if self._auto_migrate:
+            self._indexes.start()
         return channel
 
     def watch(self) -> PostgresWatch:
@@ -319,9 +326,14 @@ class PostgresDatabase:
             where = f"the schema {self._queries.schema!r} of {self.url}"
             return mismatch_error(session.run if has_tables else None, self.kind, where)
 
-    def _migrate(self, restore: bool = False) -> list[str]:
+    def _migrate(self, explicit: bool = False) -> list[str]:
         with self._pool.session(self._queries) as session:
-            return Migrator(session, self._pool.location).run(restore)
+            return Migrator(session, self._pool.location, explicit=explicit).run()
 
     def _schema_params(self) -> Params:
         return schema_params(self._queries)
+
+
+def _portable(script: str) -> str:
+    """Return a script that means the same in any session, as `Migrator` ensures for its own."""
+    return f"set local standard_conforming_strings = on;\n\n{script}" if "\\" in script else script

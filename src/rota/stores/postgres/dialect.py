@@ -66,6 +66,13 @@ class PostgresDialect:
         """Add the statements that must surround Rota's work in the caller's transaction."""
         return without_jit(steps)
 
+    def in_utf8(self, steps: Steps[T], connection: object) -> Steps[T]:
+        """Run the steps in UTF-8 if the connection has another encoding. Only psycopg 3 follows such a change."""
+        if not isinstance(connection, psycopg.BaseConnection) or connection.closed:
+            return steps
+        encoding = connection.info.parameter_status("client_encoding")
+        return steps if encoding in {"UTF8", None} else _in_utf8(steps, str(encoding))
+
     def check(self, known_as: object | None) -> Steps[None]:
         if known_as is not None and known_as in self._checked:
             return
@@ -148,6 +155,18 @@ class PostgresDialect:
             cast = _NUMBERED.sub(lambda found: f"cast(cast(\0{names[int(found[1]) - 1]}\0 as text) as {found[2]})", text)
             cached = self._templates[query] = template(self._queries.qualify(cast), _MARKED)
         return cached
+
+
+def _in_utf8(steps: Steps[T], encoding: str) -> Steps[T]:
+    yield "set_encoding", {"name": "UTF8"}
+    try:
+        result = yield from steps
+    except Exception:
+        with suppress(Exception):  # an aborted transaction rejects this, and its rollback restores the setting
+            yield "set_encoding", {"name": encoding}
+        raise
+    yield "set_encoding", {"name": encoding}
+    return result
 
 
 def _address_of(connection: Any) -> Address | None:

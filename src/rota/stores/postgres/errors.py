@@ -13,6 +13,11 @@ from rota.stores.shared.transfer_lock import parse_error
 READ_ONLY = "25006"
 """The SQLSTATE of a write to a read-only server, such as a primary that became a standby."""
 
+NOTIFY_QUEUE_REMEDY = (
+    "end the session that ran LISTEN and then stayed in a transaction or stopped reading, in any database of the server; the "
+    "server's log names its process for pg_terminate_backend()"
+)
+
 
 class NoReply(psycopg.OperationalError):
     """A connection was given up at its deadline."""
@@ -160,6 +165,8 @@ def translate(error: psycopg.Error, location: str) -> StoreError:
             )
         case "53":
             return StoreUnavailable(f"Postgres at {location} is out of resources ({detail}): free disk, memory or connections")
+        case "54" if "NOTIFY" in detail:  # translations of the message keep the keyword
+            return StoreUnavailable(f"the NOTIFY queue of Postgres at {location} is full ({detail}): {NOTIFY_QUEUE_REMEDY}")
         case "25" if state == READ_ONLY:
             return StoreUnavailable(
                 f"Postgres at {location} is read-only ({detail}): point the URL at the primary, or list all hosts in it; if "

@@ -6,6 +6,7 @@ from collections.abc import Callable, Sequence
 
 from rota.model import StoreHealth, StoreWarning
 from rota.stores.base.dialect import Params, Row
+from rota.stores.postgres.errors import NOTIFY_QUEUE_REMEDY
 from rota.stores.postgres.queries import Queries
 
 _CONNECTION_SHARE = 0.9
@@ -13,6 +14,9 @@ _CONNECTION_SHARE = 0.9
 
 _LONG_TRANSACTION = "5 minutes"
 """How long any transaction may stay open before a warning is given."""
+
+_NOTIFY_QUEUE_PERCENT = 50
+"""The use of the queue of notifications at which a warning is given. It is normally empty."""
 
 _ENCODINGS = frozenset({"UTF8", "SQL_ASCII"})
 """The database encodings that store any text. SQL_ASCII stores the bytes without converting them."""
@@ -51,6 +55,11 @@ def check(read: Callable[[str, Params], list[Row]], queries: Queries) -> StoreHe
         warnings[StoreWarning.LONG_TRANSACTION] = (
             f"a transaction of {user} ({program or 'unnamed'}, process {pid}) is open for {seconds // 60} minutes: "
             "vacuum cannot clear finished jobs meanwhile, so the tables grow and Rota becomes slower"
+        )
+    [[percent]] = read("notify_queue_usage", {})
+    if percent >= _NOTIFY_QUEUE_PERCENT:
+        warnings[StoreWarning.NOTIFY_QUEUE] = (
+            f"the server's NOTIFY queue is {percent}% full, and once it is full, waking workers fails: {NOTIFY_QUEUE_REMEDY}"
         )
     rows = read("encoding_and_grants", {"schema": queries.schema})
     warnings |= _encoding(database, rows[0][0]) | _grants(rows, queries)

@@ -8,6 +8,10 @@ select set_config('work_mem', '64kB', true)
 -- Write a temporary file of some 100 kB. No function reports free space, and this needs no privilege and changes nothing.
 select count(*) from generate_series(1, 10000)
 
+-- name: notify_queue_usage
+-- The percentage of the server's queue of notifications that is in use.
+select floor(pg_notification_queue_usage() * 100)::integer
+
 -- name: encoding_and_grants
 -- The database's encoding, with a row for each right that PUBLIC or a role of Supabase's web API has on a table, directly,
 -- by membership or on a column. Without such rights there is one row, whose role and table are null.
@@ -22,7 +26,7 @@ left join (
         union all
         select rolname from pg_roles where rolname = 'anon' or (rolname = 'authenticated' and rolname <> current_user)
     ) as roles
-    where n.nspname = :schema and c.relkind in ('r', 'p') and c.relname like 'rota\_%'
+    where n.nspname = :schema and c.relkind in ('r', 'p') and starts_with(c.relname, 'rota_')
       and (has_table_privilege(roles.grantee, c.oid, 'delete, truncate, trigger')
            or has_any_column_privilege(roles.grantee, c.oid, 'select, insert, update, references'))
 ) as granted on true

@@ -23,8 +23,8 @@ QUERIES = {
     JIT_ON: "select set_config('jit', 'on', true)",
 }
 
-SET_LOCAL: Final = "set local jit = off"
-"""The equivalent of `JIT_OFF` inside an explicit transaction."""
+POOLED_SETTINGS: Final = "select set_config('jit', 'off', true), set_config('extra_float_digits', '3', true)"
+"""Starts each transaction behind a pooler. It also keeps the server from rounding the floats that it returns."""
 
 
 def without_jit(steps: Steps[T]) -> Steps[T]:

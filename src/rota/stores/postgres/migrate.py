@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import logging
+import time
 from collections.abc import Mapping, Sequence
+from itertools import count
 
 import psycopg
 
+from rota._utils.clock import monotonic
 from rota.errors import StoreError, StoreUnavailable
 from rota.stores.base.dialect import Params, Row
 from rota.stores.postgres.queries import Queries
@@ -18,33 +21,39 @@ from rota.stores.sql.migrate import table_of
 log = logging.getLogger("rota")
 
 _LOCK_TIMEOUT = 5.0
-"""Seconds that a migration waits for a table lock. Other users of the table queue behind it meanwhile."""
-_LOCK_TRIES, _TRY_MILLISECONDS = 12, 150
-"""The tries to lock all tables at once. Their waits are far shorter than Postgres's `deadlock_timeout` of a second."""
+"""Seconds for which a migration tries to lock its tables."""
+_TRY, _PAUSE = 0.15, 1.0
+"""Seconds for which one try may wait for locks, and between tries. A try is far shorter than Postgres's `deadlock_timeout`."""
 _WAITS = (3.0, 12.0, 45.0)
 """Seconds of each wait for another migrating process. A warning is logged after each but the last."""
 
 
 class Migrator:
-    """Runs all pending migrations in one transaction, so an error leaves nothing changed."""
+    """Runs all pending migrations in one transaction, so an error leaves nothing changed.
 
-    def __init__(self, session: Session, location: str) -> None:
+    An `explicit` migration, unlike one that starts when a store is opened, also creates dropped tables again, and follows its
+    brief tries with one long wait.
+    """
+
+    def __init__(self, session: Session, location: str, *, explicit: bool) -> None:
+        self._explicit = explicit
+        self._table: str | None = None
         self._session = session
         self._location = location
         self._schema = session.queries.schema
         self._statement = ""
 
-    def run(self, restore: bool = False) -> list[str]:
-        """Migrate, and return the names of the migrations that ran. With `restore`, dropped tables are created again.
+    def run(self) -> list[str]:
+        """Migrate, and return the names of the migrations that ran.
 
         Raises `StoreUnavailable`, naming the blocking session, if another process migrates for too long or locks a table that
         must change. Raises `StoreError` if this user lacks a privilege.
         """
         try:
             with self._session.transaction():
-                self._session.send([idle_timeout_call(durable=True)])
+                self._session.send([idle_timeout_call(durable=True), ("standard_strings", {})])
                 self._acquire_lock()
-                return self._migrate(restore)
+                return self._migrate()
         except psycopg.errors.LockNotAvailable as error:
             raise self._blocked() from error
         except psycopg.errors.InsufficientPrivilege as error:
@@ -55,7 +64,7 @@ class Migrator:
                 "of `rota migrate --sql`"
             ) from error
 
-    def _migrate(self, restore: bool) -> list[str]:
+    def _migrate(self) -> list[str]:
         session = self._session
         [(has_tables, schema)] = session.run("tables", schema_params(session.queries))
         if not schema:
@@ -65,33 +74,63 @@ class Migrator:
         if not session.run("version", {})[0][0]:
             for name in migrate.functions("postgres"):  # left over if the tables were dropped
                 self._script(f"drop function if exists {name} cascade;")
-        restored = migrate.restore_tables(session.run, self._script, "postgres") if restore else []
-        self._lock_tables(migrate.locked_tables("postgres", session.run("version", {})[0][0] or 0))
-        session.run("set_lock_timeout", {"timeout": f"{_LOCK_TIMEOUT}s"})
-        return restored + migrate.migrate(session.run, self._script, "postgres")
+        restored = migrate.restore_tables(session.run, self._script, "postgres") if self._explicit else []
+        return restored + self._run_scripts(migrate.locked_tables("postgres", session.run("version", {})[0][0] or 0))
 
-    def _lock_tables(self, tables: Mapping[str, bool]) -> None:
-        """Try to take all table locks first, releasing them and starting again whenever one is not granted quickly.
+    def _run_scripts(self, tables: Mapping[str, bool]) -> list[str]:
+        """Run the pending scripts in brief tries, because other users of a table queue behind a wait for its lock.
 
-        Taken one by one, they could deadlock with a worker that uses the same tables in another order. If no try succeeds, the
-        statements wait for their own locks and report the holder.
+        The pauses keep the migration lock, so any number of new processes delay the running ones no more than one does.
         """
         names = list(tables)
-        for _ in range(_LOCK_TRIES if len(names) > 1 else 0):
+        # This mode blocks neither reads nor writes. Autovacuum yields only to a wait that is longer than a try.
+        self._limit_waits(_LOCK_TIMEOUT)
+        for name in names:
+            self._lock(name, "share update exclusive")
+        give_up_at = monotonic() + _LOCK_TIMEOUT
+        for tries in count():
             try:
-                with self._session.transaction():  # a savepoint, whose rollback releases the locks
-                    self._session.run("set_lock_timeout", {"timeout": f"{_TRY_MILLISECONDS}ms"})
-                    for name in names:
-                        mode = "access exclusive" if tables[name] else "share row exclusive"
-                        self._execute(f"lock table {self._session.queries.table(name)} in {mode} mode")
-                return
+                return self._try_scripts({name: tables[name] for name in names})
             except psycopg.errors.LockNotAvailable:
-                names.sort(key=name.__ne__)  # next time, wait for the busy table while holding none
+                names.sort(key=lambda name: name != self._table)  # next time, wait for the busy table while holding none
+                if tries == 1:
+                    log.warning(
+                        "a migration of the schema %r of Postgres at %s is waiting to lock %s: %s",
+                        self._schema,
+                        self._location,
+                        self._table or "a table",
+                        describe_holders(self._table_holders()),
+                    )
+                time.sleep(_PAUSE)
+                if monotonic() >= give_up_at:
+                    if not self._explicit:
+                        raise
+                    break
+        self._limit_waits(_LOCK_TIMEOUT)
+        return migrate.migrate(self._session.run, self._script, "postgres")
+
+    def _try_scripts(self, tables: Mapping[str, bool]) -> list[str]:
+        """Take all table locks first: one by one, they could deadlock with a worker that uses the tables in another order."""
+        with self._session.transaction():  # a savepoint, whose rollback releases the locks
+            deadline = monotonic() + _TRY
+            for name, blocks_reads in tables.items():
+                self._limit_waits(deadline - monotonic())
+                self._lock(name, "access exclusive" if blocks_reads else "share row exclusive")
+            self._limit_waits(_TRY)
+            return migrate.migrate(self._session.run, self._script, "postgres")
+
+    def _lock(self, table: str, mode: str) -> None:
+        self._table, self._statement = table, f"lock table {table} in {mode} mode"
+        self._execute(self._session.queries.qualify(self._statement))
+
+    def _limit_waits(self, seconds: float) -> None:
+        self._session.run("set_lock_timeout", {"timeout": f"{max(seconds * 1000, 1):.0f}ms"})  # 0 would mean no limit
 
     def _script(self, text: str) -> None:
         for statement in queries.statements(text):
-            self._statement = statement
+            self._table, self._statement = table_of(statement), statement
             self._execute(self._session.queries.qualify(statement))
+        self._table, self._statement = "rota_migrations", "update rota_migrations"  # what follows every script
 
     def _execute(self, statement: str) -> None:
         self._session.driver().execute(statement.encode())
@@ -118,7 +157,7 @@ class Migrator:
     def _try_lock(self, timeout: float) -> bool:
         try:
             with self._session.transaction():  # a savepoint, so that a timeout does not abort the transaction
-                self._session.run("set_lock_timeout", {"timeout": f"{timeout * 1000:.0f}ms"})
+                self._limit_waits(timeout)
                 self._session.run("lock_migrations", schema_params(self._session.queries))
         except psycopg.errors.LockNotAvailable:
             return False
@@ -127,14 +166,17 @@ class Migrator:
     def _holders(self) -> list[Row]:
         return self._session.run("migration_lock_holders", schema_params(self._session.queries))
 
+    def _table_holders(self) -> list[Row]:
+        table = self._table
+        return self._session.run("table_lock_holders", {"table": self._session.queries.table(table)}) if table else []
+
     def _blocked(self) -> StoreUnavailable:
-        table = table_of(self._statement)
-        users = self._session.run("table_lock_holders", {"table": self._session.queries.table(table)}) if table else []
-        [first, *_] = self._statement.splitlines()
+        table, users = self._table, self._table_holders()
+        first = self._statement.partition("\n")[0]
         return StoreUnavailable(
             f"a migration could not lock {table or 'a table'} within {_LOCK_TIMEOUT:g} s, so nothing was changed in the "
             f"schema {self._schema!r} of Postgres at {self._location} ({first!r}): {describe_holders(users)}. Wait until the "
-            f"lock is released, or {how_to_terminate(users)}, and run `rota migrate` again"
+            f"lock is released, or {how_to_terminate(users)}, and try again, or run `rota migrate`"
         )
 
 

@@ -23,7 +23,7 @@ from rota._utils.wakeup import ready
 from rota.stores.base.dialect import Call, Row
 from rota.stores.postgres.connection import Connection
 from rota.stores.postgres.errors import NoReply
-from rota.stores.postgres.jit import JIT_OFF, QUERIES
+from rota.stores.postgres.jit import JIT_OFF, POOLED_SETTINGS
 from rota.stores.postgres.queries import Queries, Query
 
 _DONE = pq.ExecStatus.PIPELINE_SYNC
@@ -48,7 +48,7 @@ _STANDBY = STANDBY_SUFFIX.encode()
 EncodedCall = tuple[str, Query, list[bytes | None]]
 """A query that is ready to send: its name, its text and its encoded parameters."""
 
-_JIT_OFF: EncodedCall = (JIT_OFF, Query(JIT_OFF, QUERIES[JIT_OFF], qualify=str), [])
+_JIT_OFF: EncodedCall = (JIT_OFF, Query(JIT_OFF, POOLED_SETTINGS, qualify=str), [])
 _IN_TRANSACTION = (pq.TransactionStatus.INTRANS, pq.TransactionStatus.INERROR)
 
 

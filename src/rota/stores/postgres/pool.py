@@ -200,7 +200,7 @@ _SET_UP: LiteralString = """
 select pg_backend_pid(), extract(epoch from now())::float8,
        set_config('default_transaction_isolation', 'read committed', false), set_config('plan_cache_mode', %(plans)s, false),
        set_config('enable_seqscan', %(scans)s, false), set_config('enable_bitmapscan', %(scans)s, false),
-       set_config('jit', 'off', false)
+       set_config('jit', 'off', false), set_config('extra_float_digits', '3', false)
 where %(pid)s::integer is null or pg_backend_pid() = %(pid)s::integer
 """
 

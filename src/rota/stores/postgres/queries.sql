@@ -538,6 +538,30 @@ where relkind in ('r', 'p')
 -- Allow one migration at a time per schema. The lock ends with the transaction.
 select pg_advisory_xact_lock(hashtext('rota'), hashtext(:schema))
 
+-- name: standard_strings
+-- Read backslashes in string literals as ordinary characters, until the transaction ends.
+select set_config('standard_conforming_strings', 'on', true)
+
+-- name: set_encoding
+-- Change the client's encoding, until the transaction ends.
+select set_config('client_encoding', :name, true)
+
+-- name: valid_indexes
+-- The indexes in the schema that are complete. An interrupted concurrent build leaves an invalid one.
+select relname::text
+from pg_index
+join pg_class as c on c.oid = indexrelid
+join pg_namespace as n on n.oid = relnamespace
+where nspname = :schema and indisvalid
+
+-- name: try_lock_indexes
+-- Allow one builder of indexes per schema, until the session ends. It never waits: the build would wait for its snapshot.
+select pg_try_advisory_lock(hashtext('rota indexes'), hashtext(:schema))
+
+-- name: no_timeouts
+-- Let this session's statements take as long as they need.
+select set_config(name, '0', false) from pg_settings where name in ('statement_timeout', 'lock_timeout', 'transaction_timeout')
+
 -- name: begin_recount
 -- Allow one recount at a time. It appends the differences of one snapshot, so workers need not wait.
 select pg_advisory_xact_lock(hashtext('rota recount'), hashtext(:channel))
@@ -571,7 +595,7 @@ select set_config('lock_timeout', :timeout, true)
 select relname, greatest(reltuples, 0)::bigint
 from pg_class
 join pg_namespace as n on n.oid = relnamespace
-where nspname = :schema and relkind = 'r' and relname like 'rota\_%'
+where nspname = :schema and relkind = 'r' and starts_with(relname, 'rota_')
 
 -- name: health
 -- The server's clock and version, the table sizes, and the relevant settings.

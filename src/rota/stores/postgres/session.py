@@ -8,7 +8,7 @@ from contextlib import contextmanager
 import psycopg
 
 from rota.stores.base.dialect import Call, Params, Row
-from rota.stores.postgres.jit import SET_LOCAL
+from rota.stores.postgres.jit import POOLED_SETTINGS
 from rota.stores.postgres.pipeline import Pipeline
 from rota.stores.postgres.queries import Queries
 from rota.stores.postgres.stalled import idle_timeout_call
@@ -59,7 +59,7 @@ class Session:
     def _pin_backend(self) -> None:
         """Set up a transaction behind a pooler, and note its backend: psycopg's statements lack the marker that finds it."""
         connection = self._pipeline.driver()
-        cursor = connection.execute(f"{SET_LOCAL}; select pg_backend_pid()")
+        cursor = connection.execute(f"{POOLED_SETTINGS}; select pg_backend_pid()")
         cursor.nextset()
         [(connection.backend.pid,)] = cursor.fetchall()
 

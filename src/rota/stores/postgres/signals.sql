@@ -7,6 +7,12 @@ select :job_id, link ->> 0, (link ->> 1)::integer, false, false, 'counted', link
 from jsonb_array_elements(:entries) as link
 on conflict do nothing
 
+-- name: may_announce
+-- A row if this table of watches exists and this session may read it.
+select 1 from pg_class
+where relname = :table::name and has_table_privilege(oid, 'select')
+  and relnamespace = (select typnamespace from pg_type where oid = pg_typeof(null::rota_links))
+
 -- name: announce_items
 -- Notify the processes that watch a job.
 select pg_notify('rota_watch_' || listener, job::text) from rota_watches where job = :job_id

@@ -58,7 +58,7 @@ class TransferLocker:
     def _transaction(self, func: Callable[[], T]) -> T:
         try:
             with self._session.transaction():
-                self._session.send([idle_timeout_call(durable=True)])
+                self._session.send([idle_timeout_call(durable=True), ("standard_strings", {})])
                 self._session.run("set_lock_timeout", {"timeout": f"{_LOCK_TIMEOUT}s"})
                 return func()
         except psycopg.errors.LockNotAvailable as error:
@@ -80,7 +80,8 @@ class TransferLocker:
         existing = current(self._session.run, self._queries.schema)
         check_acquirable(existing, lock)
         self._execute(
-            f"create or replace function {self._function}() returns trigger language plpgsql as "
+            f"create or replace function {self._function}() returns trigger language plpgsql "
+            "set standard_conforming_strings = on as "  # the body is parsed in the session of each writer
             f"{sql_literal(f'begin raise exception using message = {sql_literal(error_text(lock))}; end')}"
         )
         self._execute(f"comment on function {self._function}() is {sql_literal(to_json(lock))}")

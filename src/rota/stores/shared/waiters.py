@@ -10,7 +10,7 @@ from typing import Protocol
 
 from rota._utils.clock import monotonic
 from rota._utils.wakeup import Wakeup
-from rota.errors import RotaError
+from rota.errors import NotSupported, RotaError, StoreUnavailable
 from rota.stores.base.waiter import Waiter
 
 log = logging.getLogger("rota")
@@ -73,6 +73,7 @@ class _Notifier:
         self._wakeup = Wakeup()
         self._thread: threading.Thread | None = None
         self._closed = False
+        self._warned = False
         self._used_at = 0.0
         self._reliable_until = 0.0
 
@@ -123,7 +124,10 @@ class _Notifier:
                 try:
                     self._watch(wakeup)
                 except (RotaError, OSError) as error:
-                    log.debug("waiting for jobs by polling: %s", error)
+                    # An outage is reported to the callers, and a pooler is no fault. A missing privilege would go unnoticed.
+                    warn = not (self._warned or isinstance(error, StoreUnavailable | NotSupported | OSError))
+                    self._warned |= warn
+                    log.log(logging.WARNING if warn else logging.DEBUG, "waiting for jobs by polling: %s", error)
         finally:
             wakeup.close()
 

@@ -9,6 +9,7 @@ import logging
 import re
 from collections.abc import Callable, Mapping
 from functools import cache
+from typing import NamedTuple
 
 from rota.errors import SchemaMismatch
 from rota.model import Migration
@@ -25,8 +26,11 @@ _COMPATIBILITY = re.compile(r"-- Older processes (?P<effect>go on|end)(?:: (?P<r
 
 _CREATE_TABLE = re.compile(r"create (?:unlogged )?table (\w+)")
 _CREATE_INDEX = re.compile(r"create (?:unique )?index \w+\s+on (\w+)")
+_CONCURRENT_INDEX = re.compile(r"^create index concurrently (\w+)\s+on (\w+)[^;]*;", re.MULTILINE)
 _CREATE_TRIGGER = re.compile(r"create trigger \w+ (?:before|after) [\w, ]+? on (\w+)")
-_FUNCTION = re.compile(r"create (?:or replace )?function |revoke execute on function |select set_config\(|do \$\w+\$")
+_FUNCTION = re.compile(
+    r"(?:create|create or replace|alter) function |revoke execute on function |select set_config\(|do \$\w+\$"
+)
 _ADD_COLUMN = re.compile(r"alter table (\w+)\s+add column (?!.*\bcheck\b)")
 _SET_OPTIONS = re.compile(r"alter table (\w+) set \(")
 _MODIFY_TABLE = re.compile(r"(?:alter table|drop table|update|delete from|insert into) (\w+)")
@@ -34,6 +38,38 @@ _DEFINE_TABLE = re.compile(r"(?:create (?:unlogged )?|alter |drop )table (\w+)")
 _CREATE_FUNCTION = re.compile(r"create function (\w+)")
 _RENAMED = {"rota_slots_closed": "rota_slots"}
 """The tables that a script creates under one name and gives another."""
+
+
+class ConcurrentIndex(NamedTuple):
+    """An index that Postgres builds after its migration has committed, without blocking writes."""
+
+    version: int
+    name: str
+    table: str
+    statement: str
+
+    @property
+    def step(self) -> str:
+        """Its name among the names of migrations."""
+        return f"{self.version:04}_index_{self.name}"
+
+    @property
+    def blocking(self) -> str:
+        """The statement for a table that was created in the same transaction."""
+        return self.statement.replace(" concurrently", "", 1)
+
+
+def concurrent_indexes(dialect: str) -> list[ConcurrentIndex]:
+    """Return the scripts' `create index concurrently` statements, which `script` and `migrate` leave out."""
+    return [
+        ConcurrentIndex(version, found[1], found[2], found[0])
+        for version, _, text in queries.migrations(dialect)
+        for found in _CONCURRENT_INDEX.finditer(text)
+    ]
+
+
+def _transactional(text: str) -> str:
+    return _CONCURRENT_INDEX.sub("", text)
 
 
 def newest(dialect: str) -> int:
@@ -132,10 +168,10 @@ def script(dialect: str) -> list[tuple[str, str]]:
     steps = [("0000_migrations", TABLE)]
     for version, name, text in queries.migrations(dialect):
         record = f"insert into rota_migrations (version, name, applied_at) values ({version}, '{name}', 0);"  # noqa: S608  # no user input
-        steps.append((name, f"{text.strip()}\n\n{record}"))
+        steps.append((name, f"{_transactional(text).strip()}\n\n{record}"))
     last, text = steps.pop()
     record = queries.load(dialect)["record_needs"].replace(":needs", str(required_version(dialect)))
-    return [*steps, (last, f"{text}\n\n{record};")]
+    return [*steps, (last, f"{text}\n\n{record};"), *((index.step, index.blocking) for index in concurrent_indexes(dialect))]
 
 
 def pending(run: Run | None, dialect: str, sizes: Mapping[str, int]) -> list[Migration]:
@@ -145,7 +181,7 @@ def pending(run: Run | None, dialect: str, sizes: Mapping[str, int]) -> list[Mig
         is_compatible(run, dialect)
         found, dropped = run("version", {})[0][0] or 0, dropped_tables(run, dialect)
     return [Migration(f"restore_{name}", True, "the table was dropped", []) for name in dropped] + [
-        Migration(name, *compatibility(name, text), locks(text, sizes))
+        Migration(name, *compatibility(name, text), locks(_transactional(text), sizes))
         for version, name, text in queries.migrations(dialect)
         if version > found
     ]
@@ -165,9 +201,11 @@ def migrate(run: Run, script: Callable[[str], None], dialect: str) -> list[str]:
     for version, name, text in queries.migrations(dialect):
         if version <= found:
             continue
-        script(text)
+        script(_transactional(text))
         run("record_migration", {"number": version, "name": name, "now": None})
         ran.append(name)
+    for index in () if found else concurrent_indexes(dialect):
+        script(index.blocking)
     run("record_needs", {"needs": required_version(dialect)})
     return ran
 

@@ -56,7 +56,8 @@ def add_links(run: Run, worker: str, job: str, claim: int, links: Sequence[Link]
     run("mark_steps", claim_params(worker, job, claim))
     run(*add_links_call(job, links))
     run_steps(run, require_steps(SIGNALS))  # after the links, as in `signal_steps`, or the two could deadlock
-    run("announce_items", {"job_id": job})
+    if run("may_announce", {"table": "rota_watches"}):  # otherwise readers find the items by polling
+        run("announce_items", {"job_id": job})
     return True
 
 

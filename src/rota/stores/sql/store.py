@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from functools import partial
-from operator import attrgetter
+from operator import attrgetter, itemgetter
 
 from msgspec.structs import asdict, astuple, replace
 
@@ -292,7 +292,7 @@ class SqlStore:
         return Paused(frozenset(row[0] for row in found), min(remaining, default=None))
 
     def pauses(self) -> list[PauseRow]:
-        return [PauseRow(*row) for row in self._database.read("pauses", {})]
+        return [PauseRow(*row) for row in sorted(self._database.read("pauses", {}), key=itemgetter(0))]  # in any collation
 
     def promote(self, limit: int, now: Micros | None = None) -> Promoted:
         count = expired = settled = 0
@@ -613,7 +613,7 @@ class SqlStore:
         sql_schedules.load(self._database, seal, schedules)
 
     def declarations(self) -> list[TaskRow]:
-        return [rows.task(row) for row in self._database.read("declarations", {})]
+        return [rows.task(row) for row in sorted(self._database.read("declarations", {}), key=itemgetter(0))]
 
     def _prune_kept_outcomes(self) -> None:
         """Delete kept outcomes whose last follower is gone. A call stops at a page without any, and the next goes on there.

@@ -9,6 +9,10 @@ from json_each(:entries)
 where true
 on conflict do nothing
 
+-- name: may_announce
+-- Always a row: SQLite has no privileges.
+select 1
+
 -- name: announce_items
 -- Let the processes that watch a job see that it has new items.
 update rota_jobs set stream_writes = coalesce(stream_writes, 0) + 1 where id = :job_id

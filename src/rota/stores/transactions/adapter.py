@@ -104,6 +104,12 @@ async def aexecute_steps(steps: Steps[T], dialect: Dialect, execute: Callable[[S
         return result
 
 
+def in_utf8(steps: Steps[T], dialect: Dialect, connection: object) -> Steps[T]:
+    """Let the steps send and read any text, whatever encoding the caller chose for the driver's connection."""
+    convert: Callable[[Steps[T], object], Steps[T]] | None = getattr(dialect, "in_utf8", None)
+    return steps if convert is None else convert(steps, connection)
+
+
 def if_needed(check: Steps[None]) -> Steps[None] | None:
     """Return the steps of a check, or `None` if it has no query to run and so needs no transaction."""
     first = next(check, None)

@@ -10,7 +10,7 @@ from psycopg.pq import PipelineStatus, TransactionStatus
 from psycopg.rows import tuple_row
 
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps
-from rota.stores.transactions.adapter import Activity, aexecute_steps, execute_steps, if_needed
+from rota.stores.transactions.adapter import Activity, aexecute_steps, execute_steps, if_needed, in_utf8
 
 T = TypeVar("T")
 
@@ -50,7 +50,7 @@ class PsycopgConnection:
                         cursor.execute(text.encode(self.native.info.encoding), values)
                     return [] if cursor.description is None else list(cursor.fetchall())
 
-                return execute_steps(steps, dialect, execute)
+                return execute_steps(in_utf8(steps, dialect, self.native), dialect, execute)
         except psycopg.Error as error:
             raise dialect.meaning(error) from error
 
@@ -89,7 +89,7 @@ class AsyncPsycopgConnection:
                         await cursor.execute(text.encode(self.native.info.encoding), values)
                     return [] if cursor.description is None else list(await cursor.fetchall())
 
-                return await aexecute_steps(steps, dialect, execute)
+                return await aexecute_steps(in_utf8(steps, dialect, self.native), dialect, execute)
         except psycopg.Error as error:
             raise dialect.meaning(error) from error
 

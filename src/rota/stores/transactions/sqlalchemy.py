@@ -11,7 +11,7 @@ from sqlalchemy.exc import DBAPIError, UnboundExecutionError
 
 from rota.errors import ConfigError
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps, postgres_error_details
-from rota.stores.transactions.adapter import Activity, cache_key, execute_steps, if_needed
+from rota.stores.transactions.adapter import Activity, cache_key, execute_steps, if_needed, in_utf8
 from rota.stores.transactions.sqlite import autocommit_mode, begin_statement
 
 if TYPE_CHECKING:  # a program that uses one of these may lack the dependencies of the others
@@ -64,7 +64,7 @@ class SqlalchemyConnection:
             return [tuple(row) for row in result] if result.returns_rows else []
 
         try:
-            return execute_steps(steps, dialect, execute)
+            return execute_steps(in_utf8(steps, dialect, self.native.connection.driver_connection), dialect, execute)
         except DBAPIError as error:
             raise dialect.meaning(error) from error
 

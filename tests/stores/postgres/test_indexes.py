@@ -1,0 +1,102 @@
+"""New indexes on the finished jobs are built while writes continue, and again after an interruption."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+
+import psycopg
+import pytest
+from click.testing import CliRunner
+
+from rota import Rota, State
+from rota.cli.group import rota
+from rota.stores.sql import queries
+from support.newer_schema import newer
+from support.postgres_servers import PostgresServer
+from support.workers import eventually, working
+
+SCRIPT = "-- Older processes go on.\n\ncreate index concurrently rota_history_later\non rota_history (task, id);\n"
+STEP = "0999_index_rota_history_later"
+LAST_BLOCKING = 25
+"""The last released migration that indexes finished jobs in its transaction."""
+
+
+@pytest.fixture
+def url(postgres_server: PostgresServer) -> Iterator[str]:
+    with postgres_server.database() as url:
+        yield url
+
+
+def is_valid(url: str) -> bool | None:
+    """Return `None` if the index does not exist."""
+    with psycopg.connect(url) as connection:
+        row = connection.execute("select indisvalid from pg_index where indexrelid = to_regclass('rota_history_later')")
+        return next((valid for (valid,) in row), None)
+
+
+def start_backup(url: str) -> psycopg.Connection[tuple[object, ...]]:
+    with Rota(url) as app:
+        app.migrate()
+    backup = psycopg.connect(url)
+    backup.isolation_level = psycopg.IsolationLevel.REPEATABLE_READ
+    backup.execute("select 1 from rota_history")
+    return backup
+
+
+def test_no_new_migration_blocks_writes_while_it_indexes_finished_jobs() -> None:
+    blocking = re.compile(r"create (unique index[^;]*?|index (?!concurrently )[^;]*?)\s+on rota_(history|attempts|links)\b")
+    found = [number for number, _, text in queries.migrations("postgres") if blocking.search(text)]
+    assert max(found) <= LAST_BLOCKING, "use `create index concurrently`"
+
+
+def test_a_worker_runs_jobs_while_its_build_waits_and_the_next_one_replaces_the_invalid_index(url: str) -> None:
+    with start_backup(url) as backup, newer(SCRIPT):
+        with Rota(url) as app:
+            task = app.task(lambda: None, name="nothing")
+            with working(app):
+                eventually(lambda: is_valid(url) is False)
+                assert task.enqueue().wait(30).status is State.SUCCEEDED
+        backup.rollback()
+        with Rota(url) as app:
+            assert [each.name for each in app.pending()] == [STEP]
+            with working(app):
+                eventually(lambda: is_valid(url))
+            assert app.pending() == []
+
+
+def test_explicit_migrations_wait_for_one_build_whatever_the_timeouts(url: str, caplog: pytest.LogCaptureFixture) -> None:
+    def migrate() -> list[str]:
+        with Rota(f"{url}&options=-clock_timeout%3D1") as app:
+            return app.migrate()
+
+    backup = start_backup(url)
+    with newer(SCRIPT), ThreadPoolExecutor() as pool:
+        with backup:
+            first = pool.submit(migrate)
+            eventually(lambda: is_valid(url) is False)
+            second = pool.submit(migrate)
+            eventually(lambda: "another process that builds an index" in caplog.text)
+        assert (first.result(), second.result(), is_valid(url)) == (["0999_later", STEP], [], True)
+
+
+def test_the_printed_sql_builds_the_index_after_the_transaction(url: str) -> None:
+    start_backup(url).close()
+    with newer(SCRIPT), psycopg.connect(url, autocommit=True) as connection, Rota(url) as app:
+        printed = CliRunner().invoke(rota, ["migrate", "--url", url, "--plan", "--sql"]).output
+        assert printed.index("commit;") < printed.index("create index concurrently")
+        for statement in queries.statements(printed):
+            connection.execute(statement.encode())
+        assert (app.pending(), is_valid(url)) == ([], True)
+
+
+@pytest.mark.parametrize("by_hand", [False, True])
+def test_new_tables_get_the_index_in_their_transaction(url: str, by_hand: bool) -> None:
+    with newer(SCRIPT), Rota(url) as app:
+        if by_hand:
+            with psycopg.connect(url) as connection:
+                connection.execute("\n".join(text for _, text in app.schema()).encode())
+        else:
+            app.send("x")
+    assert is_valid(url)
