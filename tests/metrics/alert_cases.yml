@@ -113,3 +113,15 @@ tests:
         exp_alerts:
           - exp_labels: {job: rota, trouble: lease, severity: warning}
             exp_annotations: {summary: "The health check reports lease: run `rota check` for details."}
+
+  - name: a worker that cannot store outcomes is critical, and fires no second alert
+    interval: 1m
+    input_series:
+      - {series: 'rota_problems{job="rota",instance="a",trouble="outcomes"}', values: 1x20}
+    alert_rule_test:
+      - {alertname: RotaHealthCheck, eval_time: 15m}
+      - alertname: RotaOutcomesNotStored
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {job: rota, severity: critical}
+            exp_annotations: {summary: "A worker cannot store the outcomes of its jobs: run `rota check` for the error."}

@@ -21,6 +21,14 @@ groups:
         annotations:
           summary: Rota's store cannot be read.
 
+      - alert: RotaOutcomesNotStored
+        expr: max by (job) (rota_problems{trouble="outcomes"}) > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "A worker cannot store the outcomes of its jobs: run `rota check` for the error."
+
       - alert: RotaQueueUnserved
         expr: max by (job, queue) (rota_queue_demand) > 0 and max by (job, queue) (rota_queue_workers) == 0
         for: 5m
@@ -80,7 +88,7 @@ groups:
           summary: A scheduled run of {{ $labels.task }} is more than 5 minutes late.
 
       - alert: RotaHealthCheck
-        expr: max by (job, trouble) (rota_problems{trouble!~"unserved-queue|schedule"}) > 0
+        expr: max by (job, trouble) (rota_problems{trouble!~"outcomes|unserved-queue|schedule"}) > 0
         for: 10m
         labels:
           severity: warning

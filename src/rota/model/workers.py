@@ -30,6 +30,10 @@ class AdmissionResult(Struct, frozen=True):
     """The start times of the claimed jobs under a rate, if `ClaimRequest.starts` asked for them."""
 
 
+UNSTORED = "cannot store outcomes: "
+"""Begins the `trouble` of a row that reports this about the worker of the same name."""
+
+
 class WorkerRow(Struct, frozen=True):
     """A registered worker. Its lease covers every job that it has claimed."""
 
@@ -59,6 +63,11 @@ class WorkerRow(Struct, frozen=True):
     def crashed(self) -> bool:
         """Whether the row represents a worker that has no slots and claims no jobs: it crashed, or it is `outdated`."""
         return self.concurrency == 0
+
+    @property
+    def cannot_store(self) -> bool:
+        """Whether the row reports a worker that cannot store the outcomes of its jobs."""
+        return self.crashed and (self.trouble or "").startswith(UNSTORED)
 
     @property
     def outdated(self) -> bool:

@@ -60,6 +60,8 @@ class ProblemKind(StrEnum):
     """The store is locked by a transfer, in progress or complete, so no job runs."""
     LEASE = "lease"
     """A worker's lease expired and no other worker has rescued its jobs."""
+    OUTCOMES = "outcomes"
+    """A worker reaches the store, but cannot store the outcomes of its jobs."""
     UNKNOWN_TASK = "unknown-task"
     """Jobs are waiting whose task no live worker of their queue has registered."""
     UNSERVED_QUEUE = "unserved-queue"
@@ -162,7 +164,8 @@ def problems(
     live = [worker for worker in leased if not worker.crashed]
     waiting = due_counts(counts, now)
     found = _expired_leases([worker for worker in expired_workers(workers, now) if running.get(worker.id)], running, now)
-    found += _crashed_workers(leased, now)
+    found += [_cannot_store(worker) for worker in {each.name: each for each in leased if each.cannot_store}.values()]
+    found += _crashed_workers([worker for worker in leased if not worker.cannot_store], now)
     found += map(_stalled, stalls)
     found += _unserved_queues(waiting, live)
     # A job with an unknown task is released repeatedly with backoff, so between claims it is scheduled.
@@ -283,6 +286,11 @@ def _expired_leases(expired: Sequence[WorkerRow], running: Mapping[str, int], no
     names = _join_names([f"{worker.name} ({(now - worker.lease_until) / SECOND:.0f} s ago)" for worker in expired])
     jobs = sum(running[worker.id] for worker in expired)
     return [Problem(ProblemKind.LEASE, f"leases expired and no worker has rescued their jobs: {names}; start a worker", jobs)]
+
+
+def _cannot_store(worker: WorkerRow) -> Problem:
+    text = f"worker {worker.name} {one_line(worker.trouble or '')}; its jobs stay running and may run again: see its log"
+    return Problem(ProblemKind.OUTCOMES, text)
 
 
 def _crashed_workers(workers: Sequence[WorkerRow], now: Micros) -> list[Problem]:

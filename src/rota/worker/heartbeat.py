@@ -31,6 +31,7 @@ from rota.worker.backoff import FATAL_TRIES, Backoff
 from rota.worker.dispatch.transactional import is_finished
 from rota.worker.hooks import HookThread
 from rota.worker.liveness import Liveness
+from rota.worker.outcome_watch import OutcomeWatch
 from rota.worker.registration import Registration
 from rota.worker.slots import Slots
 from rota.worker.waiting import WaitingSlots
@@ -61,6 +62,7 @@ class Heartbeat:
         rescuer: Rescuer,
         maintenance: Sequence[PermitBackfill | StaleHolds],
         history: HistoryRecorder | None = None,
+        outcomes: OutcomeWatch | None = None,
     ) -> None:
         self._app = app
         self._store = store
@@ -71,6 +73,7 @@ class Heartbeat:
         self._hooks = hooks
         self._relay = HookRelay(store, app.hooks, app.tasks, app.now)
         self._history = history
+        self._outcomes = outcomes
         self._notify = notify
         self._fail = fail
         self._shut_out = shut_out
@@ -126,6 +129,8 @@ class Heartbeat:
                 if error.for_good:
                     self._fail(f"the worker ends: {message_of(error)}")
                     return
+                if self._outcomes is not None:
+                    self._outcomes.reset()
                 self._backoff.log_and_wait("the heartbeat cannot reach the store", error)
             except SchemaMismatch as error:
                 self._registration.renewed_at = self.stepped_at  # the store renews the lease of a worker that it shuts out
@@ -152,6 +157,8 @@ class Heartbeat:
             self._next_heartbeat_at = now + self._interval
         if now - self._registration.stopped_claiming_at >= _RETIRE_AFTER:
             self._retire()
+        if self._outcomes is not None:
+            self._outcomes.step()
         for notice in self._relay.take():
             self._hooks.lost(notice)
         if rescue:

@@ -44,6 +44,7 @@ from rota.worker.dispatch.queue_set import QueueSet
 from rota.worker.heartbeat import Heartbeat
 from rota.worker.history import HistoryFlusher
 from rota.worker.liveness import STALL_TOLERANCE, Health, Liveness, NullLiveness
+from rota.worker.outcome_watch import OutcomeWatch
 from rota.worker.pruner import Pruner
 from rota.worker.registration import Registration
 from rota.worker.runners.threads import Threads
@@ -153,6 +154,7 @@ class Worker(Generic[AppT]):
         self._ended = threading.Event()
         self._store: Store | None = None
         self._heartbeat: Heartbeat | None = None
+        self._outcomes: OutcomeWatch | None = None
         self._scheduler: Scheduler | None = None
         self._history: HistoryFlusher | None = None
         self._pruner: Pruner | None = None
@@ -372,6 +374,7 @@ class Worker(Generic[AppT]):
                 store, self._idle(dispatcher), dispatcher.notify, poller.skipped(poller.foreign.by_queue)
             )
         dispatcher.hooks.context = self._environment.context
+        self._outcomes = OutcomeWatch(store, self._registration, self.app.now, dispatcher)
         self._heartbeat = Heartbeat(
             self.app,
             store,
@@ -385,6 +388,7 @@ class Worker(Generic[AppT]):
             Rescuer(store, self.app.now, short_lived=burst is not None),
             limit_changes,
             dispatcher.history,
+            self._outcomes,
         )
         if channel is not None:
             dispatcher.use_channel(channel)
@@ -414,6 +418,8 @@ class Worker(Generic[AppT]):
         """Stop every thread and leave the store, even if the store is failing."""
         bounded = self._watchdog.run
         bounded(*(thread.stop for thread in (self._scheduler, self._pruner, self._heartbeat) if thread is not None))
+        if (outcomes := self._outcomes) is not None and self._heartbeat is not None and self._heartbeat.connected:
+            bounded(lambda: outcomes.close(failed=self.trouble is not None))
         if self._history is not None:
             bounded(self._history.stop)
         self._slots.starts.close()

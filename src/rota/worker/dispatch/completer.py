@@ -58,6 +58,8 @@ class Completer:
         self._keeps_successes = is_retained(Succeeded(), app.settings.kept)
         self.pending: dict[str, list[EndedAttempt]] = {}
         """Outcomes that have not been sent, by the worker id under which their jobs were claimed."""
+        self.writes = 0
+        """How many requests with outcomes have succeeded."""
         self._error_at = -1
         """When a request last failed, from `monotonic_ns`."""
 
@@ -141,6 +143,7 @@ class Completer:
         """Report written outcomes to the history, hooks and the log, and warn about those that the store rejected."""
         if not completions:  # the request only claimed
             return
+        self.writes += 1
         if len(counted) < len(completions) and any((attempt.ended or 0) <= self._error_at for attempt, _ in outcomes):
             try:
                 counted |= self._written_before(outcomes, counted)

@@ -14,7 +14,7 @@ from contextlib import suppress
 
 from rota._utils.clock import monotonic
 from rota._utils.wakeup import Wakeup
-from rota.codec import message_of
+from rota.codec import kind_and_message, message_of
 from rota.errors import SchemaMismatch, StoreUnavailable
 from rota.execution.attempt import LOST, Attempt
 from rota.execution.history import HistoryRecorder
@@ -54,7 +54,7 @@ class _LeaseExpired(StoreUnavailable):
 class Dispatcher:
     """The loop that connects the slots to the store.
 
-    Any thread may call `notify`, `stop` and `fail`, and read `failed`. The rest is for the dispatcher thread.
+    Any thread may call `notify`, `stop` and `fail`, and read `failed` and the properties. The rest is for its own thread.
     """
 
     def __init__(
@@ -99,6 +99,8 @@ class Dispatcher:
         """Whether a reply has arrived since the last unexpected error."""
         self.failed: str | None = None
         """The reason for a fatal error, if there was one."""
+        self._error: tuple[int, str] | None = None
+        """The last error, with the number of writes at that time."""
         self._fail_lock = threading.Lock()
         self.stepped_at = monotonic()
         self.before_sleep: Callable[[], None] | None = None
@@ -106,6 +108,20 @@ class Dispatcher:
     @property
     def connected(self) -> bool:
         return not self._backoff.tries
+
+    @property
+    def writes(self) -> int:
+        return self._completer.writes
+
+    @property
+    def has_unstored(self) -> bool:
+        """Whether any outcome has yet to be written."""
+        return bool(self._completer.pending) or any(sent.outcomes for sent in self._requests.copy())
+
+    @property
+    def last_error(self) -> str | None:
+        """The last error since an outcome was written."""
+        return self._error[1] if self._error is not None and self._error[0] == self.writes else None
 
     def notify(self) -> None:
         """Signal that the store may have new jobs."""
@@ -151,7 +167,11 @@ class Dispatcher:
     def _try_step(self) -> bool:
         """Run one step, handle its errors and return whether to continue."""
         try:
-            self._step()
+            try:
+                self._step()
+            except Exception as error:
+                self._error = self.writes, kind_and_message(error)
+                raise
         except StoreUnavailable as error:
             self._drop_channel()
             if error.for_good:

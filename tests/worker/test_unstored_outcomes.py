@@ -1,0 +1,49 @@
+"""A worker whose store refuses outcomes is a problem, for as long as that lasts."""
+
+import sqlite3
+from contextlib import closing
+
+import pytest
+
+from rota import Rota
+from rota.metrics import exposition
+from rota.worker import Worker
+from support.workers import eventually, working
+
+REFUSE = "create trigger refuse before insert on rota_history begin select raise(abort, 'no room at the inn'); end"
+
+
+@pytest.fixture
+def refusing(tmp_path):
+    with Rota(f"sqlite:///{tmp_path}/jobs.db") as app, closing(sqlite3.connect(tmp_path / "jobs.db", timeout=30)) as database:
+        job = app.task(name="t")(lambda: None).enqueue()
+        database.execute(REFUSE)
+        yield app, job, database
+
+
+def reported(app):
+    return [problem.text for problem in app.check() if problem.name in ("outcomes", "fallen")]
+
+
+def test_the_problem_is_reported_until_an_outcome_is_stored(refusing, monkeypatch):
+    monkeypatch.setattr("rota.worker.outcome_watch.REPORT_AFTER", 0.0)
+    monkeypatch.setattr("rota.worker.dispatch.dispatcher.FATAL_TRIES", 1000)
+    app, job, database = refusing
+    with working(app, lease=1.5):
+        [text] = eventually(lambda: reported(app))
+        assert "cannot store outcomes" in text
+        assert "no room at the inn" in text
+        assert 'rota_problems{trouble="outcomes"} 1.0' in exposition(app)[0].decode()
+        database.execute("drop trigger refuse")
+        job.wait(30)
+        eventually(lambda: not reported(app))
+
+
+def test_the_problem_outlasts_a_worker_that_exits_because_of_it(refusing, monkeypatch):
+    monkeypatch.setattr("rota.worker.dispatch.dispatcher.FATAL_TRIES", 2)
+    app, _, _ = refusing
+    worker = Worker(app)
+    worker.start()
+    assert worker.wait(30)
+    [text] = reported(app)
+    assert "no room at the inn" in text
