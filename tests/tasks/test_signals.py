@@ -237,14 +237,29 @@ def test_the_loser_of_a_race_can_be_received_again(timed):
     async def chat() -> int:
         turn = 0
         while await first_of("stop", f"reply {turn}") != "stop":
+            await current_job().astep(f"answer {turn}", int)
             turn += 1
+        await current_job().asleep("cool off", 60)
         return turn
 
     job = chat.enqueue()
     for name in ("reply 0", "reply 1", "stop"):
         job.signal(name)
         timed.drain()
+    drain_through(timed, minutes=1)
     assert job.result() == 2
+
+
+def test_of_the_signals_that_one_run_finds_the_earliest_wait_wins(timed):
+    @timed.task(keep_result=True)
+    async def review() -> str:
+        return await first_of("reject", "approve")
+
+    jobs = review.enqueue_many([()] * 20)
+    for job in jobs:
+        job.signal("approve"), job.signal("reject")
+    timed.drain()
+    assert {job.result() for job in jobs} == {"reject"}
 
 
 @pytest.mark.parametrize("group", [True, False])

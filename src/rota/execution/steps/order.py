@@ -106,8 +106,8 @@ class Order:
 
     def arrive(self, flow: object, event: str | None) -> None:
         """Note that a flow has called a step. If the step has an event, it will wait for its turn."""
-        if self._recipient is not None and self._recipient.flow is flow and self._recipient.loop is None:
-            self._recipient = None
+        if (recipient := self._recipient) is not None and recipient.flow is flow and recipient.loop is None:
+            recipient.until = min(recipient.until, monotonic() + (0 if self._has_acted else _PAUSE))
         if event is not None:
             self._restore(event)
             self._present.add(event)
@@ -191,8 +191,8 @@ class Order:
     def _handover(self, waiter: Waiter) -> float | None:
         """Let the task act on one outcome before it gets the next, so that those who await both see only the first.
 
-        On an event loop, it has acted when none of the job's callbacks is ready. A thread has acted when it has ended or
-        called its next step; otherwise it gets a pause.
+        On an event loop, it has acted when none of the job's callbacks is ready. A thread gets a pause, which is
+        shorter once it has ended or called its next step.
         """
         recipient, loop = self._recipient, running_loop()
         if loop is not None and (busy := has_ready_callback(loop, is_in_running_job)) is not None:
@@ -203,9 +203,10 @@ class Order:
                 return None
         if recipient is None:
             return None
-        ended = isinstance(recipient.flow, threading.Thread) and not recipient.flow.is_alive()
+        if isinstance(recipient.flow, threading.Thread) and not recipient.flow.is_alive():
+            recipient.until = min(recipient.until, monotonic() + _PAUSE)
         left = recipient.until - monotonic()
-        return None if ended or left <= 0 or recipient.flow is waiter.flow else min(left, _PAUSE)
+        return None if left <= 0 or recipient.flow is waiter.flow else min(left, _PAUSE)
 
     def _restore(self, event: str) -> None:
         if event in self._skipped:

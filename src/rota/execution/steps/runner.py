@@ -61,6 +61,7 @@ class Steps:
         self._used: set[str] = set()
         self._replayed_in_block: set[str] = set()
         """The steps that were replayed in a transaction, which the task may repeat after an error."""
+        self._loading: set[Call] = set()
         self._numbers: Counter[str] = Counter()
         self._suspended: dict[str, Raised] = {}
         self._unraised: dict[str, Suspend] = {}
@@ -205,8 +206,12 @@ class Steps:
         If the task has `locked` the store, the errors are saved with the next step.
         """
         run, journal = self._run, self._journal
-        if not journal.is_loaded:
-            await run.io(call, journal.load)
+        if not journal.is_loaded or self._loading:  # no call may overtake one that is still waiting for the read
+            self._loading.add(call)
+            try:
+                await run.io(call, journal.load)
+            finally:
+                self._loading.remove(call)
         if journal.postponed and not locked and (call.step in journal.postponed or run.attempt.job.attempt > 1):
             with suspended_if_unavailable():
                 await run.io(call, journal.find_committed)
@@ -293,14 +298,15 @@ class Steps:
                 if suspended.was_caught(call, run.attempt.flow):
                     raise suspended.error
             self._replayed_in_block.clear()
+            races = stored != name and not (blocking or call.in_thread or call.flow is run.attempt.flow)
+            saved_turn = replay.turn if races else self._saved_turn  # the loser of a race of signals may be received again
             if (error := await self._arrive(call, lambda: stored if stored in self._journal.saved else None)) is not None:
-                await self._saved_turn(call)
+                await saved_turn(call)
                 self._raise_again(call, error)
             if stored not in self._journal.saved:
                 await replay.before_new(call)
                 if call.outer is None:
                     self._replay_if_asked()
-            races = stored != name and not (blocking or call.in_thread or call.flow is run.attempt.flow)
             try:
                 with replay.looking(call):
                     value = await (in_new_thread(lambda: look(call)) if runs_task_code else run.io(call, lambda: look(call)))
@@ -316,7 +322,7 @@ class Steps:
                 await replay.turn(call)
                 raise
             if call.event is not None:
-                await self._saved_turn(call)
+                await saved_turn(call)
             elif replay.is_concurrent and (races or stored not in self._journal.history.unordered):
                 await replay.quiet(call)
                 replay.ended(call)
