@@ -259,6 +259,19 @@ def test_concurrent_steps_wait_once_for_one_that_a_deploy_removed(timed, monkeyp
     )
 
 
+def test_a_saved_step_is_reported_although_the_replay_only_missed_its_beginning(timed, impatient):
+    @timed.task
+    async def crawl() -> None:
+        job = current_job()
+        slow = [] if is_replay() else [job.astep("slow", asyncio.sleep, 0.05)]
+        await asyncio.gather(*slow, job.astep("fast", int))
+        await job.asleep("wait", 60)
+
+    assert warnings(finish(timed, crawl.enqueue())) == [
+        "the task skipped the saved step 'slow' before it returned the step 'fast'"
+    ]
+
+
 def test_a_step_that_is_not_cancelled_again_fails_the_job(timed, impatient):
     @timed.task
     async def order() -> None:

@@ -76,6 +76,8 @@ class History:
     inside: dict[str, str] = field(default_factory=dict)
     unordered: set[str] = field(default_factory=set)
     """The names that were saved before any steps ran concurrently, or by a release that did not record it."""
+    moved: set[str] = field(default_factory=set)
+    """The steps whose values have the place of a mark."""
     skipped: set[str] = field(default_factory=set)
     seconds: float | None = None
     """Set if steps ran concurrently: the longest time that a run took to begin one."""
@@ -85,10 +87,12 @@ class History:
     overtaken: set[str] = field(default_factory=set)
     """The `began` events of those runs."""
 
-    def is_outcome(self, event: str) -> bool:
-        """Return whether an event stands for a saved value, wait or error. A step that was cancelled has done nothing."""
-        tag = split_name(event)[1]
-        return (event in self.errors and not self.errors[event].error.cancelled) if tag == ERROR else tag != _BEGAN
+    def with_outcomes(self, steps: Iterable[str], scope: str) -> list[str]:
+        """Return those of these steps that have a saved value, wait or error. A try that was cancelled has done nothing."""
+        failed = {event for event, stored in self.errors.items() if not stored.error.cancelled}
+        events = (each for each in self.events[scope] if each in failed or split_name(each)[1] not in (ERROR, _BEGAN))
+        saved = {split_name(event)[0] for event in events} | self.moved
+        return [step for step in steps if step in saved]
 
 
 _decode_mark = msgspec.json.Decoder(Mark | None).decode
@@ -180,7 +184,8 @@ class _Reader:
     def finish(self) -> History:
         history = self._history
         for event in self._marked - history.errors.keys():  # the step's value takes the place of that try
-            self._events.pop(self._values.get(split_name(event)[0], ""), None)
+            if self._events.pop(self._values.get(step := split_name(event)[0], ""), None):
+                history.moved.add(step)
         latest = {split_name(event)[0]: scope for event, scope in history.inside.items()}
         for event, position in self._events.items():
             step, tag = split_name(event)

@@ -174,8 +174,7 @@ class Replay:
             names = [step for step in dict.fromkeys(split_name(each)[0] for each in events) if step not in history.skipped]
             if not names or self._run.halt is not None or self._run.attempt.must_stop():
                 return
-            saved = list(dict.fromkeys(split_name(each)[0] for each in events if history.is_outcome(each)))
-            if saved := [step for step in saved if step not in history.skipped]:
+            if saved := history.with_outcomes(names, scope):
                 self._report(saved, what)
             history.skipped.update(names)
             self._journal.mark("", Mark(skipped=names))
