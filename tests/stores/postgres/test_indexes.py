@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, wait
 
 import psycopg
 import pytest
@@ -68,7 +68,7 @@ def test_a_worker_runs_jobs_while_its_build_waits_and_the_next_one_replaces_the_
 
 def test_explicit_migrations_wait_for_one_build_whatever_the_timeouts(url: str, caplog: pytest.LogCaptureFixture) -> None:
     def migrate() -> list[str]:
-        with Rota(f"{url}&options=-clock_timeout%3D1") as app:
+        with Rota(f"{url}&options=-clock_timeout%3D300") as app:
             return app.migrate()
 
     backup = start_backup(url)
@@ -78,6 +78,7 @@ def test_explicit_migrations_wait_for_one_build_whatever_the_timeouts(url: str, 
             eventually(lambda: is_valid(url) is False)
             second = pool.submit(migrate)
             eventually(lambda: "another process that builds an index" in caplog.text)
+            assert not wait([first, second], 0.5).done
         assert (first.result(), second.result(), is_valid(url)) == (["0999_later", STEP], [], True)
 
 
