@@ -28,7 +28,7 @@ from rota.admin.schedules import Schedule, Selection, extra_run, schedules
 from rota.admin.search import Search, all_matches
 from rota.app.async_methods import async_variant
 from rota.app.client import Client
-from rota.app.includes import Packages, after_imports
+from rota.app.includes import Includable, Packages, after_imports, include_package
 from rota.app.schedules import ScheduleEdit, task_name
 from rota.app.together import Together
 from rota.codec.values import brief, describe_type
@@ -80,7 +80,6 @@ from rota.tasks.stored_schedules import StoredSchedules
 from rota.tasks.task import Task, TaskDecorator, check_function, declarations
 
 if TYPE_CHECKING:  # imported on first use, to keep a worker process small
-    from rota.app.blueprint import Blueprint
     from rota.worker.embedded.asgi import Lifespan
     from rota.worker.embedded.worker import EmbeddedWorker, EmbeddedWorkerOptions
 
@@ -322,7 +321,7 @@ class Rota:
 
     adeclare = async_variant(declare)
 
-    def include(self, tasks: Blueprint | str, /) -> None:
+    def include(self, tasks: Includable | str, /) -> None:
         """Add the tasks, schedules, hooks and resources of a `Blueprint`, or of a package that is given by name.
 
         If several apps include a blueprint, the latest receives its enqueues, except those from another one's jobs.
@@ -333,9 +332,7 @@ class Rota:
 
         Raises `ConfigError` if a task's name is taken.
         """
-        from rota.app.blueprint import Blueprint, include_package  # it builds on this class
-
-        if isinstance(tasks, Blueprint):
+        if isinstance(tasks, Includable):
             tasks._include_in(self)
         else:
             self._packages.add(tasks)

@@ -9,7 +9,7 @@ from weakref import WeakKeyDictionary
 from msgspec.structs import replace
 
 from rota.app.app import Rota
-from rota.app.includes import is_task_module
+from rota.app.includes import Includable, including_apps
 from rota.errors import ConfigError
 from rota.stores.base import Store
 from rota.stores.lazy import LazyStore
@@ -20,13 +20,8 @@ from rota.tasks.resources import Resource
 from rota.tasks.schedules import Entry
 from rota.tasks.task import Task
 
-_blueprints: WeakKeyDictionary[Blueprint, None] = WeakKeyDictionary()
-"""Oldest first, so that the tasks of a reloaded module replace their earlier versions."""
-_packages: WeakKeyDictionary[Rota, set[str]] = WeakKeyDictionary()
-"""The packages that each app includes by name, the latest app last."""
 
-
-class Blueprint:
+class Blueprint(Includable):
     """Collects tasks, their schedules, hooks and resources until an app includes them with `Rota.include`.
 
     Its decorators are those of `Rota`, and its hooks apply only to its own tasks. A task can always be called directly.
@@ -54,11 +49,9 @@ class Blueprint:
         self.on_failure = collector.on_failure
         self.resource = collector.resource
         self._declarations: list[Callable[[Rota], None]] = []
-        self._modules: set[str] = set()
-        """The modules that declare its tasks."""
         self._apps: WeakKeyDictionary[Rota, int] = WeakKeyDictionary()
         """How many of the declarations each app has, the latest app last."""
-        _blueprints[self] = None
+        super().__init__()
 
     def _include_in(self, app: Rota) -> None:
         self._apps[app] = self._apps.pop(app, 0)
@@ -73,8 +66,8 @@ class Blueprint:
             self._update(app)
         if module is not None and module not in self._modules:
             self._modules.add(module)
-            for app, packages in list(_packages.items()):
-                if app not in self._apps and any(is_task_module(module, package) for package in packages):
+            for app in including_apps(module):
+                if app not in self._apps:
                     self._include_in(app)
 
     def _preferred_client(self) -> Enqueuer | None:
@@ -94,14 +87,6 @@ class Blueprint:
         for declaration in self._declarations[self._apps[app] :]:
             declaration(app)
             self._apps[app] += 1
-
-
-def include_package(app: Rota, package: str) -> None:
-    """Include the blueprints of a package's task modules: now for those that are imported, and later for the others."""
-    _packages[app] = _packages.pop(app, set()) | {package}
-    for blueprint in list(_blueprints):
-        if any(is_task_module(module, package) for module in blueprint._modules):
-            blueprint._include_in(app)
 
 
 def _bind(task: Task[..., Any, Any], app: Rota) -> None:

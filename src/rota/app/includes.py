@@ -1,18 +1,51 @@
-"""The packages that an app includes by name, which are imported when its declarations are first read."""
+"""What an app includes: blueprints, and packages by name, which are imported when its declarations are first read."""
 
 from __future__ import annotations
 
 import threading
+from abc import ABC, abstractmethod
 from collections.abc import Iterator
 from contextlib import contextmanager
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
+from weakref import WeakKeyDictionary
 
 from rota.codec.values import brief
 from rota.errors import ConfigError
 
 if TYPE_CHECKING:
     from importlib.resources.abc import Traversable
+
+
+_blueprints: WeakKeyDictionary[Includable, None] = WeakKeyDictionary()
+"""Oldest first, so that the tasks of a reloaded module replace their earlier versions."""
+_packages: WeakKeyDictionary[Any, set[str]] = WeakKeyDictionary()
+"""The packages that each app includes by name, the latest app last."""
+
+
+class Includable(ABC):
+    """A `Blueprint`, as an app sees it."""
+
+    def __init__(self) -> None:
+        self._modules: set[str] = set()
+        """The modules that declare its tasks."""
+        _blueprints[self] = None
+
+    @abstractmethod
+    def _include_in(self, app: Any) -> None: ...
+
+
+def include_package(app: object, package: str) -> None:
+    """Include the blueprints of a package's task modules: now for those that are imported, and later for the others."""
+    _packages[app] = _packages.pop(app, set()) | {package}
+    for blueprint in list(_blueprints):
+        if any(is_task_module(module, package) for module in blueprint._modules):
+            blueprint._include_in(app)
+
+
+def including_apps(module: str) -> list[Any]:
+    """Return the apps that include this task module by its package's name."""
+    return [app for app, packages in list(_packages.items()) if any(is_task_module(module, each) for each in packages)]
 
 
 class Packages:

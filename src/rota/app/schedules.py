@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING
 
 from rota._utils.clock import Micros
+from rota.app.client_protocol import ClientProtocol
 from rota.app.together import Together
 from rota.codec.json_values import check_size
 from rota.errors import ConfigError, NotSupported
@@ -22,9 +22,6 @@ from rota.stores.transactions import WrongDatabase, arun_steps, async_adapter, c
 from rota.stores.transactions.locks import aconnection_lock, connection_lock
 from rota.tasks.stored_schedules import TaskOptions
 
-if TYPE_CHECKING:
-    from rota.app.client import Client
-
 Rule = Callable[[Timing | None, ScheduleRecords, Micros], ScheduleRecords]
 """A `ScheduleChange` that is also given the schedule that this app declares under the name, if any."""
 
@@ -32,7 +29,7 @@ Rule = Callable[[Timing | None, ScheduleRecords, Micros], ScheduleRecords]
 class ScheduleEdit:
     """One change to one schedule. Both methods return whether it changed anything."""
 
-    def __init__(self, client: Client, method: str, task: str, name: str, rule: Rule, connection: object) -> None:
+    def __init__(self, client: ClientProtocol, method: str, task: str, name: str, rule: Rule, connection: object) -> None:
         if client.app.eager:
             raise NotSupported(f"eager mode runs no schedules, so {method} would do nothing: use an app without eager=True")
         if Together.of(client) is not None:
@@ -47,19 +44,19 @@ class ScheduleEdit:
         self._change: ScheduleChange = partial(rule, client.declared_schedule(task, name))
 
     @classmethod
-    def save(cls, client: Client, timing: Timing, job: NewJob, connection: object) -> ScheduleEdit:
+    def save(cls, client: ClientProtocol, timing: Timing, job: NewJob, connection: object) -> ScheduleEdit:
         return cls(client, "save_schedule", job.task, timing.name, partial(schedule_changes.save, timing, job), connection)
 
     @classmethod
     def named(
-        cls, client: Client, rule: Callable[..., ScheduleRecords], task: object, name: str, connection: object
+        cls, client: ClientProtocol, rule: Callable[..., ScheduleRecords], task: object, name: str, connection: object
     ) -> ScheduleEdit:
         """Return the edit of `schedule_changes.pause`, `resume`, `delete` or `purge`."""
         key = task_name(task), check_name("name", name)
         return cls(client, f"{rule.__name__}_schedule", *key, partial(rule, *key), connection)
 
     @classmethod
-    def from_form(cls, client: Client, task: str, name: str, form: ScheduleForm, *, new: bool) -> ScheduleEdit:
+    def from_form(cls, client: ClientProtocol, task: str, name: str, form: ScheduleForm, *, new: bool) -> ScheduleEdit:
         """Return the edit that adds a schedule, or changes some fields of one. Validates the task and the arguments."""
         key = check_name("task", task), check_name("name", name)
         job = form.job(with_given(new_job("", task, "{}", None, client.defaults(task)), ()))

@@ -4,35 +4,35 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable
-from typing import TYPE_CHECKING
 
 from rota._utils.ids import is_id
+from rota.app.client_protocol import ClientProtocol
 from rota.app.together import Together
 from rota.codec.untyped import encode_value
-from rota.errors import JobNotFound, MoveRefused, NotSupported
+from rota.errors import JobNotFound, MoveRefused, NotSupported, PayloadTooLarge
 from rota.rules.dependencies import KEEPS_SIGNALS, is_replaceable, signal_refused
 from rota.rules.options import check_flag, check_name
-from rota.rules.steps import SIGNAL, stored_name
+from rota.rules.steps import SIGNAL, split_name, stored_name
 from rota.stores.base.dialect import Steps
 from rota.stores.base.gates import SIGNALS, Gate
 from rota.stores.fallback import extended
-from rota.stores.sql.signals import signal_steps
+from rota.stores.sql.signals import early_bytes_steps, signal_steps
 from rota.stores.transactions import WrongDatabase, arun_steps, async_adapter, run_steps, sync_adapter
 from rota.stores.transactions.enqueue import araise_before, raise_before
 from rota.stores.transactions.locks import aconnection_lock, connection_lock
 from rota.tasks.job import not_found
 from rota.tasks.saved_steps import read_signal
 
-if TYPE_CHECKING:
-    from rota.app.client import Client
-
 log = logging.getLogger("rota")
+
+MAX_PAYLOADS = 10
+"""The signals that a job has not asked for may be this many times as large as `max_payload`."""
 
 
 class Signal:
     """One signal to one job. Both methods return whether it is the first."""
 
-    def __init__(self, client: Client, job: str, name: str, value: object, connection: object, keep: bool) -> None:
+    def __init__(self, client: ClientProtocol, job: str, name: str, value: object, connection: object, keep: bool) -> None:
         if Together.of(client) is not None:
             raise NotSupported("a signal cannot be part of app.together(): send it after the block, or use app.within()")
         if not is_id(job):
@@ -64,6 +64,7 @@ class Signal:
         earlier = read_signal(signals, self._job, self._name)
         if earlier is not None and not (keeps and is_replaceable(earlier, signals.steps(self._job))):
             return False
+        self._check_size(extended(store).early_signal_bytes(self._job, self._name))
         after_commit(DeferredSignal(self._send_alone))
         return True
 
@@ -78,13 +79,26 @@ class Signal:
 
     def _send_alone(self) -> bool:
         app = self._client.app
+        if not app.eager:
+            self._check_size(extended(app.store).early_signal_bytes(self._job, self._name))
         send = extended(app.store).keep_signal if self._keep and not app.eager else self._client.signal_store().signal
         return send(self._job, self._name, self._value, app.now())
 
     def _steps(self, system: str, raised: Gate | None) -> Steps[bool]:
         """On Postgres, a lock on the job would keep its worker from writing until the caller commits."""
         now, may_lock = self._client.app.now(), system == "sqlite"
-        return signal_steps(self._job, self._name, self._value, now, may_lock=may_lock, gate=raised is None, keep=self._keep)
+        self._check_size((yield from early_bytes_steps(self._job, self._name)))
+        steps = signal_steps(self._job, self._name, self._value, now, may_lock=may_lock, gate=raised is None, keep=self._keep)
+        return (yield from steps)
+
+    def _check_size(self, early: int | None) -> None:
+        """Senders take no lock, so concurrent ones may each exceed the limit by their own signal."""
+        limit = MAX_PAYLOADS * self._client.max_payload
+        if early is not None and early + len(self._value.encode()) > limit:
+            raise PayloadTooLarge(
+                f"job {self._job} cannot take the signal {split_name(self._name)[0]!r}: the signals that it has not asked for "
+                f"would exceed {limit:,} bytes; send it when the job waits for it, send less, or raise max_payload"
+            )
 
 
 class DeferredSignal:
@@ -98,5 +112,5 @@ class DeferredSignal:
         try:
             if send is not None:
                 send()
-        except (JobNotFound, MoveRefused) as error:  # raising would make Django skip the later callbacks
+        except (JobNotFound, MoveRefused, PayloadTooLarge) as error:  # raising would make Django skip the later callbacks
             log.warning("the transaction committed, but its signal was not sent: %s", error)

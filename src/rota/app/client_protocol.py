@@ -1,0 +1,28 @@
+"""The part of `Client` that signals and changes to schedules use."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Protocol, TypeVar
+
+from rota.model import NewJob
+from rota.rules.options import Options
+from rota.rules.schedules import Timing
+from rota.stores.base import SignalStore
+from rota.tasks.app_protocol import App
+
+T = TypeVar("T")
+
+
+class ClientProtocol(Protocol):
+    """`rota.app.client.Client` documents these."""
+
+    app: App
+    max_payload: int
+
+    def check_task(self, job: NewJob) -> None: ...
+    def declared_schedule(self, task: str, name: str) -> Timing | None: ...
+    def defaults(self, name: str, connection: object = None) -> Options: ...
+    def joined_connection(self, connection: object) -> object: ...
+    def signal_store(self) -> SignalStore: ...
+    async def in_thread(self, call: Callable[[], T], *, may_wait: bool = False) -> T: ...
