@@ -10,7 +10,7 @@ from psycopg import errors
 from rota._utils.clock import Micros
 from rota.model import NewJob
 from rota.stores.postgres.session import Session
-from rota.stores.shared.batches import MAX_CHARACTERS, Peekable, chunked
+from rota.stores.shared.batches import BASIC_FIELDS, MAX_CHARACTERS, Peekable, chunked, has_only
 from rota.stores.sql.insert import add, resolve_skipped
 
 _MAX_COPY_JOBS = 20_000
@@ -22,9 +22,8 @@ _SPECIAL = re.compile(r"[\\\t\n\r]")
 _ESCAPED = {"\\": "\\\\", "\t": "\\t", "\n": "\\n", "\r": "\\r"}
 
 
-def can_copy(job: NewJob) -> bool:
-    """Return whether COPY can insert the job: it has no unique key or fairness key, and does not expire."""
-    return job.key is None and job.fair is None and job.expires is None and job.expires_at is None
+can_copy = has_only(*BASIC_FIELDS, "key_waiting", "context")
+"""Returns whether COPY can insert a job."""
 
 
 def copy(session: Session, jobs: Peekable, now: Micros) -> list[NewJob]:

@@ -284,18 +284,18 @@ from (
 ) as locked
 
 -- fragment: current_claims
--- Whether a job's claim is current. Its entry starts with the claim.
-id in :ids and worker = :worker and claim = ((:ends -> (id::text)) ->> 0)::integer
+-- Whether a job's claim is current. `:ends` has an `End` by id.
+id in :ids and worker = :worker and claim = ((:ends -> (id::text)) ->> {end.claim})::integer
 
 -- name: succeed
--- Move succeeded jobs to the history, if their claim is current: [claim, took, result, reason] by id.
+-- Move succeeded jobs to the history, if their claim is current.
 with done as (delete from rota_jobs where {current_claims} returning *, :ends -> (id::text) as entry)
-{insert_history} 'succeeded', due, (select :now), (entry ->> 1)::bigint, entry ->> 2, entry ->> 3
+{insert_history} 'succeeded', due, (select :now), (entry ->> {end.took})::bigint, entry ->> {end.result}, entry ->> {end.reason}
 from done as j
 returning id
 
 -- name: drop
--- Delete finished jobs that are not to be kept, if their claim is current: [claim] by id.
+-- Delete finished jobs that are not to be kept, if their claim is current.
 with done as (
     delete from rota_jobs where {current_claims} returning id, claim
 ), deleted_attempts as (
@@ -306,31 +306,30 @@ with done as (
 select id from done
 
 -- name: fail
--- Move failed or cancelled jobs to the history and record the attempt, if their claim is current:
--- [claim, took, state, reason, outcome, type, message, trace, only with halt] by id.
+-- Move failed or cancelled jobs to the history and record the attempt, if their claim is current.
 with done as (
     delete from rota_jobs
-    where {current_claims} and (halt or (:ends -> (id::text)) ->> 8 is null)
+    where {current_claims} and (halt or (:ends -> (id::text)) ->> {end.only_halting} is null)
     returning *, :ends -> (id::text) as entry
 ), recorded as (
     insert into rota_attempts (job, {attempt_columns})
-    select id, claim, claim - excused, worker, :now, entry ->> 4, (entry ->> 1)::bigint, entry ->> 5, entry ->> 6, entry ->> 7
+    select id, claim, claim - excused, worker, :now, entry ->> {end.outcome}, (entry ->> {end.took})::bigint,
+           entry ->> {end.error_type}, entry ->> {end.message}, entry ->> {end.trace}
     from done
 )
-{insert_history} entry ->> 2, due, (select :now), (entry ->> 1)::bigint, null, entry ->> 3
+{insert_history} entry ->> {end.state}, due, (select :now), (entry ->> {end.took})::bigint, null, entry ->> {end.reason}
 from done as j
 returning id
 
 -- fragment: listens
-(:ends -> (id::text)) ->> 12 = 'true'
+(:ends -> (id::text)) ->> {end.listens} = 'true'
 
 -- fragment: parks
-((:ends -> (id::text)) ->> 10 = 'true' and (waits > 0 or {listens}))
+((:ends -> (id::text)) ->> {end.parked} = 'true' and (waits > 0 or {listens}))
 
 -- name: put_back
 -- Requeue or schedule jobs and record the attempt, if their claim is current. A job whose cancellation was requested is
 -- cancelled instead. The rows are locked first, so that all parts of the query agree about a concurrent cancellation.
--- [claim, took, wait, reason, outcome, type, message, trace, excuse, looks, parked, keeps start, listens] by id.
 -- A job without a wait keeps its due time.
 -- A parked job is due `:never` if it has links to wait for, or listens. One that listens and was woken is queued.
 with owned as materialized (
@@ -341,28 +340,30 @@ with owned as materialized (
 ), requeued as (
     update rota_jobs
     set state = case when woken and {listens} then 'queued'
-                     when ((:ends -> (id::text)) ->> 2)::bigint > 0 or {parks} then 'scheduled' else 'queued' end,
+                     when ((:ends -> (id::text)) ->> {end.wait})::bigint > 0 or {parks} then 'scheduled' else 'queued' end,
         due = case when woken and {listens} then :now
                    when {parks} then :never
-                   else coalesce(:now + ((:ends -> (id::text)) ->> 2)::bigint, due) end,
+                   else coalesce(:now + ((:ends -> (id::text)) ->> {end.wait})::bigint, due) end,
         listening = nullif({listens}, false),
         woken = null,
-        reason = (:ends -> (id::text)) ->> 3,
-        excused = excused + ((:ends -> (id::text)) ->> 8)::integer,
-        looks = ((:ends -> (id::text)) ->> 9)::integer,
-        expires_at = case when (:ends -> (id::text)) ->> 4 = 'released' and (:ends -> (id::text)) ->> 1 = '0' then expires_at end,
-        at_most_once = case when (:ends -> (id::text)) ->> 11 = 'true' then at_most_once end,
+        reason = (:ends -> (id::text)) ->> {end.reason},
+        excused = excused + ((:ends -> (id::text)) ->> {end.excused})::integer,
+        looks = ((:ends -> (id::text)) ->> {end.looks})::integer,
+        expires_at = case when (:ends -> (id::text)) ->> {end.outcome} = 'released'
+           and (:ends -> (id::text)) ->> {end.took} = '0' then expires_at end,
+        at_most_once = case when (:ends -> (id::text)) ->> {end.keeps_start} = 'true' then at_most_once end,
         worker = null,
         claimed_at = null
     where id = any(array(select id from owned where not cancelling))
 ), cancelled as (
     delete from rota_jobs where id = any(array(select id from owned where cancelling)) returning *
 ), kept as (
-    {insert_history} 'cancelled', due, :now, ((:ends -> (id::text)) ->> 1)::bigint, null, 'cancelled while running'
+    {insert_history} 'cancelled', due, :now, ((:ends -> (id::text)) ->> {end.took})::bigint, null, 'cancelled while running'
     from cancelled as j
 ), recorded as (
     insert into rota_attempts (job, {attempt_columns})
-    select id, claim, claim - excused, :worker, :now, entry ->> 4, (entry ->> 1)::bigint, entry ->> 5, entry ->> 6, entry ->> 7
+    select id, claim, claim - excused, :worker, :now, entry ->> {end.outcome}, (entry ->> {end.took})::bigint,
+           entry ->> {end.error_type}, entry ->> {end.message}, entry ->> {end.trace}
     from owned
 )
 select id from owned

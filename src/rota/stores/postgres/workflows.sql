@@ -101,20 +101,22 @@ where id in :ids
 -- name: keep_dropped_outcomes
 -- Keep the outcomes of the jobs with followers that `drop` is about to delete. The entries are those of `end_dropped_links`.
 {insert_kept}
-       id, id || ' ' || task, coalesce((:entries -> (id::text)) ->> 0, 'succeeded'), (:entries -> (id::text)) ->> 1,
-       (:entries -> (id::text)) ->> 2
+       id, id || ' ' || task, coalesce((:entries -> (id::text)) ->> {end.state}, 'succeeded'),
+           (:entries -> (id::text)) ->> {end.reason},
+       (:entries -> (id::text)) ->> {end.result}
 from rota_jobs as j
 where id = any(array(select parent from rota_links where parent in :ids and n > 0))
-  and worker = :worker and claim = ((:ends -> (id::text)) ->> 0)::integer
+  and worker = :worker and claim = ((:ends -> (id::text)) ->> {end.claim})::integer
 {replace_kept}
 
 -- name: end_dropped_links
--- Give the links whose parents `drop` has just deleted their outcomes: [state, reason, result] by id, unless
+-- Give the links whose parents `drop` has just deleted their outcomes: an `End` by id, unless
 -- the job succeeded without a result.
 update rota_links
-set outcome = coalesce((:entries -> (parent::text)) ->> 0, 'succeeded'),
-    reason = case when (:entries -> (parent::text)) ->> 0 <> 'succeeded' then (:entries -> (parent::text)) ->> 1 end,
-    result = case when output then (:entries -> (parent::text)) ->> 2 end
+set outcome = coalesce((:entries -> (parent::text)) ->> {end.state}, 'succeeded'),
+    reason = case when (:entries -> (parent::text)) ->> {end.state} <> 'succeeded'
+           then (:entries -> (parent::text)) ->> {end.reason} end,
+    result = case when output then (:entries -> (parent::text)) ->> {end.result} end
 where parent in :ids and stage || '' = 'ended' and outcome is null
 
 -- name: load_links

@@ -30,6 +30,7 @@ from rota.model import (
     TaskRow,
     WorkerRow,
 )
+from rota.stores.shared.batches import BASIC_FIELDS, has_only
 
 
 class Fields(Struct, array_like=True, frozen=True, gc=False):
@@ -138,12 +139,13 @@ def canonical_id(id: str) -> str:
     return f"{id[:8]}-{id[8:12]}-{id[12:16]}-{id[16:20]}-{id[20:]}"
 
 
+_is_basic = has_only(*BASIC_FIELDS)
+
+
 def is_plain(job: NewJob) -> bool:
-    """Return whether a job can take the fast path: no unique key, expiry or link, and no text that may go out of line."""
-    simple = job.key is None and job.context is None and job.expires is None and job.expires_at is None
-    simple = simple and not job.after and job.sequence is None and job.fair is None
+    """Return whether a job can take the fast path: it has only the basic fields, and no text that may go out of line."""
     most_bytes = len(job.args) * (1 if job.args.isascii() else 4)
-    return simple and most_bytes <= _MAX_INLINE and exact_digits(job.run_at) is None
+    return _is_basic(job) and most_bytes <= _MAX_INLINE and exact_digits(job.run_at) is None
 
 
 def plain_header(job: NewJob) -> bytes:

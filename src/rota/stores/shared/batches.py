@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from itertools import chain
+from operator import attrgetter
 
 from rota.model import NewJob
 
@@ -17,6 +18,8 @@ REQUEUE_FACTOR = 8
 """Factor by which a partition requeues more jobs next time, if those it requeued were blocked by other partitions."""
 
 
+BASIC_FIELDS = ("id", "task", "queue", "args", "priority", "run_at", "delay", "max_attempts")
+"""The fields of `NewJob` that every insert stores."""
 MAX_JOBS = 2_000
 """Maximum number of jobs in one insert request."""
 
@@ -71,9 +74,22 @@ def peek(jobs: Iterable[NewJob]) -> tuple[NewJob | None, Iterable[NewJob]]:
     return first, rest if first is None else chain([first], rest)
 
 
+def has_only(*fields: str) -> Callable[[NewJob], bool]:
+    """Return a test for a fast path that stores these fields: whether all the others have their defaults.
+
+    A new field of `NewJob` thereby takes the general path until a fast one lists it.
+    """
+    others = attrgetter(*(name for name in NewJob.__struct_fields__ if name not in fields))
+    defaults = others(NewJob("", "", "", ""))
+    return lambda job: bool(others(job) == defaults)
+
+
+_has_no_options = has_only(*BASIC_FIELDS, "key", "key_waiting", "context")
+
+
 def has_options(job: NewJob) -> bool:
-    """Return whether the job expires, is debounced, or has links or a fairness key. The fastest inserts support none."""
-    return job.expires is not None or job.expires_at is not None or job.replace or job.fair is not None or is_linked(job)
+    """Return whether the job has more than a unique key and a context, which is all that the fastest inserts store."""
+    return not _has_no_options(job)
 
 
 def is_linked(job: NewJob) -> bool:

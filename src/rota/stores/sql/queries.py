@@ -2,7 +2,8 @@
 
 The `.sql` files in this folder hold the queries that every database runs. Those in a dialect's own package add
 queries, and override these by name. `{NAME}` in a query stands for the text under `-- fragment: NAME`, and `:never` for
-`rota.model.NEVER`. `{new.FIELD}` and `{row.FIELD}` read a field of a `NewJob` or an exported `JobRow` in `{each_job}`.
+`rota.model.NEVER`. `{new.FIELD}` and `{row.FIELD}` read a field of a `NewJob` or an exported `JobRow` in `{each_job}`, and
+`{end.FIELD}` is the index of a field of an `End`.
 """
 
 from __future__ import annotations
@@ -14,12 +15,17 @@ from pathlib import Path
 from typing import get_args, get_type_hints
 
 from rota.model import NEVER, JobRow, NewJob
+from rota.stores.base.extended import PREVIEW_LENGTH
+from rota.stores.sql.outcomes import End
 
 IN_RANGES = "_in_ranges"
 """Ends the name of a query's second form on Postgres, in which fragments with this ending replace those without it."""
 AMONG_HELD = "_among_held"
 """Ends the name of a query in which fragments with this ending replace those without it."""
+PREVIEW = "_preview"
+"""Ends the name of the second form of the queries in `_PREVIEWED`, which reads only the beginning of large values."""
 
+_PREVIEWED = ("get", "find", "find_failed", "find_key", "links", "named_links", "steps")
 _NAMED = re.compile(r"^-- (name|fragment): (\w+)\n", re.MULTILINE)
 _INCLUDE = re.compile(r"\{([\w.]+)\}")
 _COMMENT = re.compile(r"^\s*--.*\n", re.MULTILINE)
@@ -40,6 +46,9 @@ def load(dialect: str) -> Mapping[str, str]:
 
     written = {name: text for kind, name, text in sections if kind == "name"}
     texts = {name: expand(text, next(filter(name.endswith, (IN_RANGES, AMONG_HELD)), "")) for name, text in written.items()}
+    texts |= {
+        name + PREVIEW: expand(written[name], PREVIEW).replace(":preview", str(PREVIEW_LENGTH + 1)) for name in _PREVIEWED
+    }
     if dialect == "postgres":
         plain = {name: text for name, text in written.items() if not name.endswith(AMONG_HELD)}
         forms = {name + IN_RANGES: form for name, text in plain.items() if (form := expand(text, IN_RANGES)) != texts[name]}
@@ -66,7 +75,7 @@ def statements(text: str) -> list[str]:
 def _field_fragments(dialect: str) -> dict[str, str]:
     """Return the expression that reads each field of a job, which is sent as a JSON array in the order of its fields."""
     records = {"new": get_type_hints(NewJob), "row": get_type_hints(JobRow) | {"looks": int, "ticket": int}}
-    fragments = {}
+    fragments = {f"end.{name}": str(at) for at, name in enumerate(End.__struct_fields__)}
     for record, fields in records.items():
         for at, (name, hint) in enumerate(fields.items()):
             cast = "::uuid" if name == "id" else _CASTS.get((*get_args(hint), hint)[0], "")

@@ -8,7 +8,7 @@ from operator import attrgetter
 from typing import Any, assert_never
 
 import msgspec
-from msgspec.structs import astuple
+from msgspec.structs import astuple, replace
 
 from rota._utils.clock import Micros
 from rota.model import (
@@ -35,9 +35,12 @@ from rota.model import (
 )
 from rota.model.queries import FailedJob
 from rota.stores.base.dialect import Call, Params, Row
+from rota.stores.shared.batches import BASIC_FIELDS, has_only
+from rota.stores.sql.outcomes import End
 
 _encode = msgspec.json.Encoder().encode
 _options = attrgetter(*(name for name in NewJob.__struct_fields__ if name not in {"id", "args"}))
+_fits_insert_alike = has_only(*BASIC_FIELDS, "key_waiting", "context")
 COMPLETION_QUERIES = frozenset({"succeed", "fail", "drop", "put_back"})
 """The queries that record outcomes."""
 MERGE_FROM = 8
@@ -57,7 +60,7 @@ _NO_ID = "00000000-0000-0000-0000-000000000000"
 
 def insert_call(jobs: Sequence[NewJob], now: Micros | None) -> Call:
     """Return the query that inserts jobs as arrays of `NewJob`'s fields. Options that all jobs share are sent once."""
-    if len(set(map(_options, jobs))) == 1 and jobs[0].key is None and jobs[0].fair is None and not jobs[0].expiring:
+    if len(set(map(_options, jobs))) == 1 and _fits_insert_alike(jobs[0]):
         args = {job.id: job.args for job in jobs}
         if len(args) == len(jobs):  # with a repeated id the first job must win, and the dict keeps the last
             return "insert_alike", {**job_params(jobs[0], now), "jobs": as_json(args)}
@@ -169,73 +172,42 @@ def charge_calls(worker: str, completions: Sequence[Completion], now: Micros | N
 
 def completion_calls(worker: str, completions: Sequence[Completion], now: Micros | None) -> list[Call]:
     """Return the queries that record these outcomes. Each returns the ids of the jobs whose claim was still current."""
-    succeed: dict[str, object] = {}
-    fail: dict[str, object] = {}
-    drop: dict[str, object] = {}
-    dropped_outcomes: dict[str, object] = {}
-    requeue: dict[str, object] = {}
+    succeed: dict[str, End] = {}
+    fail: dict[str, End] = {}
+    drop: dict[str, End] = {}
+    dropped_outcomes: dict[str, End] = {}
+    requeue: dict[str, End] = {}
     for completion in completions:
+        id, claim, took = completion.id, completion.claim, completion.took
         # The common case, for which `match` would cost more than all the rest.
         if completion.outcome.__class__ is Succeeded and completion.keep:
-            entry = (completion.claim, completion.took, completion.outcome.result)
             dropped = completion.outcome.reason
-            succeed[completion.id] = entry if dropped is None else (*entry, _storable(dropped))
+            succeed[id] = End(claim, took, completion.outcome.result, dropped and _storable(dropped))
             continue
         match completion.outcome:
             case Failed(failure):
-                fail[completion.id] = (
-                    completion.claim,
-                    completion.took,
-                    "failed",
-                    _storable(failure.reason),
-                    "failed",
-                    *_failure_fields(failure),
-                    *(() if completion.keep else (True,)),  # only the store knows whether it halts its sequence
-                )
+                end = _with_failure(End(claim, took, state="failed", outcome="failed"), failure)
+                fail[id] = end if completion.keep else replace(end, only_halting=True)
                 if not completion.keep:
-                    drop[completion.id] = (completion.claim,)
-                    dropped_outcomes[completion.id] = ("failed", _storable(failure.reason))
+                    drop[id], dropped_outcomes[id] = End(claim), End(claim, state="failed", reason=end.reason)
             case Cancelled(reason) if completion.keep:
                 text = _storable(reason)
-                fail[completion.id] = (completion.claim, completion.took, "cancelled", text, "cancelled", None, text, None)
+                fail[id] = End(claim, took, state="cancelled", reason=text, outcome="cancelled", message=text)
             case Succeeded(result, why):
-                drop[completion.id] = (completion.claim,)
+                drop[id] = End(claim)
                 if result is not None or why is not None:
-                    dropped_outcomes[completion.id] = ("succeeded", why and _storable(why), result)
+                    dropped_outcomes[id] = End(claim, state="succeeded", reason=why and _storable(why), result=result)
             case Cancelled(reason):
-                drop[completion.id] = (completion.claim,)
-                dropped_outcomes[completion.id] = ("cancelled", _storable(reason))
+                drop[id], dropped_outcomes[id] = End(claim), End(claim, state="cancelled", reason=_storable(reason))
             case Again(failure, wait):
-                requeue[completion.id] = (
-                    completion.claim,
-                    completion.took,
-                    wait,
-                    _storable(failure.reason),
-                    "again",
-                    *_failure_fields(failure),
-                    0,
-                    0,
-                )
+                requeue[id] = _with_failure(End(claim, took, outcome="again", wait=wait, excused=0, looks=0), failure)
             case Snoozed(wait, parked, _, listens):
-                snooze = (0 if parked else wait, None, "snoozed", None, None, None, 1, 0, parked, False, listens)
-                requeue[completion.id] = (completion.claim, completion.took, *snooze)
+                end = End(claim, took, outcome="snoozed", wait=0 if parked else wait, excused=1, looks=0)
+                requeue[id] = replace(end, parked=parked, listens=listens)
             case Released(reason, delay, looks, keeps_position, withdraws_start):
-                due_in = None if keeps_position else delay
                 text = _storable(reason)
-                requeue[completion.id] = (
-                    completion.claim,
-                    completion.took,
-                    due_in,
-                    text,
-                    "released",
-                    None,
-                    text,
-                    None,
-                    1,
-                    looks,
-                    False,
-                    not withdraws_start,
-                )
+                end = End(claim, took, reason=text, outcome="released", message=text, excused=1, looks=looks)
+                requeue[id] = replace(end, wait=None if keeps_position else delay, keeps_start=not withdraws_start)
             case never:
                 assert_never(never)
     written = (("succeed", succeed), ("fail", fail), ("drop", drop), ("put_back", requeue))
@@ -310,7 +282,7 @@ def listed_job(row: Row) -> JobRow:
     found = job(row)
     if {str, bytes}.isdisjoint(map(type, _numbers(found))):
         return found
-    return msgspec.structs.replace(found, **{name: number(getattr(found, name)) for name in _NUMERIC_FIELDS})
+    return replace(found, **{name: number(getattr(found, name)) for name in _NUMERIC_FIELDS})
 
 
 def number(value: Any) -> Any:
@@ -321,7 +293,7 @@ def number(value: Any) -> Any:
 def failed_job(row: Row) -> FailedJob:
     found = FailedJob(*row)
     at = number(found.failed_at)
-    return found if at == found.failed_at else msgspec.structs.replace(found, failed_at=at)
+    return found if at == found.failed_at else replace(found, failed_at=at)
 
 
 def attempt(row: Row) -> AttemptRow:
@@ -377,8 +349,9 @@ def _batch(worker: str, completions: Mapping[str, object], now: Micros | None) -
     return {"worker": worker, "ids": list(completions), "ends": as_json(completions), "now": now}
 
 
-def _failure_fields(failure: Failure) -> tuple[str, str, str]:
-    return _storable(failure.type), _storable(failure.message), _storable(failure.trace)
+def _with_failure(end: End, failure: Failure) -> End:
+    reason, kind, message, trace = map(_storable, (failure.reason, failure.type, failure.message, failure.trace))
+    return replace(end, reason=reason, error_type=kind, message=message, trace=trace)
 
 
 def _storable(text: str) -> str:

@@ -139,14 +139,15 @@ select id, args from rota_jobs where id in :ids
 select 1
 
 -- fragment: current_claims
--- The jobs `j` whose claim is current, each with its entry `e`, which starts with the claim.
+-- The jobs `j` whose claim is current, each with its entry `e`, which is an `End`.
 json_each(:ends) as e cross join rota_jobs as j
-where j.id = e.key and j.worker = :worker and j.claim = json_extract(e.value, '$[0]')
+where j.id = e.key and j.worker = :worker and j.claim = json_extract(e.value, '$[{end.claim}]')
 
 -- name: succeed
--- Move succeeded jobs to the history, if their claim is current: [claim, took, result, reason] by id. The moved jobs are then
+-- Move succeeded jobs to the history, if their claim is current. The moved jobs are then
 -- among its last rows, and are the only jobs in both tables.
-{insert_history} 'succeeded', due, :now, json_extract(e.value, '$[1]'), json_extract(e.value, '$[2]'), json_extract(e.value, '$[3]')
+{insert_history} 'succeeded', due, :now, json_extract(e.value, '$[{end.took}]'),
+           json_extract(e.value, '$[{end.result}]'), json_extract(e.value, '$[{end.reason}]')
 from {current_claims};
 select json_group_array(json_array(id)) as packed
 from rota_history as h
@@ -157,7 +158,7 @@ where id in (select id from rota_history where rowid > (select max(rowid) from r
   and worker = :worker
 
 -- name: drop
--- Delete finished jobs that are not to be kept, if their claim is current: [claim] by id.
+-- Delete finished jobs that are not to be kept, if their claim is current.
 select json_group_array(json_array(j.id)) as packed
 from {current_claims};
 update rota_links
@@ -170,33 +171,34 @@ delete from rota_jobs where rowid in (select j.rowid from {current_claims})
 
 -- fragment: record_attempt
 insert into rota_attempts (job, {attempt_columns})
-select j.id, j.claim, j.claim - j.excused, j.worker, :now, json_extract(e.value, '$[4]'), json_extract(e.value, '$[1]'),
-       json_extract(e.value, '$[5]'), json_extract(e.value, '$[6]'), json_extract(e.value, '$[7]')
+select j.id, j.claim, j.claim - j.excused, j.worker, :now, json_extract(e.value, '$[{end.outcome}]'),
+           json_extract(e.value, '$[{end.took}]'),
+       json_extract(e.value, '$[{end.error_type}]'), json_extract(e.value, '$[{end.message}]'),
+           json_extract(e.value, '$[{end.trace}]')
 from {current_claims}
 
 -- name: fail
--- Move failed or cancelled jobs to the history and record the attempt, if their claim is current:
--- [claim, took, state, reason, outcome, type, message, trace, only with halt] by id.
+-- Move failed or cancelled jobs to the history and record the attempt, if their claim is current.
 select json_group_array(json_array(j.id)) as packed
 from {current_claims} and {is_kept};
 {record_attempt} and {is_kept};
-{insert_history} json_extract(e.value, '$[2]'), due, :now, json_extract(e.value, '$[1]'), null, json_extract(e.value, '$[3]')
+{insert_history} json_extract(e.value, '$[{end.state}]'), due, :now, json_extract(e.value, '$[{end.took}]'), null,
+           json_extract(e.value, '$[{end.reason}]')
 from {current_claims} and {is_kept};
 delete from rota_jobs where rowid in (select j.rowid from {current_claims} and {is_kept})
 
 -- fragment: is_kept
-(j.halt or json_extract(e.value, '$[8]') is null)
+(j.halt or json_extract(e.value, '$[{end.only_halting}]') is null)
 
 -- name: put_back
 -- Requeue or schedule jobs and record the attempt, if their claim is current. A job whose cancellation was requested is
 -- cancelled instead.
--- [claim, took, wait, reason, outcome, type, message, trace, excuse, looks, parked, keeps start, listens] by id.
 -- A job without a wait keeps its due time.
 -- A parked job is due `:never` if it has links to wait for, or listens. One that listens and was woken is queued.
 select json_group_array(json_array(j.id)) as packed
 from {current_claims};
 {record_attempt};
-{insert_history} 'cancelled', due, :now, json_extract(e.value, '$[1]'), null, 'cancelled while running'
+{insert_history} 'cancelled', due, :now, json_extract(e.value, '$[{end.took}]'), null, 'cancelled while running'
 from {current_claims} and j.cancelling;
 delete from rota_jobs where rowid in (select j.rowid from {current_claims} and j.cancelling);
 update rota_jobs
@@ -211,11 +213,12 @@ set state = case when woken and requeued.listens then 'queued'
     expires_at = case when requeued.unstarted then expires_at end,
     at_most_once = case when requeued.keeps_start then at_most_once end
 from (
-    select key as id, json_extract(value, '$[0]') as claim, json_extract(value, '$[2]') as wait,
-           json_extract(value, '$[3]') as reason, json_extract(value, '$[8]') as excuse, json_extract(value, '$[9]') as looks,
-           json_extract(value, '$[4]') = 'released' and json_extract(value, '$[1]') = 0 as unstarted,
-           json_extract(value, '$[10]') as parked, json_extract(value, '$[11]') as keeps_start,
-           json_extract(value, '$[12]') as listens
+    select key as id, json_extract(value, '$[{end.claim}]') as claim, json_extract(value, '$[{end.wait}]') as wait,
+           json_extract(value, '$[{end.reason}]') as reason, json_extract(value, '$[{end.excused}]') as excuse,
+           json_extract(value, '$[{end.looks}]') as looks,
+           json_extract(value, '$[{end.outcome}]') = 'released' and json_extract(value, '$[{end.took}]') = 0 as unstarted,
+           json_extract(value, '$[{end.parked}]') as parked, json_extract(value, '$[{end.keeps_start}]') as keeps_start,
+           json_extract(value, '$[{end.listens}]') as listens
     from json_each(:ends)
 ) as requeued
 where rota_jobs.id = requeued.id and worker = :worker and rota_jobs.claim = requeued.claim

@@ -87,21 +87,21 @@ where rota_jobs.id = place.key
 -- name: keep_dropped_outcomes
 -- Keep the outcomes of the jobs with followers that `drop` is about to delete. The entries are those of `end_dropped_links`.
 {insert_kept}
-       j.id, j.id || ' ' || j.task, coalesce(json_extract(:entries, '$."' || j.id || '"[0]'), 'succeeded'),
-       json_extract(:entries, '$."' || j.id || '"[1]'), json_extract(:entries, '$."' || j.id || '"[2]')
+       j.id, j.id || ' ' || j.task, coalesce(json_extract(:entries, '$."' || j.id || '"[{end.state}]'), 'succeeded'),
+       json_extract(:entries, '$."' || j.id || '"[{end.reason}]'), json_extract(:entries, '$."' || j.id || '"[{end.result}]')
 from json_each(:ends) as e cross join rota_jobs as j
 where (select true from rota_links where parent = e.key and n > 0 limit 1)
-  and j.id = e.key and j.worker = :worker and j.claim = json_extract(e.value, '$[0]')
+  and j.id = e.key and j.worker = :worker and j.claim = json_extract(e.value, '$[{end.claim}]')
 {replace_kept}
 
 -- name: end_dropped_links
--- Give the links whose parents `drop` has just deleted their outcomes: [state, reason, result] by id, unless
+-- Give the links whose parents `drop` has just deleted their outcomes: an `End` by id, unless
 -- the job succeeded without a result.
 update rota_links
-set outcome = coalesce(json_extract(:entries, '$."' || parent || '"[0]'), 'succeeded'),
-    reason = case when json_extract(:entries, '$."' || parent || '"[0]') <> 'succeeded'
-                  then json_extract(:entries, '$."' || parent || '"[1]') end,
-    result = case when output then json_extract(:entries, '$."' || parent || '"[2]') end
+set outcome = coalesce(json_extract(:entries, '$."' || parent || '"[{end.state}]'), 'succeeded'),
+    reason = case when json_extract(:entries, '$."' || parent || '"[{end.state}]') <> 'succeeded'
+                  then json_extract(:entries, '$."' || parent || '"[{end.reason}]') end,
+    result = case when output then json_extract(:entries, '$."' || parent || '"[{end.result}]') end
 where exists (select 1 from rota_links where stage in ('new', 'ended', 'abandoned'))
   and parent in :ids and +stage = 'ended' and outcome is null
 
