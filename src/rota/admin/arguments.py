@@ -6,7 +6,6 @@ import inspect
 import json
 import math
 import re
-from collections import Counter
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from typing import Any
@@ -25,22 +24,21 @@ from rota.admin.restarts import check_step
 from rota.codec import encode_untyped
 from rota.codec.json_values import check_size, encode_json
 from rota.codec.pending import slots_of
-from rota.errors import ArgumentsError, ConfigError, MoveRefused
+from rota.codec.previews import Cut
+from rota.codec.typed_json import check_typed, is_too_deep
+from rota.errors import ArgumentsError, MoveRefused
 from rota.model import FINAL, Changed, JobRow, State, Transition
 from rota.rules.restarts import check_from_step
 from rota.rules.search import Hidden
 from rota.stores.base import Store
 from rota.stores.fallback import extended
+from rota.stores.previews import previews
 from rota.tasks.app_protocol import App
 from rota.tasks.task import Task
 
 EDITABLE = (State.FAILED, State.CANCELLED)
 _Parameter = inspect.Parameter
 _AnyTask = Task[..., Any, Any]
-
-
-class RepeatedKey(ConfigError):
-    """A typed JSON object has a key twice."""
 
 
 class Field(Struct, frozen=True):
@@ -112,6 +110,8 @@ def fields_of_job(job: JobRow, task: _AnyTask | None, redactor: Redactor) -> lis
     shown = redactor.arguments(job)
     if not isinstance(shown, dict) or not isinstance(shown.get("*", []), list):
         raise MoveRefused(f"the arguments of job {job.id} cannot be read: enqueue a new job instead")
+    if not isinstance(job.args, Cut) and is_too_deep(job.args):
+        raise MoveRefused(f"the arguments of job {job.id} are nested too deeply for a form: enqueue a new job instead")
     if CELERY_ENVELOPE in shown:  # after a retry of Celery's, the worker reads a copy of the message that is stored elsewhere
         raise MoveRefused(f"job {job.id} carries a Celery message, which cannot be edited: send the task again instead")
     locked = {slot.argument for slot in slots_of(job.args)}
@@ -162,7 +162,7 @@ def edited_payload(app: App, job: JobRow, redactor: Redactor, texts: Mapping[str
         seen = shown["*"] if isinstance(place, int) else shown
         if text:
             typed[place] = read_value(task, name, text)
-            before = (None, None) if field.place is None else (seen[place], loads(bytes(holder[place]).decode()))
+            before = (None, None) if field.place is None else (seen[place], _loads(bytes(holder[place]).decode()))
             holder[place] = _with_secrets(name, typed[place], *before)
         elif isinstance(place, int):
             raise ArgumentsError(f'{name} is passed by position, so it cannot be left out: enter a value, or "" for no text')
@@ -201,7 +201,7 @@ def retry_edited(
     check_from_step(from_step, bool(fresh))
     if from_step is not None:
         check_step(store, [job.id], from_step, EDITABLE)
-    elif fresh is None and flows.steps(job.id):
+    elif fresh is None and extended(previews(store)).steps(job.id):
         raise MoveRefused(
             "the job has steps that were saved with its old arguments: retry from the first one that they affect, "
             "or choose to start over or to keep them"
@@ -224,8 +224,9 @@ def retry_edited(
 def read_value(task: _AnyTask | None, name: str, text: str) -> Any:
     """Return the first reading that the parameter accepts: the JSON value, the text, or a word such as `True` or `None`."""
     readings: list[Any] = [text]
-    with suppress(ValueError, RecursionError):
-        readings.insert(0, loads(text))
+    check_typed(text)
+    with suppress(ValueError):
+        readings.insert(0, _loads(text))
     if (flag := parse_bool(text)) is not None or text == "None":
         readings.append(flag)
     return next((value for value in readings if task is not None and _accepts(task, name, value)), readings[0])
@@ -234,15 +235,19 @@ def read_value(task: _AnyTask | None, name: str, text: str) -> Any:
 def loads(text: str) -> Any:
     """Parse JSON. Numbers keep their digits: a float would turn 19.90 into 19.9 before it reaches a `Decimal`.
 
-    Raises `ValueError` if it is not JSON, and `ArgumentsError` for a repeated key.
+    Raises `ValueError` if it is not JSON, and `RefusedJson` for a repeated key or deep nesting.
     """
+    check_typed(text)
+    return _loads(text)
 
+
+def _loads(text: str) -> Any:
     def number(digits: str) -> Raw:
         if not math.isfinite(float(digits)):
             raise ValueError(f"{digits} is {'out of range' if digits[-1].isdigit() else 'not valid JSON'}")
         return Raw(digits.encode())
 
-    return json.loads(text, parse_constant=number, parse_float=number, object_pairs_hook=_unique_keys)
+    return json.loads(text, parse_constant=number, parse_float=number)
 
 
 def _accepts(task: _AnyTask, name: str, value: Any) -> bool:
@@ -257,13 +262,6 @@ def _accepts(task: _AnyTask, name: str, value: Any) -> bool:
     except (ArgumentsError, UnicodeEncodeError):
         return False
     return bool(name)
-
-
-def _unique_keys(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
-    for key, count in Counter(key for key, _ in pairs).items():
-        if count > 1:
-            raise RepeatedKey(f"a JSON object has the key {key!r} more than once: keep only one")
-    return dict(pairs)
 
 
 def _field(parameter: _Parameter, redactor: Redactor) -> Field:

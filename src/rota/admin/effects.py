@@ -13,6 +13,7 @@ from rota.model import JobRow, State, Transition
 from rota.model.starts import INTERRUPTED_PREFIX
 from rota.stores.base import Store
 from rota.stores.fallback import extended
+from rota.stores.previews import previews
 
 _MAX_FOLLOWERS = 1_000
 """The most followers that are read."""
@@ -75,4 +76,4 @@ def _waiting_followers(store: Store, jobs: Sequence[JobRow]) -> int:
     for parent in flows.followed(ids) if ids else ():
         if len(found) < _MAX_FOLLOWERS:
             found.update(flows.followers(parent, _MAX_FOLLOWERS - len(found)))
-    return sum(not job.state.final for job in store.get(list(found.difference(ids)))) if found else 0
+    return sum(not job.state.final for job in previews(store).get(list(found.difference(ids)))) if found else 0

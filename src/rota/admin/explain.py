@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 
 from rota._utils.clock import Micros
@@ -17,6 +17,7 @@ from rota.rules.limit_status import LimitStatus
 from rota.rules.stalls import Stall
 from rota.stores.base import Store
 from rota.stores.fallback import extended
+from rota.stores.previews import previews, whole_call
 from rota.tasks.limits import LimitRegistry
 
 _MAX_SCANNED = 1_000
@@ -25,6 +26,7 @@ _MAX_SCANNED = 1_000
 
 def explanation(store: Store, registry: LimitRegistry | None, job: JobRow, now: Micros | None) -> Explanation:
     """Explain the job's state, using a few reads."""
+    store = previews(store)
     current = store.vitals().now if now is None else now
     lock = extended(store).sealed()
     if job.state.final:
@@ -67,9 +69,12 @@ def _holders(store: Store, registry: LimitRegistry | None, job: JobRow, partitio
     """
     here = (partition.name, partition.key)
     tasks = [] if registry is None else registry.tasks_of(partition.name)
-    inside: Callable[[JobRow], bool] = lambda other: registry is not None and here in _partitions_of(registry, other)  # noqa: E731
-    if not tasks and not partition.key and partition.name.endswith(f" of {job.task}"):
-        tasks, inside = [job.task], lambda other: True
+    is_own = not tasks and not partition.key and partition.name.endswith(f" of {job.task}")
+    tasks = [job.task] if is_own else tasks
+
+    def inside(other: JobRow) -> bool:
+        return is_own or (registry is not None and here in _partitions_of(registry, whole_call(store, other)))
+
     running = [row for task in tasks for row in store.find(Filter((State.RUNNING,), task=task), _MAX_SCANNED) if inside(row)]
     return [row.id for row in sorted(running, key=lambda row: (row.claimed_at or 0, row.id))]
 

@@ -17,6 +17,7 @@ from rota.rules.dependencies import cancelled_by
 from rota.rules.restarts import check_from_step
 from rota.stores.base import Feature, Store, WorkflowStore, supports
 from rota.stores.fallback import extended
+from rota.stores.previews import previews
 
 log = logging.getLogger("rota")
 
@@ -121,7 +122,7 @@ def cancelled_followers(
         for parent in parents:
             for page in _follower_pages(extended(store), parent):
                 if unread := [id for id in page if id not in blamed]:
-                    blamed |= dict.fromkeys(unread) | {row.id: cancelled_by(row) for row in store.get(unread)}
+                    blamed |= dict.fromkeys(unread) | {row.id: cancelled_by(row) for row in previews(store).get(unread)}
                 edges[parent] += [id for id in page if blamed[id] is not None or id in edges]
                 for id in page:
                     if blamed[id] == parent and id not in edges:
@@ -172,7 +173,7 @@ def _restarted(changed: Iterable[Changed]) -> list[str]:
 
 
 def _rows(store: Store, ids: Iterable[str]) -> Iterator[JobRow]:
-    return (row for batch in _batches([id for id in ids if is_id(id)]) for row in store.get(batch))
+    return (row for batch in _batches([id for id in ids if is_id(id)]) for row in previews(store).get(batch))
 
 
 def _settle(store: Store, now: Micros | None) -> None:

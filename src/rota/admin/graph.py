@@ -11,6 +11,7 @@ from rota.model import JobRow, State, Waiting
 from rota.rules.waits import levels
 from rota.stores.base import Store
 from rota.stores.fallback import extended
+from rota.stores.previews import previews
 
 DEPTH = 3
 """How many links away from the job the graph reaches, in each direction."""
@@ -71,6 +72,7 @@ _Neighbours = Callable[[str], tuple[dict[str, State | None], bool]]
 
 def graph_of(store: Store, job: JobRow) -> Graph | None:
     """Return the job's nearest ancestors and descendants, or `None` if it has none."""
+    store = previews(store)
     flows = extended(store)
 
     def parents(id: str) -> tuple[dict[str, State | None], bool]:

@@ -22,6 +22,7 @@ from rota.rules import health as rules
 from rota.rules.health import Problem, ProblemKind, due_counts, expired_workers, problems, since_resume
 from rota.stores.base import Feature, Store, supports
 from rota.stores.fallback import extended
+from rota.stores.previews import previews
 from rota.stores.shared.resumes import resume_times
 
 _MAX_DUE = 20
@@ -81,7 +82,7 @@ def check(
     current = health.now if now is None else now
     workers = store.workers()
     running = {
-        worker.id: len(store.find(Filter((State.RUNNING,), worker=worker.claims_as), _MAX_COUNTED))
+        worker.id: len(previews(store).find(Filter((State.RUNNING,), worker=worker.claims_as), _MAX_COUNTED))
         for worker in expired_workers(workers, current)
     }
     counts = unfinished_counts(store, current) if counts is None else counts
@@ -136,7 +137,7 @@ def check_jobs(
 
 def stranded_jobs(store: Store) -> list[JobRow]:
     """Return those of the 500 jobs that were cancelled last whose parent has been retried since."""
-    cancelled = store.latest(State.CANCELLED, _MAX_EXAMINED)
+    cancelled = previews(store).latest(State.CANCELLED, _MAX_EXAMINED)
     stranded = set(find_stranded(store, cancelled))
     return [job for job in cancelled if job.id in stranded]
 
@@ -161,11 +162,11 @@ def _backlogs(store: Store, counts: Sequence[Count], now: Micros) -> list[Proble
 
 def _sequence_heads(store: Store, failing: Sequence[FailedJob]) -> list[JobRow]:
     """Return those of these jobs for which the next job of their sequence waits."""
-    jobs = store.get([job.id for job in failing[-_MAX_EXAMINED:]]) if failing else []
+    jobs = previews(store).get([job.id for job in failing[-_MAX_EXAMINED:]]) if failing else []
     heads = (
         job
         for job in [job for job in jobs if job.sequence is not None and (job.halted or not job.state.final)][: 5 * _MAX_TRENDS]
         if (followers := extended(store).followers(job.id, _MAX_TRENDS))
-        and any(each.blocked and each.sequence == job.sequence for each in store.get(followers))
+        and any(each.blocked and each.sequence == job.sequence for each in previews(store).get(followers))
     )
     return list(islice(heads, _MAX_TRENDS))

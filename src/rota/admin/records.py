@@ -17,6 +17,7 @@ from rota.admin.queues import Queue
 from rota.admin.redaction import CELERY_ENVELOPE, REDACTED
 from rota.admin.schedules import Schedule
 from rota.codec.pending import readable_payload
+from rota.codec.typed_json import is_too_deep
 from rota.model import AttemptRow, Changed, JobRow, Migration, State, TransferLock, Waiting, WorkerRow
 from rota.model.workflows import NEVER
 from rota.rules.explain import Explanation
@@ -25,6 +26,7 @@ from rota.rules.limit_status import LimitStatus
 from rota.tasks.saved_steps import SavedStep
 
 Record = dict[str, Any]
+_MAX_DEPTH = 700
 
 
 def job_record(row: JobRow) -> Record:
@@ -104,7 +106,7 @@ def schedule_record(schedule: Schedule, states: Mapping[str, State] | None = Non
         "missed": schedule.missed,
         "stored": schedule.stored,
         "inherited": list(schedule.inherited),
-        "args": None if job is None else json.loads(job.args),
+        "args": None if job is None else decode_payload(job.args),
         "queue": None if job is None else job.queue,
         "priority": None if job is None else job.priority,
         "key": None if job is None else job.key,
@@ -251,11 +253,11 @@ def to_seconds(micros: Micros | None) -> float | None:
 
 
 def decode_payload(text: str | None) -> Any:
-    """Decode a stored JSON payload. Invalid JSON is returned as text."""
+    """Decode a stored JSON payload. JSON that is invalid, or too deep to be printed again, is returned as text."""
     if text is None:
         return None
     try:
-        return json.loads(text)
+        return text if is_too_deep(text, _MAX_DEPTH) else json.loads(text)
     except (ValueError, RecursionError):
         return text
 

@@ -5,13 +5,14 @@ from __future__ import annotations
 import inspect
 import json
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from functools import lru_cache
 from types import UnionType
 from typing import Annotated, Any, Union, get_args, get_origin, get_type_hints
 
 from rota._utils.signatures import read_signature
 from rota.codec.pending import readable_payload
+from rota.codec.previews import OPEN, Cut, closed
 from rota.errors import ConfigError
 from rota.model import JobRow, NewJob
 from rota.rules.explain import Explanation
@@ -25,8 +26,9 @@ SECRET_WORDS = (
 CELERY_ENVELOPE = "secret_envelope"
 """The argument of a Celery job that has its raw message."""
 REDACTED = Hidden("[redacted]")
-_TOO_DEEP = Hidden("[nested too deeply]")
+TOO_DEEP = Hidden("[nested too deeply]")
 _UNREADABLE = Hidden("[unreadable]")
+_NOT_SHOWN = Hidden("[not shown]")
 _MAX_DEPTH = 50
 _POSITIONAL = (inspect.Parameter.POSITIONAL_ONLY, inspect.Parameter.POSITIONAL_OR_KEYWORD)
 _TOKEN_COUNT = re.compile("tokens|token(?:count|limit|budget|usage)")
@@ -52,22 +54,26 @@ class Redactor:
 
     def payload(self, text: str) -> Any:
         """Decode stored JSON and redact it."""
-        return self._redact(_decode(text), (), 0)
+        return _marked(text, self._redact(_decode(text), (), 0))
 
     def result(self, job: JobRow) -> Any:
         """Return a job's redacted result."""
-        return self._redact(_decode(job.result or "null"), self._hints(job.task).get("return", ()), 0)
+        hints = self._hints(job.task).get("return", ())
+        return _marked(job.result, self._redact(_decode(job.result or "null"), hints, 0))
 
     def arguments(self, job: JobRow | NewJob) -> Any:
         """Return a job's redacted arguments. Unnamed ones are a list under `*`."""
-        found = _decode(readable_payload(job.args)) if isinstance(job.args, str) else _UNREADABLE
+        found = _decode(job.args, readable_payload) if isinstance(job.args, str) else _UNREADABLE
         if not isinstance(found, dict):
             return self._redact(found, (), 0)
+        found.pop(OPEN, None)
         hints = self._hints(job.task)
         shown = {name: self._member(name, value, hints.get(name, ()), 0) for name, value in found.items()}
         if isinstance(unnamed := found.get("*"), list) and (names := self.positional_names(job.task, found)):
             shown["*"] = [self._member(name, item, hints.get(name, ()), 1) for name, item in zip(names, unnamed, strict=True)]
-        return shown
+            if isinstance(job.args, Cut) and self._may_be_secret(job.task, found):
+                shown["*"] = [REDACTED] * len(unnamed)
+        return _marked(job.args, shown)
 
     def positional_names(self, task: str, arguments: Mapping[str, Any]) -> list[str]:
         """Return the parameter of each unnamed argument, or nothing without the task's code."""
@@ -78,7 +84,7 @@ class Redactor:
 
     def step(self, name: str, text: str) -> Any:
         """Return a step's redacted value. Its name counts as its key."""
-        return self._member(name, _decode(text), (), 0)
+        return _marked(text, self._member(name, _decode(text), (), 0))
 
     def is_secret(self, key: str, value: object = "") -> bool:
         """Return whether a value under this key is hidden. A number of tokens, such as `max_tokens`, is not."""
@@ -105,6 +111,11 @@ class Redactor:
             return explanation.sentences
         return [text.replace(f"key {limit.key}", f"key {REDACTED}") for text in explanation.sentences]
 
+    def _may_be_secret(self, task: str, arguments: Mapping[str, Any]) -> bool:
+        """Return whether an unnamed argument may be secret, given that any named one may be missing from `arguments`."""
+        names, rest = self._parameters(task)
+        return any(self.is_secret(name) for name in (*names, rest) if name not in arguments)
+
     def _hints(self, task: str) -> Mapping[str, tuple[Any, ...]]:
         return _hints_of(self._tasks[task].function) if task in self._tasks else {}
 
@@ -116,11 +127,13 @@ class Redactor:
         if not isinstance(value, dict | list):
             return value
         if depth > _MAX_DEPTH:
-            return _TOO_DEEP
+            return TOO_DEEP
         if isinstance(value, dict):
             shown = {key: self._member(key, item, hints and _inner(hints, key), depth) for key, item in value.items()}
             if "value" in value and any(self._names_secret(value.get(label), value["value"]) for label in ("name", "key")):
                 shown["value"] = REDACTED
+            if shown.pop(OPEN, None) is not None and "value" in shown:  # the missing part may have the name of a secret
+                shown["value"] = _NOT_SHOWN
             return shown
         names = [getattr(hint, "_fields", None) or getattr(hint, "__struct_fields__", ()) for hint in hints]
         if len(value) == 2 and self._names_secret(*value):
@@ -137,11 +150,20 @@ class Redactor:
         return isinstance(name, str) and bool(_HEADER_NAME.fullmatch(name)) and self.is_secret(name, value)
 
 
-def _decode(text: str) -> Any:
+def _decode(text: str, prepare: Callable[[str], str] = str) -> Any:
     try:
-        return json.loads(text)
-    except (ValueError, TypeError, RecursionError):  # the raw text could contain a secret
+        return json.loads(prepare(closed(text) if isinstance(text, Cut) else text))
+    except RecursionError:
+        return TOO_DEEP
+    except (ValueError, TypeError):  # the raw text could contain a secret
         return _UNREADABLE
+
+
+def _marked(text: str | None, shown: Any) -> Any:
+    """Add a sign that there is more to a list or object that was cut."""
+    if not isinstance(text, Cut):
+        return shown
+    return [*shown, _NOT_SHOWN] if isinstance(shown, list) else shown | {"…": _NOT_SHOWN} if isinstance(shown, dict) else shown
 
 
 def _letters(text: str) -> str:

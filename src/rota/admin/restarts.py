@@ -10,6 +10,7 @@ from rota.model import TRANSITIONS, Changed, JobRow, Link, State, Transition
 from rota.rules.restarts import forgotten, restart, unknown_step
 from rota.stores.base import ExtendedStore, Store
 from rota.stores.fallback import extended
+from rota.stores.previews import previews
 from rota.tasks.streams import decode_item
 
 _PAGE = 500
@@ -27,7 +28,7 @@ def retry_from_step(
 def check_step(store: Store, ids: Sequence[str], step: str, only: Collection[State] = ()) -> None:
     """Raise `ConfigError` if a job that could be retried lacks the step, and `NotSupported` if the store cannot do it."""
     flows = extended(store, needs="retry_from")
-    for job in store.get([id for id in ids if is_id(id)]):
+    for job in previews(store).get([id for id in ids if is_id(id)]):
         if _is_eligible(job, only):
             _forgotten(flows, job.id, step)
 
@@ -35,7 +36,7 @@ def check_step(store: Store, ids: Sequence[str], step: str, only: Collection[Sta
 def having_step(store: Store, ids: Sequence[str], step: str) -> list[str]:
     """Return those of these jobs that have saved the step."""
     flows = extended(store, needs="retry_from")
-    return [id for id in ids if forgotten(flows.steps(id), step)]
+    return [id for id in ids if forgotten(extended(previews(flows)).steps(id), step)]
 
 
 def _retry(store: ExtendedStore, id: str, step: str, now: Micros | None, only: Collection[State]) -> Changed:
@@ -54,7 +55,7 @@ def _is_eligible(job: JobRow, only: Collection[State]) -> bool:
 
 
 def _forgotten(store: ExtendedStore, id: str, step: str) -> list[Link]:
-    links = store.steps(id)
+    links = extended(previews(store)).steps(id)
     if not (found := forgotten(links, step)):
         raise unknown_step(id, links, step)
     return found

@@ -11,6 +11,7 @@ from rota.rules.dependencies import AT_MOST_ONCE, CAUGHT, is_replaceable
 from rota.rules.restarts import forgotten, unknown_step
 from rota.stores.base import Store
 from rota.stores.fallback import extended
+from rota.stores.previews import previews
 from rota.tasks.saved_steps import SavedStep, describe, read_signal, step_links
 
 
@@ -50,7 +51,7 @@ class RetryPlan(Struct, frozen=True):
 
 def retry_plan(store: Store, job: JobRow, step: str) -> RetryPlan:
     """Raises `ConfigError` if the job has not saved the step, and `MoveRefused` if it is running."""
-    flows = extended(store, needs="retry_from")
+    flows = extended(previews(store), needs="retry_from")
     if job.state is State.RUNNING:
         raise MoveRefused(f"job {job.id} is running, so it cannot be retried: cancel it first, or wait for it")
     links = flows.steps(job.id)

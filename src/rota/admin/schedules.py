@@ -21,6 +21,7 @@ from rota.rules.schedules import Timing, differs, last_runs, new_schedule, overd
 from rota.rules.times import load_zone
 from rota.stores.base import Store
 from rota.stores.fallback import extended
+from rota.stores.previews import previews
 from rota.tasks.schedules import ScheduleRegistry
 from rota.tasks.stored_schedules import TaskOptions, scheduled_job
 from rota.tasks.task import Task
@@ -168,7 +169,7 @@ def local_time(at: Micros, zone: str) -> str:
 def run_states(store: Store, listed: Iterable[Schedule]) -> dict[str, State]:
     """Return the state of each job of the schedules' last runs that is still stored, by id."""
     ids = [id for schedule in listed for _, id in schedule.runs]
-    return {row.id: row.state for at in range(0, len(ids), _PAGE) for row in store.get(ids[at : at + _PAGE])}
+    return {row.id: row.state for at in range(0, len(ids), _PAGE) for row in previews(store).get(ids[at : at + _PAGE])}
 
 
 def _next_runs(row: ScheduleRow) -> list[Micros]:

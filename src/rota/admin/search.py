@@ -22,6 +22,7 @@ from rota.rules.options import check_flag, check_name
 from rota.rules.search import matches, parse_query
 from rota.stores.base import Feature, Store, supports
 from rota.stores.fallback import extended, implements
+from rota.stores.previews import whole_call
 
 MAX_SCANNED = 20_000
 """The most jobs that one call examines by state, queue and task."""
@@ -257,7 +258,7 @@ class _Scan:
             before = max(before or "", self._floor)
         elif not oldest_first and is_id(self._ceiling):
             before = min(before or self._ceiling, self._ceiling)
-        self.scanned = 0
+        self.scanned = self._text = 0
         self.before = before
         self._loaded: dict[str, JobRow] = {}
         self._candidates = self._examine(before)
@@ -265,9 +266,9 @@ class _Scan:
 
     def matches(self, first_batch: int) -> Iterator[JobRow]:
         """Yield the matching jobs until the end, where `before` becomes `None`, or until a limit is reached."""
-        loaded = text = 0
+        loaded = 0
         size = min(first_batch, _BATCH)
-        while self.scanned < MAX_SCANNED and loaded < MAX_LOADED and text < _MAX_LOADED_TEXT:
+        while self.scanned < MAX_SCANNED and loaded < MAX_LOADED and self._text < _MAX_LOADED_TEXT:
             examined, wanted, ended = self._read(min(size, MAX_LOADED - loaded))
             rows = self._load(wanted)
             found = {row.id: row for row in self._select(rows)}
@@ -279,7 +280,7 @@ class _Scan:
                 self.before = None
                 return
             loaded += len(wanted)
-            text += sum(len(row.args) for row in rows)
+            self._text += sum(len(row.args) for row in rows)
             size = min(2 * size, _BATCH)
 
     def has_more(self) -> bool:
@@ -357,9 +358,18 @@ class _Scan:
         if search.stranded:
             stranded = set(find_stranded(self._store, rows))
             rows = [row for row in rows if row.id in stranded]
-        if self._query.terms and not self._named:
-            rows = [row for row in rows if matches(self._query, row, self._values(row), types.get(row.id, ""))]
-        return [row for row in rows if not search.text or self._match_args(row, search.text)]
+        has_terms = bool(self._query.terms and not self._named)
+        return (
+            [row for row in rows if self._has_text(row, types.get(row.id, ""), has_terms)] if has_terms or search.text else rows
+        )
+
+    def _has_text(self, row: JobRow, error_type: str, has_terms: bool) -> bool:
+        """With `previews`, large arguments are loaded here, one job at a time."""
+        whole, text = whole_call(self._store, row), self._search.text
+        self._text += len(whole.args) - len(row.args)
+        if has_terms and not matches(self._query, whole, self._values(whole), error_type):
+            return False
+        return not text or self._match_args(whole, text)
 
     def _values(self, job: JobRow) -> list[object]:
         """Return the redacted arguments and context, and each unnamed argument under the name of its parameter."""

@@ -12,6 +12,7 @@ from rota.codec.signal_types import SignalType
 from rota.rules.steps import EXPECTS, SIGNAL, split_name
 from rota.stores.base import Store
 from rota.stores.fallback import extended
+from rota.stores.previews import previews
 from rota.tasks.saved_steps import read_signal
 
 _MAX_LISTED = 5
@@ -32,10 +33,10 @@ class SignalCheck(Struct, frozen=True):
 
 def check_signal(store: Store, id: str, name: str, value: str) -> SignalCheck:
     """Compare a signal's name and its JSON value with the job's waits."""
-    flows = extended(store)
+    flows = extended(previews(store))
     links = flows.steps(id) if is_id(id) else []
     if any(split_name(link.name) in ((name, SIGNAL), (name, EXPECTS)) for link in links):
-        expected = expected_types(links).get(name)
+        expected = expected_types(flows, links).get(name)
         return SignalCheck(expected, None if expected is None else expected.mismatch(value))
     waits = [link.name for link in links if split_name(link.name)[1] == SIGNAL][-_MAX_READ:]
     pending = [split_name(wait)[0] for wait in waits if read_signal(flows, id, wait) is None]

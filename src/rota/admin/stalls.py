@@ -13,6 +13,7 @@ from rota.rules.health import is_paused, since_resume
 from rota.rules.stalls import STALLED_AFTER, Stall, overdue_counts, suspects
 from rota.stores.base import Store
 from rota.stores.fallback import extended
+from rota.stores.previews import previews
 from rota.stores.shared.resumes import resume_times
 
 _CONFIRM_AFTER = 0.5
@@ -62,5 +63,5 @@ def _claimable(store: Store, overdue: Sequence[Count], now: Micros) -> list[Coun
 
 
 def _has_recent_claim(store: Store, worker: str, running: int, now: Micros) -> bool:
-    jobs = store.find(Filter((State.RUNNING,), worker=worker), running) if running else []
+    jobs = previews(store).find(Filter((State.RUNNING,), worker=worker), running) if running else []
     return any(now - (job.claimed_at or 0) < STALLED_AFTER for job in jobs)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from msgspec import Struct
+from msgspec.structs import replace
 
 from rota._utils.clock import Micros
 from rota.codec.signal_types import SignalType, read_type
@@ -13,6 +14,7 @@ from rota.rules.steps import EXPECTS, REJECTED, SKIPPED, split_name
 from rota.rules.waits import Wait
 from rota.stores.base import Store
 from rota.stores.fallback import extended
+from rota.stores.previews import previews, whole_result
 from rota.tasks.saved_steps import SavedStep, describe, step_links
 
 MAX_STEPS = 100
@@ -23,13 +25,19 @@ _MAX_LINKS = 200
 """The most links in which unfinished parents are looked for."""
 
 
-def steps_of(store: Store, job: JobRow) -> tuple[list[SavedStep], int]:
-    """Return the job's last steps in the order in which they were saved, and the number of earlier ones."""
+def steps_of(store: Store, job: JobRow, *, whole: bool = False) -> tuple[list[SavedStep], int]:
+    """Return the job's last steps in the order in which they were saved, and the number of earlier ones.
+
+    Long values are `Cut`, unless `whole` is set.
+    """
     if not job.claim:
         return [], 0
-    flows = extended(store)
+    flows = extended(previews(store))
     saved = step_links(flows, job.id)
-    return [describe(flows, step) for step in saved[-MAX_STEPS:]], max(0, len(saved) - MAX_STEPS)
+    shown = saved[-MAX_STEPS:]
+    if whole:
+        shown, flows = [replace(step, result=whole_result(flows, step)) for step in shown], extended(store)
+    return [describe(flows, step) for step in shown], max(0, len(saved) - MAX_STEPS)
 
 
 class Marks(Struct, frozen=True):
@@ -44,26 +52,26 @@ class Marks(Struct, frozen=True):
 
 
 def marks_of(store: Store, job: JobRow) -> Marks:
-    flows = extended(store)
+    flows = extended(previews(store))
     links = flows.steps(job.id) if job.claim else []
     tagged = [(*split_name(link.name), link) for link in links]
     rejected = {name for name, tag, _ in tagged if tag == REJECTED}
     warnings = [describe(flows, link).error or "" for _, tag, link in tagged if tag == SKIPPED]
-    return Marks(expected_types(links), rejected, warnings)
+    return Marks(expected_types(flows, links), rejected, warnings)
 
 
-def expected_types(links: Iterable[Link]) -> dict[str, SignalType]:
+def expected_types(store: Store, links: Iterable[Link]) -> dict[str, SignalType]:
     """Return the type of each signal according to its last mark. A mark that describes no type withdraws the earlier ones."""
     marks = sorted(
         (link for link in links if split_name(link.name)[1] == EXPECTS), key=lambda link: (len(link.name), link.name)
     )
-    last = {split_name(link.name)[0]: link.result for link in marks}  # a longer name has a higher number
-    return {name: kind for name, text in last.items() if (kind := read_type(text)) is not None}
+    last = {split_name(link.name)[0]: link for link in marks}  # a longer name has a higher number
+    return {name: kind for name, link in last.items() if (kind := read_type(whole_result(store, link))) is not None}
 
 
 def parents_of(store: Store, job: JobRow) -> tuple[Waiting | None, list[Link], Link | None]:
     """Return the counts of the job's parents, its first links to them, and its link to its predecessor in its sequence."""
-    flows = extended(store)
+    flows = extended(previews(store))
     links = flows.links(job.id, _MAX_LINKS, AFTER)
     predecessor = links.pop(0) if links and links[0].n == 0 else None
     counts = flows.waiting([job.id], AFTER).get(job.id) if links else None
@@ -92,7 +100,7 @@ def wait_of(store: Store, job: JobRow, now: Micros) -> Wait | None:
     if counts is None or not counts.open:
         for step in steps:
             if step.jobs is not None and step.jobs.open:
-                name, counts, links = step.name, step.jobs, extended(store).links(job.id, _MAX_LINKS, step.name)
+                name, counts, links = step.name, step.jobs, extended(previews(store)).links(job.id, _MAX_LINKS, step.name)
                 break
     unfinished = list(dict.fromkeys(link.parent for link in links if link.parent and link.outcome is None))
     ahead = None if predecessor is None or predecessor.outcome is not None else predecessor.parent

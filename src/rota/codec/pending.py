@@ -76,7 +76,7 @@ def slots_of(text: str) -> list[Slot]:
     """Return the pending arguments of a payload."""
     try:
         return _decode_slots(_decode_object(text)[_KEY]) if text.startswith(PENDING_PREFIX) else []
-    except msgspec.MsgspecError:  # an ordinary argument that happens to have the name
+    except (msgspec.MsgspecError, RecursionError):  # an ordinary argument that happens to have the name
         return []
 
 

@@ -10,6 +10,7 @@ import msgspec
 from rota.codec.json_values import check_size, encode_json, encoding_error, user_cause
 from rota.codec.registry import REGISTERED, registration_of
 from rota.codec.roundtrip import check_finite
+from rota.codec.typed_json import check_typed
 from rota.errors import ArgumentsError
 
 
@@ -57,6 +58,7 @@ def encode_value(value: object, path: str, limit: int) -> str:
 
 def raw_json(text: str) -> msgspec.Raw:
     """Return JSON that a person typed as a value that is stored unchanged, so that its numbers keep their digits."""
+    check_typed(text)
     try:
         msgspec.json.decode(text)
     except (msgspec.DecodeError, UnicodeEncodeError, RecursionError) as error:

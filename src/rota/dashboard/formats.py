@@ -14,7 +14,7 @@ from rota._utils.clock import SECOND, Micros, to_datetime
 from rota.codec.text import visible
 
 NO_VALUE = "\N{EN DASH}"
-_MAX_JSON = 50_000
+MAX_JSON = 50_000
 _JSON_TOKEN = re.compile(r'(?P<key>"(?:[^"\\]|\\.)*"(?=:))|(?P<string>"(?:[^"\\]|\\.)*"?)|(?P<literal>[\w.+-]+)')
 _MENTION = re.compile(
     r"(?P<time>\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\+00:00)"
@@ -93,9 +93,9 @@ def highlighted(value: Any) -> Markup:
     """Format a value as indented JSON with syntax highlighting. Very long JSON is cut."""
     text = json.dumps(value, indent=2, ensure_ascii=False)
     html = _substitute(
-        _JSON_TOKEN, text[:_MAX_JSON], lambda found: Markup('<span class="{}">{}</span>').format(found.lastgroup, found[0])
+        _JSON_TOKEN, text[:MAX_JSON], lambda found: Markup('<span class="{}">{}</span>').format(found.lastgroup, found[0])
     )
-    return html + (f"\n… {len(text) - _MAX_JSON:,} more characters" if len(text) > _MAX_JSON else "")
+    return html + ("\n…" if len(text) > MAX_JSON else "")
 
 
 def call(arguments: Any) -> str:

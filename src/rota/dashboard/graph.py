@@ -61,7 +61,7 @@ def draw(graph: Graph) -> Drawing:
 def progress_of(job: JobRow) -> Progress | None:
     try:
         return None if job.progress is None else msgspec.json.decode(job.progress, type=Progress)
-    except msgspec.MsgspecError:
+    except (msgspec.MsgspecError, RecursionError):
         return None
 
 

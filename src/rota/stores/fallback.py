@@ -23,6 +23,7 @@ from rota.model import (
 from rota.model.queries import MAX_ERROR_LENGTH, FailedJob, UnfinishedCount
 from rota.model.states import WAITING
 from rota.stores.base import ExtendedStore, Feature, Store, supports
+from rota.stores.base.extended import Reader
 from rota.stores.base.waiter import Waiter
 
 _FEATURE_OF = {method: feature for feature in reversed(Feature) for method in feature.value}
@@ -32,6 +33,7 @@ _EMPTY: dict[str, type] = {
     **dict.fromkeys(("links", "steps", "followers", "unsettled_counts", "locked_jobs", "rooms"), list),
     **dict.fromkeys(("schedule_keys", "stored_schedules", "last_items", "backlogs"), list),
     **dict.fromkeys(("kept_outcome", "halted_job", "full_disk", "sealed", "require", "retire"), type(None)),
+    "early_signal_bytes": type(None),
     "waiting": dict,
     "waiter": Waiter,
 }
@@ -182,6 +184,9 @@ class _Replacements:
                 raise NotSupported(f"the store {self._store.url} cannot delete schedules: resume it, and it will be pruned")
             if self._store.put_schedules([(before, after.declared)])[0]:
                 return True
+
+    def preview_reader(self) -> Reader:
+        return extended(self._store)
 
     def followed(self, ids: Sequence[str]) -> list[str]:
         return list(ids)

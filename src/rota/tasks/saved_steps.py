@@ -14,6 +14,7 @@ from rota.model import Link, State, Waiting
 from rota.rules.steps import ERROR, EXPECTS, GATHER, ONCE, REJECTED, SEEN, SIGNAL, SKIPPED, split_name
 from rota.rules.waits import gathered, wake_time
 from rota.stores.base import WorkflowStore
+from rota.stores.previews import whole_result
 
 Kind = Literal["step", "sleep", "gather", "signal", "error", "warning"]
 
@@ -72,10 +73,11 @@ def step_links(store: WorkflowStore, job: str) -> list[Link]:
 
 def describe(store: WorkflowStore, step: Link) -> SavedStep:
     name, tag = split_name(step.name)
+    text = whole_result(store, step) if tag in (ERROR, SKIPPED) else None
     if tag == ERROR:
-        return SavedStep(name, "error", error=decode_error(step.result or "").summary)
+        return SavedStep(name, "error", error="forgotten meanwhile" if text is None else decode_error(text).summary)
     if tag == SKIPPED:
-        return SavedStep("", "warning", error=msgspec.json.decode(step.result or "")["message"])
+        return SavedStep("", "warning", error="" if text is None else msgspec.json.decode(text)["message"])
     if tag == SIGNAL:
         signal = read_signal(store, step.job, step.name)
         timed_out = signal is not None and signal.outcome is not State.SUCCEEDED

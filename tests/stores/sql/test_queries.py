@@ -84,7 +84,10 @@ ONLY_POSTGRES = {
 
 
 def names(dialect: str) -> set[str]:
-    return {name.removesuffix(queries.IN_RANGES).removesuffix(queries.AMONG_HELD) for name in queries.load(dialect)}
+    return {
+        name.removesuffix(queries.IN_RANGES).removesuffix(queries.AMONG_HELD).removesuffix(queries.PREVIEW)
+        for name in queries.load(dialect)
+    }
 
 
 @pytest.mark.parametrize("file", sorted(file.relative_to(FOLDER).as_posix() for file in FOLDER.glob("*/*.sql")))

@@ -7,7 +7,7 @@ from typing import Any
 import click
 
 from rota._utils.text import parse_bool
-from rota.admin.arguments import RepeatedKey, loads
+from rota.admin.arguments import loads
 from rota.admin.records import job_record
 from rota.app import Rota
 from rota.cli.audit import audit
@@ -17,6 +17,7 @@ from rota.cli.output.json import write_json
 from rota.cli.params import duration, timestamp
 from rota.codec import Signature, encode_untyped
 from rota.codec.json_values import encode_json
+from rota.codec.typed_json import RefusedJson
 from rota.errors import ArgumentsError
 from rota.rules.suggestions import did_you_mean
 from rota.tasks.job import Job
@@ -173,5 +174,5 @@ def _parse_json(option: str, text: str, kind: type, description: str) -> Any:
 def _loads(text: str) -> Any:
     try:
         return loads(text)
-    except RepeatedKey as error:
+    except RefusedJson as error:
         raise click.UsageError(str(error)) from None

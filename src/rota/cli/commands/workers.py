@@ -16,6 +16,7 @@ from rota.cli.output.tables import Cell, Column, name_column, write_table
 from rota.model import Filter, JobRow, State, WorkerRow
 from rota.rules.options import MAX_INT32
 from rota.rules.prefetch import is_starting
+from rota.stores.previews import previews
 
 COLUMNS = (
     name_column("worker"),
@@ -55,7 +56,7 @@ def workers(ctx: click.Context, limit: int, as_json: bool) -> None:
     """
     app = open_existing_app(ctx)
     known = app.workers()
-    running = app.store.find(Filter((State.RUNNING,)), min(limit, MAX_INT32))
+    running = previews(app.store).find(Filter((State.RUNNING,)), min(limit, MAX_INT32))
     if as_json:
         write_json({"workers": [_record(worker, running) for worker in known], "more": len(running) == limit})
         return

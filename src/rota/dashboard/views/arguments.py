@@ -14,6 +14,7 @@ from rota.dashboard.formats import plural
 from rota.dashboard.page import Page
 from rota.errors import ArgumentsError, ConfigError, MoveRefused
 from rota.stores.fallback import extended
+from rota.stores.previews import previews
 
 _REFUSALS = (ArgumentsError, ConfigError, MoveRefused)
 _MAX_FOLLOWERS = 100
@@ -78,7 +79,7 @@ def edit(page: Page) -> Response:
         fields=fields,
         task=task,
         job=job,
-        has_steps=bool(extended(page.store).steps(job.id)),
+        has_steps=bool(extended(previews(page.store)).steps(job.id)),
         steps=list(dict.fromkeys(step.name for step in steps_of(page.store, job)[0] if step.name)),
         has_followers=bool(cancelled_followers(page.store, [job.id], _MAX_FOLLOWERS)[1]),
     )

@@ -28,6 +28,7 @@ from rota.dashboard.urls import local_url
 from rota.dashboard.views.jobs import ACTIONS, PAGE_SIZE, SEARCH_SECONDS
 from rota.errors import ConfigError
 from rota.model import TRANSITIONS, UNFINISHED, Changed, Edit, State, Transition
+from rota.stores.previews import previews
 
 STEP_SECONDS = 0.5
 """How long one request keeps changing jobs before it reports its progress."""
@@ -55,7 +56,7 @@ def _confirmation(page: Page, values: MultiDict[str, str], problem: str | None =
     shown |= {"values": values, "problem": problem, "status": 200 if problem is None else 400}
     if values.get("scope") != "all":
         ids = _ids(values)
-        jobs = [job for job in page.store.get(ids) if job.state in TRANSITIONS[action]]
+        jobs = [job for job in previews(page.store).get(ids) if job.state in TRANSITIONS[action]]
         effects = effects_of(page.store, action, jobs, page.now)
         skipped = len(ids) - len(jobs)
         return page.render(
@@ -83,7 +84,7 @@ def _confirmation(page: Page, values: MultiDict[str, str], problem: str | None =
 
 def _count(page: Page, search: Search, values: Mapping[str, str]) -> MatchCount:
     """Run the next steps of a count, and return it with the results of the earlier requests and a sample."""
-    store, now, redactor = page.store, page.app.now(), page.site.redactor
+    store, now, redactor = previews(page.store), page.app.now(), page.site.redactor
     jobs, scanned = forms.integer(values, "counted") or 0, forms.integer(values, "scanned") or 0
     before, ids = forms.cursor(values), forms.found_ids(values, PAGE_SIZE)
     sample = sorted(store.get(ids), key=lambda job: job.id, reverse=True) if ids else []
@@ -120,7 +121,7 @@ def _change_selected(page: Page, action: Transition, edit: Edit | None) -> Respo
         return UNFINISHED if seen and not seen[0].final else seen
 
     # A retry goes oldest first, which keeps the order of a sequence.
-    ordered = next(admin_jobs.in_order(action, page.store.get(ids)), []) if action is Transition.RETRY else ids
+    ordered = next(admin_jobs.in_order(action, previews(page.store).get(ids)), []) if action is Transition.RETRY else ids
     changed: list[Changed] = []
     revived: list[Changed] = []
     try:

@@ -16,12 +16,14 @@ from rota.admin.graph import graph_of
 from rota.admin.search import is_retrying
 from rota.admin.waits import MAX_WARNINGS, marks_of, steps_of
 from rota.dashboard import forms
+from rota.dashboard.formats import MAX_JSON
 from rota.dashboard.graph import draw, progress_of
 from rota.dashboard.page import Page
 from rota.errors import ConfigError
 from rota.model import TRANSITIONS, State, Transition
 from rota.rules.dependencies import cancelled_by
 from rota.stores.fallback import extended
+from rota.stores.previews import cut_job, previews
 from rota.tasks.metadata import POSITIONAL_NAME, SCHEDULE_NAME, schedule_of
 
 PAGE_SIZE = 50
@@ -41,7 +43,7 @@ def index(page: Page) -> Response:
         search, before, problem = Search(), None, str(error)
         if filters.get("state") not in forms.STATES:  # the form has no field in which to correct it
             filters.pop("state", None)
-    if filters.keys() == {"q"} and is_id(id := filters["q"].strip().lower()) and page.store.get([id]):
+    if filters.keys() == {"q"} and is_id(id := filters["q"].strip().lower()) and previews(page.store).get([id]):
         return redirect(page.url(f"jobs/{id}"), 303)
     totals, states = page.totals(search.queue, search.task), search.filter.states or tuple(State)
     totals["waiting"] = totals[State.QUEUED] + totals[State.HELD]
@@ -79,11 +81,11 @@ def _search(page: Page, search: Search, before: str | None, oldest_first: bool) 
     """Run the next steps of a search. The link that continues it carries what was found, so any process can take over."""
     values, redactor = page.request.args, page.site.redactor
     ids, scanned = forms.found_ids(values, PAGE_SIZE - 1), forms.integer(values, "scanned") or 0
-    jobs = sorted(page.store.get(ids), key=lambda job: job.id, reverse=not oldest_first) if ids else []
+    jobs = sorted(previews(page.store).get(ids), key=lambda job: job.id, reverse=not oldest_first) if ids else []
     deadline = monotonic() + (SEARCH_SECONDS if scanned else 0)
     while True:
         step = search_jobs(
-            page.store,
+            previews(page.store),
             search,
             limit=PAGE_SIZE - len(jobs),
             before=before,
@@ -102,17 +104,19 @@ def show(page: Page, id: str) -> Response:
     explained = explanation(page.store, page.app.limit_registry, job, page.app.now())
     graph = graph_of(page.store, job)
     steps, earlier_steps = steps_of(page.store, job)
+    shown = cut_job(job, MAX_JSON)
     around = [] if graph is None else [member.row for row in graph.rows for node in row for member in node.members]
-    context = job.context and page.site.redactor.payload(job.context)
+    context = shown.context and page.site.redactor.payload(shown.context)
     if isinstance(context, dict):
         context.pop(SCHEDULE_NAME, None)
         context.pop(POSITIONAL_NAME, None)
     return page.render(
         "job.html",
         job=job,
+        shown=shown,
         retrying=is_retrying(job, attempts[-1].failure.type if attempts and attempts[-1].failure else None),
         context=context,
-        editable=can_edit(job, page.site.redactor),
+        editable=can_edit(shown, page.site.redactor),
         workers=page.worker_labels([job.worker, *(attempt.worker for attempt in attempts[-_MAX_ATTEMPTS:])]),
         run=schedule_of(job.context),
         explanation=explained,
@@ -125,6 +129,7 @@ def show(page: Page, id: str) -> Response:
         steps=steps,
         earlier_steps=earlier_steps,
         marks=marks_of(page.store, job),
+        max_json=MAX_JSON,
         max_warnings=MAX_WARNINGS,
         revives=job.state in (State.FAILED, State.CANCELLED) and any(row and cancelled_by(row) == id for row in around),
     )

@@ -11,6 +11,7 @@ from rota.admin import limit_jobs
 from rota.dashboard import forms
 from rota.dashboard.page import Page
 from rota.errors import ConfigError, NotSupported
+from rota.stores.previews import previews
 
 _MAX_PARTITIONS = 10
 """The most partitions that are listed for one limit. A keyed limit can have one for each customer."""
@@ -26,7 +27,7 @@ def index(page: Page, problem: str | None = None) -> Response:
             keys = dict(enumerate(each.key for partitions in limits for each in partitions if each.name == name))
             key = keys.get(forms.integer(values, "rank") or 0, "")
         with suppress(NotSupported):
-            jobs = limit_jobs(page.store, name, key)
+            jobs = limit_jobs(previews(page.store), name, key)
     return page.render(
         "limits.html",
         limits=limits,

@@ -11,6 +11,7 @@ from werkzeug.wrappers import Response
 from rota._utils.clock import SECOND
 from rota.admin.schedules import Schedule, listed_stored, local_time, run_states, timing_warning
 from rota.app.schedules import ScheduleEdit
+from rota.codec.typed_json import check_typed, is_too_deep
 from rota.dashboard import forms
 from rota.dashboard.page import Page
 from rota.dashboard.urls import local_url
@@ -46,7 +47,7 @@ def form(page: Page) -> Response:
     if (schedule := _find(page, page.request.args)) is None or not schedule.stored or (job := schedule.job) is None:
         return _missing(page)
     # The form never holds a secret or its placeholder: without arguments, the stored ones stay.
-    is_public = page.site.redactor.arguments(job) == json.loads(job.args)
+    is_public = not is_too_deep(job.args) and page.site.redactor.arguments(job) == json.loads(job.args)
     values = {
         "task": schedule.task,
         "name": schedule.name,
@@ -153,6 +154,7 @@ def _form_of(values: Mapping[str, str]) -> ScheduleForm:
 
 def _arguments(text: str) -> str:
     """Return the payload for a JSON object or list. Numbers keep their digits."""
+    check_typed(text)
     try:
         found = msgspec.json.decode(text, type=dict[str, msgspec.Raw] | list[msgspec.Raw])
     except (msgspec.MsgspecError, ValueError, RecursionError) as error:

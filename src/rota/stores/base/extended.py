@@ -41,6 +41,23 @@ from rota.stores.base.limits import Limits
 from rota.stores.base.store import Store
 from rota.stores.base.waiter import Waiter
 
+PREVIEW_LENGTH = 2_000
+"""The characters of a large value that a listing reads."""
+
+
+class Reader(Protocol):
+    """The reads whose results may hold many large values."""
+
+    def get(self, ids: Sequence[str]) -> list[JobRow]: ...
+
+    def find(self, which: Filter, limit: int, before: str | None = None) -> list[JobRow]: ...
+
+    def latest(self, state: State, limit: int) -> list[JobRow]: ...
+
+    def links(self, job: str, limit: int, name: str | None = None, after: tuple[str, int] | None = None) -> list[Link]: ...
+
+    def steps(self, job: str) -> list[Link]: ...
+
 
 class HistoryStore(Protocol):
     """The methods of `Feature.HISTORY`: ordered series of opaque rows. `rota.rules.history` defines their content.
@@ -374,6 +391,14 @@ class ExtendedStore(Store, HistoryStore, SignalStore, Protocol):
 
         There it replaces a rejected signal, whose mark is deleted, or a timeout whose error was not caught.
         """
+        ...
+
+    def early_signal_bytes(self, job: str, name: str) -> int | None:
+        """Return the size of the signals that a job has not asked for, or `None` if it has any link of this stored name."""
+        ...
+
+    def preview_reader(self) -> Reader:
+        """Return reads that may drop the end of arguments, contexts and results, but keep more than `PREVIEW_LENGTH` of it."""
         ...
 
     def set_arguments(self, id: str, expected: str, args: str) -> bool:

@@ -53,8 +53,8 @@ class ScanResult(Struct, frozen=True):
     """The compact id at which to continue; `None` once the scan is complete."""
 
 
-def find(client: Client, which: Filter, limit: int, before: str | None) -> list[JobRow]:
-    """`Store.find`.
+def find(client: Client, which: Filter, limit: int, before: str | None, cut: int | None = None) -> list[JobRow]:
+    """`Store.find`. With `cut`, large values end after about that many bytes.
 
     A job that matches throughout the search is never missed, however else it changes. The exception is a job whose priority
     changes during a search of very many queued jobs.
@@ -63,29 +63,29 @@ def find(client: Client, which: Filter, limit: int, before: str | None) -> list[
         return []
     start = None if before is None else records.compact_id(before)
     if which.key is not None or which == Filter():
-        return _scan(client, which, limit, start).rows
-    indexed = _find_by_state(client, which, limit, start)
+        return _scan(client, which, limit, start, cut).rows
+    indexed = _find_by_state(client, which, limit, start, cut)
     if indexed.rows is not None:
         return indexed.rows
     if start is None and indexed.matching is not None and which.worker is None:
         limit = min(limit, indexed.matching)  # avoids scanning for more jobs than exist
     if indexed.size is None or len(which.states) != 1 or State.HELD in which.states:
-        return _scan(client, which, limit, start).rows
+        return _scan(client, which, limit, start, cut).rows
     scan = _scan(
-        client, which, limit, start, max_scanned=indexed.size if _needs_decoding(which) else indexed.size // _ID_SPEEDUP
+        client, which, limit, start, cut, max_scanned=indexed.size if _needs_decoding(which) else indexed.size // _ID_SPEEDUP
     )
     if scan.before is None:
         return scan.rows
-    return scan.rows + _scan_by_state(client, which, limit - len(scan.rows), scan.before)
+    return scan.rows + _scan_by_state(client, which, limit - len(scan.rows), scan.before, cut)
 
 
-def latest(client: Client, state: State, limit: int) -> list[JobRow]:
+def latest(client: Client, state: State, limit: int, cut: int | None = None) -> list[JobRow]:
     """`Store.latest`."""
     rows: list[JobRow] = []
     offset = 0
     while offset < limit:
         scan_count = min(limit - offset, MAX_PER_SCRIPT)
-        count, replies = _latest(client.run("latest", state.value, offset, scan_count))
+        count, replies = _latest(client.run("latest", state.value, offset, scan_count, cut))
         rows += map(records.row, replies)
         offset += count
         if count < scan_count:
@@ -93,7 +93,9 @@ def latest(client: Client, state: State, limit: int) -> list[JobRow]:
     return rows
 
 
-def _scan(client: Client, which: Filter, limit: int, before: str | None, max_scanned: int | None = None) -> ScanResult:
+def _scan(
+    client: Client, which: Filter, limit: int, before: str | None, cut: int | None, max_scanned: int | None = None
+) -> ScanResult:
     """Scan jobs, newest first, until `limit` match or about `max_scanned` have been examined."""
     rows: list[JobRow] = []
     scanned = 0
@@ -101,7 +103,7 @@ def _scan(client: Client, which: Filter, limit: int, before: str | None, max_sca
     while True:
         scan_count = min(step, MAX_PER_SCRIPT)
         seen, last, replies = _found(
-            client.run("find", _filter(which), before, scan_count, limit - len(rows), _MAX_REPLY_BYTES)
+            client.run("find", _filter(which), before, scan_count, limit - len(rows), _MAX_REPLY_BYTES, cut)
         )
         rows += map(records.row, replies)
         scanned += seen
@@ -113,12 +115,12 @@ def _scan(client: Client, which: Filter, limit: int, before: str | None, max_sca
         step = limit - len(rows) if which == Filter() else 4 * step
 
 
-def _find_by_state(client: Client, which: Filter, limit: int, before: str | None) -> IndexResult:
+def _find_by_state(client: Client, which: Filter, limit: int, before: str | None, cut: int | None) -> IndexResult:
     """Read the state indexes in one step, if they are small enough."""
     rows: list[JobRow] = []
     while True:
         reply = client.run(
-            "find_by_state", _filter(which), before, limit - len(rows), MAX_PER_SCRIPT, _MAX_COUNTERS, _MAX_REPLY_BYTES
+            "find_by_state", _filter(which), before, limit - len(rows), MAX_PER_SCRIPT, _MAX_COUNTERS, _MAX_REPLY_BYTES, cut
         )
         replies, truncated, matching, size = _index_reply(reply)
         if replies is None:
@@ -129,14 +131,14 @@ def _find_by_state(client: Client, which: Filter, limit: int, before: str | None
         before = records.compact_id(rows[-1].id)
 
 
-def _scan_by_state(client: Client, which: Filter, limit: int, before: str) -> list[JobRow]:
+def _scan_by_state(client: Client, which: Filter, limit: int, before: str, cut: int | None) -> list[JobRow]:
     """Scan one state's indexes in steps. A job that no longer matches is replaced by the next one."""
     rows: list[JobRow] = []
     while len(rows) < limit:
         wanted = limit - len(rows)
         ids = _newest(client, which, wanted, before)
         for batch in batched(ids):
-            found = [row for row in records.jobs(client.run("get", batch)) if _matches(row, which)]
+            found = [row for row in records.jobs(client.run("get", batch, cut)) if _matches(row, which)]
             rows += sorted(found, key=lambda row: row.id, reverse=True)
         if len(ids) < wanted:
             break

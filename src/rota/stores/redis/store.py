@@ -80,6 +80,7 @@ from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
 from rota.stores.redis.insert import insert
 from rota.stores.redis.limit_claims import Admitter
 from rota.stores.redis.pool import Connections, Timeouts
+from rota.stores.redis.previews import RedisPreviews
 from rota.stores.redis.repair import Repair
 from rota.stores.redis.url import read_url
 from rota.stores.redis.watch import RedisWatch
@@ -449,6 +450,12 @@ class RedisStore:
 
     def keep_signal(self, job: str, name: str, value: str, now: Micros | None = None) -> bool:
         return workflows.signal(self._ready(), job, name, value, now, keep=True)
+
+    def early_signal_bytes(self, job: str, name: str) -> int | None:
+        return workflows.early_signal_bytes(self._ready(), job, name)
+
+    def preview_reader(self) -> RedisPreviews:
+        return RedisPreviews(self._ready())
 
     def add_links(self, worker: str, job: str, claim: int, links: Sequence[Link], *, durable: bool) -> bool:
         return workflows.add_links(self._ready(), worker, job, claim, links)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from itertools import islice
 
 from msgspec import msgpack
@@ -19,6 +19,8 @@ from rota.stores.shared.batches import chunked
 
 Counters = dict[str, dict[str, int]]
 """The counters of one job's links, by name and kind."""
+ReadLinks = Callable[..., Iterator[Link]]
+"""A function like `_read_links`."""
 
 _link = msgpack.Decoder(tuple[str | None, bool, bool, State | None, str | tuple[str] | None, str | None]).decode
 _counters = msgpack.Decoder(list[list[str]]).decode
@@ -30,18 +32,21 @@ _kept = msgpack.Decoder(list[tuple[str, tuple[str, State, str | None, str | None
 _unsettled = msgpack.Decoder(tuple[bool, list[tuple[str, str, str, Micros, int]]]).decode
 
 
-def links(client: Client, job: str, limit: int, name: str | None, after: tuple[str, int] | None) -> list[Link]:
+def links(
+    client: Client, job: str, limit: int, name: str | None, after: tuple[str, int] | None, read: ReadLinks | None = None
+) -> list[Link]:
+    read = read or _read_links
     if limit == 1 and after is not None and after[0] == name and after[1] >= 0 and split_name(after[0])[1] != STREAM:
         # The read of a chain or a signal, in one round trip. Only a stream has gaps.
-        return list(_read_links(client, job, [(after[0], after[1] + 1)]))
+        return list(read(client, job, [(after[0], after[1] + 1)]))
     [counters] = _read_counters(client, [job])
     places = _places(counters, sorted(counters if name is None else counters.keys() & {name}), after)
-    return list(islice(_read_links(client, job, places, min(limit + 1, MAX_PER_SCRIPT)), limit))
+    return list(islice(read(client, job, places, min(limit + 1, MAX_PER_SCRIPT)), limit))
 
 
-def steps(client: Client, job: str) -> list[Link]:
+def steps(client: Client, job: str, read: ReadLinks | None = None) -> list[Link]:
     [counters] = _read_counters(client, [job])
-    return list(_read_links(client, job, [(name, 0) for name in _step_names(counters)]))
+    return list((read or _read_links)(client, job, [(name, 0) for name in _step_names(counters)]))
 
 
 def followers(client: Client, parent: str, limit: int, after: str | None) -> list[str]:
@@ -98,6 +103,11 @@ def signal(client: Client, job: str, name: str, value: str, now: Micros | None, 
     if state is None or (state.final and not (keep and state in KEEPS_SIGNALS)):
         raise signal_refused(job, state)
     return stored
+
+
+def early_signal_bytes(client: Client, job: str, name: str) -> int | None:
+    is_early, size = msgpack.decode(client.run("early_signal_bytes", compact_id(job), name), type=tuple[bool, int])
+    return size if is_early else None
 
 
 def add_links(client: Client, worker: str, job: str, claim: int, new: Sequence[Link]) -> bool:

@@ -5,15 +5,15 @@ case when worker is null then state else 'running' end
 
 -- fragment: unfinished_columns
 -- A row of rota_jobs as `rows.job` reads it.
-id, task, queue, {job_state} as state, priority, due, created_at, claim, excused, max_attempts, args, key, worker, claimed_at,
+id, task, queue, {job_state} as state, priority, due, created_at, claim, excused, max_attempts, {args}, key, worker, claimed_at,
 cast(null as bigint) as finished_at, cast(null as bigint) as took, cast(null as text) as result, reason, progress, cancelling,
-case when state = 'held' then held_limit end, case when state = 'held' then held_key end, key_waiting, context, expires_at,
+case when state = 'held' then held_limit end, case when state = 'held' then held_key end, key_waiting, {context}, expires_at,
 replaced, max_due, waits, not_before, sequence, halt, listening, fair
 
 -- fragment: finished_columns
 -- The same for a row of rota_history.
-id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, args, key, worker, claimed_at,
-finished_at, took, result, reason, progress, false as cancelling, null, null, key_waiting, context, cast(null as bigint),
+id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, {args}, key, worker, claimed_at,
+finished_at, took, {result}, reason, progress, false as cancelling, null, null, key_waiting, {context}, cast(null as bigint),
 cast(null as integer), cast(null as bigint), cast(null as integer), cast(null as bigint), sequence, halt, false, fair
 
 -- fragment: attempt_columns

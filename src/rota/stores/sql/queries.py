@@ -25,7 +25,7 @@ AMONG_HELD = "_among_held"
 PREVIEW = "_preview"
 """Ends the name of the second form of the queries in `_PREVIEWED`, which reads only the beginning of large values."""
 
-_PREVIEWED = ("get", "find", "find_failed", "find_key", "links", "named_links", "steps")
+_PREVIEWED = ("get", "find", "find_failed", "find_key", "latest", "links", "named_links", "steps")
 _NAMED = re.compile(r"^-- (name|fragment): (\w+)\n", re.MULTILINE)
 _INCLUDE = re.compile(r"\{([\w.]+)\}")
 _COMMENT = re.compile(r"^\s*--.*\n", re.MULTILINE)

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from rota._utils.clock import Micros
 from rota.model import Link, State
 from rota.rules.dependencies import CAUGHT, KEEPS_SIGNALS, signal_refused
-from rota.rules.steps import REJECTED, split_name, stored_name
+from rota.rules.steps import REJECTED, SIGNAL, split_name, stored_name
 from rota.stores.base.dialect import Call, Steps
 from rota.stores.base.gates import SIGNALS
 from rota.stores.sql.database import Run, run_steps
@@ -36,6 +36,12 @@ def signal_steps(
         yield "count_signal", {"job_id": job, "name": name}
     yield "notify", {}
     return True
+
+
+def early_bytes_steps(job: str, name: str) -> Steps[int | None]:
+    """`ExtendedStore.early_signal_bytes`."""
+    [(size,)] = yield "early_signal_bytes", {"job_id": job, "name": name, "signal": stored_name("", SIGNAL)}
+    return None if size is None else int(size)
 
 
 def _keep_steps(job: str, name: str, value: str, *, gate: bool) -> Steps[bool]:

@@ -81,6 +81,8 @@ from rota.stores.sql.database import Database, Run, run_steps
 from rota.stores.sql.gate import require_steps
 from rota.stores.sql.limits.admit import admit_jobs, reserve_starts
 from rota.stores.sql.links import TAGS
+from rota.stores.sql.previews import SqlReader
+from rota.stores.sql.queries import PREVIEW
 from rota.stores.sql.recount import recount
 from rota.stores.sql.settle import one_by_one, settle, settle_if_pending
 
@@ -350,14 +352,16 @@ class SqlStore:
         return self._dialect
 
     def get(self, ids: Sequence[str]) -> list[JobRow]:
-        return [rows.listed_job(row) for row in self._database.read("get", {"ids": list(ids)})]
+        return SqlReader(self._database).get(ids)
 
     def attempts(self, id: str) -> list[AttemptRow]:
         return [rows.attempt(row) for row in self._database.read("attempts", {"ids": [id]})]
 
     def find(self, which: Filter, limit: int, before: str | None = None) -> list[JobRow]:
-        query = "find_key" if which.key is not None else "find_failed" if which.states == (State.FAILED,) else "find"
-        return [rows.listed_job(row) for row in self._database.read(query, rows.find_params(which, limit, before))]
+        return SqlReader(self._database).find(which, limit, before)
+
+    def preview_reader(self) -> SqlReader:
+        return SqlReader(self._database, PREVIEW)
 
     def counts(self) -> list[Count]:
         return [rows.count(row) for row in self._database.read("counts", {})]
@@ -375,7 +379,7 @@ class SqlStore:
         ]
 
     def latest(self, state: State, limit: int) -> list[JobRow]:
-        return [rows.listed_job(row) for row in self._database.read("latest", {"state": state.value, "limit": limit})]
+        return SqlReader(self._database).latest(state, limit)
 
     def unfinished_counts(self, now: Micros | None = None) -> list[UnfinishedCount]:
         return [
@@ -413,14 +417,10 @@ class SqlStore:
         return [Backlog(*row) for row in self._database.read("backlogs", {"queue": queue, "limit": limit})]
 
     def links(self, job: str, limit: int, name: str | None = None, after: tuple[str, int] | None = None) -> list[Link]:
-        start = max(after or ("", -1), (name or "", -1))
-        if name is not None and start[0] != name:
-            return []
-        params = {"job_id": job, "name": start[0], "number": start[1], "limit": limit}
-        return [workflows.link(row) for row in self._database.read("links" if name is None else "named_links", params)]
+        return SqlReader(self._database).links(job, limit, name, after)
 
     def steps(self, job: str) -> list[Link]:
-        return [workflows.link(row) for row in self._database.read("steps", {"job_id": job})]
+        return SqlReader(self._database).steps(job)
 
     def followers(self, parent: str, limit: int, after: str | None = None) -> list[str]:
         params = {"job_id": parent, "before": after or _MIN_ID, "limit": limit}
@@ -453,6 +453,9 @@ class SqlStore:
         return self._database.transaction(
             lambda run: run_steps(run, signals.signal_steps(job, name, value, now, may_lock=True, keep=True))
         )
+
+    def early_signal_bytes(self, job: str, name: str) -> int | None:
+        return run_steps(self._database.read, signals.early_bytes_steps(job, name))
 
     def add_links(self, worker: str, job: str, claim: int, links: Sequence[Link], *, durable: bool) -> bool:
         add = partial(signals.add_links, worker=worker, job=job, claim=claim, links=links)

@@ -17,7 +17,7 @@
 select 1 from rota_links where stage in ('new', 'ended', 'abandoned') order by job limit 1
 
 -- fragment: link_columns
-job, name, n, parent, is_strict, output, stage, outcome, result, reason
+job, name, n, parent, is_strict, output, stage, outcome, {result}, reason
 
 -- name: links
 -- A page of a job's links.

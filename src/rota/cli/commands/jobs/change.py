@@ -31,6 +31,7 @@ from rota.cli.params import duration, timestamp
 from rota.model import FINAL, TRANSITIONS, UNFINISHED, Changed, JobRow, State, Transition
 from rota.model.states import WAITING
 from rota.rules.options import edit_of
+from rota.stores.previews import previews
 
 _DEFAULT_STATES: dict[Transition, tuple[State, ...]] = {
     Transition.RETRY: (State.FAILED,),
@@ -288,7 +289,7 @@ def change_by_ids(
 ) -> None:
     """Change these jobs, or with `dry_run` print what would happen. Exits with status 1 if a change was refused."""
     if dry_run and followers:
-        print_dry_run(app, {row.id: row.state for row in app.store.get([id for id in ids if is_id(id)])}, as_json)
+        print_dry_run(app, {row.id: row.state for row in previews(app.store).get([id for id in ids if is_id(id)])}, as_json)
         return
     if dry_run:
         _print_dry_run(app, change.transition, ids, as_json)
@@ -317,7 +318,7 @@ def _report(
 
 
 def _print_dry_run(app: Rota, transition: Transition, ids: Sequence[str], as_json: bool) -> None:
-    states = {row.id: row.state for row in app.store.get([id for id in ids if is_id(id)])}
+    states = {row.id: row.state for row in previews(app.store).get([id for id in ids if is_id(id)])}
     allowed = [id for id in ids if id in states and states[id] in TRANSITIONS[transition]]
     if as_json:
         counts = {state.value: sum(1 for id in allowed if states[id] is state) for state in State}

@@ -11,7 +11,8 @@ import click
 from rota.app import Rota
 from rota.cli.params import comma_separated
 from rota.errors import ConfigError, JobNotFound
-from rota.model import State
+from rota.model import Filter, State
+from rota.stores.previews import previews
 
 F = TypeVar("F", bound=Callable[..., Any])
 _SUFFIX_SEARCH_LIMIT = 2_000
@@ -88,7 +89,7 @@ def resolve_id(app: Rota, id: str) -> str:
         return suffix
     if len(suffix) < 4:
         raise ConfigError(f"{id!r} is too short to identify a job: give at least the last four characters of its id")
-    found = [job.id for job in app.jobs(limit=_SUFFIX_SEARCH_LIMIT) if job.id.endswith(suffix)]
+    found = [job.id for job in previews(app.store).find(Filter(), _SUFFIX_SEARCH_LIMIT) if job.id.endswith(suffix)]
     if not found:
         raise JobNotFound(f"no id among the newest {_SUFFIX_SEARCH_LIMIT} jobs ends in {id!r}: give the full id")
     if len(found) > 1:

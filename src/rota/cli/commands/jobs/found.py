@@ -18,13 +18,14 @@ from rota.cli.output.humanize import plural
 from rota.cli.output.json import write_json
 from rota.codec.text import one_line
 from rota.model import Changed, State, Transition
+from rota.stores.previews import previews
 
 _SHOWN = 5
 
 
 def change_found(app: Rota, change: Change, search: Search, options: BulkOptions, *, followers: bool) -> None:
     transition, only, redactor = change.transition, search.filter.states, Redactor(app.tasks)
-    jobs = list(all_matches(app.store, search, before=options.before, now=app.now(), redactor=redactor))
+    jobs = list(all_matches(previews(app.store), search, before=options.before, now=app.now(), redactor=redactor))
     if options.dry_run and followers:
         print_dry_run(app, {job.id: job.state for job in jobs}, options.as_json)
         return

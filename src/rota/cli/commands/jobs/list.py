@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
+from itertools import islice
 
 import click
 from msgspec.structs import replace
 
 from rota._utils.clock import SECOND, Micros
+from rota.admin.jobs import find, where
 from rota.admin.records import (
     attempt_record,
     decode_payload,
@@ -18,7 +20,8 @@ from rota.admin.records import (
     step_record,
     waiting_record,
 )
-from rota.admin.redaction import REDACTED, Redactor
+from rota.admin.redaction import REDACTED, TOO_DEEP, Redactor
+from rota.admin.search import Search, all_matches
 from rota.admin.waits import MAX_WARNINGS, Marks, marks_of, parents_of, steps_of
 from rota.app import Rota
 from rota.cli.commands.jobs import change
@@ -32,10 +35,12 @@ from rota.cli.output.json import write_json
 from rota.cli.output.tables import Cell, Column, name_column, screen_width, write_table
 from rota.cli.params import format_duration
 from rota.codec.pending import readable_payload, slots_of
+from rota.codec.previews import Cut
 from rota.codec.text import clean
 from rota.codec.text import show as preview
 from rota.model import AttemptRow, JobRow, Link, State, Waiting
 from rota.rules.prefetch import is_starting
+from rota.stores.previews import cut_job, previews
 from rota.stores.shared.worker_names import worker_labels
 from rota.tasks.saved_steps import SavedStep
 
@@ -51,6 +56,8 @@ _COLUMNS = (
 _MAX_PARENTS = 10
 _MAX_VALUE_LENGTH = 4_000
 """Characters of a value that `show` prints. `--json` does not truncate."""
+_MAX_READ = 200_000
+"""Characters of the arguments, the context and the result that `show` decodes."""
 
 
 @click.group(
@@ -92,18 +99,13 @@ def jobs(
     if ctx.invoked_subcommand is not None:
         return
     app = open_existing_app(ctx)
-    found = app.jobs(
-        status=status,
-        queue=queue,
-        task=task,
-        key=key,
-        limit=limit,
-        before=before and resolve_id(app, before),
-        search=search,
-        failing=failing,
-        oldest_first=oldest_first,
-    )
-    rows = [job.row for job in found]
+    store, before = app.store if as_json else previews(app.store), before and resolve_id(app, before)
+    which = where(status, queue, task, key)
+    rows = find(store, which, limit, before, {each.options.queue for each in app.tasks.values()})
+    if search is not None or failing or oldest_first:
+        wanted, redactor = Search(which.states, queue, task, key, query=search, failing=failing), Redactor(app.tasks)
+        found = all_matches(store, wanted, before=before, now=app.now(), redactor=redactor, oldest_first=oldest_first)
+        rows = list(islice(found, limit))
     next_id = rows[-1].id if len(rows) == limit else None
     if as_json:
         write_json({"jobs": [job_record(row) for row in rows], "next": next_id})
@@ -132,9 +134,9 @@ def _redacted(row: JobRow, redactor: Redactor) -> JobRow:
 
 
 def _masked(stored: str, redacted: object) -> str:
-    """Return the redacted value as JSON, or the stored text if it has no secret."""
+    """Return the redacted value as JSON, or the stored text if it is whole and hides nothing."""
     text = json.dumps(redacted, ensure_ascii=False, separators=(",", ":"))
-    return text if REDACTED in text else stored
+    return text if isinstance(stored, Cut) or REDACTED in text or TOO_DEEP in text else stored
 
 
 def _cells(row: JobRow, now: Micros) -> dict[str, Cell | str]:
@@ -175,7 +177,7 @@ def show(ctx: click.Context, id: str, as_json: bool) -> None:
     job = app.get(resolve_id(app, id))
     row, attempts = job.row, job.attempts()
     parents, links, predecessor = parents_of(app.store, row)
-    steps, earlier = steps_of(app.store, row)
+    steps, earlier = steps_of(app.store, row, whole=as_json)
     marks = marks_of(app.store, row)
     if as_json:
         workflow = {
@@ -187,7 +189,8 @@ def show(ctx: click.Context, id: str, as_json: bool) -> None:
         write_json(job_record(row) | {"attempts": [attempt_record(each) for each in attempts]} | workflow)
         return
     names = worker_labels(app.store, {each.worker for each in attempts if each.worker}, app.workers())
-    _print_job(_redacted(row, Redactor(app.tasks)), marks.warnings, names, current_time(app), target_arguments(ctx))
+    shown = _redacted(cut_job(row, _MAX_READ), Redactor(app.tasks))
+    _print_job(shown, marks.warnings, names, current_time(app), target_arguments(ctx))
     _print_parents(row, parents, links, predecessor)
     _print_steps(steps, earlier, marks)
     for each in attempts:

@@ -9,6 +9,7 @@ from rota.cli.commands.jobs.filters import resolve_id
 from rota.cli.loader.options import app_or_url_options, open_existing_app
 from rota.cli.output.console import echo
 from rota.cli.output.json import write_json
+from rota.codec.typed_json import RefusedJson
 from rota.codec.untyped import raw_json
 from rota.errors import ArgumentsError, MoveRefused
 from rota.model import State
@@ -37,7 +38,7 @@ def signal(ctx: click.Context, id: str, name: str, value: str, force: bool, keep
     """
     try:
         raw = raw_json(value)
-    except ArgumentsError as error:
+    except (ArgumentsError, RefusedJson) as error:
         raise click.UsageError(str(error)) from None
     app = open_existing_app(ctx)
     id = resolve_id(app, id)

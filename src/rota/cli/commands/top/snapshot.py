@@ -16,6 +16,7 @@ from rota.app import Rota
 from rota.cli.loader.options import current_time
 from rota.model import JobRow, State, Throughput, Unfinished, WorkerRow
 from rota.rules.limit_status import LimitStatus
+from rota.stores.previews import previews
 from rota.stores.shared.resumes import resume_times
 
 _FAILURES = 20
@@ -83,7 +84,7 @@ def take_snapshot(app: Rota, window: float) -> Snapshot:
         worker_rates={row.id: _rates([each for each in throughput if each.worker == row.id], window) for row in workers},
         in_flight=_in_flight(unfinished),
         limits=sorted((limit for limit in app.limits() if limit.held), key=lambda limit: (-limit.held, limit.name, limit.key)),
-        failures=store.latest(State.FAILED, _FAILURES),
+        failures=previews(store).latest(State.FAILED, _FAILURES),
         took=monotonic() - started,
     )
 

@@ -1,9 +1,10 @@
 -- flags: read-only
--- Scan jobs, newest first, for those that match a filter: [now, filter, before, scan_count, limit, max_bytes]. Examines up to
--- `scan_count` ids that sort before `before` (if not nil), and stops early at `limit` matches or `max_bytes`. A filter with a
--- unique key scans only the key index. Returns the number examined, the id to continue before (nil at the end) and the jobs.
+-- Scan jobs, newest first, for those that match a filter: [now, filter, before, scan_count, limit, max_bytes, preview_bytes].
+-- Examines up to `scan_count` ids that sort before `before` (if not nil), and stops early at `limit` matches or `max_bytes`. A
+-- filter with a unique key scans only the key index. Returns the number examined, the id to continue before (nil at the end)
+-- and the jobs.
 
-local filter, before, scan_count, limit, max_bytes = unpack(input, 2, 6)
+local filter, before, scan_count, limit, max_bytes, preview_bytes = unpack(input, 2, 7)
 local key = filter[4]
 local index, prefix, newest, oldest = ALL, '', '+', '-'
 if key then index, prefix, newest, oldest = KEY_INDEX, key_member(key, ''), '(' .. key .. '\1', '[' .. key_member(key, '') end
@@ -18,7 +19,7 @@ fetch(ids)
 for _, id in ipairs(ids) do
   local job, packed = found(id)
   if job then
-    reply[#reply + 1] = job_reply(id, job, packed)
+    reply[#reply + 1] = job_reply(id, job, packed, preview_bytes)
     bytes = bytes + #reply[#reply]
   end
   last, scanned_count = id, scanned_count + 1

@@ -1,12 +1,13 @@
 -- flags: read-only
--- Find the newest jobs that match a filter through the state indexes: [now, filter, before, limit, max_ids, groups, max_bytes].
+-- Find the newest jobs that match a filter through the state indexes: [now, filter, before, limit, max_ids, groups, max_bytes,
+-- preview_bytes].
 --
 -- The counters, which are read if there are at most `groups`, show which states have matching jobs. All those indexes are read
 -- in one step, so a job cannot be missed by changing state. Returns the jobs (nil if the indexes hold more than `max_ids`);
 -- whether `max_bytes` truncated them; how many jobs may match, ignoring the filter's key and worker; and the number of ids in
 -- the indexes.
 
-local filter, before, limit, max_ids, groups, max_bytes = unpack(input, 2, 7)
+local filter, before, limit, max_ids, groups, max_bytes, preview_bytes = unpack(input, 2, 8)
 local states, queue, task, _, worker = unpack(filter, 1, 5)
 local matched, size, requested = 0, 0, {}
 for _, state in ipairs(states or {'scheduled', 'queued', 'held', 'running', 'succeeded', 'failed', 'cancelled'}) do
@@ -80,7 +81,7 @@ for first = 1, #ids, 100 do
     if not before or id < before then
       local job, packed = found(id)
       if job then
-        reply[#reply + 1] = job_reply(id, job, packed)
+        reply[#reply + 1] = job_reply(id, job, packed, preview_bytes)
         bytes = bytes + #reply[#reply]
       end
     end

@@ -61,11 +61,19 @@ local function set_text(id, job, field, text)
   job[field] = text
 end
 
--- Return a job as it appears in replies: its id, its out-of-line texts by field number, and the packed job.
-local function job_reply(id, job, packed)
+-- Return the first bytes of a text, and the rest of the last character among them.
+local function beginning(text, bytes) return text:sub(1, bytes) .. text:sub(bytes + 1, bytes + 3):match('^[\128-\191]*') end
+
+-- Return a job as it appears in replies: its id, its out-of-line texts by field number, and the packed job. With
+-- `bytes`, its arguments, context and result are cut.
+local function job_reply(id, job, packed, bytes)
   local texts
   if job[ARGS] == true or job[CONTEXT] == true or job[RESULT] == true or job[REASON] == true or job[PROGRESS] == true then
     texts = call('HGETALL', texts_key(id))
+    for at = 1, bytes and #texts or 0, 2 do
+      local field = tonumber(texts[at])
+      if field == ARGS or field == CONTEXT or field == RESULT then texts[at + 1] = beginning(texts[at + 1], bytes) end
+    end
   end
   return array(2 + (job.parts or 1)) .. pack(id, texts) .. packed
 end

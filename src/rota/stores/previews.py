@@ -1,0 +1,67 @@
+"""A view of a store for pages and listings, which loads only the beginning of each large value."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any, cast
+
+from msgspec.structs import replace
+
+from rota.codec.previews import Cut, cut
+from rota.model import Filter, JobRow, Link, State
+from rota.stores.base import Store
+from rota.stores.base.extended import PREVIEW_LENGTH
+from rota.stores.fallback import extended
+
+
+def previews(store: Store) -> Store:
+    """Return the store with a `get`, `find`, `latest`, `steps` and `links` whose long values are `Cut`."""
+    return cast("Store", store if isinstance(store, _Previews) else _Previews(store))
+
+
+def cut_job(job: JobRow, length: int = PREVIEW_LENGTH) -> JobRow:
+    return replace(job, args=cut(job.args, length), context=cut(job.context, length), result=cut(job.result, length))
+
+
+def whole_call(store: object, job: JobRow) -> JobRow:
+    """Return a job that this store has returned, with its whole arguments and context unless it has been deleted since."""
+    if isinstance(store, _Previews) and (isinstance(job.args, Cut) or isinstance(job.context, Cut)):
+        for whole in store.whole.get([job.id]):
+            return replace(job, args=whole.args, context=whole.context)
+    return job
+
+
+def whole_result(store: object, link: Link) -> str | None:
+    """Return the whole result of a link that this store has returned, or `None` if it has been deleted since."""
+    if not isinstance(link.result, Cut):
+        return link.result
+    found = extended(cast("_Previews", store).whole).links(link.job, 1, link.name, (link.name, link.n - 1))
+    return next((each.result for each in found if each.n == link.n), None)
+
+
+class _Previews:
+    def __init__(self, store: Store) -> None:
+        self.whole = store
+        self._reader = extended(store).preview_reader()
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self.whole, name)
+
+    def get(self, ids: Sequence[str]) -> list[JobRow]:
+        return [cut_job(job) for job in self._reader.get(ids)]
+
+    def find(self, which: Filter, limit: int, before: str | None = None) -> list[JobRow]:
+        return [cut_job(job) for job in self._reader.find(which, limit, before)]
+
+    def latest(self, state: State, limit: int) -> list[JobRow]:
+        return [cut_job(job) for job in self._reader.latest(state, limit)]
+
+    def links(self, job: str, limit: int, name: str | None = None, after: tuple[str, int] | None = None) -> list[Link]:
+        return [_cut_link(link) for link in self._reader.links(job, limit, name, after)]
+
+    def steps(self, job: str) -> list[Link]:
+        return [_cut_link(link) for link in self._reader.steps(job)]
+
+
+def _cut_link(link: Link) -> Link:
+    return replace(link, result=cut(link.result, PREVIEW_LENGTH))

@@ -1,0 +1,45 @@
+"""Reads jobs and links from Redis with only the beginning of each large value."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+
+from msgspec import msgpack
+
+from rota.model import Filter, JobRow, Link, State
+from rota.stores.base.extended import PREVIEW_LENGTH
+from rota.stores.redis import records, search, workflows
+from rota.stores.redis.client import Client, batched
+
+_BYTES = 4 * (PREVIEW_LENGTH + 1)
+"""Scripts count bytes, and a character has up to four."""
+_PER_SCRIPT = 50
+"""The server reads each value whole, so a script reads few."""
+_links = msgpack.Decoder(list[tuple[int, str | None, bool, bool, State | None, str | None, str | None]]).decode
+
+
+class RedisPreviews:
+    def __init__(self, client: Client) -> None:
+        self._client = client
+
+    def get(self, ids: Sequence[str]) -> list[JobRow]:
+        batches = batched(map(records.compact_id, ids), _PER_SCRIPT)
+        return [row for batch in batches for row in records.jobs(self._client.run("get", batch, _BYTES))]
+
+    def find(self, which: Filter, limit: int, before: str | None = None) -> list[JobRow]:
+        return search.find(self._client, which, limit, before, _BYTES)
+
+    def latest(self, state: State, limit: int) -> list[JobRow]:
+        return search.latest(self._client, state, limit, _BYTES)
+
+    def links(self, job: str, limit: int, name: str | None = None, after: tuple[str, int] | None = None) -> list[Link]:
+        return workflows.links(self._client, job, limit, name, after, _read_links)
+
+    def steps(self, job: str) -> list[Link]:
+        return workflows.steps(self._client, job, _read_links)
+
+
+def _read_links(client: Client, job: str, places: Iterable[tuple[str, int]], step: int = _PER_SCRIPT) -> Iterator[Link]:
+    for batch in batched(places, min(step, _PER_SCRIPT)):
+        for at, parent, *fields in _links(client.run("preview_links", records.compact_id(job), batch, _BYTES)):
+            yield Link(job, *batch[at], parent and records.canonical_id(parent), *fields)  # type: ignore[arg-type]

@@ -1,0 +1,41 @@
+"""Reads jobs and links from a SQL database, whole or with only the beginning of each large value."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from rota.model import Filter, JobRow, Link, State
+from rota.stores.sql import rows, workflows
+from rota.stores.sql.database import Database
+
+
+class SqlReader:
+    """`suffix` selects the form of the queries: none, or `queries.PREVIEW`."""
+
+    def __init__(self, database: Database, suffix: str = "") -> None:
+        self._database = database
+        self._suffix = suffix
+
+    def get(self, ids: Sequence[str]) -> list[JobRow]:
+        return [rows.listed_job(row) for row in self._database.read("get" + self._suffix, {"ids": list(ids)})]
+
+    def find(self, which: Filter, limit: int, before: str | None = None) -> list[JobRow]:
+        query = "find_key" if which.key is not None else "find_failed" if which.states == (State.FAILED,) else "find"
+        found = self._database.read(query + self._suffix, rows.find_params(which, limit, before))
+        return [rows.listed_job(row) for row in found]
+
+    def latest(self, state: State, limit: int) -> list[JobRow]:
+        return [
+            rows.listed_job(row) for row in self._database.read("latest" + self._suffix, {"state": state.value, "limit": limit})
+        ]
+
+    def links(self, job: str, limit: int, name: str | None = None, after: tuple[str, int] | None = None) -> list[Link]:
+        start = max(after or ("", -1), (name or "", -1))
+        if name is not None and start[0] != name:
+            return []
+        query = "links" if name is None else "named_links"
+        params = {"job_id": job, "name": start[0], "number": start[1], "limit": limit}
+        return [workflows.link(row) for row in self._database.read(query + self._suffix, params)]
+
+    def steps(self, job: str) -> list[Link]:
+        return [workflows.link(row) for row in self._database.read("steps" + self._suffix, {"job_id": job})]

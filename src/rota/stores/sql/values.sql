@@ -1,0 +1,31 @@
+-- The columns that may be large: whole, as previews, and their sizes.
+
+-- fragment: args
+args
+
+-- fragment: args_preview
+substr(args, 1, :preview) as args
+
+-- fragment: context
+context
+
+-- fragment: context_preview
+substr(context, 1, :preview) as context
+
+-- fragment: result
+result
+
+-- fragment: result_preview
+substr(result, 1, :preview) as result
+
+-- fragment: result_bytes
+octet_length(result)
+
+-- name: early_signal_bytes
+-- The size of the signals that a job has not asked for. It is null if the job has asked for this name, or has that signal.
+select case when not exists (select 1 from rota_links where job = :job_id and name = :name) then (
+    select coalesce(sum({result_bytes}), 0)
+    from rota_links as l
+    where job = :job_id and n = 1 and name like '%' || :signal
+      and (select true from rota_links where job = l.job and name = l.name and n = 0) is null
+) end
