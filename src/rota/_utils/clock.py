@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from datetime import UTC, datetime, timedelta
 from functools import partial
+from typing import Any
 
 from rota._utils.durations import parse_duration
 from rota._utils.text import safe_repr
@@ -36,11 +38,38 @@ _EARLIEST, _LATEST = ((limit.replace(tzinfo=UTC) - _EPOCH) // _MICRO for limit i
 _freezegun = sys.modules.get("freezegun.api")
 monotonic: Callable[[], float] = partial(getattr(_freezegun, "real_monotonic", time.monotonic))
 monotonic_ns: Callable[[], int] = partial(getattr(_freezegun, "real_monotonic_ns", time.monotonic_ns))
+_virtual_time_ns: Callable[[], int] | None = None
 
 
 def machine_now() -> Micros:
     """Return this machine's time. Use it only where the store's clock is this machine's."""
-    return time.time_ns() // 1000
+    return (_virtual_time_ns or time.time_ns)() // 1000
+
+
+@contextmanager
+def virtual_time(elapsed_ns: Callable[[], int], time_ns: Callable[[], int]) -> Iterator[None]:
+    """Replace the monotonic clock and the machine's time throughout Rota, for a simulation.
+
+    >>> with virtual_time(lambda: 2_000_000_000, lambda: 5_000):
+    ...     monotonic(), machine_now()
+    (2.0, 5)
+    """
+    global _virtual_time_ns
+    # Other modules have imported these objects, so they are changed in place. That costs the real clocks nothing.
+    clocks: list[Any] = [monotonic, monotonic_ns]
+    before, time_before = [clock.func for clock in clocks], _virtual_time_ns
+
+    def use(*functions: Callable[[], float]) -> None:
+        for clock, function in zip(clocks, functions, strict=True):
+            clock.__setstate__((function, (), None, None))
+
+    use(lambda: elapsed_ns() / 1e9, elapsed_ns)
+    _virtual_time_ns = time_ns
+    try:
+        yield
+    finally:
+        use(*before)
+        _virtual_time_ns = time_before
 
 
 def to_timestamp(when: datetime, name: str) -> Micros:

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from time import monotonic
 from typing import Any, assert_never
 
 from msgspec.structs import replace
 
+from rota._utils.clock import monotonic
 from rota.errors import NotSupported
 from rota.execution.attempt import LOST, Attempt
 from rota.model import Failed, Failure, Outcome, Released, Start, StartResult

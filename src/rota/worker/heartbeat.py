@@ -7,7 +7,6 @@ expired, and handles jobs held or started under other versions' limits.
 from __future__ import annotations
 
 import logging
-import threading
 from collections import deque
 from collections.abc import Callable, Sequence
 
@@ -27,6 +26,7 @@ from rota.stores.fallback import extended
 from rota.tasks import events
 from rota.tasks.app_protocol import App
 from rota.tasks.task import declarations
+from rota.worker import primitives
 from rota.worker.backoff import FATAL_TRIES, Backoff
 from rota.worker.dispatch.transactional import is_finished
 from rota.worker.hooks import HookThread
@@ -80,9 +80,9 @@ class Heartbeat:
         self._rescuer = rescuer
         self._limit_changes = maintenance
         self._interval = registration.row.lease / SECOND / 3
-        self._stopping = threading.Event()
+        self._stopping = primitives.event()
         self._backoff = Backoff(self._stopping, retry_interval(registration.row.lease) / SECOND)
-        self._thread = threading.Thread(target=self._serve, name="rota-heartbeat", daemon=True)
+        self._thread = primitives.thread("rota-heartbeat", self._serve)
         self._next_heartbeat_at = 0.0
         self._rescue_at = 0.0
         self._waiting = WaitingSlots(slots)

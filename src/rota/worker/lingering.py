@@ -10,7 +10,6 @@ import atexit
 import logging
 import os
 import sys
-import threading
 from collections.abc import Iterator
 from contextvars import Context
 from types import FrameType
@@ -24,6 +23,7 @@ from rota.model import Completion, Released, WorkerRow
 from rota.stores.base import Store
 from rota.tasks.app_protocol import App
 from rota.tasks.current_job import entered
+from rota.worker import primitives
 from rota.worker.dispatch.completer import Completer
 from rota.worker.hooks import HookThread
 from rota.worker.slots import Slots
@@ -62,8 +62,8 @@ class PermitKeeper:
         self._completer = Completer(app, store, self._hooks, None)
         self._attempts = list(slots.lingering)
         self._pid = os.getpid()
-        self._exiting = threading.Event()
-        self._thread = threading.Thread(target=self._serve, name="rota-permits", daemon=True)
+        self._exiting = primitives.event()
+        self._thread = primitives.thread("rota-permits", self._serve)
 
     def start(self) -> None:
         """Start keeping the permits. Returns immediately."""

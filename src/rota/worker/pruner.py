@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import logging
-import threading
 from collections.abc import Callable, Mapping
 
 from rota._utils.clock import Micros, monotonic
@@ -11,6 +10,7 @@ from rota.errors import SchemaMismatch, StoreUnavailable
 from rota.model import State
 from rota.rules import pruning
 from rota.stores.base import Store
+from rota.worker import primitives
 
 log = logging.getLogger("rota")
 _STOP_TIMEOUT = 3.0
@@ -25,8 +25,8 @@ class Pruner:
         self._ages = ages
         self._now = now
         self._batch = pruning.MIN_BATCH
-        self._stopping = threading.Event()
-        self._thread = threading.Thread(target=self._serve, name="rota-pruner", daemon=True)
+        self._stopping = primitives.event()
+        self._thread = primitives.thread("rota-pruner", self._serve)
 
     def start(self) -> None:
         self._thread.start()

@@ -8,13 +8,13 @@ import os
 import re
 import socket
 from collections.abc import Sequence
-from uuid import uuid4
 
 import msgspec
 
 from rota._utils.clock import SECOND, Micros, monotonic
 from rota.codec.text import escape
 from rota.model import WorkerRow
+from rota.worker import primitives
 
 log = logging.getLogger("rota")
 
@@ -35,7 +35,7 @@ class Registration:
     ) -> None:
         host = socket.gethostname()
         self.row = WorkerRow(
-            id=_new_id(),
+            id=primitives.worker_id(),
             name=_storable(name) if name else f"{host}:{os.getpid()}",
             host=host,
             pid=os.getpid(),
@@ -63,7 +63,7 @@ class Registration:
 
     def new_row(self) -> WorkerRow:
         """Return a copy of the row with a new id. Join the store with it, then `activate` it."""
-        return msgspec.structs.replace(self.row, id=_new_id())
+        return msgspec.structs.replace(self.row, id=primitives.worker_id())
 
     def activate(self, row: WorkerRow) -> None:
         self.row = row
@@ -78,11 +78,6 @@ class Registration:
     def lease_expired(self) -> bool:
         """Whether the last renewal is older than the lease, so that other workers may have taken this worker's jobs."""
         return monotonic() - self.renewed_at > self.row.lease / SECOND
-
-
-def _new_id() -> str:
-    # Unlike job ids, worker ids need not sort by time, so this avoids importing the library for time-ordered ids.
-    return str(uuid4())
 
 
 def _storable(name: object) -> str:

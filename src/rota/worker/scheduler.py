@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import logging
 import math
-import threading
 from collections.abc import Callable
 
 from rota._utils.clock import SECOND, Micros, monotonic
@@ -14,6 +13,7 @@ from rota.stores.base import Store
 from rota.stores.fallback import extended
 from rota.tasks.app_protocol import App
 from rota.tasks.stored_schedules import StoredSchedules
+from rota.worker import primitives
 from rota.worker.backoff import FATAL_TRIES, Backoff
 from rota.worker.registration import Registration
 
@@ -45,11 +45,11 @@ class Scheduler:
         self._registration = registration
         self._poll = poll
         self._fail = fail
-        self._stopping = threading.Event()
-        self._wakeup = threading.Event()
+        self._stopping = primitives.event()
+        self._wakeup = primitives.event()
         self._wakes_at = 0.0
         self._seen_changes = 0
-        self._thread = threading.Thread(target=self._serve, name="rota-scheduler", daemon=True)
+        self._thread = primitives.thread("rota-scheduler", self._serve)
         self.caught_up = False
         """Whether it has enqueued the runs that were due when it started."""
 

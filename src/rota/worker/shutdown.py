@@ -12,6 +12,7 @@ from collections.abc import Collection, Sequence
 from rota._utils.clock import monotonic
 from rota.execution.attempt import LOST, SHUTDOWN, Attempt
 from rota.model import Released
+from rota.worker import primitives
 from rota.worker.lingering import release_lingering
 from rota.worker.slots import Slots
 
@@ -28,9 +29,9 @@ class Shutdown:
 
     def __init__(self, slots: Slots) -> None:
         self._slots = slots
-        self._begun = threading.Event()
+        self._begun = primitives.event()
         self._release_at: float | None = None
-        self.interrupt_backoff = threading.Event()
+        self.interrupt_backoff = primitives.event()
         """Set by each call of `begin`, to end a wait for an unavailable store."""
 
     @property

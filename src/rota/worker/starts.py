@@ -15,6 +15,7 @@ from rota.execution.starts import accept, needs_record, start_of
 from rota.model import Outcome, Released
 from rota.stores.base import ExtendedStore, Store
 from rota.stores.fallback import extended, implements
+from rota.worker import primitives
 
 log = logging.getLogger("rota")
 
@@ -32,10 +33,10 @@ class StartRecorder:
 
     def __init__(self) -> None:
         self._store: ExtendedStore | None = None
-        self._changed = threading.Condition()
+        self._changed = primitives.condition()
         self._pending: dict[Attempt, Pending] = {}
         self._thread: threading.Thread | None = None
-        self._closed = threading.Event()
+        self._closed = primitives.event()
 
     def open(self, store: Store) -> None:
         """Use this store, if it can record starts. Call it before the first claim."""
@@ -45,7 +46,7 @@ class StartRecorder:
         """Begin to record the attempt's start, or return `None` if it needs no record. An unavailable store is retried."""
         if self._store is None or not needs_record(attempt):
             return None
-        pending: Pending = Future()
+        pending: Pending = primitives.future()
         pending.set_running_or_notify_cancel()  # a coroutine that is cancelled must not cancel it
         with self._changed:
             if self._closed.is_set() or not self._ensure_thread(self._store):
@@ -65,7 +66,7 @@ class StartRecorder:
 
     def _ensure_thread(self, store: ExtendedStore) -> bool:
         if self._thread is None:
-            thread = threading.Thread(target=self._serve, args=(store,), name="rota-starts", daemon=True)
+            thread = primitives.thread("rota-starts", self._serve, store)
             try:
                 thread.start()
             except RuntimeError as error:

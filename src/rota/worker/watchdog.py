@@ -10,6 +10,7 @@ from contextlib import suppress
 from contextvars import copy_context
 
 from rota._utils.clock import monotonic
+from rota.worker import primitives
 from rota.worker.shutdown import Shutdown
 from rota.worker.slots import Slots
 
@@ -39,7 +40,7 @@ class ShutdownWatchdog:
         self._end = end
         self._give_up_at = math.inf
         self._lock = threading.RLock()  # a signal handler may request a stop
-        self._dispatcher_ended = threading.Event()
+        self._dispatcher_ended = primitives.event()
         self.gave_up = False
         """Whether a thread has been left behind."""
 
@@ -53,7 +54,7 @@ class ShutdownWatchdog:
             self._give_up_at = min(self._give_up_at, monotonic() + release_in + grace)
         if first and not self._dispatcher_ended.is_set():
             with suppress(RuntimeError):  # no thread can be started: the connections' own deadlines still apply
-                threading.Thread(target=copy_context().run, args=(self._watch,), name="rota-shutdown", daemon=True).start()
+                primitives.thread("rota-shutdown", copy_context().run, self._watch).start()
 
     def dispatcher_ended(self, shutdown_timeout: float) -> None:
         """Stop watching the dispatcher. If it ended without a deadline, the time for the cleanup starts now."""
@@ -76,7 +77,7 @@ class ShutdownWatchdog:
 
         threads = []
         for call in calls:
-            thread = threading.Thread(target=copy_context().run, args=(guarded, call), name="rota-cleanup", daemon=True)
+            thread = primitives.thread("rota-cleanup", copy_context().run, guarded, call)
             try:
                 thread.start()
                 threads.append(thread)

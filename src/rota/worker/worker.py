@@ -20,7 +20,6 @@ from rota._utils.fork import load_fork_hooks
 from rota._utils.signals import install_handler, reset_sigterm_in_forks, stop_signals
 from rota._utils.text import safe_repr
 from rota._utils.version import __version__
-from rota._utils.wakeup import Wakeup
 from rota.codec import kind_and_message, message_of
 from rota.errors import ConfigError, NotSupported, ResourceError, SchemaMismatch
 from rota.execution.attempt import Attempt
@@ -36,6 +35,7 @@ from rota.stores.fallback import implements
 from rota.tasks.app_protocol import App
 from rota.tasks.current_job import running_job
 from rota.tasks.environment import Environment
+from rota.worker import primitives
 from rota.worker.burst import CHECK_INTERVAL, Burst
 from rota.worker.dispatch.dispatcher import Dispatcher
 from rota.worker.dispatch.poller import Poller
@@ -120,7 +120,7 @@ class Worker(Generic[AppT]):
         min_poll = to_duration(poll_minimum, "poll_minimum")
         for task in app.tasks.values():
             task.signature.check()
-        self._wakeup = Wakeup()
+        self._wakeup = primitives.wakeup()
         limits = [] if app.limit_registry is None else app.limit_registry.concurrency_limits
         self._registration = Registration(
             name, self.queues, list(app.tasks), limits, concurrency, check_lease(lease), __version__, self._choice.excluded
@@ -144,14 +144,14 @@ class Worker(Generic[AppT]):
         self._environment: Environment | None = None
         self._owns_environment = False
         self._dispatcher: Dispatcher | None = None
-        self._stopping = threading.Event()
+        self._stopping = primitives.event()
         self._release_in: float | None = None
         self._watchdog = ShutdownWatchdog(
             self._slots, lambda: self._dispatcher.stepped_at if self._dispatcher else 0.0, self._end
         )
-        self._ending = threading.Lock()
+        self._ending = primitives.lock()
         self._started = False
-        self._ended = threading.Event()
+        self._ended = primitives.event()
         self._store: Store | None = None
         self._heartbeat: Heartbeat | None = None
         self._outcomes: OutcomeWatch | None = None
@@ -163,7 +163,7 @@ class Worker(Generic[AppT]):
         self._outdated_lock = threading.Lock()
         self._signals = 0
         self._signals_handled = 0
-        self._main_wakeup = Wakeup()  # wakes the main thread in `run`
+        self._main_wakeup = primitives.wakeup()  # wakes the main thread in `run`
         serves = self._registration.row.serves
         self.burst = Burst(serves, app.now, lambda: self.request_stop(self.shutdown_timeout)) if burst else None
         self.liveness: Liveness = NullLiveness()

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import logging
 import threading
-import time
 from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
@@ -22,6 +21,7 @@ from rota.model import ClaimRequest, FinishResult
 from rota.stores.base import Store, WorkerChannel
 from rota.tasks.app_protocol import App
 from rota.tasks.limits import LimitRegistry
+from rota.worker import primitives
 from rota.worker.backoff import FATAL_TRIES, Backoff
 from rota.worker.dispatch.completer import Completer, EndedAttempt
 from rota.worker.dispatch.fetcher import Fetcher, PendingRequest
@@ -195,7 +195,7 @@ class Dispatcher:
             self._shut_out(error)
             if hopeless:
                 return False
-            time.sleep(_MISMATCH_DELAY)
+            primitives.sleep(_MISMATCH_DELAY)
         except Exception:
             self._drop_channel()
             self._errors += 1

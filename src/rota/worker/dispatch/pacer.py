@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import heapq
 import logging
-import threading
 from collections.abc import Iterable, Sequence
 from itertools import count
 
@@ -13,6 +12,7 @@ from rota.execution.attempt import Attempt, Reservation
 from rota.model import Released, Reserved
 from rota.rules.pacing import ClockOffset, jobs_per_slot, tolerance
 from rota.tasks.limits import LimitRegistry
+from rota.worker import primitives
 from rota.worker.slots import Slots
 
 log = logging.getLogger("rota")
@@ -28,7 +28,7 @@ class Pacer:
         self._slots = slots
         self._limits = limits
         self._offset = ClockOffset()
-        self._changed = threading.Condition()
+        self._changed = primitives.condition()
         self._heap: list[tuple[float, int, Attempt]] = []
         self._order = count()
         self._running = False
@@ -59,7 +59,7 @@ class Pacer:
                 return
             self._running = True
         try:
-            threading.Thread(target=self._serve, name="rota-pacer", daemon=True).start()
+            primitives.thread("rota-pacer", self._serve).start()
         except RuntimeError as error:
             log.error("no thread can be started: %s", error)
             self._heap, self._running = [], False

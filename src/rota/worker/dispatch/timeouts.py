@@ -17,6 +17,7 @@ from rota.model import Outcome
 from rota.rules.outcomes import decide
 from rota.rules.retry import BadWait, Polynomial
 from rota.rules.retry_policies import never
+from rota.worker import primitives
 from rota.worker.slots import Slots
 
 log = logging.getLogger("rota")
@@ -85,7 +86,7 @@ class Timeouts:
 
     def _call_policy(self, attempt: Attempt, now: float) -> None:
         attempt.deadline = now + _POLICY_TIMEOUT
-        thread = threading.Thread(target=self._decide, args=(attempt,), name="rota-timeout", daemon=True)
+        thread = primitives.thread("rota-timeout", self._decide, attempt)
         try:
             thread.start()
         except RuntimeError:

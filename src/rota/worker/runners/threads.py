@@ -13,6 +13,7 @@ from rota._utils.clock import SECOND, monotonic
 from rota.execution.attempt import Attempt, failed_to_run, perform
 from rota.execution.isolated_pool import ChildPool
 from rota.model import Outcome, Released
+from rota.worker import primitives
 from rota.worker.slots import Slots
 
 log = logging.getLogger("rota")
@@ -28,7 +29,7 @@ class Threads:
     def __init__(self, slots: Slots, start_attempts: Callable[[Sequence[Attempt]], None]) -> None:
         self._slots = slots
         self._start_attempts = start_attempts
-        self._inbox: SimpleQueue[Attempt | Dispatch | None] = SimpleQueue()
+        self._inbox: SimpleQueue[Attempt | Dispatch | None] = primitives.queue()
         self._idle: deque[None] = deque()
         """One entry per thread that is waiting for work or about to. A semaphore would add ten calls to a single job."""
         self._threads: list[threading.Thread] = []
@@ -65,15 +66,14 @@ class Threads:
         """Wait at most `timeout` seconds for the threads to end."""
         end = monotonic() + timeout
         for thread in self._threads:
-            if thread is not threading.current_thread():
+            if thread is not primitives.current_thread():
                 thread.join(max(0.0, end - monotonic()))
 
     def _spawn(self) -> bool:
         with self._starting:
             self._threads = [thread for thread in self._threads if thread.is_alive()]
-            # A daemon, so that a hung job cannot keep the process alive.
             name = f"rota-runner-{len(self._threads) + 1}"
-            thread = threading.Thread(target=self.context.copy().run, args=(self._work,), name=name, daemon=True)
+            thread = primitives.thread(name, self.context.copy().run, self._work)
             try:
                 thread.start()
             except RuntimeError as error:

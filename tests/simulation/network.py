@@ -1,0 +1,171 @@
+"""The network between a simulated worker and the real store. It delays and loses requests and replies."""
+
+from __future__ import annotations
+
+from collections import Counter, deque
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from functools import partial
+from typing import Any
+
+from rota import StoreUnavailable
+from rota.model import ClaimRequest, Completion, FinishResult
+from rota.stores.base import Store
+from simulation.kernel import Kernel, Process, Queue, Wakeup
+
+
+@dataclass(frozen=True)
+class Weather:
+    """The usual latency in seconds each way, and the chance of each fault for each message."""
+
+    latency: float = 0.0005
+    late: float = 0.0
+    lost: float = 0.0
+    stall: float = 0.0
+    """The worker's process freezes while the message is under way."""
+
+
+Observer = Callable[["Link", str, Callable[..., Any], tuple[Any, ...]], Any]
+"""Makes a call on the store. It gets the link, the method's name, the method and its positional arguments."""
+
+
+class Link:
+    """One process's `Store`. Every call goes to the real store, unless its request is lost."""
+
+    def __init__(self, kernel: Kernel, name: str, store: Store, lease: float, observer: Observer, counts: Counter[str]) -> None:
+        self.kernel = kernel
+        self.process = Process(name)
+        self.weather = Weather()
+        self.cut_until = 0.0
+        self.ahead = kernel.random.choice((1, 2))
+        self.on_reply: Callable[[object, float], None] = lambda result, took: None
+        """Called with each result, and with the seconds since the store produced it."""
+        self.observer = observer
+        self.counts = counts
+        self._store = store
+        self._lease = lease
+
+    def __getattr__(self, name: str) -> Any:
+        found = getattr(self._store, name)
+        return partial(self._call, name, found) if callable(found) else found
+
+    def twin(self) -> Link:
+        return self
+
+    def line(self) -> Channel:
+        return Channel(self, self._call("line", self._store.line))
+
+    def close(self) -> None:
+        pass
+
+    def freeze(self, seconds: float) -> None:
+        self.counts["stalls"] += 1
+        self.process.frozen_until = max(self.process.frozen_until, self.kernel.now + seconds)
+
+    def delay(self) -> float:
+        """Return the length of a fault: around a rate's tolerance, or around the lease."""
+        return self.kernel.random.uniform(0.01, self.kernel.random.choice((0.1, 1.0, 3 * self._lease)))
+
+    def travel(self, message: str) -> bool:
+        """Wait while a message is under way, and return whether it arrives."""
+        dice, weather = self.kernel.random.random, self.weather
+        seconds = weather.latency * (0.5 + dice())
+        if dice() < weather.late:
+            self.counts[f"late {message}"] += 1
+            seconds += self.delay()
+        if dice() < weather.stall:
+            self.freeze(self.delay())
+        self.kernel.sleep(seconds)
+        if self.kernel.now < self.cut_until or dice() < weather.lost:
+            self.counts[f"lost {message}"] += 1
+            return False
+        return True
+
+    def _call(self, name: str, method: Callable[..., Any], *args: Any, **options: Any) -> Any:
+        if not self.travel("requests"):
+            raise StoreUnavailable("the request was lost")
+        result, at = self.observer(self, name, partial(method, **options), args), self.kernel.now
+        if not self.travel("replies"):
+            raise StoreUnavailable("the reply was lost")
+        self.on_reply(result, self.kernel.now - at)
+        return result
+
+
+class Channel:
+    """A `WorkerChannel` whose requests run in order, even after the worker has frozen, died or closed the channel."""
+
+    hands_over = True
+    ample = wakes_one = False
+
+    def __init__(self, link: Link, real: Any) -> None:
+        self.ahead = link.ahead
+        self._link = link
+        self._real = real
+        self._requests = Queue(link.kernel)
+        self._replies: deque[FinishResult] = deque()
+        self._pending = 0
+        self._broken = False
+        self._wakeup: Wakeup | None = None
+        link.kernel.spawn(Process("server"), self._serve)
+
+    def post(self, worker: str, ends: Sequence[Completion], ask: ClaimRequest | None = None, now: None = None) -> None:
+        self._send(partial(self._link.observer, self._link, "finish", self._finish, (worker, ends, ask)))
+
+    def answered(self) -> FinishResult | None:
+        self._link.kernel.sleep(0)
+        if self._replies:
+            self._pending -= 1
+            return self._replies.popleft()
+        if self._broken:
+            raise StoreUnavailable("the connection was lost")
+        return None
+
+    def wait(self, timeout: float, bell: Any, when_rung: ClaimRequest | None = None) -> bool:
+        self._wakeup = bell
+        self._link.kernel.sleep(0)
+        if self._replies or (self._broken and self._pending):
+            return False
+        if self._pending:
+            bell.wait(timeout)
+            return False
+        notified = self._real.wait(timeout, bell, None)
+        if notified and when_rung is not None:
+            self.post(when_rung.worker, [], when_rung)
+        return notified
+
+    def close(self) -> None:
+        self._wakeup = None
+        self._requests.put(None)
+
+    def _send(self, request: Callable[[], FinishResult]) -> None:
+        self._pending += 1
+        self._requests.put(request)
+
+    def _finish(self, worker: str, ends: Sequence[Completion], ask: ClaimRequest | None) -> FinishResult:
+        self._real.post(worker, ends, ask)
+        return self._real.answered()
+
+    def _serve(self) -> None:
+        link = self._link
+        while request := self._requests.get():
+            if not link.travel("requests"):
+                self._break()
+                if link.kernel.random.random() < 0.5:
+                    link.counts["requests that outlive their connection"] += 1
+                    link.kernel.sleep(link.delay())
+                    request()
+                break
+            result = request()
+            if not link.travel("replies"):
+                self._break()
+                break
+            self._replies.append(result)
+            self._notify()
+
+    def _break(self) -> None:
+        self._broken = True
+        self._notify()
+
+    def _notify(self) -> None:
+        if self._wakeup is not None:
+            self._wakeup.notify()

@@ -1,0 +1,211 @@
+"""What the manual promises, checked against the store's rows and the calls of task functions."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any
+
+from rota import State
+from rota.model import AdmissionResult, Filter, JobRow, Reserved
+from rota.stores.base import Store
+from simulation.kernel import Kernel
+from simulation.network import Link
+
+
+@dataclass(frozen=True)
+class Bucket:
+    """A rate limit in units per second, with the tolerance in seconds that the manual states for it."""
+
+    rate: float
+    burst: int = 1
+    tolerance: float = 0.02
+
+
+@dataclass(frozen=True)
+class Spec:
+    """What was promised for a job."""
+
+    number: int
+    task: str
+    priority: int = 0
+    sequence: str | None = None
+    permits: tuple[tuple[str, int], ...] = ()
+    """The name and size of each concurrency partition."""
+    bucket: Bucket | None = None
+    cost: int = 1
+    once: bool = False
+    ranked: bool = False
+    """Whether it is claimed strictly by priority and age among the other ranked jobs."""
+
+
+@dataclass
+class Run:
+    """One call of a task function."""
+
+    id: str
+    claim: int
+    worker: str
+    at: float
+    reply: Reply | None = None
+    """The reply that reserved its start time."""
+    misses: int = 0
+    returned: bool = False
+
+
+@dataclass(eq=False)
+class Reply:
+    """A reply with reserved start times, as it reached a worker."""
+
+    link: Link
+    at: float
+    latency: float
+
+
+class Promises:
+    """Observes one simulation, and collects the broken promises in `broken`."""
+
+    def __init__(self, kernel: Kernel, store: Store, lease: float) -> None:
+        self.specs: dict[str, Spec] = {}
+        self.runs: list[Run] = []
+        self.broken: list[str] = []
+        self.trace: list[str] = []
+        self.cancelled: dict[str, int] = {}
+        """Each cancelled job's claim number at that time."""
+        self._kernel = kernel
+        self._store = store
+        self._lease = lease
+        self._renewed: dict[str, float] = {}
+        self._lapsed: set[str] = set()
+        self._reserved: dict[tuple[Link, str], tuple[Reply, int]] = {}
+        """Each job's latest reservation on a worker, and how often it has missed its start since the claim."""
+
+    def note(self, text: str) -> None:
+        self.trace.append(f"{self._kernel.now:.6f} {text}")
+
+    def require(self, holds: object, promise: str) -> None:
+        if not holds:
+            self.broken.append(promise)
+            self.note(f"BROKEN: {promise}")
+
+    def row(self, id: str) -> JobRow:
+        return self._store.get([id])[0]
+
+    def holds(self, run: Run) -> bool:
+        """Return whether the store still has the job running under this claim."""
+        row = self.row(run.id)
+        return (row.state, row.worker, row.claim) == (State.RUNNING, run.worker, run.claim)
+
+    def call(self, link: Link, name: str, method: Callable[..., Any], args: tuple[Any, ...]) -> Any:
+        """Make a worker's call on the store, and check the fence and the leases."""
+        now = self._kernel.now
+        ends = args[1] if name == "finish" else ()
+        stale = {end.id for end in ends} - {end.id for end in ends if self.holds(Run(end.id, end.claim, args[0], now))}
+        result = method(*args)
+        if name == "finish":
+            self.require(not stale & result.counted, "fence: an outcome counted without its claim")
+        elif name == "join":
+            self._renewed[args[0].id] = now
+        elif name == "beat" and result.alive:
+            if now - self._renewed[args[0]] >= self._lease:
+                self._lapsed.add(args[0])
+            self._renewed[args[0]] = now
+        if claimed := getattr(result, "claimed", None):
+            self.note(f"{link.process.name} claims {[self.specs[job.id].number for job in claimed]}")
+            self._check_claims([job.id for job in claimed])
+        if ends:
+            outcomes = [f"{self.specs[end.id].number} {type(end.outcome).__name__}" for end in ends]
+            self.note(f"{link.process.name} writes {sorted(outcomes)}")
+        if name in ("join", "leave") or (name == "reconcile" and result) or (name == "lost" and result.lost):
+            self.note(f"{link.process.name} calls {name}")
+        return result
+
+    def replied(self, link: Link, result: object, latency: float) -> None:
+        """Track the reservations that reach a worker, on which the tolerance of its starts depends."""
+        reserved = result.starts if isinstance(result, AdmissionResult) else result
+        if isinstance(reserved, Reserved):
+            reply = Reply(link, self._kernel.now, latency)
+            for id in reserved.starts:
+                self._reserved[link, id] = reply, self._reserved[link, id][1] + 1 if reserved is result else 0
+
+    def started(self, link: Link, id: str, claim: int, worker: str) -> Run:
+        spec = self.specs[id]
+        run = Run(id, claim, worker, self._kernel.now, *self._reserved.get((link, id), ()))
+        self.note(f"{link.process.name} starts {spec.number} ({spec.task}), claim {claim}")
+        self.require(self.holds(run), f"claim: job {spec.number} started without its claim")
+        earlier = [each.claim for each in self.runs if each.id == id]
+        self.require(claim not in earlier, f"claim: job {spec.number} started twice under one claim")
+        self.require(not (spec.once and earlier), f"at most once: job {spec.number} started again")
+        self.require(claim <= self.cancelled.get(id, claim), f"cancel: job {spec.number} was started after its cancellation")
+        self.runs.append(run)
+        return run
+
+    def ended(self, run: Run, abandoned: bool) -> None:
+        """Check that a job was not taken from a worker that kept its lease. A timeout or a shutdown `abandoned` it."""
+        lapsed = run.worker in self._lapsed or self._kernel.now - self._renewed[run.worker] >= self._lease
+        number = self.specs[run.id].number
+        self.require(abandoned or lapsed or self.holds(run), f"lease: job {number} was taken from a live worker")
+
+    def finish(self) -> None:
+        """Check the final state."""
+        rows = {row.id: row for row in self._store.get(list(self.specs))}
+        for id, spec in self.specs.items():
+            self._check_end(spec, rows[id], [run for run in self.runs if run.id == id])
+        if all(row.state.final for row in rows.values()):
+            self.require(not any(row.running for row in self._store.rooms()), "concurrency: a permit was never freed")
+        by_bucket = defaultdict(list)
+        for run in self.runs:
+            by_bucket[self.specs[run.id].bucket].append(run)
+        for bucket, runs in by_bucket.items():
+            if bucket is not None:
+                self._check_rate(bucket, runs)
+
+    def _check_claims(self, ids: list[str]) -> None:
+        specs = [self.specs[id] for id in ids]
+        if any(spec.permits for spec in specs):
+            running = self._store.find(Filter((State.RUNNING,)), 1000)
+            for (name, size), taken in Counter(each for row in running for each in self.specs[row.id].permits).items():
+                self.require(taken <= size, f"concurrency: {taken} jobs are claimed under {name}, whose size is {size}")
+        for spec in specs:
+            if spec.sequence is not None:
+                before = [id for id, each in self.specs.items() if each.sequence == spec.sequence and each.number < spec.number]
+                ended = all(row.state.final for row in self._store.get(before))
+                self.require(ended, f"sequence: job {spec.number} was claimed before an earlier one ended")
+        if ranks := [(-spec.priority, spec.number) for spec in specs if spec.ranked]:
+            before = [id for id, each in self.specs.items() if each.ranked and (-each.priority, each.number) < max(ranks)]
+            passed = [row for row in self._store.get(before) if row.state is State.QUEUED and not row.claim]
+            self.require(not passed, f"priority: job {max(ranks)[1]} overtook another")
+
+    def _check_end(self, spec: Spec, row: JobRow, runs: list[Run]) -> None:
+        name = f"job {spec.number}"
+        if row.state is State.SUCCEEDED:
+            last = [run for run in runs if run.returned and run.claim == row.claim]
+            self.require(last and row.result == str(row.claim), f"fence: {name} lacks the result of its last attempt")
+        elif row.state is State.FAILED:
+            self.require(spec.once, f"end: {name} failed")
+        else:
+            self.require(row.state.final and row.id in self.cancelled, f"end: {name} is {row.state.value}")
+
+    def _check_rate(self, bucket: Bucket, runs: list[Run]) -> None:
+        """Check every window between two starts. No start is exempt."""
+        replies = {run.reply for run in self.runs if run.reply is not None}
+        starts = [(run.at, run.at - _tolerance(bucket, run, replies), self.specs[run.id].cost) for run in runs]
+        for last, (closes, _, _) in enumerate(starts):
+            units, opens = 0, closes
+            for at, earliest, cost in reversed(starts[: last + 1]):
+                units, opens = units + cost, min(opens, earliest)
+                if units > bucket.burst + bucket.rate * (closes - opens):
+                    self.require(False, f"rate: {units} units started between {at:.4f} and {closes:.4f} under {bucket}")
+                    return
+
+
+def _tolerance(bucket: Bucket, run: Run, replies: set[Reply]) -> float:
+    """Return how late the manual lets this start be: the tolerance, doubled from the second miss on, plus the latency.
+
+    The latency is that of the worker's fastest reply until then, and at most half a second. Clocks may drift by 0.1 % since.
+    """
+    own = run.reply
+    assert own is not None
+    latency = min(each.latency + (own.at - each.at) / 1000 for each in replies if each.link is own.link and each.at <= own.at)
+    return bucket.tolerance * 2 ** max(0, run.misses - 1) + min(latency, 0.5)

@@ -1,0 +1,33 @@
+"""Workers keep the manual's promises under random faults. Replay a failure with `--seeds N -k WORKLOAD`."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from simulation.world import WORKLOADS, World, chaos
+
+
+@pytest.mark.parametrize("workload", WORKLOADS)
+def test_promises_hold(workload: str, seed: int) -> None:
+    World(workload, seed).check(chaos)
+
+
+def test_a_seed_replays_exactly_in_another_process() -> None:
+    trace = World("mixed", 1).run(chaos).trace
+    program = "from simulation.world import World, chaos; print(*World('mixed', 1).run(chaos).trace, sep='\\n')"
+    environment = os.environ | {"PYTHONHASHSEED": "random"}
+    replay = subprocess.run(
+        [sys.executable, "-c", program],
+        cwd=Path(__file__).parents[1],
+        env=environment,
+        capture_output=True,
+        text=True,
+        check=True,
+    )
+    assert replay.stdout.splitlines() == trace
+    assert World("mixed", 2).run(chaos).trace != trace

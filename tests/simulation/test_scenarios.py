@@ -1,0 +1,156 @@
+"""Faults at chosen moments, with exact bounds. Every scenario is also held to all of the promises."""
+
+from __future__ import annotations
+
+import pytest
+
+from rota import State
+from rota.model import Filter
+from simulation.network import Link, Weather
+from simulation.world import LEASE, World
+
+
+def running(world: World) -> int:
+    return len(world.app.store.find(Filter((State.RUNNING,)), 1000))
+
+
+def await_starts(world: World, more: int, by: Link) -> None:
+    runs, worker = world.promises.runs, world.workers[by]
+    before = len(runs)
+    world.wait_until(lambda: sum(run.worker == worker.id for run in runs[before:]) >= more, every=0.005)
+
+
+def test_a_job_of_many_leases_runs_once() -> None:
+    def scenario(world: World) -> None:
+        for _ in range(2):
+            world.enqueue("plain", 10 * LEASE)
+            world.start_worker(1)
+        world.settle()
+        assert [run.claim for run in world.promises.runs] == [1, 1]
+
+    World("plain", 0).check(scenario)
+
+
+def test_a_killed_workers_job_starts_again_when_its_lease_expires() -> None:
+    def scenario(world: World) -> None:
+        world.enqueue("plain", LEASE)
+        victim = world.start_worker(1)
+        await_starts(world, 1, by=victim)
+        world.start_worker(1)
+        world.kill(victim)
+        world.settle()
+        first, second = world.promises.runs
+        assert second.at - first.at == pytest.approx(LEASE, abs=0.1)
+
+    World("plain", 0).check(scenario)
+
+
+@pytest.mark.parametrize("wakes", ["during", "after"])
+@pytest.mark.parametrize("fails", [False, True], ids=["returns", "raises"])
+def test_a_worker_that_wakes_after_its_lease_changes_nothing_and_goes_on(fails: bool, wakes: str) -> None:
+    def scenario(world: World) -> None:
+        id = world.enqueue("plain", 2.0, fails)
+        zombie = world.start_worker(1)
+        await_starts(world, 1, by=zombie)
+        zombie.freeze(LEASE + (1 if wakes == "during" else 4))
+        other = world.start_worker(1)
+        world.settle()
+        recorded = world.promises.row(id)
+        assert (recorded.claim, recorded.worker) == (2, world.workers[other].id)
+        world.stop(other, 0)
+        world.enqueue("plain", 0)
+        world.settle()
+        assert world.promises.row(id) == recorded
+
+    World("plain", 0).check(scenario)
+
+
+@pytest.mark.parametrize("kind", ["plain", "wide"])
+def test_a_worker_that_wakes_after_its_lease_starts_no_prefetched_job(kind: str) -> None:
+    def scenario(world: World) -> None:
+        for _ in range(100):
+            world.enqueue(kind, 0.002)
+        zombie = world.start_worker(1)
+        world.wait_until(lambda: running(world) > 5)
+        world.kernel.sleep(0.002)  # until the reply has arrived
+        zombie.freeze(3 * LEASE)
+        frozen_at = world.kernel.now
+        world.start_worker(4)
+        world.settle()
+        world.kernel.sleep(3 * LEASE)
+        assert not [run for run in world.promises.runs if run.at > frozen_at + 3 * LEASE]
+
+    World(kind, 0).check(scenario)
+
+
+def test_a_rate_holds_while_workers_are_frozen_and_killed() -> None:
+    def scenario(world: World) -> None:
+        for _ in range(250):
+            world.enqueue("paced", 0)
+        for _ in range(2):
+            workers = [world.start_worker(2) for _ in range(2)]
+            for frozen, other in (workers, workers[::-1]):
+                other.freeze(0.3)  # so that the next to freeze holds the reserved start times
+                await_starts(world, 15, by=frozen)
+                frozen.freeze(0.4)
+                world.kernel.sleep(0.45)
+            for worker in workers:
+                world.kill(worker)
+        world.start_worker(2)
+        world.settle()
+        starts = [run.at for run in world.promises.runs]
+        assert max(sum(at <= each < at + 0.1 for each in starts) for at in starts) <= 100 * (0.1 + 0.02) + 1
+
+    World("rate", 0).check(scenario)
+
+
+@pytest.mark.parametrize("latency", [0.0005, 0.01])
+def test_a_backlog_drains_at_the_rate(latency: float) -> None:
+    def scenario(world: World) -> None:
+        world.set_weather(Weather(latency))
+        for _ in range(100):
+            world.enqueue("paced", 0)
+        world.start_worker(8)
+        world.settle()
+        assert world.promises.runs[-1].at - world.promises.runs[0].at == pytest.approx(0.99, abs=0.02 + 5 * latency)
+
+    World("rate", 0).check(scenario)
+
+
+def test_a_quota_in_tokens_is_used_while_workers_are_killed() -> None:
+    def scenario(world: World) -> None:
+        for _ in range(150):
+            world.enqueue("metered", 0)
+        for victim in [world.start_worker(2) for _ in range(3)][:2]:
+            world.kernel.sleep(0.5)
+            world.kill(victim)
+            world.start_worker(2)
+        since = world.kernel.now + 1
+        world.settle()
+        used = sum(world.promises.specs[run.id].cost for run in world.promises.runs if since <= run.at < since + 4)
+        assert used >= 4 * 300 - 40  # a job that straddles the end is missing
+
+    World("tokens", 0).check(scenario)
+
+
+def test_one_slot_starts_jobs_by_priority_and_age() -> None:
+    def scenario(world: World) -> None:
+        for _ in range(60):
+            world.enqueue("ranked", 0.001)
+        world.start_worker(1)
+        world.settle()
+        started = [world.promises.specs[run.id] for run in world.promises.runs]
+        assert started == sorted(started, key=lambda spec: (-spec.priority, spec.number))
+
+    World("priorities", 0).check(scenario)
+
+
+def test_a_running_job_stops_within_a_second_of_its_cancellation() -> None:
+    def scenario(world: World) -> None:
+        id = world.enqueue("plain", 1000)
+        await_starts(world, 1, by=world.start_worker(1))
+        world.cancel(id)
+        world.kernel.sleep(1 + 0.1 + 0.01)  # a heartbeat, the task's own check, and the round trips
+        assert world.promises.row(id).state is State.CANCELLED
+
+    World("plain", 0).check(scenario)

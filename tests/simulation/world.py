@@ -1,0 +1,235 @@
+"""One simulation: a workload, a fleet of real workers and a schedule of faults, all drawn from a seed."""
+
+from __future__ import annotations
+
+import logging
+import sys
+from collections import Counter
+from collections.abc import Callable
+from dataclasses import replace
+from functools import partial
+from typing import Any
+
+import pytest
+
+from rota import Limit, Rota, State, current_job
+from rota.worker import Worker
+from simulation.kernel import Kernel
+from simulation.network import Link, Weather
+from simulation.promises import Bucket, Promises, Spec
+
+LEASE = 3.0
+PATIENCE = 60.0
+"""Seconds after the last fault by which every job must have ended."""
+WORKLOADS: dict[str, tuple[str, ...]] = {
+    "plain": ("plain", "plain", "timed"),
+    "priorities": ("ranked",),
+    "sequences": ("plain", "ordered", "ordered"),
+    "once": ("once", "once", "plain"),
+    "concurrency": ("narrow", "keyed", "plain"),
+    "wide": ("wide",),
+    "rate": ("paced",),
+    "tokens": ("metered",),
+    "fair": ("plain", "plain", "plain", "fair"),
+    "mixed": ("plain", "timed", "ordered", "once", "narrow", "keyed", "paced", "metered", "fair"),
+}
+"""The kinds of job in each workload."""
+TASKS: dict[str, dict[str, Any]] = {
+    "timed": {"timeout": 0.5},
+    "once": {"at_most_once": True},
+    "narrow": {"concurrency": 2},
+    "keyed": {"concurrency": [Limit(3, name="all"), Limit(1, name="each", key=lambda number, **_: str(number % 4))]},
+    "wide": {"concurrency": 12},
+    "paced": {"rate": "100/s"},
+    "metered": {"rate": Limit("300/s", burst=50, cost=lambda cost, **_: cost)},
+}
+
+
+class RemoteApp(Rota):
+    """An app whose worker reaches the shared store through a link."""
+
+    link: Link
+
+    @property
+    def store(self) -> Any:
+        return self.link
+
+
+class World(logging.Handler):
+    """Use `check`. A scenario may `start_worker`, `enqueue`, disturb the links and `settle`."""
+
+    def __init__(self, workload: str, seed: int) -> None:
+        super().__init__(logging.ERROR)
+        self.kernel = Kernel(seed)
+        self.random = self.kernel.random
+        self.kinds = WORKLOADS[workload]
+        self.counts: Counter[str] = Counter()
+        self.workers: dict[Link, Worker] = {}
+        self.weather = Weather()
+        self.app = self._declare(Rota("memory://", history=False), None)
+        self._stopped: set[Link] = set()
+        self._name = f"workload {workload}, seed {seed}"
+
+    def check(self, scenario: Callable[[World], object]) -> None:
+        """Run the scenario, and fail if it breaks a promise. The trace goes to the captured output."""
+        if broken := self.run(scenario).broken:
+            sys.stdout.write("\n".join(self.promises.trace))
+            pytest.fail(f"{broken[0]}\n{self._name}", pytrace=False)
+
+    def run(self, scenario: Callable[[World], object]) -> Promises:
+        log = logging.getLogger("rota")
+        with self.app, self.kernel.installed():
+            self.promises = Promises(self.kernel, self.app.store, LEASE)
+            log.addHandler(self)
+            try:
+                self.kernel.run(partial(scenario, self))
+                self.promises.finish()
+            finally:
+                log.removeHandler(self)
+        return self.promises
+
+    def emit(self, record: logging.LogRecord) -> None:
+        expected = record.levelno == logging.ERROR and (not record.exc_info or isinstance(record.exc_info[1], OSError))
+        self.promises.require(expected, f"log: {self.format(record)}")
+
+    def start_worker(self, concurrency: int) -> Link:
+        name = f"w{self.counts['workers']}"
+        self.counts["workers"] += 1
+        link = Link(self.kernel, name, self.app.store, LEASE, self.promises.call, self.counts)
+        link.weather, link.on_reply = self.weather, partial(self.promises.replied, link)
+        app = self._declare(RemoteApp("memory://", history=False), link)
+        app.link = link
+        self.workers[link] = worker = Worker(app, name=name, concurrency=concurrency, lease=LEASE, poll=1)
+        self.kernel.spawn(link.process, worker.start)
+        return link
+
+    def enqueue(self, kind: str, seconds: float, fails: bool = False) -> str:
+        """Enqueue a job that runs for this long. One that `fails` does so at its first attempt."""
+        number = len(self.promises.specs)
+        spec = self._spec(number, kind)
+        options = {"priority": spec.priority, "sequence": spec.sequence, "fair": number % 3 if kind == "fair" else None}
+        id = self.app.tasks[kind].using(**options).enqueue(number=number, seconds=seconds, fails=fails, cost=spec.cost).id
+        self.promises.specs[id] = spec
+        return id
+
+    def cancel(self, id: str) -> None:
+        state = self.app.cancel(id)
+        self.promises.note(f"cancel of {self.promises.specs[id].number} returns {state.value}")
+        if state in (State.CANCELLED, State.RUNNING):
+            self.counts["cancels"] += 1
+            self.promises.cancelled.setdefault(id, self.promises.row(id).claim if state is State.RUNNING else 0)
+
+    def kill(self, link: Link) -> None:
+        self.counts["kills"] += 1
+        link.process.kill()
+        del self.workers[link]
+
+    def stop(self, link: Link, timeout: float) -> None:
+        self.counts["shutdowns"] += 1
+        self._stopped.add(link)
+        self.kernel.spawn(link.process, partial(self.workers.pop(link).request_stop, timeout))
+
+    def set_weather(self, weather: Weather) -> None:
+        self.weather = weather
+        for link in (*self.workers, *self._stopped):
+            link.weather = weather
+
+    def wait_until(self, condition: Callable[[], object], every: float = 0.001) -> None:
+        until = self.kernel.now + PATIENCE
+        while not condition():
+            assert self.kernel.now < until, self._name
+            self.kernel.sleep(every)
+
+    def settle(self) -> None:
+        """End the faults, and wait until every job has ended or the patience has run out."""
+        self.set_weather(Weather(self.weather.latency))
+        until, ids = self.kernel.now + PATIENCE, list(self.promises.specs)
+        while self.kernel.now < until and (ids := [row.id for row in self.app.store.get(ids) if not row.state.final]):
+            self.kernel.sleep(0.25)
+
+    def _spec(self, number: int, kind: str) -> Spec:
+        spec = Spec(number, kind)
+        changes: dict[str, dict[str, Any]] = {
+            "ranked": {"ranked": True, "priority": self.random.randrange(3)},
+            "ordered": {"sequence": f"s{number % 3}", "priority": self.random.randrange(3)},
+            "once": {"once": True},
+            "narrow": {"permits": (("narrow", 2),)},
+            "keyed": {"permits": (("all", 3), (f"each {number % 4}", 1))},
+            "wide": {"permits": (("wide", 12),)},
+            "paced": {"bucket": Bucket(100)},
+            "metered": {"bucket": Bucket(300, 50, 0.1), "cost": self.random.choice((2, 10, 40))},
+        }
+        return replace(spec, **changes.get(kind, {}))
+
+    def _declare(self, app: Any, link: Link | None) -> Any:
+        def work(number: int, seconds: float, fails: bool, cost: int) -> int:
+            assert link is not None
+            return self._work(link, seconds, fails)
+
+        for kind in dict.fromkeys(self.kinds):
+            retries = {} if kind == "once" else {"max_attempts": 100, "retry": 0.05}
+            app.task(work, name=kind, keep_result=True, **retries, **TASKS.get(kind, {}))
+        return app
+
+    def _work(self, link: Link, seconds: float, fails: bool) -> int:
+        job = current_job()
+        run = self.promises.started(link, job.id, job.attempt + job.excused, job.worker)
+        timed = job.task == "timed"
+        until = self.kernel.now + (min(seconds, 0.1) if timed and job.attempt > 1 else seconds)
+        heeds = run.claim % 2 and not timed
+        while (left := until - self.kernel.now) > 0:
+            self.kernel.sleep(min(left, 0.1))
+            if heeds and job.should_stop:
+                fails = True
+                break
+        else:
+            fails = fails and job.attempt == 1
+        self.promises.ended(run, abandoned=timed or link in self._stopped)
+        if fails:
+            raise OSError("the job failed")
+        run.returned = True
+        return run.claim
+
+
+def chaos(world: World) -> None:
+    """Run a random workload under random faults."""
+    dice = world.random
+
+    def enqueue(jobs: int) -> None:
+        for _ in range(jobs):
+            seconds = dice.uniform(0, dice.choice((longest, longest, 0.002))) if dice.random() < 0.98 else 1.5 * LEASE
+            world.enqueue(dice.choice(world.kinds), seconds, fails=dice.random() < 0.1)
+
+    def start_worker() -> None:
+        world.start_worker(dice.choice((1, 2, 4, 8)))
+
+    longest = dice.choice((0.002, 0.05, 0.5))
+    world.set_weather(Weather(dice.choice((0.0005, 0.005)), *(dice.choice((0, 0.005, 0.03)) for _ in range(3))))
+    enqueue(40)
+    for _ in range(dice.randint(2, 3)):
+        start_worker()
+    for _ in range(8):
+        world.kernel.sleep(dice.uniform(0, dice.choice((0.1, 2.0))))
+        if "ranked" not in world.kinds:  # a claim may pass a new job for up to a second
+            enqueue(dice.choice((0, 3, 12)))
+        world.kernel.sleep(dice.uniform(0, 0.05))
+        link = dice.choice(list(world.workers))
+        fault = dice.choice(("freeze", "freeze", "cut", "kill", "stop", "cancel"))
+        world.promises.note(f"{fault} {link.process.name}")
+        match fault:
+            case "freeze":
+                link.freeze(link.delay())
+            case "cut":
+                world.counts["outages"] += 1
+                link.cut_until = world.kernel.now + link.delay()
+            case "kill":
+                world.kill(link)
+                start_worker()
+            case "stop":
+                world.stop(link, dice.choice((0.0, 1.0)))
+                start_worker()
+            case _:
+                ids = [id for id in world.promises.specs if not world.promises.row(id).state.final]
+                for id in dice.sample(ids, min(3, len(ids))):
+                    world.cancel(id)
+    world.settle()
