@@ -20,6 +20,8 @@ from rota.admin.redaction import Redactor
 from rota.cli.group import rota
 from rota.codec.previews import Cut
 from rota.model import NewJob
+from rota.stores.fallback import extended
+from rota.stores.previews import previews
 
 SIZE, COUNT = 500_000, 12
 
@@ -143,3 +145,19 @@ def test_every_input_refuses_deep_nesting_and_repeated_keys(app: Rota, store_url
     for args in (("jobs", "signal", job.id, "go", typed), ("send", "take", typed), ("send", "take", "--json-args", typed)):
         result = command(store_url, *args)
         assert (result.exit_code, problem in result.output) == (2, True), args[:2]
+
+
+@pytest.mark.all_stores
+def test_a_result_that_many_followers_share_is_cut(app: Rota) -> None:
+    @app.task(name="make", keep_result=True)
+    def make() -> str:
+        return "x" * SIZE
+
+    @app.task(name="use")
+    def use(text: str) -> None: ...
+
+    parent = make.enqueue()
+    followers = [use.using(delay=3_600).enqueue(parent.output) for _ in range(3)]
+    app.drain()
+    [link] = extended(previews(app.store)).links(followers[0].id, 5)
+    assert (type(link.result), link.result) == (Cut, '"' + "x" * 1_999)

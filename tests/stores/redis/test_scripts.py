@@ -14,7 +14,7 @@ from support.redis_servers import RedisServer, serving
 
 FOLDER = Path(package.__file__).parent / "scripts"
 NAMES = sorted(path.stem for path in FOLDER.glob("*.lua"))
-GIVEN = frozenset({"KEYS", "ARGV", "ipairs", "next", "pairs", "tonumber", "select", "unpack"})
+GIVEN = frozenset({"KEYS", "ARGV", "ipairs", "next", "pairs", "tonumber", "type", "select", "unpack"})
 """What Lua and the server bring, of what is not named behind a dot or a colon."""
 WORDS = frozenset({"function", "and", "or", "not", "if", "return", "in", "while"})
 USED = re.compile(r"(?<![\w.:])([A-Z][A-Z_]+|[a-z_]+(?=\())(?!\w)")

@@ -9,6 +9,7 @@ from rota.errors import JobNotFound, MoveRefused
 from rota.model import Again, Claimed, Failed, Link, Outcome, Snoozed, State, Succeeded, Transition
 from rota.rules.steps import ERROR, GATHER, SIGNAL, STREAM, stored_name
 from rota.stores.base import ExtendedStore, Store
+from rota.stores.base.extended import PREVIEW_LENGTH
 from rota.stores.fallback import extended
 from rota.testing.contract.helpers import (
     BROKEN,
@@ -53,6 +54,27 @@ def stored(store: ExtendedStore, id: str, name: str) -> list[tuple[int, str | No
 
 
 class Signals:
+    def test_early_signals_are_measured_until_the_job_asks_for_them(self, store: Store) -> None:
+        store = having(store, "signal", "early_signal_bytes")
+        worker, other = join(store), stored_name("other", SIGNAL)
+        job = running(store, worker)
+        assert store.signal(job.id, OK, '"é"', NOW)
+        assert emit(store, worker, job, 1)
+        assert (store.early_signal_bytes(job.id, other), store.early_signal_bytes(job.id, OK)) == (4, None)
+        assert store.save_step(worker, job.id, job.claim, OK, "{}", now=NOW)
+        assert store.early_signal_bytes(job.id, other) == 0
+
+    def test_a_preview_has_the_beginning_of_a_large_value(self, store: Store) -> None:
+        store = having(store, "signal", "preview_reader")
+        worker, large = join(store), f'"{"😀" * 10 * PREVIEW_LENGTH}"'
+        job = waiting_for_ok(store, worker)
+        assert store.signal(job.id, OK, large, NOW)
+        reader = store.preview_reader()
+        text = reader.links(job.id, 2, OK)[1].result or ""
+        assert large.startswith(text)
+        assert PREVIEW_LENGTH < len(text) < len(large)
+        assert (reader.steps(job.id), reader.get([job.id])) == (store.steps(job.id), store.get([job.id]))
+
     @pytest.mark.parametrize("outcome", LISTENS, ids=["deadline", "for ever"])
     @pytest.mark.parametrize("while_running", [False, True])
     def test_signal_wakes_a_job_that_listens_once(self, store: Store, outcome: Snoozed, while_running: bool) -> None:
