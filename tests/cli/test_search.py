@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import importlib
 import json
 import logging
 from collections.abc import Iterator
@@ -12,6 +13,7 @@ from click.testing import CliRunner, Result
 
 from rota import Rota
 from rota.cli.group import rota
+from rota.cli.group import rota as rota_command
 from support.app_helpers import states
 
 
@@ -104,3 +106,13 @@ def test_a_page_of_the_listing_is_not_widened_to_every_job(app: Rota, option: st
     refused = run(app, "jobs", "--task", "ship", option, "1" if option == "--limit" else jobs[1].id, "cancel", "--yes")
     assert (refused.exit_code, f"{option} before `cancel`" in refused.output, states(*jobs)) == (2, True, ["queued"] * 2)
     assert "cancelled 2 of 2 jobs" in run(app, "jobs", "--task", "ship", "--limit", "2", "cancel", "--yes").output
+
+
+def test_a_fairness_key_from_a_secret_argument_is_hidden(tmp_path, monkeypatch):
+    source = f"from rota import Rota\napp = Rota('sqlite:///{tmp_path}/jobs.db')\n"
+    (tmp_path / "keyed.py").write_text(source + "@app.task(fair=lambda token: token)\ndef call(token: str): ...\n")
+    monkeypatch.syspath_prepend(tmp_path)
+    with importlib.import_module("keyed").app as app:
+        job = app.tasks["keyed.call"].enqueue("hunter2")
+        shown = CliRunner().invoke(rota_command, ["jobs", "show", job.id, "--app", "keyed:app"]).output
+    assert ("fair" in shown, "hunter2" in shown) == (True, False)

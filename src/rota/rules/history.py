@@ -118,7 +118,7 @@ def roll_up(
             for step in RETENTION:
                 gains.setdefault((step, scope, floor(at, step)), []).append(cell)
 
-    ran = {pair for pair, (_, total) in pairs.items() if total.run.count}
+    ran = {pair for pair, (_, total) in pairs.items() if _has_run(total)}
     ran_queues = {queue for queue, _ in ran}
 
     def queue_name(queue: str, at: Micros, has_run: bool = False) -> str:
@@ -128,7 +128,7 @@ def roll_up(
 
     for (at, queue, task), parts in sorted(minutes.items()):
         activity = Activity.merge(parts)
-        name = queue_name(queue, at, has_run := bool(activity.run.count))
+        name = queue_name(queue, at, has_run := _has_run(activity))
         is_free = len(ran) < MAX_NAMES if has_run else len(pairs) - len(ran) < _MAX_STRAYS
         pair = (name, task if is_free or (name, task) in pairs else OTHER)
         if has_run:
@@ -147,6 +147,10 @@ def roll_up(
     entries = [(at, queue, task, total) for (queue, task), (at, total) in pairs.items()]
     recent = dict(list(writers.items())[-_MAX_WRITERS:])
     return Index(queues, entries, recent), {key: Cell.merge(cells) for key, cells in gains.items()}
+
+
+def _has_run(activity: Activity) -> bool:
+    return bool(activity.run.count or activity.succeeded)
 
 
 def expire(index: Index, now: Micros) -> tuple[Index, list[HistoryRange]]:

@@ -129,6 +129,7 @@ def _redacted(row: JobRow, redactor: Redactor) -> JobRow:
         row,
         args=_masked(row.args, redactor.arguments(row)),
         context=row.context and _masked(row.context, redactor.payload(row.context)),
+        fair=row.fair and redactor.fair_key(row.fair),
         result=row.result and _masked(row.result, redactor.result(row)),
     )
 
@@ -191,7 +192,7 @@ def show(ctx: click.Context, id: str, as_json: bool) -> None:
     names = worker_labels(app.store, {each.worker for each in attempts if each.worker}, app.workers())
     shown = _redacted(cut_job(row, _MAX_READ), Redactor(app.tasks))
     _print_job(shown, marks.warnings, names, current_time(app), target_arguments(ctx))
-    _print_parents(row, parents, links, predecessor)
+    _print_parents(shown, parents, links, predecessor)
     _print_steps(steps, earlier, marks)
     for each in attempts:
         _print_attempt(each, names)
