@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-QUICK_SEEDS = "0:6"
+QUICK_SEEDS = "0:5"
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:

@@ -168,6 +168,13 @@ class Event:
 class Wakeup(Event):
     notify = Event.set
 
+    def __init__(self, kernel: Kernel) -> None:
+        super().__init__(kernel)
+        self._hash = kernel.random.getrandbits(32)
+
+    def __hash__(self) -> int:
+        return self._hash  # the store notifies a set of these, whose order must not depend on their addresses
+
     def wait(self, timeout: float | None = None) -> bool:
         notified = super().wait(timeout)
         self.clear()

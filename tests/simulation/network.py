@@ -40,6 +40,8 @@ class Link:
         self.ahead = kernel.random.choice((1, 2))
         self.on_reply: Callable[[object, float], None] = lambda result, took: None
         """Called with each result, and with the seconds since the store produced it."""
+        self.script: Callable[[str, str], float | None] = lambda call, message: 0.0
+        """Returns the extra seconds for "requests" or "replies" of a store method, or `None` to lose the message."""
         self.observer = observer
         self.counts = counts
         self._store = store
@@ -66,26 +68,27 @@ class Link:
         """Return the length of a fault: around a rate's tolerance, or around the lease."""
         return self.kernel.random.uniform(0.01, self.kernel.random.choice((0.1, 1.0, 3 * self._lease)))
 
-    def travel(self, message: str) -> bool:
+    def travel(self, call: str, message: str) -> bool:
         """Wait while a message is under way, and return whether it arrives."""
         dice, weather = self.kernel.random.random, self.weather
-        seconds = weather.latency * (0.5 + dice())
+        extra = self.script(call, message)
+        seconds = weather.latency * (0.5 + dice()) + (extra or 0.0)
         if dice() < weather.late:
             self.counts[f"late {message}"] += 1
             seconds += self.delay()
         if dice() < weather.stall:
             self.freeze(self.delay())
         self.kernel.sleep(seconds)
-        if self.kernel.now < self.cut_until or dice() < weather.lost:
+        if extra is None or self.kernel.now < self.cut_until or dice() < weather.lost:
             self.counts[f"lost {message}"] += 1
             return False
         return True
 
     def _call(self, name: str, method: Callable[..., Any], *args: Any, **options: Any) -> Any:
-        if not self.travel("requests"):
+        if not self.travel(name, "requests"):
             raise StoreUnavailable("the request was lost")
         result, at = self.observer(self, name, partial(method, **options), args), self.kernel.now
-        if not self.travel("replies"):
+        if not self.travel(name, "replies"):
             raise StoreUnavailable("the reply was lost")
         self.on_reply(result, self.kernel.now - at)
         return result
@@ -148,7 +151,7 @@ class Channel:
     def _serve(self) -> None:
         link = self._link
         while request := self._requests.get():
-            if not link.travel("requests"):
+            if not link.travel("finish", "requests"):
                 self._break()
                 if link.kernel.random.random() < 0.5:
                     link.counts["requests that outlive their connection"] += 1
@@ -156,7 +159,7 @@ class Channel:
                     request()
                 break
             result = request()
-            if not link.travel("replies"):
+            if not link.travel("finish", "replies"):
                 self._break()
                 break
             self._replies.append(result)

@@ -52,6 +52,8 @@ class Run:
     """The reply that reserved its start time."""
     misses: int = 0
     returned: bool = False
+    abandoned: bool = False
+    """Whether a timeout or a shutdown may have ended its attempt first."""
 
 
 @dataclass(eq=False)
@@ -78,6 +80,7 @@ class Promises:
         self._lease = lease
         self._renewed: dict[str, float] = {}
         self._lapsed: set[str] = set()
+        self._last_start: dict[Bucket, int] = {}
         self._reserved: dict[tuple[Link, str], tuple[Reply, int]] = {}
         """Each job's latest reservation on a worker, and how often it has missed its start since the claim."""
 
@@ -107,6 +110,8 @@ class Promises:
             self.require(not stale & result.counted, "fence: an outcome counted without its claim")
         elif name == "join":
             self._renewed[args[0].id] = now
+        elif name == "leave":
+            self._lapsed.add(args[0])
         elif name == "beat" and result.alive:
             if now - self._renewed[args[0]] >= self._lease:
                 self._lapsed.add(args[0])
@@ -114,6 +119,8 @@ class Promises:
         if claimed := getattr(result, "claimed", None):
             self.note(f"{link.process.name} claims {[self.specs[job.id].number for job in claimed]}")
             self._check_claims([job.id for job in claimed])
+        if isinstance(reserved := result.starts if name == "admit" else result, Reserved):
+            self._check_spacing(reserved)
         if ends:
             outcomes = [f"{self.specs[end.id].number} {type(end.outcome).__name__}" for end in ends]
             self.note(f"{link.process.name} writes {sorted(outcomes)}")
@@ -134,18 +141,21 @@ class Promises:
         run = Run(id, claim, worker, self._kernel.now, *self._reserved.get((link, id), ()))
         self.note(f"{link.process.name} starts {spec.number} ({spec.task}), claim {claim}")
         self.require(self.holds(run), f"claim: job {spec.number} started without its claim")
-        earlier = [each.claim for each in self.runs if each.id == id]
-        self.require(claim not in earlier, f"claim: job {spec.number} started twice under one claim")
+        earlier = [each for each in self.runs if each.id == id]
+        lost = [each for each in earlier if each.returned and not self._may_lose(each)]
+        self.require(not lost, f"outcome: job {spec.number} started again after it succeeded on a live worker")
+        self.require(all(each.claim != claim for each in earlier), f"claim: job {spec.number} started twice under one claim")
         self.require(not (spec.once and earlier), f"at most once: job {spec.number} started again")
         self.require(claim <= self.cancelled.get(id, claim), f"cancel: job {spec.number} was started after its cancellation")
         self.runs.append(run)
         return run
 
-    def ended(self, run: Run, abandoned: bool) -> None:
-        """Check that a job was not taken from a worker that kept its lease. A timeout or a shutdown `abandoned` it."""
-        lapsed = run.worker in self._lapsed or self._kernel.now - self._renewed[run.worker] >= self._lease
+    def ended(self, run: Run) -> None:
         number = self.specs[run.id].number
-        self.require(abandoned or lapsed or self.holds(run), f"lease: job {number} was taken from a live worker")
+        self.require(self._may_lose(run) or self.holds(run), f"lease: job {number} was taken from a live worker")
+
+    def _may_lose(self, run: Run) -> bool:
+        return run.abandoned or run.worker in self._lapsed or self._kernel.now - self._renewed[run.worker] >= self._lease
 
     def finish(self) -> None:
         """Check the final state."""
@@ -176,6 +186,12 @@ class Promises:
             before = [id for id, each in self.specs.items() if each.ranked and (-each.priority, each.number) < max(ranks)]
             passed = [row for row in self._store.get(before) if row.state is State.QUEUED and not row.claim]
             self.require(not passed, f"priority: job {max(ranks)[1]} overtook another")
+
+    def _check_spacing(self, reserved: Reserved) -> None:
+        for id, at in sorted(reserved.starts.items(), key=lambda item: item[1]):
+            if (bucket := self.specs[id].bucket) is not None and bucket.burst == 1:
+                gap, self._last_start[bucket] = at - self._last_start.get(bucket, 0), at
+                self.require(gap >= 1_000_000 / bucket.rate, f"rate: two start times are {gap} µs apart under {bucket}")
 
     def _check_end(self, spec: Spec, row: JobRow, runs: list[Run]) -> None:
         name = f"job {spec.number}"

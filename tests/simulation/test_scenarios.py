@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from itertools import count
+
 import pytest
 
 from rota import State
@@ -81,6 +83,90 @@ def test_a_worker_that_wakes_after_its_lease_starts_no_prefetched_job(kind: str)
         assert not [run for run in world.promises.runs if run.at > frozen_at + 3 * LEASE]
 
     World(kind, 0).check(scenario)
+
+
+@pytest.mark.parametrize("fault", ["freeze", "outage", "loss"])
+@pytest.mark.parametrize("kind", ["plain", "once", "narrow"])
+def test_a_fault_at_each_message_of_a_job(kind: str, fault: str) -> None:
+    """A freeze or an outage outlasts the lease. The message of an outage arrives after the worker has rejoined."""
+
+    def scenario(world: World) -> None:
+        def script(call: str, message: str) -> float | None:
+            if call not in ("finish", "admit", "record_starts") or next(messages) != position:
+                return 0.0
+            world.start_worker(1)
+            if fault == "freeze":
+                victim.freeze(2 * LEASE)
+            elif fault == "outage":
+                victim.cut_until = world.kernel.now + 2 * LEASE - 1
+            return {"freeze": 0.0, "outage": 2 * LEASE, "loss": None}[fault]
+
+        messages = count()
+        world.enqueue(kind, 0.01)
+        victim = world.start_worker(1)
+        victim.script = script
+        world.kernel.sleep(2 * LEASE + 0.5)
+        world.settle()
+
+    for position in range(4):
+        World("once" if kind == "once" else "concurrency" if kind == "narrow" else "plain", position).check(scenario)
+
+
+def test_a_job_that_was_rescued_before_the_record_of_its_start_runs_once() -> None:
+    def scenario(world: World) -> None:
+        def script(call: str, message: str) -> float:
+            if (call, message) == ("record_starts", "requests") and not world.app.store.attempts(id):
+                world.app.store.expire(world.workers[link].id)  # as after a failover, the worker has no reason for doubt
+                world.app.store.lost(1)
+            return 0.0
+
+        id = world.enqueue("once", 0)
+        link = world.start_worker(1)
+        link.script = script
+        world.settle()
+        assert [run.claim for run in world.promises.runs] == [2]
+
+    World("once", 0).check(scenario)
+
+
+@pytest.mark.parametrize("rejoins", [False, True], ids=["join", "rejoin"])
+def test_a_lease_counts_from_the_join_and_not_from_its_reply(rejoins: bool) -> None:
+    def scenario(world: World) -> None:
+        def script(call: str, message: str) -> float | None:
+            if (call, message) == ("join", "replies"):
+                joins.append(world.kernel.now)
+                return LEASE / 2
+            return None if call == "beat" and joins else 0.0
+
+        joins: list[float] = []
+        link = world.start_worker(1)
+        if rejoins:
+            world.kernel.sleep(0.1)
+            world.app.store.leave(world.workers[link].id)
+        link.script = script
+        world.wait_until(lambda: joins)
+        world.start_worker(1)
+        world.kernel.sleep(LEASE - 0.3)
+        for _ in range(200):
+            world.enqueue("plain", 0.005)
+        world.kernel.sleep(1)
+        world.kill(link)
+        world.settle()
+
+    World("plain", 0).check(scenario)
+
+
+def test_a_later_reconciliation_spares_the_jobs_of_a_pending_claim() -> None:
+    def scenario(world: World) -> None:
+        link = world.start_worker(1)
+        link.script = lambda call, message: next(delays, 0.3) if (call, message) == ("finish", "replies") else 0.0
+        delays = iter([None])  # the worker reconciles now, and again after five seconds
+        for _ in range(60):
+            world.enqueue("plain", 0.2)
+        world.settle()
+        assert len(world.promises.runs) == 60
+
+    World("plain", 0).check(scenario)
 
 
 def test_a_rate_holds_while_workers_are_frozen_and_killed() -> None:

@@ -184,7 +184,8 @@ class World(logging.Handler):
                 break
         else:
             fails = fails and job.attempt == 1
-        self.promises.ended(run, abandoned=timed or link in self._stopped)
+        run.abandoned = timed or link in self._stopped
+        self.promises.ended(run)
         if fails:
             raise OSError("the job failed")
         run.returned = True

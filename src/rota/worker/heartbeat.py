@@ -213,8 +213,9 @@ class Heartbeat:
         """Rejoin under a new id after the lease was lost. The jobs in flight now belong to other workers."""
         self._store.declare(declarations(self._app.tasks.values()))  # the store may have been emptied or restored
         row = self._registration.new_row()
+        before = monotonic()
         self._store.join(row, self._app.now())
-        self._registration.activate(row)
+        self._registration.activate(row, before)
         self._liveness.joined(row.id)
         log.warning(
             "this worker's lease was lost (it was stalled for too long, or the store was reset): rejoined with a new id"

@@ -65,10 +65,11 @@ class Registration:
         """Return a copy of the row with a new id. Join the store with it, then `activate` it."""
         return msgspec.structs.replace(self.row, id=primitives.worker_id())
 
-    def activate(self, row: WorkerRow) -> None:
+    def activate(self, row: WorkerRow, joined_at: float = -math.inf) -> None:
+        """Use this row. Its lease counts from `joined_at`, when the request to join was sent: the reply may have been slow."""
         self.row = row
         self.needs_rejoin = False
-        self.renewed_at = monotonic()
+        self.renewed_at = joined_at
 
     def owns(self, worker: str) -> bool:
         """Return whether jobs claimed under this id certainly still belong to this worker."""

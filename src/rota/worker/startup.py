@@ -11,6 +11,7 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
+from rota._utils.clock import monotonic
 from rota.codec import message_of
 from rota.errors import StoreSealed, StoreUnavailable
 from rota.execution.limit_changes import PermitBackfill, StaleHolds
@@ -53,8 +54,9 @@ def join_store(app: App, registration: Registration, stopping: threading.Event) 
                 store.declare(declarations(app.tasks.values()))
                 _begin_starts(app, store, registration)
                 limit_changes = _begin_limit_changes(app, store)
+                before = monotonic()
                 store.join(registration.row, app.now())
-                registration.activate(registration.row)
+                registration.activate(registration.row, before)
             except BaseException:
                 if channel is not None:
                     channel.close()
