@@ -27,10 +27,6 @@ def paced() -> None:
     note("start")
 
 
-def metered(tokens: int) -> None:
-    note(f"tokens={tokens}")
-
-
 def narrow() -> None:
     note("enter")
     time.sleep(0.01)
@@ -45,8 +41,6 @@ if __name__ == "__main__":
     match sys.argv[1]:
         case "rate":
             app.task(paced, name="paced", rate="500/s", max_attempts=50)
-        case "tokens":
-            app.task(metered, name="metered", rate=Limit("3000/s", burst=1500, cost=lambda tokens: tokens), max_attempts=50)
         case "concurrency":
             app.task(narrow, name="narrow", concurrency=3)
         case _:

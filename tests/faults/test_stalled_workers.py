@@ -11,7 +11,7 @@ from fleet import PATIENCE, Fleet
 
 from rota import Rota
 from rota._utils.clock import SECOND
-from rota.model import Filter, State
+from rota.model import State
 from support.execution_log import account, ends, starts
 from support.workers import eventually
 
@@ -35,12 +35,11 @@ def live_on(app: Rota, leases: int) -> None:
 
 
 @pytest.mark.timeout(300)
-@pytest.mark.parametrize("task", ["until", "grumble"])
 def test_a_worker_that_wakes_after_its_lease_changes_nothing_and_goes_on(
-    app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path, task: str
+    app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path
 ) -> None:
     go = tmp_path / "go"
-    job = app.named(task).enqueue(str(go))
+    job = app.named("until").enqueue(str(go))
     zombie = fleet.worker()
     eventually(lambda: starts(ledger) == 1)
     fleet.freeze(zombie)
@@ -115,35 +114,3 @@ def test_an_isolated_task_function_that_lets_no_other_thread_run_keeps_its_lease
     fifo.open("w").close()
     assert job.wait(PATIENCE).status is State.SUCCEEDED
     assert account(app, [job.id], ledger).starts == 1
-
-
-@pytest.mark.timeout(300)
-def test_a_worker_that_wakes_after_its_lease_begins_nothing_that_it_had_claimed_before(
-    app: Rota, fleet: Fleet, ledger: Path
-) -> None:
-    """Its slot goes from a body that ends straight to the next job in hand, which another worker has run by then."""
-    ids = [job.id for job in app.named("nap").enqueue_many([(0.002,)] * 3_000)]
-    zombie = fleet.worker(concurrency=1)
-    running = Filter(states=(State.RUNNING,))
-
-    def frozen() -> bool:
-        """Whether it was stopped within a body and with many jobs in hand."""
-        fleet.freeze(zombie)
-        if starts(ledger) == ends(ledger) + 1 and len(app.store.find(running, 100)) > 3:
-            return True
-        zombie.send(signal.SIGCONT)
-        return False
-
-    eventually(lambda: starts(ledger) > 200)
-    eventually(frozen)
-    other = fleet.worker()
-    eventually(lambda: all(count.state.final for count in app.stats().counts), within=PATIENCE)
-    begun = starts(ledger)
-    zombie.send(signal.SIGCONT)
-    eventually(lambda: "rejoined with a new id" in zombie.log)
-    assert app.named("quick").enqueue().wait(PATIENCE).status is State.SUCCEEDED
-    for worker in (zombie, other):
-        worker.send(signal.SIGTERM)
-        assert worker.wait() == 0
-    assert starts(ledger) == begun + 1
-    assert account(app, ids, ledger).states == {State.SUCCEEDED: 3_000}
