@@ -161,10 +161,10 @@ def test_a_later_reconciliation_spares_the_jobs_of_a_pending_claim() -> None:
         link = world.start_worker(1)
         link.script = lambda call, message: next(delays, 0.3) if (call, message) == ("finish", "replies") else 0.0
         delays = iter([None])  # the worker reconciles now, and again after five seconds
-        for _ in range(60):
-            world.enqueue("plain", 0.2)
+        world.kernel.sleep(4.9)
+        world.enqueue("plain", 0)
         world.settle()
-        assert len(world.promises.runs) == 60
+        assert [run.claim for run in world.promises.runs] == [1]
 
     World("plain", 0).check(scenario)
 
