@@ -11,7 +11,6 @@ from typing import Any, TypeVar
 from asgiref.sync import sync_to_async
 from django.db import DatabaseError, connections, transaction
 
-from rota._utils.clock import monotonic_ns
 from rota.app.signals import DeferredSignal
 from rota.app.step_scope import DeferredStep
 from rota.django import sandbox
@@ -81,7 +80,7 @@ def _open_transactions() -> list[Any]:
 
 
 def _perform(attempt: Attempt) -> Outcome:
-    attempt.started = monotonic_ns()
+    attempt.start_clock(timed=False)
     with ExitStack() as stack:
         for connection in _open_transactions():
             stack.enter_context(_savepoint(connection))

@@ -119,13 +119,15 @@ class _LostAttempt:
     """Stands in for the attempt of a lost worker in a `CurrentJob`."""
 
     stop: str | None = None
-    stop_noticed = False
-    progress: str | None = None
     started_at: int | None = None
     worker = ""
 
     def __init__(self, store: Store) -> None:
         self._store = store
+
+    def notice_stop(self) -> None: ...
+    def report_progress(self, progress: str) -> None: ...
+    def note_wait(self) -> None: ...
 
     def link_store(self) -> WorkflowStore:
         return extended(self._store)

@@ -10,6 +10,7 @@ import threading
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from contextvars import copy_context
+from enum import Enum, auto
 from typing import Any
 
 from msgspec import UNSET, Struct
@@ -49,6 +50,20 @@ SHUTDOWN = "shutdown"
 MISSED = "missed"
 
 
+class Phase(Enum):
+    """How far an attempt has got. It can end in any phase, and then keeps it. Most attempts need no record of their start."""
+
+    CLAIMED = auto()
+    START_SENT = auto()
+    """The store may have recorded the start."""
+    START_RECORDED = auto()
+    RUNNING = auto()
+    """The task function may have been called."""
+
+
+_CLAIMED, _RUNNING = Phase.CLAIMED, Phase.RUNNING  # looking up a member is slow, and every job needs these
+
+
 class Reservation(Struct, frozen=True):
     """A job's reserved start under rate limits."""
 
@@ -70,9 +85,15 @@ class Reservation(Struct, frozen=True):
 
 
 class Attempt:
-    """The state of a claimed job in a worker: its task, timing, stop request and progress."""
+    """The state of a claimed job in a worker: its task, phase, timing, stop request and progress.
+
+    Any thread may read the fields, but only this module assigns them. The phase and the stop request change under one lock, so
+    an attempt never begins to run after a stop request.
+    """
 
     __slots__ = (
+        "_lock",
+        "_phase_before",
         "_steps",
         "cancel",
         "caught",
@@ -83,8 +104,8 @@ class Attempt:
         "flow",
         "interrupted",
         "job",
-        "may_have_run",
         "permits",
+        "phase",
         "progress",
         "raised",
         "remote_error",
@@ -93,8 +114,6 @@ class Attempt:
         "spent",
         "start_by",
         "start_error",
-        "start_recorded",
-        "start_sent",
         "started",
         "started_at",
         "stop",
@@ -106,10 +125,22 @@ class Attempt:
         "wrapped",
     )  # fmt: skip
 
-    def __init__(self, job: Claimed, task: Task[..., Any, Any], worker: str = "") -> None:
+    def __init__(
+        self,
+        job: Claimed,
+        task: Task[..., Any, Any],
+        worker: str = "",
+        permits: Permits = (),
+        start_error: Exception | None = None,
+        started_at: Micros | None = None,
+    ) -> None:
         self.job = job
         self.task = task
         self.worker = worker
+        self._lock = threading.RLock()  # a signal handler may request a stop
+        self.phase = _CLAIMED
+        self._phase_before = _CLAIMED
+        """The last phase before `RUNNING`."""
         self.stop: str | None = None
         """Why the task should stop: one of the constants above. The reason of the first interruption is kept."""
         self.interrupted = False
@@ -121,7 +152,7 @@ class Attempt:
         """The units that the task function reported, by limit name."""
         self.started: int | None = None
         """When the task function started, from `monotonic_ns`."""
-        self.started_at: Micros | None = None
+        self.started_at = started_at
         """The same as a timestamp."""
         self.start_by = None if job.expires_in is None else monotonic() + job.expires_in / SECOND
         """When the job expires unless it has started, from `monotonic`."""
@@ -129,15 +160,11 @@ class Attempt:
         self.deadline: float | None = None
         self.cancel: Callable[[], object] | None = None
         """Interrupts the task from another thread, if it can be interrupted."""
-        self.permits: Permits = ()
+        self.permits = permits
         """The limit permits that the job holds."""
         self.reservation: Reservation | None = None
-        self.start_error: Exception | None = None
+        self.start_error = start_error
         """Why the task function cannot start, if that is known in advance."""
-        self.start_sent = self.start_recorded = False
-        """Whether the store may have recorded the start, and whether it has confirmed that."""
-        self.may_have_run = False
-        """Whether the task function may have been called. Set before the last check of `stop`, so a forced stop sees it."""
         self.raised: Raised | None = None
         """The failure, kept for the log and for hooks that need the exception object."""
         self.caught: BaseException | None = None
@@ -161,9 +188,22 @@ class Attempt:
         """Whether `around` hooks were called for this attempt and, in an isolated process, ran to their end."""
 
     @staticmethod
-    def unknown(job: Claimed, worker: str) -> Attempt:
+    def unknown(job: Claimed, worker: str, permits: Permits = ()) -> Attempt:
         """Return an attempt for a job whose task is unknown here. It is used only to report the outcome."""
-        return Attempt(job, None, worker)  # type: ignore[arg-type]  # it is never run
+        return Attempt(job, None, worker, permits)  # type: ignore[arg-type]  # it is never run
+
+    @property
+    def start_sent(self) -> bool:
+        """Whether the store may have recorded the start."""
+        return self._phase_before is not _CLAIMED
+
+    @property
+    def start_recorded(self) -> bool:
+        return self._phase_before is Phase.START_RECORDED
+
+    @property
+    def may_have_run(self) -> bool:
+        return self.phase is _RUNNING
 
     @property
     def took(self) -> Micros:
@@ -193,17 +233,47 @@ class Attempt:
         if caught is not None:
             clear_frames(caught)
 
-    def start_clock(self) -> None:
-        """Record that the task function starts now. Its timeout counts from here."""
+    def begin_waiting(self, now: float) -> None:
+        """Note that the job waits for a slot from now on."""
+        self.waiting_since = now
+
+    def reserve(self, reservation: Reservation) -> None:
+        self.reservation = reservation
+
+    def send_start(self) -> None:
+        """Note that the store is about to be asked to record the start."""
+        self._advance(Phase.START_SENT)
+
+    def settle_start(self, recorded: bool) -> None:
+        """Apply the store's reply to `send_start`."""
+        self._advance(Phase.START_RECORDED if recorded else _CLAIMED)
+
+    def _advance(self, phase: Phase) -> None:
+        with self._lock:
+            self.phase = self._phase_before = phase
+
+    def start_clock(self, timed: bool = True) -> None:
+        """Record that the task function starts now. If it is `timed`, its deadline counts from here."""
         self.started = monotonic_ns()
-        if (timeout := self.timeout) is not None:
+        if timed and (timeout := self.timeout) is not None:
             self.deadline = monotonic() + timeout / SECOND
 
+    def extend_deadline(self, until: float) -> None:
+        """Give an overdue attempt more time to end."""
+        self.deadline = until
+
     def may_run(self) -> bool:
-        """Return whether the attempt has no stop request. If it has none, its task function counts as called."""
-        self.may_have_run = True
-        self.may_have_run = self.stop is None
-        return self.may_have_run
+        """Enter the phase `RUNNING` and return true, or return false if the attempt has a stop request."""
+        with self._lock:
+            if self.stop is not None:
+                return False
+            self.phase = _RUNNING
+            return True
+
+    def did_not_run(self) -> None:
+        """Undo `may_run`, because the task function is known not to have been called."""
+        with self._lock:
+            self.phase = self._phase_before
 
     def begin(self) -> bool:
         """Record the time of the start and return true, or return false if the job has expired and must not start."""
@@ -221,20 +291,67 @@ class Attempt:
 
     def reset(self) -> None:
         """Make an attempt that was stopped before its task function started ready to run."""
-        self.stop = self.started = self.ended = self.deadline = None
+        with self._lock:
+            self.stop = self.started = self.ended = self.deadline = None
 
     def request_stop(self, reason: str) -> None:
         """Make `should_stop` true."""
-        if self.stop is None:
-            self.stop = reason
+        with self._lock:
+            if self.stop is None:
+                self.stop = reason
 
     def interrupt(self, reason: str) -> None:
         """Make `should_stop` true, and cancel a coroutine or kill an isolated process."""
-        if not self.interrupted:
-            self.stop = reason
-        self.interrupted = True
-        if self.cancel is not None:
-            self.cancel()
+        with self._lock:
+            if not self.interrupted:
+                self.stop = reason
+            self.interrupted = True
+        if (cancel := self.cancel) is not None:
+            cancel()
+
+    def on_interrupt(self, cancel: Callable[[], object] | None) -> None:
+        """Set or remove the function that `interrupt` calls."""
+        self.cancel = cancel
+
+    def notice_stop(self) -> None:
+        """Note that the task function has seen the stop request."""
+        self.stop_noticed = True
+
+    def report_progress(self, progress: str) -> None:
+        self.progress = progress
+
+    def progress_stored(self, progress: str | None) -> None:
+        """Forget this progress, unless the task has reported again since it was read."""
+        if self.progress is progress:
+            self.progress = None
+
+    def note_wait(self) -> None:
+        """Note that the task is polling for another job."""
+        self.waited_at = monotonic()
+
+    def confirm_finished(self) -> None:
+        """Note that the store has committed the completion of `finish_within`."""
+        self.finished = True
+
+    def mirror(self, kind: str, value: Any) -> None:
+        """Apply a change that the attempt's isolated process has reported."""
+        match kind:
+            case "progress":
+                self.progress = value
+            case "spent":
+                self.spent = value
+            case "finishing":
+                self.finishing = True
+            case "result":
+                self.result = value
+            case "first":
+                self.count_as_first()
+            case "waited_at":
+                self.note_wait()
+            case "wrapped":
+                self.wrapped = True
+            case "raised":
+                self.remote_error = value
 
     def lose_lease(self) -> None:
         """Stop the attempt, because another worker now owns the job."""
@@ -307,7 +424,8 @@ class Attempt:
         """Return the completion to store, the job's progress, and the emitted items that may not be stored yet.
 
         This sets `finishing` and then checks `ended`. A thread that abandons the attempt sets `ended` and then checks
-        `finishing`, so at least one of the two sees the other.
+        `finishing`, so at least one of the two sees the other. `stop_clock` cannot take the lock: a task's fork calls it too,
+        and may have copied the lock while it was held.
         """
         self.check_not_halted()
         if self._steps is not None:
@@ -570,5 +688,6 @@ async def _awrapped(attempt: Attempt, job: CurrentJob, args: tuple[Any, ...], kw
 def _check_not_stopped(attempt: Attempt) -> None:
     """Raise `LeaseLost` if the attempt ended or was asked to stop while its hooks ran, so the task does not start."""
     if attempt.ended is not None or attempt.stop is not None:
-        attempt.stop_noticed, attempt.may_have_run = True, False
+        attempt.notice_stop()
+        attempt.did_not_run()
         raise LeaseLost(f"the attempt of job {attempt.job.id} ({attempt.job.task}) ended before its task function started")

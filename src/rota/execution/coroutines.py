@@ -46,13 +46,13 @@ def _perform(attempt: Attempt, timed: bool, prepare: Callable[[], None] | None =
         assert task is not None
         if prepare is not None:
             prepare()
-        attempt.cancel = task.cancel
+        attempt.on_interrupt(task.cancel)
         limit = attempt.timeout if timed else None
         timer = None if limit is None else loop.call_later(limit / SECOND, attempt.interrupt, TIMED_OUT)
         try:
             return await aperform(attempt)
         finally:
-            attempt.cancel = None
+            attempt.on_interrupt(None)
             if timer is not None:
                 timer.cancel()
 

@@ -12,7 +12,7 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from rota._utils.clock import SECOND, Micros, monotonic, monotonic_ns
+from rota._utils.clock import SECOND, Micros, monotonic
 from rota._utils.contexts import copy_without
 from rota._utils.ids import new_id
 from rota._utils.version import __version__
@@ -234,8 +234,7 @@ def _run_job(config: InlineConfig, worker: str, job: Claimed) -> tuple[Attempt, 
         reason = unknown_task_reason(job.task, config.tasks, config.unknown_task_remedy)
         end = Raised(LookupError(reason), Failure("UnknownTask", reason))
         return Attempt.unknown(job, worker), decide(end, job, Polynomial(), 0.0)
-    attempt = Attempt(job, task, worker)
-    attempt.started_at = config.clocks.override
+    attempt = Attempt(job, task, worker, started_at=config.clocks.override)
     key_error = None if config.limits is None else config.limits.key_errors.pop(job.id, None)
     if key_error is not None:
         return attempt, fail_before_start(attempt, key_error)
@@ -244,7 +243,7 @@ def _run_job(config: InlineConfig, worker: str, job: Claimed) -> tuple[Attempt, 
         if (refusal := starts.accept(attempt, result)) is not None:
             return attempt, refusal
     if not task.isolated:  # an isolated task is timed from when its process starts it
-        attempt.started = monotonic_ns()
+        attempt.start_clock(timed=False)
     try:
         run, declared = config.perform or perform_inline, task.client.app.propagator
         # As in a worker, a propagated variable comes only from the job.

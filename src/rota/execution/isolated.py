@@ -56,6 +56,8 @@ _OUT_OF_RESOURCES = (errno.EMFILE, errno.ENFILE, errno.EAGAIN, errno.ENOMEM)
 class ChildDied(Exception):
     """The isolated process is gone: it was killed, crashed, or called `os._exit`."""
 
+    exit_code: int | None = None
+
 
 class Child:
     """A process for isolated tasks, used by one thread at a time. It starts with the first job, and again after a kill."""
@@ -195,7 +197,7 @@ class Child:
                 raise
             log.error("cannot start an isolated process: %s", error)
             attempt.stop_clock()
-            attempt.may_have_run = False
+            attempt.did_not_run()
             return Released("no process could be started for it", SECOND)
         return None
 
@@ -270,28 +272,14 @@ class Child:
         match kind:
             case "started":
                 on_start(attempt)
-            case "progress":
-                attempt.progress = payload
-            case "spent":
-                attempt.spent = payload
-            case "finishing":
-                attempt.finishing = True
-            case "result":
-                attempt.result = payload
-            case "first":
-                attempt.count_as_first()
-            case "waited_at":
-                attempt.waited_at = monotonic()
-            case "wrapped":
-                attempt.wrapped = True
-            case "raised":
-                attempt.remote_error = payload
             case "load_failed":
                 return conclude(attempt, Raised(ImportError(payload.message), payload))
             case "ended":
                 attempt.stop_clock()
                 outcome: Outcome = payload
                 return outcome
+            case _:
+                attempt.mirror(kind, payload)
         return None
 
     def _terminate(self, attempt: Attempt, on_start: Callable[[Attempt], object], end: End) -> Outcome:
@@ -307,18 +295,21 @@ class Child:
         except (EOFError, OSError):
             pass
         self._discard()
-        attempt.may_have_run = attempt.started is not None  # the process reports that before it calls the function
+        if attempt.started is None:  # the process reports that before it calls the function
+            attempt.did_not_run()
         return conclude(attempt, end) if outcome is None else outcome
 
     def _died(self, attempt: Attempt, reason: EOFError | OSError) -> Raised:
+        exit_code = None
         if self._process is None:
             cause = f"could not be started: {reason}"
         else:
             self._wait(5)
-            cause = _describe_exit(self._process.exitcode)
+            cause = _describe_exit(exit_code := self._process.exitcode)
             self.kill()
         prefix = INTERRUPTED_PREFIX if attempt.task.at_most_once else ""
         error = ChildDied(f"{prefix}worker lost: the isolated process {cause}")
+        error.exit_code = exit_code
         return Raised(error, failure_of(error))
 
 

@@ -37,13 +37,13 @@ def needs_record(attempt: Attempt) -> bool:
 
 def start_of(attempt: Attempt) -> Start:
     """Return the start to send to the store."""
-    attempt.start_sent = True
+    attempt.send_start()
     return Start(attempt.job.id, attempt.job.claim, attempt.task.at_most_once)
 
 
 def accept(attempt: Attempt, result: StartResult) -> Outcome | None:
     """Apply the store's reply to the attempt. Return its outcome if the task function must not start."""
-    attempt.start_recorded = attempt.start_sent = result is StartResult.RECORDED
+    attempt.settle_start(result is StartResult.RECORDED)
     match result:
         case StartResult.RECORDED:
             return None

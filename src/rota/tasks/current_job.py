@@ -32,10 +32,12 @@ class Stoppable(Protocol):
     """The state that an attempt shares with its task function: stop requests and progress."""
 
     stop: str | None
-    stop_noticed: bool
-    progress: str | None
     started_at: Micros | None
     worker: str
+
+    def notice_stop(self) -> None: ...
+    def report_progress(self, progress: str) -> None: ...
+    def note_wait(self) -> None: ...
 
     def link_store(self) -> WorkflowStore:
         """Return where the job's steps are kept."""
@@ -154,7 +156,7 @@ class CurrentJob(StepMethods):
         """
         if self._attempt.stop is None:
             return False
-        self._attempt.stop_noticed = True
+        self._attempt.notice_stop()
         return True
 
     def progress(self, done: float, total: float | None = None, note: str = "") -> None:
@@ -165,7 +167,7 @@ class CurrentJob(StepMethods):
         for number in (done, *(() if total is None else (total,))):
             if isinstance(number, bool) or not isinstance(number, int | float) or not abs(number) <= _MAX_PROGRESS:
                 raise ValueError(f"progress({done!r}, {total!r}): done and total must be finite numbers")
-        self._attempt.progress = msgspec.json.encode(Progress(done, total, clean(note, _MAX_NOTE_LENGTH))).decode()
+        self._attempt.report_progress(msgspec.json.encode(Progress(done, total, clean(note, _MAX_NOTE_LENGTH))).decode())
 
     def steps(self) -> list[Step]:
         """Return the job's saved steps, oldest first. A hook may call this too."""

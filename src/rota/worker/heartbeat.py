@@ -186,8 +186,7 @@ class Heartbeat:
             worker, [Report(attempt.job.id, attempt.job.claim, progress) for attempt, progress in reported], self._app.now()
         )
         for attempt, progress in reported:
-            if attempt.progress is progress:
-                attempt.progress = None
+            attempt.progress_stored(progress)
         for attempt in in_flight:
             # An attempt under a previous worker id arrived after that lease was lost. Of two attempts of one job, only
             # the later is still this worker's: the job was finished in a transaction and then retried manually.

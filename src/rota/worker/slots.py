@@ -303,7 +303,7 @@ class Slots:
 def _begin_waiting(attempts: Sequence[Attempt]) -> None:
     now = monotonic()
     for attempt in attempts:
-        attempt.waiting_since = now
+        attempt.begin_waiting(now)
 
 
 def _partitions(attempt: Attempt) -> Permits:

@@ -43,6 +43,7 @@ class StepAttempt(Protocol):
     @property
     def stops_for_good(self) -> bool: ...
     def must_stop(self) -> bool: ...
+    def notice_stop(self) -> None: ...
     def disown(self) -> None: ...
     def count_as_first(self) -> None: ...
 
@@ -166,7 +167,7 @@ class Run:
             self.stop()
 
     def stop(self, cause: BaseException | None = None) -> NoReturn:
-        self.attempt.stop_noticed = True
+        self.attempt.notice_stop()
         self.stopped = self.stopped or Halt(f"the attempt of job {self.job.id} ({self.job.task}) must stop")
         raise self.stopped from cause
 

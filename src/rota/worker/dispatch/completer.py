@@ -78,7 +78,7 @@ class Completer:
             with suppress(StoreError):  # the outcomes matter more
                 self._store.beat(worker, reports, self._app.now())
             for attempt in reporting:
-                attempt.progress = None
+                attempt.progress_stored(attempt.progress)
 
     def mark_sent(self, worker: str) -> None:
         """Empty the buffer of this worker id: its outcomes were posted on the channel."""

@@ -145,7 +145,7 @@ class Fetcher:
         rejected: list[EndedAttempt] = []
         if self._released:
             for attempt in known:
-                attempt.waiting_since = monotonic()
+                attempt.begin_waiting(monotonic())
                 rejected.append((attempt, _TOO_LATE))
         elif known:
             self._start(self._slots.add(known))
@@ -179,13 +179,13 @@ class Fetcher:
             self._poller.rotation = rotation = self._poller.rotation or Rotation()
             rotation.by_key = True
         self._prefetch = self._prefetch.with_payloads(sum(len(job.args) for job in claimed), len(claimed))
-        known = [Attempt(job, tasks[job.task], worker) for job in claimed if job.task in tasks]
-        if (limits := self._app.limit_registry) is not None:
-            for attempt in known:
-                attempt.permits = permits.get(attempt.job.id, ())
-                if limits.key_errors:
-                    attempt.start_error = limits.key_errors.pop(attempt.job.id, None)
-        return known
+        if (limits := self._app.limit_registry) is None:
+            return [Attempt(job, tasks[job.task], worker) for job in claimed if job.task in tasks]
+        return [
+            Attempt(job, tasks[job.task], worker, permits.get(job.id, ()), limits.key_errors.pop(job.id, None))
+            for job in claimed
+            if job.task in tasks
+        ]
 
     def observe_completions(self, sent: PendingRequest) -> None:
         """Update the estimates of throughput and durations with a request's outcomes."""

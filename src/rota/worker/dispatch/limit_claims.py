@@ -83,9 +83,7 @@ class LimitClaims:
         """Start the jobs of a handover. If a freed permit was not passed on, a claim is due."""
         stale = [job for job in result.claimed if not self._has_permits(job, result.places.get(job.id, ()))]
         for job in stale:
-            attempt = Attempt.unknown(job, sent.worker)
-            attempt.permits = result.places.get(job.id, ())
-            self._completer.add((attempt, _OTHER_KEY))
+            self._completer.add((Attempt.unknown(job, sent.worker, result.places.get(job.id, ())), _OTHER_KEY))
         self._begin([job for job in result.claimed if job not in stale], sent.worker, result.places)
         if len(result.claimed) < sum(bool(completion.places or completion.charges) for completion in sent.completions):
             self._poller.claim_again()
@@ -158,7 +156,7 @@ class LimitClaims:
         for attempt in missed[: self._fetcher.spare_slots(len(missed)) * self._slots.deferred_per_slot]:
             if (reservation := attempt.reservation) is not None:
                 kept = reservation.paid(RETRY_HORIZON)
-                attempt.reservation = replace(reservation, kept=kept)
+                attempt.reserve(replace(reservation, kept=kept))
                 if partitions := [Partition(name, key) for name, key in reservation.rates if name not in kept]:
                     wanted[attempt.job.id] = partitions
         if not wanted:

@@ -80,7 +80,7 @@ class Pacer:
         if before is not None:
             paid_until |= {name: before.paid_until[name] for name in before.kept}
         start_by = min(paid_until.values(), default=on_time + tolerance(0, misses))
-        attempt.reservation = Reservation(rates, start_by, misses, paid_until)
+        attempt.reserve(Reservation(rates, start_by, misses, paid_until))
         return start_at
 
     def _serve(self) -> None:

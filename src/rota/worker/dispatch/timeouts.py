@@ -57,7 +57,7 @@ class Timeouts:
             if not attempt.interrupted:
                 attempt.interrupt(TIMED_OUT)
                 if stoppable:
-                    attempt.deadline = now + _INTERRUPT_GRACE
+                    attempt.extend_deadline(now + _INTERRUPT_GRACE)
                     continue
             self._abandon(attempt)
 
@@ -85,12 +85,12 @@ class Timeouts:
             self._call_policy(attempt, now)
 
     def _call_policy(self, attempt: Attempt, now: float) -> None:
-        attempt.deadline = now + _POLICY_TIMEOUT
+        attempt.extend_deadline(now + _POLICY_TIMEOUT)
         thread = primitives.thread("rota-timeout", self._decide, attempt)
         try:
             thread.start()
         except RuntimeError:
-            attempt.deadline = now + _THREAD_RETRY
+            attempt.extend_deadline(now + _THREAD_RETRY)
         else:
             self._policy_calls.append(_PolicyCall(attempt, now + _POLICY_TIMEOUT, thread))
 

@@ -123,6 +123,7 @@ class TransactionalCompletions:
 
 def is_finished(store: Store, attempt: Attempt) -> bool:
     """Return whether the job was finished in a committed transaction. Its task function may still be running."""
-    if attempt.finishing and not attempt.finished:
-        attempt.finished = has_succeeded(store, attempt.worker, attempt.job.id, attempt.job.claim)
+    job = attempt.job
+    if attempt.finishing and not attempt.finished and has_succeeded(store, attempt.worker, job.id, job.claim):
+        attempt.confirm_finished()
     return attempt.finished

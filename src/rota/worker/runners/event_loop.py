@@ -162,7 +162,7 @@ class Loop:
         # Set this before checking whether the job should stop, so that a later stop request can cancel it.
         task = asyncio.current_task()
         assert task is not None
-        attempt.cancel = partial(self._call_soon, task.cancel)
+        attempt.on_interrupt(partial(self._call_soon, task.cancel))
         try:
             self._slots.check_lease(attempt)
             recording = self._slots.starts.submit(attempt)
@@ -171,7 +171,7 @@ class Loop:
                 outcome = await aperform(attempt)
         except Exception as error:  # noqa: BLE001  # an escaping error would leak the slot and the job
             outcome = failed_to_run(attempt, error)
-        attempt.cancel = None
+        attempt.on_interrupt(None)
         if self._is_borrowed and isinstance(outcome, Failed | Again) and not attempt.interrupted and self.ended:
             outcome = Released("the program ended its event loop")
         return self._slots.end(attempt, outcome)
