@@ -17,7 +17,7 @@ ROOT = Path(__file__).parents[2]
 FOLDER = ROOT / ".celery"
 VERSIONS = {"5.5": "5.5.3", "5.6": "5.6.3", "5.7": "5.7.0"}
 PACKAGES = (
-    *("pytest", "pytest-timeout", "pydantic", "django", "django-celery-beat"),
+    *("pytest", "pytest-timeout", "pydantic", "django", "django-celery-beat", "django-celery-results", "sqlalchemy"),
     *("sentry-sdk", "opentelemetry-sdk", "opentelemetry-instrumentation-celery>=0.50b0"),
 )
 UV = (sys.executable, "-m", "uv", "--system-certs")

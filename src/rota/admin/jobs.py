@@ -12,6 +12,7 @@ from msgspec.structs import replace
 
 from rota._utils.clock import Micros
 from rota._utils.ids import is_id
+from rota.admin.celery_jobs import before_change
 from rota.admin.counts import all_counts
 from rota.admin.restarts import having_step, retry_from_step
 from rota.codec.values import brief
@@ -102,14 +103,15 @@ def change(
     """
     check_from_step(from_step, fresh)
     transition, ids = _check_transition(transition), _check_ids(ids)
-    valid = [id for id in ids if is_id(id)]
+    refused = before_change(store, transition, [id for id in ids if is_id(id)], now, only)
+    valid = [id for id in ids if is_id(id) and id not in refused]
     if fresh and transition is Transition.RETRY:
         results = iter(extended(store).retry_fresh(valid, now, only))
     elif from_step is not None and transition is Transition.RETRY:
         results = iter(retry_from_step(store, valid, from_step, now, only))
     else:
         results = iter(store.change(transition, valid, now, only))
-    changed = [next(results) if is_id(id) else Changed(id, None, None) for id in ids]
+    changed = [(refused.get(id) or next(results)) if is_id(id) else Changed(id, None, None) for id in ids]
     if transition is Transition.CANCEL and State.CANCELLED not in kept:
         # Cancelled jobs are not retained, so delete them as a worker would. If this fails, the next purge deletes them.
         store.change(Transition.DELETE, [each.id for each in changed if each.after is State.CANCELLED], now)

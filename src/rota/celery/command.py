@@ -105,17 +105,23 @@ def check(ctx: click.Context) -> None:
 @click.option("--from", "source", metavar="URL", help="The broker whose messages become jobs.")
 @click.option("--to", "target", metavar="URL", help="The broker that gets the waiting jobs.")
 @click.option("-Q", "--queues", default="", metavar="A,B", help="Default: all configured queues, or all jobs with --to.")
+@click.option("-S", "--statedb", metavar="FILE", multiple=True, help="With --from: a Celery worker's file of revocations.")
 @click.pass_context
-def move(ctx: click.Context, source: str | None, target: str | None, queues: str) -> None:
-    """Move waiting tasks between another broker and Rota. Stop the workers of the side that they leave first."""
+def move(ctx: click.Context, source: str | None, target: str | None, queues: str, statedb: tuple[str, ...]) -> None:
+    """Move waiting tasks between another broker and Rota, after stopping the old workers. Exits with 1 if any are left."""
     if (source is None) == (target is None):
         raise click.UsageError("pass either --from or --to")
     celery, names = ctx.obj.app, [name.strip() for name in queues.split(",") if name.strip()]
     celery.loader.init_worker()
     celery.finalize(auto=True)
     celery.set_current()
-    counts = transfer.to_broker(celery, target, names) if target else transfer.from_broker(celery, source or "", names)
-    click.echo("\n".join(f"{count} {where}" for where, count in counts.items()) or "nothing to move")
+    moved = transfer.to_broker(celery, target, names) if target else transfer.from_broker(celery, source or "", names, statedb)
+    lines = [f"{count} {where}" for where, count in moved.done.items()]
+    lines += [f"{count} left {where}" for where, count in sorted(moved.left.items())]
+    click.echo("\n".join(lines) or "nothing to move")
+    for note in moved.notes:
+        click.echo(f"rota: warning: {note}", err=True)
+    ctx.exit(1 if moved.left else 0)
 
 
 def _refused(name: str) -> click.Command:

@@ -14,13 +14,15 @@ from celery.utils.functional import maybe_list
 from kombu.matcher import match
 
 from rota import Job, NotSupported, State, Transition
-from rota.celery.message import ENVELOPE, Message
+from rota.admin import jobs as admin_jobs
+from rota.admin.celery_jobs import has_message
+from rota.celery.message import Message
 from rota.celery.revocations import keys_for, keys_of, revocations_at
 from rota.celery.settings import Settings, client, store_url
-from rota.model import WorkerRow
+from rota.model import FINAL, WorkerRow
 
 TERMINATED = "rota.celery.terminated"
-"""The task that reports a terminated task to the application. Every worker of a Celery application has it."""
+"""The task by which a Celery application's worker is recognized. Only older senders enqueue it."""
 NO_CONSUMERS = "nothing can consume from a rota+… broker URL: start workers with `rota celery worker`, not `celery worker`"
 
 _READY = (State.QUEUED, State.HELD)
@@ -65,15 +67,15 @@ class Control:
 
     def _cancel(self, ids: Sequence[str]) -> list[Any]:
         # `only` spares a job that a worker has claimed meanwhile.
-        return self._rota.store.change(Transition.CANCEL, ids, self._rota.now(), _READY)
+        return admin_jobs.change(self._rota.store, Transition.CANCEL, ids, FINAL, self._rota.now(), _READY)
 
     def jobs(self, status: Sequence[State]) -> Iterator[tuple[Job[Any], dict[str, Any]]]:
         """Yield the Celery jobs in these states, each with its arguments."""
         before = None
         while page := self._rota.jobs(status=status, limit=_PAGE, before=before):
             for job in page:
-                if f'"{ENVELOPE}"' in job.row.args and ENVELOPE in (arguments := msgspec.json.decode(job.row.args)):
-                    yield job, arguments
+                if has_message(job.row.args):
+                    yield job, msgspec.json.decode(job.row.args)
             before = page[-1].id
 
     def _revoke(self, arguments: Mapping[str, Any]) -> Reply:
@@ -105,7 +107,6 @@ class Control:
         revocations_at(self._url).add(keys)
         for job, found in list(self.jobs([State.RUNNING])) if terminate else ():
             if not set(keys).isdisjoint(keys_of(Message.of(found))):
-                self._rota.named(TERMINATED).using(queue=job.queue, after=job, when="ended").enqueue(job.id)
                 job.cancel()
 
     def _active(self, _: Mapping[str, Any]) -> Reply:

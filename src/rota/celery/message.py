@@ -18,10 +18,10 @@ from celery.worker.request import Request
 from kombu import compression, serialization
 from kombu.utils import json as kombu_json
 
-from rota.admin.redaction import REDACTED, Redactor
+from rota.admin.redaction import CELERY_ENVELOPE, REDACTED, Redactor
 from rota.celery.summaries import HEADERS, CustomSummary
 
-ENVELOPE = "secret_envelope"
+ENVELOPE = CELERY_ENVELOPE
 """The argument with the rest of the message. It repeats other arguments as text, so its name has the dashboard hide it."""
 _NO_CALLBACKS = {"callbacks": None, "errbacks": None, "chain": None, "chord": None}
 _KEY = re.compile(r"(?<![\w-])([\w-]+)(?:': |=)")

@@ -29,17 +29,24 @@ from rota import (
     Rota,
     RotaError,
     Snooze,
-    State,
+    Transition,
     current_job,
 )
 from rota._utils.alarm import raising_after
+from rota.admin.celery_jobs import Ending, leave_notice, refuse_retries, retry_refusals
 from rota.celery import publisher
 from rota.celery.control import TERMINATED
 from rota.celery.message import ENVELOPE, Message
+from rota.celery.reporter import end_once, fail, revoke
 from rota.celery.revocations import revocations_at
 from rota.celery.settings import settings_of
+from rota.celery.values import store_at
 from rota.errors import StoreUnavailable
+from rota.execution.attempt import Attempt
+from rota.execution.isolated import ChildDied
 from rota.model.control import Suspend, find_job_control
+from rota.rules.limit_partitions import BadKey
+from rota.tasks.current_job import attempt_of
 
 log = logging.getLogger("rota")
 _celerys_log = logging.getLogger("celery.worker.strategy")
@@ -48,6 +55,8 @@ LIMITS = ("concurrency", "rate")
 """The options of `Rota.task` that a Celery task's `rota` attribute may hold."""
 NOT_LOADED = 213
 """The exit status of a pool process that could not load the application."""
+_RAISED_BY_RUN = "_rota_celery_run"
+"""The attribute that tells a task's own exception from one that the worker made, such as its `TimeoutError`."""
 _SUPERSEDED = "retried as another job"
 """The start of the reason for which such a job fails. Its recorded attempts are what keeps it from running again."""
 
@@ -70,7 +79,11 @@ class Runner:
 
     def _declare(self, task: Any) -> None:
         def run(id: Any = None, args: Any = None, kwargs: Any = None, secret_envelope: Any = None) -> None:
-            self._run(task, {"id": id, "args": args, "kwargs": kwargs, ENVELOPE: secret_envelope})
+            try:
+                self._run(task, {"id": id, "args": args, "kwargs": kwargs, ENVELOPE: secret_envelope})
+            except BaseException as error:
+                vars(error)[_RAISED_BY_RUN] = True
+                raise
 
         run.__qualname__ = "run"  # not a closure that an isolated process would miss: it declares the tasks too
         options = {name: _guarded(value) for name, value in (getattr(task, "rota", None) or {}).items()}
@@ -95,15 +108,14 @@ class Runner:
             message = publisher.latest(self._url, job.id, first) if claims > 1 else first
             revoked = revocations_at(self._url).cover(message, job.enqueued_at)
             redelivered = claims > 1 + message.retries - first.retries
-            if redelivered and self._is_superseded(job):
-                raise Abandon(f"{_SUPERSEDED}, so this one cannot run again: search for {message.id} and retry the newest job")
+            if redelivered and (why := self._refusal(job)):
+                raise Abandon(f"the job of {message.id} cannot run again: {why}")
         except StoreUnavailable:
             raise Snooze(1) from None  # the task has not started
         request = self._request(task, message, redelivered=redelivered)
-        if revoked:
-            request._announce_revoked("revoked", False, None, False)
-        if revoked or request.revoked():
-            self._rota.cancel(job.id)
+        if revoked or (request.expires and request.expires < datetime.now(UTC)):
+            end_once(self._url, job.id, request._context, partial(revoke, request, expired=not revoked))
+            self._rota.store.change(Transition.CANCEL, [job.id])  # `cancel` would have it reported again
             raise Snooze(0)  # ends as cancelled
         _log_received(request)
         signals.task_received.send(sender=None, request=request)
@@ -121,6 +133,8 @@ class Runner:
                 self._retry(task, job, retry, value)
             self._enqueue(request, queue, retry)
             if state == states.RETRY:
+                with suppress(StoreUnavailable):
+                    refuse_retries(store_at(self._url), job.id, f"it was {_SUPERSEDED}; search for {message.id}")
                 raise Abandon(f"{_SUPERSEDED}, with other arguments or options: {value}") from value.exc
         if state == states.RETRY:
             raise Abandon(f"the task raised Celery's Retry, but no retry was sent from its thread: {value}") from value.exc
@@ -128,12 +142,20 @@ class Runner:
             publisher.forget_retry(self._url, job.id)
         if state == states.REJECTED and task.acks_late and value.requeue:
             raise Snooze(0)
+        if state == states.FAILURE:
+            with suppress(StoreUnavailable):
+                end_once(self._url, job.id, request._context)  # the tracer has reported it
         if state in (states.FAILURE, states.REJECTED):
             raise value if isinstance(value, Exception) and not find_job_control(value) else Abandon(repr(value))
 
-    def _is_superseded(self, job: CurrentJob) -> bool:
-        """Return whether another job has continued this one, so that a manual retry would repeat the task and its chain."""
-        return any(each.failure and each.failure.message.startswith(_SUPERSEDED) for each in self._rota.get(job.id).attempts())
+    def _refusal(self, job: CurrentJob) -> str | None:
+        """Return why the job must not run again, in case a retry has overtaken the refusal or comes from an older tool."""
+        [why] = retry_refusals(store_at(self._url), [job.id])
+        if why is None and any(
+            each.failure and each.failure.message.startswith(_SUPERSEDED) for each in self._rota.get(job.id).attempts()
+        ):
+            return _SUPERSEDED
+        return why
 
     def _request(self, task: Any, message: Message, *, redelivered: bool = False) -> Any:
         try:
@@ -165,7 +187,7 @@ class Runner:
             job, redeliver = current_job(), task.acks_late and task.reject_on_worker_lost
             if isinstance(error, SystemExit) and redeliver and job.attempt < job.max_attempts:
                 raise Retry(0, str(failure)) from error
-            _fail(request, failure)
+            self._fail(request, failure)
             return states.FAILURE, failure
         if outcome.info is None:
             return states.SUCCESS, None
@@ -179,7 +201,7 @@ class Runner:
         try:
             publisher.save_retry(self._url, job.id, message, wait)
         except Exception as error:
-            _fail(self._request(task, message), error)
+            self._fail(self._request(task, message), error)
             raise
         if job.attempt + (publisher.REDELIVERIES if task.acks_late else 0) >= job.max_attempts:
             raise Snooze(wait)  # more retries than the sender expected
@@ -189,38 +211,46 @@ class Runner:
         try:
             publisher.enqueue(self._url, settings_of(self._celery.conf.broker_transport_options), queue, message)
         except Exception as error:
-            _fail(request, error)
+            self._fail(request, error)
             raise
 
     def _report_failure(self, job: CurrentJob, failure: FailedAttempt) -> None:
         """Tell the application of a failure that the tracer has not seen, such as a timeout or a lost process."""
-        if failure.final and ENVELOPE in job.arguments and _never_started(failure):
+        if not failure.final or ENVELOPE not in (arguments := job.arguments):
+            return
+        if failure.lost:  # the job may be another application's
+            ending = Ending(job.id, msgspec.json.encode(arguments).decode(), lost=failure.reason)
+            leave_notice(store_at(self._url), job.queue, job.task, [ending])
+            return
+        task, error = self._celery.tasks.get(job.task), failure.error
+        if task is not None and (error is None or _RAISED_BY_RUN in vars(error)):  # none comes from a pool process
+            return
+        if self._isolated and _never_started(job, error):
             with suppress(RotaError):  # such as a job that was not kept
                 self._rota.retry(job.id)
                 log.error("%s did not start, because no pool process loaded the application: it is queued again", job.task)
                 return
-        in_tracer = not failure.lost and 'File "' in failure.trace and not (self._isolated and failure.error is not None)
-        if not failure.final or in_tracer or ENVELOPE not in (arguments := job.arguments):
-            return
         message = publisher.latest(self._url, job.id, Message.of(arguments))
-        if (task := self._celery.tasks.get(job.task)) is None:
+        if task is None:
             context = None
             with suppress(Exception):  # the body may be unreadable too
                 context = message.context(self._celery)
-            self._celery.backend.mark_as_failure(message.id, NotRegistered(job.task), request=context)
-        elif failure.message.startswith("timed out after"):
+            report = partial(self._celery.backend.mark_as_failure, message.id, NotRegistered(job.task), request=context)
+            end_once(self._url, job.id, context, report)
+        elif isinstance(error, TimeoutError):
             limit = message.time_limit or task.time_limit or self._celery.conf.task_time_limit
-            _fail(self._request(task, message), TimeLimitExceeded(limit))
-        elif failure.type.endswith("BadKey"):
-            _fail(self._request(task, message), ConfigError(failure.message))
+            self._fail(self._request(task, message), TimeLimitExceeded(limit))
+        elif isinstance(error, BadKey):
+            self._fail(self._request(task, message), ConfigError(failure.message))
         else:
-            _fail(self._request(task, message), WorkerLostError(failure.reason))
+            self._fail(self._request(task, message), WorkerLostError(failure.reason))
+
+    def _fail(self, request: Any, error: Exception) -> None:
+        end_once(self._url, current_job().id, request._context, partial(fail, request, error))
 
     def _report_terminated(self, job_id: str) -> None:
         job = self._rota.get(job_id)
-        if job.status is State.CANCELLED:
-            message = Message.of(msgspec.json.decode(job.row.args))
-            self._request(self._celery.tasks[job.task], message)._announce_revoked("terminated", True, 9, False)
+        leave_notice(store_at(self._url), job.queue, job.task, [Ending(job.id, job.row.args, running=True)])
 
     def _is_news(self, record: logging.LogRecord) -> bool:
         """Return false for Rota's line about an attempt that Celery logs too, or about a queue that only routes name."""
@@ -271,29 +301,15 @@ def _log_received(request: Any) -> None:
         _celerys_log.info(trace.LOG_RECEIVED, data, extra={"data": data})
 
 
-def _never_started(failure: FailedAttempt) -> bool:
-    if 'File "' in failure.trace:  # the task's own error
-        return False
-    return failure.message.endswith(f"exited with status {NOT_LOADED}") or failure.message.startswith("timed out before it")
+def _never_started(job: CurrentJob, error: BaseException | None) -> bool:
+    """Return whether the pool process failed to load the application, or took too long to."""
+    attempt = attempt_of(job)
+    not_loaded = isinstance(error, TimeoutError) or (isinstance(error, ChildDied) and error.exit_code == NOT_LOADED)
+    return not_loaded and isinstance(attempt, Attempt) and attempt.started is None
 
 
 def _is_retry(record: logging.LogRecord) -> bool:
     return str(getattr(record, "error_type", "")).endswith(".Retry")
-
-
-def _fail(request: Any, error: Exception) -> None:
-    """Store a failure, and call the errbacks and handlers that Celery's worker would."""
-    task = request.task
-    try:
-        raise error
-    except Exception:  # noqa: BLE001  # `ExceptionInfo` reads the exception that is being handled
-        info = ExceptionInfo()
-    log.error("task %s[%s] failed: %r", request.name, request.id, error)
-    task.backend.mark_as_failure(request.id, error, request=request._context, store_result=request.store_errors)
-    if isinstance(error, TimeLimitExceeded):
-        task.on_failure(error, request.id, request.args, request.kwargs, info)
-    call = {"task_id": request.id, "args": request.args, "kwargs": request.kwargs}
-    signals.task_failure.send(sender=task, exception=error, traceback=error.__traceback__, einfo=info, **call)
 
 
 def _redelivery(task: Any, _attempt: int, error: BaseException) -> float | None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 from collections import deque
 from collections.abc import Iterator
 from queue import Empty
@@ -18,10 +19,24 @@ from rota.celery.message import Message
 from rota.celery.publisher import publish
 from rota.celery.settings import client, settings_of
 
+log = logging.getLogger("rota")
+
+NO_EVENTS = (
+    "Celery's events are not supported on Rota, so Flower, celery-exporter and other monitors would show nothing: "
+    "use `rota dashboard` and `rota metrics`"
+)
 _CONTROL = ".pidbox"
 """The end of the names of the exchanges and queues for control commands and their replies."""
 _replies: dict[str, deque[dict[str, Any]]] = {}
 """Unread replies by queue, of which each thread has one. Celery reads them on another connection than it sends on."""
+
+
+class EventsNotSupported(NotSupported, SystemExit):
+    """Ends a monitor. After any other exception, Flower and celery-exporter try again and serve empty pages meanwhile."""
+
+    def __init__(self, message: str) -> None:
+        super().__init__(message)
+        self.code = message
 
 
 class Channel(virtual.Channel):  # type: ignore[misc]
@@ -74,9 +89,17 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         return queues
 
     def exchange_declare(self, exchange: str | None = None, type: str = "direct", *args: Any, **options: Any) -> None:
+        if exchange == current_app.conf.event_exchange:
+            return  # binding a queue to it is refused
         if type not in ("direct", "topic", None) and not str(exchange).endswith(_CONTROL):
             raise NotSupported(f"the exchange {exchange!r} is of type {type}: Rota has only direct and topic exchanges")
         super().exchange_declare(exchange, type, *args, **options)
+
+    def queue_bind(self, queue: str, exchange: str | None = None, *args: Any, **options: Any) -> None:
+        if exchange == current_app.conf.event_exchange:
+            log.critical(NO_EVENTS)
+            raise EventsNotSupported(NO_EVENTS)
+        super().queue_bind(queue, exchange, *args, **options)
 
     def queue_declare(self, queue: str = "", passive: bool = False, **_: Any) -> _Declared:
         return _Declared(queue, self._control)

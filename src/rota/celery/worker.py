@@ -25,6 +25,7 @@ from celery.utils.nodenames import worker_direct
 
 from rota import ConfigError, Rota, StoreUnavailable
 from rota.celery import beat, checks
+from rota.celery.reporter import Reporter
 from rota.celery.runner import NOT_LOADED, Runner
 from rota.celery.settings import required_url, settings_of
 from rota.celery.values import values_at
@@ -105,19 +106,22 @@ def configured(celery: Any, options: Options) -> Iterator[Worker]:
         signals.worker_process_init.send(sender=None)
     worker = Worker(rota, queues=queues, concurrency=options.concurrency, name=options.hostname, prestart=options.concurrency)
     worker.shutdown_timeout = math.inf
-    worker.liveness = _Signals(sender, url)
+    reporter = Reporter(celery, url, options.hostname, queues)
+    worker.liveness = _Signals(sender, url, reporter)
     worker._limit_isolated(options.max_tasks_per_child, options.max_memory_per_child and options.max_memory_per_child * 1024)
     with rota:
         try:
             yield worker
         finally:
+            reporter.stop()
             signals.worker_shutdown.send(sender=sender)
 
 
 class _Signals(NullLiveness):
     """Sends Celery's signals for the start and the end of a worker."""
 
-    def __init__(self, sender: Sender, url: str) -> None:
+    def __init__(self, sender: Sender, url: str, reporter: Reporter) -> None:
+        self._reporter = reporter
         self._sender = sender
         self._url = url
         self._ready = False
@@ -127,6 +131,7 @@ class _Signals(NullLiveness):
             self._ready = True
             with suppress(StoreUnavailable):
                 values_at(self._url)  # a missing permission shows now, not with each task
+            self._reporter.start()
             signals.worker_ready.send(sender=self._sender)
             log.info("%s ready.", self._sender.hostname)
 

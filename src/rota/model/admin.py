@@ -145,7 +145,7 @@ class Edit(Struct, frozen=True):
     """The time until the job is due, measured by the store's clock."""
 
 
-class Changed(Struct, frozen=True):
+class Changed(Struct, frozen=True, repr_omit_defaults=True):
     """The result of `change` or `edit` for one job. `before` is `None` for an unknown id, `after` for a deleted job.
 
     Equal states mean that the transition was refused, with two exceptions. Cancelling a running job only requests the
@@ -155,6 +155,8 @@ class Changed(Struct, frozen=True):
     id: str
     before: State | None
     after: State | None
+    refusal: str | None = None
+    """Why the retry of a Celery task's job was refused."""
 
 
 class Count(Struct, frozen=True):

@@ -44,6 +44,7 @@ _REFUSALS = {
     "dialect": "the store {url} cannot join your transaction: enqueue without a connection",
     "dump": "jobs cannot be moved from or to {url}: this store does not support transfers",
     "keep_signal": "the store {url} does not support a signal with `keep`: retry the job, and then send the signal without it",
+    "key_values": "the store {url} cannot keep the state of Celery tasks: use SQLite, Postgres or Redis",
     "permit_holders": "{url} cannot list the jobs of a limit: its store lacks permit_holders() and held_jobs()",
     "prepare_steps": "the store {url} cannot save a step in your transaction: use step instead",
     "read_history": "{url} keeps no history: use a store that implements rota.stores.base.HistoryStore",

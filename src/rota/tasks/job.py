@@ -490,8 +490,8 @@ class Job(Generic[R_co]):
         def intervals() -> Iterator[tuple[float, bool]]:
             interval = 0.005
             while (left := end - monotonic()) > 0:
-                if attempt is not None and hasattr(attempt, "waited_at"):  # lets the worker warn about a deadlock
-                    attempt.waited_at = monotonic()
+                if attempt is not None:  # lets the worker warn about a deadlock
+                    attempt.note_wait()
                 yield min(interval, left), interval < _EARLY_POLL
                 interval = min(interval * 1.5, 0.5)
             yield 0.0, True
@@ -540,4 +540,5 @@ def not_found(id: object) -> JobNotFound:
 def _refusal_message(action: str, changed: Changed) -> str:
     if changed.before is State.RUNNING:
         return f"job {changed.id} is running, so it cannot be {action}: cancel it first, or wait for it"
-    return f"job {changed.id} is {changed.before} and cannot be {action}: another unfinished job has its key"
+    why = changed.refusal or "another unfinished job has its key"
+    return f"job {changed.id} is {changed.before} and cannot be {action}: {why}"

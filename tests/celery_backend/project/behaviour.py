@@ -21,7 +21,7 @@ from kombu.exceptions import ContentDisallowed
 from opentelemetry import trace
 from shop import app, events, native
 
-from rota import ConfigError, NotSupported, Rota, RotaError
+from rota import ConfigError, NotSupported, Rota, RotaError, Transition
 from rota.admin.arguments import can_enqueue
 from rota.admin.redaction import Redactor
 from rota.celery import beat, checks, transfer
@@ -106,15 +106,6 @@ def test_a_chord_gets_results_that_are_otherwise_ignored(worker):
     assert get(chord([shop.quiet.s(1), shop.quiet.s(2)], shop.total.s()).delay()) == 3
 
 
-def test_a_part_of_a_chord_that_is_retried_manually_counts_once(worker):
-    result = chord([shop.fail_once.s("part"), shop.echo.s("last").set(countdown=3600)], shop.echo.s()).delay()
-    first, last = result.parent.results
-    ended(first).retry()
-    assert ended(first).status == "succeeded"
-    jobs_of(last)[0].edit(delay=0)
-    assert get(result) == ["part", "last"]
-
-
 def test_an_unregistered_task_fails_its_chord(worker):
     result = chord([app.signature("nobody.has.it")], shop.echo.s()).delay()
     [job] = jobs_of(result.parent[0])
@@ -187,8 +178,11 @@ def test_a_job_that_was_retried_as_another_is_not_repeated_manually(worker):
     result = shop.flaky.delay(2, True)
     assert get(result) == 1
     _, old = (job.wait(120) for job in jobs_of(result))
-    for _ in range(2):
+    with pytest.raises(RotaError, match=result.id):
         old.retry()
+    for _ in range(2):
+        native.store.change(Transition.RETRY, [old.id])  # as an older tool would
+        old = native.get(old.id)
         assert old.wait(120).status == "failed"
         assert len(jobs_of(result)) == 2
         assert result.id in old.attempts()[-1].failure.message

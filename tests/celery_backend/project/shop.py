@@ -149,14 +149,6 @@ def quiet(value):
     return value
 
 
-@app.task
-def fail_once(event):
-    note(event)
-    if events().count(event) == 1:
-        raise ValueError(event)
-    return event
-
-
 @app.task(acks_late=True, reject_on_worker_lost=True)
 def exit_once(event):
     note(event)

@@ -124,6 +124,7 @@ def _change_selected(page: Page, action: Transition, edit: Edit | None) -> Respo
     ordered = next(admin_jobs.in_order(action, previews(page.store).get(ids)), []) if action is Transition.RETRY else ids
     changed: list[Changed] = []
     revived: list[Changed] = []
+    refusals: set[str] = set()
     try:
         for only, alike in groupby(ordered, allowed):
             group = list(alike)
@@ -134,13 +135,14 @@ def _change_selected(page: Page, action: Transition, edit: Edit | None) -> Respo
                 results = admin_jobs.change(page.store, action, group, page.app.settings.kept, now, only)
             else:
                 results = admin_jobs.edit(page.store, edit, group, now, only)
+            refusals.update(each.refusal for each in results if each.refusal)
             changed += [each for each in results if admin_jobs.was_applied(action, each) and (not only or each.before in only)]
     finally:
         if changed:
             page.audit(
                 action, f"{_describe(action, edit, len(changed), len(revived))}: {', '.join(each.id for each in changed)}"
             )
-    message = _summary(action, len(changed), len(ids), len(revived))
+    message = _summary(action, len(changed), len(ids), len(revived)) + "".join(f" Refused: {why}." for why in sorted(refusals))
     if running := sum(action is Transition.CANCEL and each.after is State.RUNNING for each in changed):
         message += f" {plural(running)} will stop when the task function notices."
     if action is Transition.RETRY:
@@ -280,6 +282,10 @@ def _advice(stranded: Stranded) -> str:
 def _summary(action: Transition, changed: int, wanted: int, followers: int = 0) -> str:
     if changed == wanted:
         return f"{_PAST[action]} {plural(changed)}{_and_followers(followers)}."
-    unique = ", or an unfinished job has the same unique key" if action is Transition.RETRY else ""
+    unique = (
+        ", or an unfinished job has the same unique key, or they are Celery tasks that cannot run again"
+        if action is Transition.RETRY
+        else ""
+    )
     done = f"{_PAST[action]} {changed:,} of {plural(wanted)}{_and_followers(followers)}"
     return f"{done}. The rest changed state or no longer exist{unique}."

@@ -51,6 +51,8 @@ def _apply(page: Page, plan: RetryPlan, *, followers: bool) -> Response:
         [changed] = change(page.store, Transition.RETRY, [job.id], kept, now, [job.state], from_step=plan.step)
     if changed.before is not job.state:
         raise MoveRefused("the job has changed meanwhile, so it was not retried: check what would run again")
+    if changed.refusal:
+        raise MoveRefused(f"the job was not retried: {changed.refusal}")
     if not was_applied(Transition.RETRY, changed):
         raise MoveRefused("the job was not retried, because an unfinished job has its unique key: cancel that one first")
     what = f"from the step {plan.step!r}" + (f", with {plural(len(revived), 'follower')}" if revived else "")

@@ -37,6 +37,7 @@ from rota.model.workflows import Restart
 from rota.rules.admission import Costs
 from rota.rules.limit_partitions import Partition
 from rota.stores.base.gates import Gate
+from rota.stores.base.key_values import KeyValues
 from rota.stores.base.limits import Limits
 from rota.stores.base.store import Store
 from rota.stores.base.waiter import Waiter
@@ -399,6 +400,10 @@ class ExtendedStore(Store, HistoryStore, SignalStore, Protocol):
 
     def preview_reader(self) -> Reader:
         """Return reads that may drop the end of arguments, contexts and results, but keep more than `PREVIEW_LENGTH` of it."""
+        ...
+
+    def key_values(self) -> KeyValues:
+        """Return the store's expiring values. The first call may create their table."""
         ...
 
     def set_arguments(self, id: str, expected: str, args: str) -> bool:

@@ -14,11 +14,13 @@ from rota._utils.clock import Micros
 from rota.errors import SchemaMismatch, StoreError, StoreUnavailable
 from rota.model import Inserted, Lost, Migration, NewJob, StoreHealth, TransferLock
 from rota.stores.base.dialect import Call, Dialect, Params, Row
+from rota.stores.base.key_values import KeyValues
 from rota.stores.postgres import health
 from rota.stores.postgres.channel import PostgresChannel
 from rota.stores.postgres.copy import can_copy, copy
 from rota.stores.postgres.dialect import PostgresDialect
 from rota.stores.postgres.indexes import IndexBuilder
+from rota.stores.postgres.key_values import open_key_values
 from rota.stores.postgres.migrate import Migrator, schema_params
 from rota.stores.postgres.pool import PlanMode, Pool
 from rota.stores.postgres.queries import Queries
@@ -125,6 +127,10 @@ class PostgresDatabase:
     def schema(self) -> list[tuple[str, str]]:
         name, text = "0000_schema", f"create schema if not exists {self._queries.quoted};"
         return [(name, text), *((name, self._queries.qualify(_portable(text))) for name, text in script(self.kind))]
+
+    def key_values(self) -> KeyValues:
+        self.open()
+        return open_key_values(self._pool, self._queries)
 
     def read(self, query: str, params: Params) -> list[Row]:
         self.open()

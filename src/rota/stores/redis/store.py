@@ -78,6 +78,7 @@ from rota.stores.redis.backlogs import backlogs
 from rota.stores.redis.channel import RedisChannel, finish_arguments, finish_result
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
 from rota.stores.redis.insert import insert
+from rota.stores.redis.key_values import RedisKeyValues
 from rota.stores.redis.limit_claims import Admitter
 from rota.stores.redis.pool import Connections, Timeouts
 from rota.stores.redis.previews import RedisPreviews
@@ -453,6 +454,9 @@ class RedisStore:
 
     def early_signal_bytes(self, job: str, name: str) -> int | None:
         return workflows.early_signal_bytes(self._ready(), job, name)
+
+    def key_values(self) -> RedisKeyValues:
+        return RedisKeyValues(self._ready())
 
     def preview_reader(self) -> RedisPreviews:
         return RedisPreviews(self._ready())

@@ -9,6 +9,7 @@ from rota._utils.clock import Micros
 from rota._utils.wakeup import Wakeup
 from rota.model import Inserted, Lost, Migration, NewJob, StoreHealth, TransferLock
 from rota.stores.base.dialect import Call, Dialect, Params, Row, Steps
+from rota.stores.base.key_values import KeyValues
 from rota.stores.shared.waiters import JobWatch
 
 T = TypeVar("T")
@@ -129,6 +130,10 @@ class Database(Protocol):
         ...
 
     def connect(self) -> Connection: ...
+
+    def key_values(self) -> KeyValues:
+        """Create their table if it is missing."""
+        ...
 
     def watch(self) -> JobWatch: ...
 

@@ -72,6 +72,7 @@ from rota.stores.base import Limits
 from rota.stores.base.dialect import Call, Dialect
 from rota.stores.base.extended import LockedJob
 from rota.stores.base.gates import AT_MOST_ONCE, Gate
+from rota.stores.base.key_values import KeyValues
 from rota.stores.base.waiter import Waiter
 from rota.stores.shared.waiters import Waiters
 from rota.stores.sql import migrate, reads, rows, signals, transfer, transitions, workflows
@@ -103,6 +104,7 @@ class SqlStore:
     def __init__(self, database: Database) -> None:
         self._database = database
         self._dialect: Dialect | None = None
+        self._key_values: KeyValues | None = None
         self._last_kept = ""
         """Where the next search for unused kept outcomes begins."""
         self._pruned_until: dict[State, Micros] = {}
@@ -113,6 +115,7 @@ class SqlStore:
         self._database.open()
 
     def close(self) -> None:
+        self._key_values = None
         self._waiters.close()
         self._database.close()
 
@@ -359,6 +362,11 @@ class SqlStore:
 
     def find(self, which: Filter, limit: int, before: str | None = None) -> list[JobRow]:
         return SqlReader(self._database).find(which, limit, before)
+
+    def key_values(self) -> KeyValues:
+        if self._key_values is None:
+            self._key_values = self._database.key_values()
+        return self._key_values
 
     def preview_reader(self) -> SqlReader:
         return SqlReader(self._database, PREVIEW)

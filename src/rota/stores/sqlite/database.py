@@ -11,6 +11,7 @@ from rota._utils.clock import Duration, Micros, machine_now
 from rota.errors import ConfigError, NotSupported
 from rota.model import Inserted, Lost, Migration, NewJob, StoreHealth, StoreWarning, TransferLock
 from rota.stores.base.dialect import Call, Dialect, Params, Row
+from rota.stores.base.key_values import KeyValues
 from rota.stores.shared.batches import chunked, has_options
 from rota.stores.shared.options import flag, seconds
 from rota.stores.sql import migrate as sql_migrate
@@ -25,6 +26,7 @@ from rota.stores.sqlite.claims import FIRST_QUEUED, first_queued, without_paused
 from rota.stores.sqlite.dialect import SqliteDialect
 from rota.stores.sqlite.engine import Engine, FileEngine
 from rota.stores.sqlite.handover import run_handover
+from rota.stores.sqlite.key_values import open_key_values
 from rota.stores.sqlite.memory import MemoryEngine
 from rota.stores.sqlite.queries import Cursor
 from rota.stores.sqlite.watch import SqliteWatch
@@ -116,6 +118,10 @@ class SqliteDatabase:
 
     def schema(self) -> list[tuple[str, str]]:
         return sql_migrate.script(self.kind)
+
+    def key_values(self) -> KeyValues:
+        self.open()
+        return open_key_values(self._engine)
 
     def read(self, query: str, params: Params) -> list[Row]:
         self.open()

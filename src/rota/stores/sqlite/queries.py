@@ -40,6 +40,10 @@ class Cursor:
         """Run a query's first statement with parameters that need no `bind`, and return how many rows it changed."""
         return self._connection.execute(query_statements()[query][0], params).rowcount
 
+    def execute(self, statement: str, params: tuple[object, ...]) -> list[Row]:
+        """Run a statement that is not a named query."""
+        return self._connection.execute(statement, params).fetchall()
+
     def script(self, text: str) -> None:
         for statement in queries.statements(text):
             self._connection.execute(statement)

@@ -177,6 +177,7 @@ def _report(transition: Transition, steps: Sequence[Step], total: int) -> None:
     if len(changed) < seen:
         echo(
             f"  {seen - len(changed)} skipped: they changed state, are running, or another unfinished job has their unique key"
+            + ("; a Celery task may also refuse a retry" if transition is Transition.RETRY else "")
         )
     if seen < total:
         echo(f"  {total - seen} fewer than were counted: they changed state or were enqueued after the command began")

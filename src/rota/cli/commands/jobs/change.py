@@ -363,4 +363,5 @@ def _describe_result(transition: Transition, changed: Changed, cause: str | None
         return f"is running, so it cannot be {PAST_TENSE[transition]}: cancel it first, or wait for it"
     if transition is Transition.EDIT:
         return f"is {changed.before}, so it cannot be edited: retry it first, or enqueue another"
-    return f"is {changed.before} and cannot be {PAST_TENSE[transition]}: another unfinished job has its unique key"
+    why = changed.refusal or "another unfinished job has its unique key"
+    return f"is {changed.before} and cannot be {PAST_TENSE[transition]}: {why}"

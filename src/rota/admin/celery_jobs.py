@@ -1,0 +1,135 @@
+"""Keeps the state of Celery tasks true when their jobs are changed. It needs neither Celery nor the application.
+
+Only the application can reach its result backend. So a cancellation or deletion leaves a notice, which one of the application's
+workers reports (`rota.celery.reporter`), and a retry that would corrupt the state is refused.
+"""
+
+from __future__ import annotations
+
+import secrets
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Sequence
+
+from msgspec import Struct, json
+
+from rota._utils.clock import SECOND, Micros
+from rota._utils.ids import new_id
+from rota.admin.redaction import CELERY_ENVELOPE
+from rota.codec.previews import Cut
+from rota.model import TRANSITIONS, Changed, HistoryRange, HistoryRow, JobRow, State, Transition
+from rota.model.history import LAST_POSITION
+from rota.stores.base import Store
+from rota.stores.fallback import extended, implements
+from rota.stores.previews import previews, whole_call
+from rota.stores.shared.history import decoded
+
+NOTICE_KEPT: Micros = 30 * 86400 * SECOND
+_REFUSAL_KEPT = 366 * 86400.0
+_NOTICES = "celery-notices"
+"""The series that lists the notices, at random positions. Workers poll it, so their jobs are values of their own."""
+_VERSION = "celery-notices-version"
+_SUCCEEDED = "its Celery task has succeeded, and that result is final; send the task again instead"
+
+
+class Notice(Struct, frozen=True):
+    """Jobs of one queue and task that have ended, or are about to, without Celery's knowledge."""
+
+    queue: str
+    task: str
+    key: str
+    """The key of the value with its list of `Ending`."""
+    left_at: Micros
+
+
+class Ending(Struct, frozen=True):
+    """What a report needs of a job, which may be deleted by then."""
+
+    id: str
+    args: str
+    running: bool = False
+    lost: str | None = None
+    """Why the job failed, if its worker was lost. Otherwise it was cancelled or deleted."""
+
+
+def before_change(
+    store: Store, transition: Transition, ids: Sequence[str], now: Micros | None, only: Collection[State]
+) -> dict[str, Changed]:
+    """Return the changes that must be refused, by id, and leave notices of the others.
+
+    A notice precedes its change, so that an interruption cannot lose it. The reporter checks what became of the job.
+    """
+    allowed = [state for state in TRANSITIONS[transition] if not only or state in only]
+    jobs = _celery_jobs(store, ids, [state for state in allowed if state.final == (transition is Transition.RETRY)])
+    if not jobs:
+        return {}
+    if transition is Transition.RETRY:
+        stored = retry_refusals(store, [job.id for job in jobs])
+        reasons = (_SUCCEEDED if job.state is State.SUCCEEDED else why for job, why in zip(jobs, stored, strict=True))
+        return {job.id: Changed(job.id, job.state, job.state, why) for job, why in zip(jobs, reasons, strict=True) if why}
+    groups: defaultdict[tuple[str, str], list[Ending]] = defaultdict(list)
+    for job in jobs:
+        if not job.cancelling:
+            groups[job.queue, job.task].append(Ending(job.id, job.args, job.state is State.RUNNING))
+    for (queue, task), endings in groups.items():
+        leave_notice(store, queue, task, endings, now)
+    return {}
+
+
+def refuse_retries(store: Store, job: str, why: str) -> bool:
+    """Refuse manual retries of this job from now on. Return false if they were refused already."""
+    return extended(store).key_values().add(f"no-retry:{job}", why.encode(), _REFUSAL_KEPT)
+
+
+def allow_retries(store: Store, job: str) -> None:
+    extended(store).key_values().delete(f"no-retry:{job}")
+
+
+def retry_refusals(store: Store, jobs: Sequence[str]) -> list[str | None]:
+    """Return why each job cannot be retried, or `None`."""
+    return [why.decode() if why else None for why in extended(store).key_values().get([f"no-retry:{job}" for job in jobs])]
+
+
+def leave_notice(store: Store, queue: str, task: str, endings: Sequence[Ending], now: Micros | None = None) -> None:
+    notice = Notice(queue, task, f"notice:{new_id()}", now or store.vitals().now)
+    save_endings(store, notice, endings)
+    extended(store).put_history(HistoryRow(_NOTICES, secrets.randbelow(LAST_POSITION), json.encode(notice).decode()))
+
+
+def notices(store: Store) -> tuple[Micros, dict[int, Notice]]:
+    """Return the store's time, and the notices by position."""
+    now, rows = extended(store).read_history([HistoryRange(_NOTICES)])
+    return now, dict(decoded(rows, _NOTICES, Notice))
+
+
+def endings_of(store: Store, notice: Notice) -> list[Ending]:
+    [stored] = extended(store).key_values().get([notice.key])
+    return json.decode(stored or b"[]", type=list[Ending])
+
+
+def save_endings(store: Store, notice: Notice, endings: Sequence[Ending]) -> None:
+    if endings:
+        extended(store).key_values().set(notice.key, json.encode(endings), NOTICE_KEPT / SECOND)
+    else:
+        extended(store).key_values().delete(notice.key)
+
+
+def delete_notices(store: Store, positions: Iterable[int]) -> None:
+    history, ranges = extended(store), [HistoryRange(_NOTICES, position, position) for position in positions]
+    version, expected = HistoryRow(_VERSION, 0, "1"), ("1", None)  # only a swap deletes rows, and none conflicts with another
+    while ranges and not any(history.swap_history(each, version, ranges, []) for each in expected):
+        pass
+
+
+def _celery_jobs(store: Store, ids: Sequence[str], states: Collection[State]) -> list[JobRow]:
+    if not (ids and states and implements(store, "key_values")):
+        return []
+    brief = previews(store)
+    # A message begins with its id, and only a job that does so is read whole.
+    likely = (job for job in brief.get(ids) if job.state in states and job.args.startswith('{"id":"'))
+    whole = (whole_call(brief, job) for job in likely)
+    return [job for job in whole if not isinstance(job.args, Cut) and has_message(job.args)]
+
+
+def has_message(args: str) -> bool:
+    """Return whether a job with these arguments carries a Celery message."""
+    return f'"{CELERY_ENVELOPE}"' in args and CELERY_ENVELOPE in json.decode(args)

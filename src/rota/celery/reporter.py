@@ -1,0 +1,196 @@
+"""Reports the jobs that ended outside Celery's tracer to the application: cancelled, deleted and lost ones.
+
+Each worker has a thread for this, so that a report waits for no slot and no queue. `rota.admin.celery_jobs` has the notices.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import logging
+import sys
+import threading
+from collections.abc import Callable, Collection, Iterator, Mapping
+from contextlib import suppress
+from functools import cached_property, partial
+from typing import Any
+
+import msgspec
+from billiard.einfo import ExceptionInfo
+from celery import signals, states
+from celery.backends.base import DisabledBackend
+from celery.exceptions import TaskRevokedError, TimeLimitExceeded, WorkerLostError
+
+from rota import State, StoreUnavailable
+from rota._utils.clock import SECOND, Micros
+from rota.admin import celery_jobs
+from rota.admin.celery_jobs import Ending, Notice
+from rota.celery.message import Message
+from rota.celery.publisher import latest
+from rota.celery.values import store_at, values_at
+
+log = logging.getLogger("rota")
+
+_POLL_INTERVAL = 0.5
+_LOCK_KEPT = 30.0
+"""Seconds after which another worker takes over a notice, and after which a failed report is tried again."""
+_CHANGE_WITHIN: Micros = 60 * SECOND
+"""How long a notice waits for the change that it precedes."""
+_COUNTED = "its Celery chord has counted it already; send the chord again instead"
+
+
+class Reporter:
+    def __init__(self, celery: Any, url: str, hostname: str, queues: Collection[str]) -> None:
+        self._celery = celery
+        self._url = url
+        self._hostname = hostname
+        self._queues = queues
+        self._stopping = threading.Event()
+        self._thread = threading.Thread(target=self._serve, name="rota-celery-reporter", daemon=True)
+
+    def start(self) -> None:
+        self._thread.start()
+
+    def stop(self) -> None:
+        self._stopping.set()
+        if self._thread.is_alive():
+            self._thread.join(5)
+
+    def report_due(self) -> None:
+        """Report this application's notices, as far as their jobs have ended."""
+        store = store_at(self._url)
+        now, notices = celery_jobs.notices(store)
+        known = {position: notice for position, notice in notices.items() if notice.task in self._celery.tasks}
+        ours = self._own_queues({notice.queue for notice in known.values()})
+        done = {position for position, notice in notices.items() if now > notice.left_at + celery_jobs.NOTICE_KEPT}
+        for position, notice in known.items():
+            if notice.queue in ours and self._report_notice(notice, now):
+                done.add(position)
+        celery_jobs.delete_notices(store, done)
+
+    def _serve(self) -> None:
+        self._celery.set_current()
+        unclaimed = list(self._queues)
+        while True:
+            try:
+                while unclaimed:
+                    values_at(self._url).set(f"queue-owner:{unclaimed[-1]}", self._identity, None)
+                    unclaimed.pop()
+                self.report_due()
+            except StoreUnavailable:
+                pass  # the heartbeat logs an outage
+            except Exception:
+                log.exception("cancelled and lost tasks cannot be reported to the application")
+                self._stopping.wait(_LOCK_KEPT)
+            if self._stopping.wait(_POLL_INTERVAL):
+                return
+
+    @cached_property
+    def _identity(self) -> bytes:
+        return hashlib.sha256(f"{self._celery.main} {self._celery.backend.as_uri()}".encode()).hexdigest().encode()
+
+    def _own_queues(self, queues: Collection[str]) -> set[str]:
+        """Leave out the queues that another application has served last: it may have tasks of the same names."""
+        others = [queue for queue in queues if queue not in self._queues]
+        owners = values_at(self._url).get([f"queue-owner:{queue}" for queue in others])
+        return {*self._queues, *(name for name, owner in zip(others, owners, strict=True) if owner in (None, self._identity))}
+
+    def _report_notice(self, notice: Notice, now: Micros) -> bool:
+        """Return whether nothing is left of the notice."""
+        store, values, lock = store_at(self._url), values_at(self._url), f"{notice.key}:lock"
+        if not values.add(lock, b"taken", _LOCK_KEPT):
+            return False
+        endings = celery_jobs.endings_of(store, notice)
+        jobs = {job.id: job for job in store.get([each.id for each in endings])}
+        left, failed = [], False
+        for ending in endings:
+            job = jobs.get(ending.id)
+            if job is None or job.state is (State.FAILED if ending.lost else State.CANCELLED):
+                try:
+                    self._report(ending)
+                except Exception:
+                    log.exception("the end of job %s (%s) cannot be reported: trying again later", ending.id, notice.task)
+                    left.append(ending)
+                    failed = True
+            elif not (job.state.final or ending.lost) and (job.cancelling or now < notice.left_at + _CHANGE_WITHIN):
+                left.append(ending)
+        if len(left) < len(endings):
+            celery_jobs.save_endings(store, notice, left)
+        if not failed:
+            values.delete(lock)
+        return not left
+
+    def _report(self, ending: Ending) -> None:
+        if "django.db" in sys.modules:  # as before each task
+            sys.modules["django.db"].close_old_connections()
+        message = latest(self._url, ending.id, Message.of(msgspec.json.decode(ending.args)))
+        backend = self._celery.tasks[message.task].backend
+        if state_of(backend, message.id) == states.SUCCESS:  # it finished first
+            return
+        try:
+            request = message.request(self._celery, self._hostname)
+        except Exception as error:  # noqa: BLE001  # a serializer may raise anything
+            log.error("cannot read the message of %s[%s]: %r", message.task, message.id, error)
+            if ending.lost:
+                backend.mark_as_failure(message.id, WorkerLostError(ending.lost))
+            else:
+                backend.mark_as_revoked(message.id, "revoked")
+            return
+        if ending.lost:
+            end_once(self._url, ending.id, request._context, partial(fail, request, WorkerLostError(ending.lost)))
+        else:
+            end_once(self._url, ending.id, request._context, partial(revoke, request, terminated=ending.running))
+
+
+def state_of(backend: Any, id: str) -> str:
+    return str(states.PENDING if isinstance(backend, DisabledBackend) else backend.get_task_meta(id, cache=False)["status"])
+
+
+def end_once(url: str, job: str, context: Any, report: Callable[[], object] = lambda: None) -> None:
+    """Report that a task has not succeeded. If a chord counts that, do so only once, and refuse retries of the job."""
+    if context is None or not (context.chord or any("chord" in each.get("options", ()) for each in context.chain or ())):
+        report()
+    elif celery_jobs.refuse_retries(store_at(url), job, _COUNTED):
+        try:
+            report()
+        except Exception:
+            with suppress(StoreUnavailable):
+                celery_jobs.allow_retries(store_at(url), job)
+            raise
+
+
+def fail(request: Any, error: Exception) -> None:
+    """Store a failure, and call the errbacks and handlers that Celery's worker would."""
+    task = request.task
+    try:
+        raise error
+    except Exception:  # noqa: BLE001  # `ExceptionInfo` reads the exception that is being handled
+        info = ExceptionInfo()
+    log.error("task %s[%s] failed: %r", request.name, request.id, error)
+    task.backend.mark_as_failure(request.id, error, request=request._context, store_result=request.store_errors)
+    if isinstance(error, TimeLimitExceeded):
+        task.on_failure(error, request.id, request.args, request.kwargs, info)
+    call = {"task_id": request.id, "args": request.args, "kwargs": request.kwargs}
+    signals.task_failure.send(sender=task, exception=error, traceback=error.__traceback__, einfo=info, **call)
+
+
+def revoke(request: Any, *, terminated: bool = False, expired: bool = False) -> None:
+    """Store a revocation and send its signal. Unlike Celery's worker, also revoke the rest of the task's chain."""
+    backend, context = request.task.backend, request._context
+    error = TaskRevokedError("terminated" if terminated else "expired" if expired else "revoked")
+    for id in _task_ids(context.chain or ()) if request.store_errors else ():
+        backend.store_result(id, error, states.REVOKED)
+    options = {"store_result": request.store_errors, "call_errbacks": False, "state": states.REVOKED}
+    backend.mark_as_failure(request.id, error, request=context, **options)
+    how = {"terminated": terminated, "signum": 9 if terminated else None, "expired": expired}
+    signals.task_revoked.send(sender=request.task, request=context, **how)
+
+
+def _task_ids(canvas: Any) -> Iterator[str]:
+    """Yield the ids of the tasks in a serialized signature, or in a list of them."""
+    if not isinstance(canvas, Mapping):
+        for each in canvas or ():
+            yield from _task_ids(each)
+    elif canvas.get("subtask_type"):
+        yield from _task_ids([canvas["kwargs"].get(part) for part in ("tasks", "header", "body")])
+    elif id := canvas.get("options", {}).get("task_id"):
+        yield id

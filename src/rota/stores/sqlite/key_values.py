@@ -1,0 +1,22 @@
+"""Runs the statements of `SqlKeyValues` on SQLite."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from rota.stores.sql.key_values import SqlKeyValues, schema
+from rota.stores.sqlite.engine import Engine
+from rota.stores.sqlite.queries import Cursor
+
+
+def open_key_values(engine: Engine) -> SqlKeyValues:
+    def run(statement: str, *params: object) -> list[Any]:
+        def execute(cursor: Cursor) -> list[Any]:
+            return cursor.execute(statement, params)
+
+        return engine.read_transaction(execute) if statement.startswith("select") else engine.write(execute, durable=True)
+
+    if not run("select 1 from sqlite_master where name = 'celery_expiry'"):
+        for statement in schema("blob"):
+            run(statement)
+    return SqlKeyValues(run)

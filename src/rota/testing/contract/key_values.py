@@ -1,0 +1,44 @@
+"""Contract tests for `key_values`. They are skipped for a store that lacks it."""
+
+from __future__ import annotations
+
+import time
+from functools import partial
+
+from rota.stores.base import Store
+from rota.testing.contract.helpers import having
+from rota.testing.contract.races import concurrently
+
+
+class ExpiringValues:
+    """Values by key."""
+
+    def test_values_are_set_counted_dumped_and_deleted(self, store: Store) -> None:
+        values = having(store, "key_values").key_values()
+        values.set("bytes", b"\0\xff", None)
+        values.set("count", b"4", None)
+        assert (values.increment("count"), values.increment("new")) == (5, 1)
+        assert values.get(["missing", "bytes"]) == [None, b"\0\xff"]
+        values.delete("new")
+        values.expire("count", 600)
+        assert {key: (value, keep and 0 < keep <= 600) for key, value, keep in values.dump()} == {
+            "bytes": (b"\0\xff", None),
+            "count": (b"5", True),
+        }
+
+    def test_one_of_concurrent_calls_adds_a_value(self, store: Store) -> None:
+        values = having(store, "key_values").key_values()
+
+        def add(number: int, clone: Store) -> bool:
+            return having(clone, "key_values").key_values().add("key", b"by %d" % number, 600)
+
+        added = concurrently(store, [partial(add, number) for number in range(4)])
+        assert sorted(added) == [False, False, False, True]
+        assert values.get(["key"]) == [b"by %d" % added.index(True)]
+
+    def test_a_value_is_added_in_place_of_an_expired_one(self, store: Store) -> None:
+        values = having(store, "key_values").key_values()
+        values.add("key", b"old", 0.01)
+        while values.get(["key"]) != [None]:
+            time.sleep(0.01)
+        assert values.add("key", b"new", 600)
