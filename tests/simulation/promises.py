@@ -73,6 +73,7 @@ class Promises:
         self.runs: list[Run] = []
         self.broken: list[str] = []
         self.trace: list[str] = []
+        self.calls: Counter[str] = Counter()
         self.cancelled: dict[str, int] = {}
         """Each cancelled job's claim number at that time."""
         self._kernel = kernel
@@ -106,6 +107,7 @@ class Promises:
         ends = args[1] if name == "finish" else ()
         stale = {end.id for end in ends} - {end.id for end in ends if self.holds(Run(end.id, end.claim, args[0], now))}
         result = method(*args)
+        self.calls[name] += 1
         if name == "finish":
             self.require(not stale & result.counted, "fence: an outcome counted without its claim")
         elif name == "join":

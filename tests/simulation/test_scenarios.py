@@ -231,6 +231,24 @@ def test_one_slot_starts_jobs_by_priority_and_age() -> None:
     World("priorities", 0).check(scenario)
 
 
+@pytest.mark.parametrize("remains", [False, True])
+def test_a_worker_takes_turns_only_while_jobs_with_a_key_remain(remains: bool) -> None:
+    def scenario(world: World) -> None:
+        world.enqueue("fair", 0)
+        await_starts(world, 1, by=world.start_worker(1))
+        for _ in range(100):
+            world.enqueue("plain", 0.1)
+        if remains:
+            world.enqueue("fair", 0, priority=-1)
+        world.kernel.sleep(6)
+        before = world.promises.calls["admit"]
+        world.kernel.sleep(2)
+        assert (world.promises.calls["admit"] > before) == remains
+        world.settle()
+
+    World("fair", 0).check(scenario)
+
+
 def test_a_running_job_stops_within_a_second_of_its_cancellation() -> None:
     def scenario(world: World) -> None:
         id = world.enqueue("plain", 1000)

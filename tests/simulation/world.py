@@ -103,11 +103,15 @@ class World(logging.Handler):
         self.kernel.spawn(link.process, worker.start)
         return link
 
-    def enqueue(self, kind: str, seconds: float, fails: bool = False) -> str:
+    def enqueue(self, kind: str, seconds: float, fails: bool = False, priority: int = 0) -> str:
         """Enqueue a job that runs for this long. One that `fails` does so at its first attempt."""
         number = len(self.promises.specs)
         spec = self._spec(number, kind)
-        options = {"priority": spec.priority, "sequence": spec.sequence, "fair": number % 3 if kind == "fair" else None}
+        options = {
+            "priority": priority or spec.priority,
+            "sequence": spec.sequence,
+            "fair": number % 3 if kind == "fair" else None,
+        }
         id = self.app.tasks[kind].using(**options).enqueue(number=number, seconds=seconds, fails=fails, cost=spec.cost).id
         self.promises.specs[id] = spec
         return id

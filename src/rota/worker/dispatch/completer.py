@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from contextlib import suppress
 
 from rota._utils.clock import monotonic_ns
@@ -66,6 +66,21 @@ class Completer:
     def add(self, ended: EndedAttempt) -> None:
         """Buffer an outcome until the next write."""
         self.pending.setdefault(ended[0].worker, []).append(ended)
+
+    def buffered(self, worker: str) -> list[EndedAttempt]:
+        """Return the unsent outcomes of this worker id. Do not change the list."""
+        return self.pending.get(worker, [])
+
+    def withhold(self, worker: str, attempts: Collection[Attempt]) -> None:
+        """Remove the outcomes of these attempts from the buffer."""
+        withheld = set(attempts)
+        if rest := [ended for ended in self.pending.pop(worker) if ended[0] not in withheld]:
+            self.pending[worker] = rest
+
+    def substitute(self, worker: str, attempts: Collection[Attempt], outcome: Outcome) -> None:
+        """Give these buffered attempts another outcome."""
+        changed = set(attempts)
+        self.pending[worker] = [(each, outcome if each in changed else own) for each, own in self.pending[worker]]
 
     def write_progress(self, worker: str) -> None:
         """Store the last progress of the buffered attempts that did not succeed, which no heartbeat will report."""

@@ -23,6 +23,7 @@ from rota.tasks.app_protocol import App
 from rota.tasks.limits import LimitRegistry
 from rota.worker import primitives
 from rota.worker.backoff import FATAL_TRIES, Backoff
+from rota.worker.dispatch.claims import Claims, PlainClaims
 from rota.worker.dispatch.completer import Completer, EndedAttempt
 from rota.worker.dispatch.fetcher import Fetcher, PendingRequest
 from rota.worker.dispatch.limit_claims import LimitClaims
@@ -86,10 +87,11 @@ class Dispatcher:
         self._shutdown = Shutdown(slots)
         self._requests: deque[PendingRequest] = deque()
         self._fetcher = Fetcher(app, slots, registration, poller, self._shutdown, self.hooks, self._requests)
-        self._prefetch_check = self._limit_claims = None
-        if app.limit_registry is not None:
-            self._prefetch_check = PrefetchCheck(slots, store, app.limit_registry, app.now)
-            self._limit_claims = self._claims_under(app.limit_registry)
+        limits = app.limit_registry
+        self._prefetch_check = None if limits is None else PrefetchCheck(slots, store, limits, app.now)
+        self._plain_claims = PlainClaims(self._fetcher, self._completer, self._send)
+        parts = (store, slots, self._fetcher, poller, self._completer)
+        self._limit_claims = LimitClaims(app, limits or LimitRegistry(), *parts, send=self._send, accept=self._accept)
         self._reconciler = Reconciler(app, store, slots, registration, self._completer, self._transactional, shut_out)
         self._backoff = Backoff(self._shutdown.interrupt_backoff, fail=self.fail)
         self._channel: WorkerChannel | None = None
@@ -311,18 +313,11 @@ class Dispatcher:
         for previous in [id for id in self._completer.pending if id != worker]:  # claimed under a lease that has been lost
             self._completer.write_singly(previous)
         self._completer.write_progress(worker)
-        outcomes = self._completer.pending.get(worker, [])
-        if self._limit_claims is None and self._poller.rotation is not None:
-            self._limit_claims = self._claims_under(LimitRegistry())
-        if self._limit_claims is not None:
-            self._limit_claims.exchange(channel, worker)
-        elif (request := self._fetcher.claim_request(worker, finishing=bool(outcomes))) is not None or outcomes:
-            self._send(channel, worker, outcomes, request)
+        self._claims().exchange(channel, worker)
         self._fetcher.update_wake_threshold()
 
-    def _claims_under(self, limits: LimitRegistry) -> LimitClaims:
-        parts = (self._store, self._slots, self._fetcher, self._poller, self._completer)
-        return LimitClaims(self._app, limits, *parts, send=self._send, accept=self._accept)
+    def _claims(self) -> Claims:
+        return self._limit_claims if self._poller.admits else self._plain_claims
 
     def _send(self, channel: WorkerChannel, worker: str, outcomes: list[EndedAttempt], request: ClaimRequest | None) -> None:
         completions = [self._completer.completion(attempt, outcome) for attempt, outcome in outcomes]
@@ -367,11 +362,7 @@ class Dispatcher:
         if result.promote:
             self._poller.promoter.release_followers()
         request = sent.claim
-        if self._limit_claims is not None:
-            self._limit_claims.handle_reply(sent, result)
-        else:
-            for unknown in self._fetcher.begin(result.claimed, sent.worker, {}):
-                self._completer.add(unknown)
+        self._claims().handle_reply(sent, result)
         self._completer.report(sent.outcomes, sent.completions, result.counted)
         self._fetcher.observe_completions(sent)
         if sent.completions:

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from rota._utils.clock import monotonic
 from rota.execution.attempt import Attempt
 from rota.execution.host import host_of
-from rota.model import Claimed, ClaimRequest, Completion, Handover, Permits, Released, Rotation
+from rota.model import Claimed, ClaimRequest, Completion, Handover, Permits, Released
 from rota.rules.outcomes import unknown_task_outcome
 from rota.rules.prefetch import MAX_WAIT_SECONDS, Prefetch
 from rota.tasks.app_protocol import App
@@ -83,7 +83,7 @@ class Fetcher:
         size = min(ended, self.spare_slots(ended))
         if size <= 0 or worker != self._registration.id or (self._hooks.enabled and self._hooks.backlogged):
             return None
-        if self._poller.rotation is not None or self._claims_suspended():  # a handover goes by due time
+        if self._poller.turns.rotation is not None or self._claims_suspended():  # a handover goes by due time
             return None
         queues = self._poller.served_queues()
         if self._poller.queues.paused_tasks:  # a handover cannot skip them
@@ -101,7 +101,7 @@ class Fetcher:
 
     def request_on_notify(self) -> ClaimRequest | None:
         """Return the claim to send on a notification. There is none with a custom clock, whose time the claim would need."""
-        if self._app.clock is not None or self._app.limit_registry is not None or self._poller.rotation is not None:
+        if self._app.clock is not None or self._poller.admits:
             return None
         return self._poller.request_on_notify(self.claim_size())
 
@@ -176,8 +176,7 @@ class Fetcher:
         """Return an attempt for each claimed job whose task is known."""
         tasks = self._app.tasks
         if any(job.fair is not None for job in claimed):  # from `using`, which no task need declare
-            self._poller.rotation = rotation = self._poller.rotation or Rotation()
-            rotation.by_key = True
+            self._poller.turns.saw_key()
         self._prefetch = self._prefetch.with_payloads(sum(len(job.args) for job in claimed), len(claimed))
         if (limits := self._app.limit_registry) is None:
             return [Attempt(job, tasks[job.task], worker) for job in claimed if job.task in tasks]

@@ -16,7 +16,8 @@ from rota.stores.base import Feature, Store, WorkerChannel, supports
 from rota.stores.fallback import extended
 from rota.tasks.app_protocol import App
 from rota.tasks.limits import LimitRegistry
-from rota.worker.dispatch.completer import Completer, EndedAttempt
+from rota.worker.dispatch.claims import Send
+from rota.worker.dispatch.completer import Completer
 from rota.worker.dispatch.fetcher import Fetcher, PendingRequest
 from rota.worker.dispatch.pacer import Pacer
 from rota.worker.dispatch.poller import Poller
@@ -30,8 +31,7 @@ _OTHER_KEY = Released("its limit's key has changed since it was held", keeps_pos
 class LimitClaims:
     """Sends outcomes with a handover of their permits, and fills the remaining slots through `Store.admit`.
 
-    Used only by the dispatcher thread. `send` posts outcomes and a claim request on the channel. `accept` is called before
-    admitted jobs start, and raises if they must not.
+    It implements `Claims`. `accept` is called before admitted jobs start, and raises if they must not.
     """
 
     def __init__(
@@ -44,7 +44,7 @@ class LimitClaims:
         poller: Poller,
         completer: Completer,
         *,
-        send: Callable[[WorkerChannel, str, list[EndedAttempt], ClaimRequest | None], None],
+        send: Send,
         accept: Callable[[], None],
     ) -> None:
         self._app = app
@@ -64,7 +64,7 @@ class LimitClaims:
         """Send the buffered outcomes, and claim."""
         self._keep_lingering(worker)
         self._retry_missed(worker)
-        outcomes = self._completer.pending.get(worker, [])
+        outcomes = self._completer.buffered(worker)
         self._pacer.observe(attempt for attempt, _ in outcomes)
         if outcomes:
             freeing = [attempt for attempt, _ in outcomes if attempt.permits]
@@ -126,28 +126,22 @@ class LimitClaims:
 
     def _keep_lingering(self, worker: str) -> None:
         """Withhold the releases of jobs whose code is still running after a forced stop, so that they keep their permits."""
-        outcomes = self._completer.pending.get(worker, [])
+        outcomes = self._completer.buffered(worker)
         slots = self._slots
         if lingering := [each for each, outcome in outcomes if isinstance(outcome, Released) and outlives_stop(slots, each)]:
             slots.lingering += lingering
-            self._withhold(worker, lingering)
-
-    def _withhold(self, worker: str, attempts: Collection[Attempt]) -> None:
-        """Remove the outcomes of these attempts from the buffer."""
-        withheld = set(attempts)
-        if rest := [ended for ended in self._completer.pending.pop(worker) if ended[0] not in withheld]:
-            self._completer.pending[worker] = rest
+            self._completer.withhold(worker, lingering)
 
     def _retry_missed(self, worker: str) -> None:
         """Reserve new start times for jobs that missed theirs. Those without a time or a free slot are released.
 
         So is a job whose start is recorded: it would fail if the worker died while it waited.
         """
-        outcomes = self._completer.pending.get(worker, [])
+        outcomes = self._completer.buffered(worker)
         missed = [attempt for attempt, _ in outcomes if attempt.stop == MISSED]
         if not missed:
             return
-        outcomes[:] = [(attempt, _MISSED if attempt.stop == MISSED else outcome) for attempt, outcome in outcomes]
+        self._completer.substitute(worker, missed, _MISSED)
         for attempt in missed:
             attempt.reset()  # also keeps a release that was already sent from being retried
         missed = [attempt for attempt in missed if not attempt.start_sent]
@@ -167,5 +161,5 @@ class LimitClaims:
         reserve = partial(extended(self._store).reserve_starts, wanted, self._limits)
         reserved = reserve(costs=costs) if costs else reserve()
         again = [attempt for attempt in missed if attempt.job.id in reserved.starts]
-        self._withhold(worker, again)
+        self._completer.withhold(worker, again)
         self._pacer.add(again, reserved, sent)

@@ -13,6 +13,7 @@ from rota.stores.base import Store
 from rota.worker.dispatch.foreign_tasks import ForeignTasks
 from rota.worker.dispatch.promoter import Promoter
 from rota.worker.dispatch.queue_set import REFRESH_INTERVAL, QueueSet
+from rota.worker.dispatch.turns import Turns
 from rota.worker.registration import Registration
 
 _RECHECK_DELAYS = (0.02, 0.2, 1.0)
@@ -46,8 +47,7 @@ class Poller:
         self.promoter = promoter
         self._poll = poll
         self._limits = limits
-        self.rotation = rotation
-        """Set if fairness keys or queues take turns. Claims must then go through `Store.admit`."""
+        self.turns = Turns(store, clock, rotation)
         self._notified = False
         self._asleep_as: str | None = None
         self._full_claims = 0
@@ -71,6 +71,11 @@ class Poller:
     def asleep(self) -> bool:
         """Whether the store notifies this worker of new jobs."""
         return self._asleep_as == self._registration.id
+
+    @property
+    def admits(self) -> bool:
+        """Whether claims must go through `Store.admit`, because the app has limits or the worker takes turns."""
+        return self._limits or self.turns.rotation is not None
 
     def update(self) -> None:
         """Process notifications and expired timers."""
@@ -140,6 +145,7 @@ class Poller:
         else:
             self._after_claim(request, found.claimed)
         self._limit_opens_at = None if found.next_in is None else self._clock() + found.next_in / SECOND
+        self.turns.check(request.queues)
 
     def step_aside(self) -> None:
         """Mark this worker awake because it cannot claim, so that the store wakes others instead."""
@@ -176,7 +182,7 @@ class Poller:
         """The store checks for pauses too: this worker may not have learned of one yet."""
         worker, queues = self._registration.id, self.queues.names
         return ClaimRequest(
-            worker, queues, size, behind=behind, max_bytes=MAX_CLAIM_BYTES, skip_paused=True, rotation=self.rotation
+            worker, queues, size, behind=behind, max_bytes=MAX_CLAIM_BYTES, skip_paused=True, rotation=self.turns.rotation
         )
 
     def _claim_cursor(self) -> Mapping[str, Claimed]:
