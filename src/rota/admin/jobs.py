@@ -31,7 +31,7 @@ BATCH_SIZE = 500
 Where = Filter
 
 
-class Step(Struct, frozen=True):
+class Step(Struct, frozen=True, repr_omit_defaults=True):
     """The progress of a bulk change after one batch."""
 
     seen: int
@@ -40,6 +40,8 @@ class Step(Struct, frozen=True):
     """The id below which jobs may be left to change. Pass it as `before=` to resume an interrupted change."""
     changed: list[Changed]
     """The changes made in this batch."""
+    refusals: tuple[str, ...] = ()
+    """The distinct reasons for which retries of Celery tasks have been refused so far."""
 
 
 ProgressCallback = Callable[[Step], object]
@@ -145,14 +147,19 @@ def change_all(
     """
     transition = _check_transition(transition)
     check_from_step(from_step, fresh)
+    refusals: set[str] = set()
 
     def apply(ids: Sequence[str]) -> list[Changed]:
         if from_step is not None and transition is Transition.RETRY:
             ids = having_step(store, ids, from_step)
         changed = change(store, transition, ids, kept, now, which.states, fresh=fresh, from_step=from_step)
+        refusals.update(each.refusal for each in changed if each.refusal)
         return _applied(transition, changed, which)
 
-    return _in_batches(store, apply, which, now, tell, queues, before, began, transition)
+    def report(step: Step) -> None:
+        tell(replace(step, refusals=tuple(sorted(refusals))))
+
+    return _in_batches(store, apply, which, now, report, queues, before, began, transition)
 
 
 def edit_all(

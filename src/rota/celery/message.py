@@ -40,6 +40,10 @@ def _default_headers() -> dict[str, Any]:
     return {**unset, "lang": "py", "retries": 0, "timelimit": [None, None], "replaced_task_nesting": 0, "stamps": {}}
 
 
+_DEFAULTS = _default_headers()
+_encode_envelope = kombu_json.JSONEncoder(separators=(",", ":")).encode
+
+
 class Message(msgspec.Struct, frozen=True):
     """A message of Celery's protocol 2, with its body still serialized."""
 
@@ -76,8 +80,7 @@ class Message(msgspec.Struct, frozen=True):
 
     def arguments(self) -> dict[str, Any]:
         """Return the job's arguments. `args` and `kwargs` are plain JSON if the body is, unless the caller summarized them."""
-        defaults = _default_headers()
-        headers = {name: value for name, value in self.headers.items() if name not in defaults or value != defaults[name]}
+        headers = {name: value for name, value in self.headers.items() if value != _DEFAULTS.get(name, ...)}
         envelope = {"headers": headers, "properties": self.properties, "type": self.content_type, "coding": self.encoding}
         parts, custom = self._json_parts(), [isinstance(headers.get(name), CustomSummary) for name in HEADERS]
         if parts and not any(custom):
@@ -89,7 +92,7 @@ class Message(msgspec.Struct, frozen=True):
                 parts[at] if parts and not custom[at] else _redacted(summary) for at, summary in enumerate(self._summaries())
             )
             envelope["body"] = base64.b64encode(self.body).decode()
-        return {"id": self.id, "args": args, "kwargs": kwargs, ENVELOPE: kombu_json.dumps(envelope, separators=(",", ":"))}
+        return {"id": self.id, "args": args, "kwargs": kwargs, ENVELOPE: _encode_envelope(envelope)}
 
     def call(self) -> list[Any]:
         """Return `args` and `kwargs` with their secrets: as plain JSON if the body is, and otherwise as summaries."""

@@ -6,16 +6,17 @@ import logging
 import threading
 from contextlib import suppress
 from contextvars import ContextVar
-from functools import cache
+from functools import cache, lru_cache
 from typing import Any
 
 import msgspec
 from celery import current_app
 
-from rota import StoreError
+from rota import Rota, StoreError
 from rota.celery.message import Message
 from rota.celery.settings import Settings, client
 from rota.celery.values import values_at
+from rota.tasks.named_task import NamedTask
 
 log = logging.getLogger("rota")
 
@@ -52,20 +53,21 @@ def publish(url: str, settings: Settings, queue: str, message: Message) -> None:
 
 
 def enqueue(url: str, settings: Settings, queue: str, message: Message) -> None:
-    rota = client(url, settings.max_payload)
-    if message.task not in rota.tasks:
-        with _declaring:  # a declared task has its defaults without a read of the store
-            if message.task not in rota.tasks:
-                rota.task(name=message.task)(_declared_elsewhere)
-    call = rota.named(message.task).using(
-        queue=queue,
-        priority=_priority(message.priority, settings),
-        run_at=message.eta,
-        timeout=message.time_limit,
-        max_attempts=attempts_of(current_app._tasks.get(message.task)),
-        connection=_transaction(settings.transaction),
-    )
+    attempts = attempts_of(current_app._tasks.get(message.task))
+    rota, priority = client(url, settings.max_payload), _priority(message.priority, settings)
+    call = _call(rota, message.task, queue, priority, message.time_limit, attempts)
+    eta, connection = message.eta, _transaction(settings.transaction)
+    if eta is not None or connection is not None:
+        call = call.using(run_at=eta, connection=connection)
     call.enqueue(**{name: msgspec.Raw(msgspec.json.encode(value)) for name, value in message.arguments().items()})
+
+
+@lru_cache(maxsize=1024)
+def _call(rota: Rota, task: str, queue: str, priority: int, timeout: float | None, attempts: int) -> NamedTask:
+    with _declaring:  # a declared task has its defaults without a read of the store
+        if task not in rota.tasks:
+            rota.task(name=task)(_declared_elsewhere)
+    return rota.named(task).using(queue=queue, priority=priority, timeout=timeout, max_attempts=attempts)
 
 
 def save_retry(url: str, job: str, message: Message, wait: float) -> None:

@@ -99,7 +99,9 @@ def test_a_failed_part_of_a_chord_is_not_retried(worker, in_chain):
     job = job_of(failing).wait(60)
     done = subprocess.run([*ROTA, "jobs", "retry", job.id, "--url", URL], capture_output=True, text=True, check=False)
     assert (done.returncode, "chord has counted it" in done.stderr) == (1, True), done.stderr
-    assert change_all(store.store, Transition.RETRY, where("failed", task=read.name), (), None) == []
+    steps = []
+    assert change_all(store.store, Transition.RETRY, where("failed", task=read.name), (), None, steps.append) == []
+    assert "chord has counted it" in steps[-1].refusals[0]
     job_of(body.parent.results[1]).retry()
     reaches(body, "FAILURE")
 

@@ -177,8 +177,9 @@ def _report(transition: Transition, steps: Sequence[Step], total: int) -> None:
     if len(changed) < seen:
         echo(
             f"  {seen - len(changed)} skipped: they changed state, are running, or another unfinished job has their unique key"
-            + ("; a Celery task may also refuse a retry" if transition is Transition.RETRY else "")
         )
+    for why in sorted({why for step in steps for why in step.refusals}):
+        echo(f"  some were refused: {why}")
     if seen < total:
         echo(f"  {total - seen} fewer than were counted: they changed state or were enqueued after the command began")
 
