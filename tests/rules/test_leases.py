@@ -53,3 +53,26 @@ def test_a_rescuer_that_follows_next_look_is_on_time() -> None:
         now, before = now + (leases.next_look([SILENT], since, now) or 0), now
         since = leases.overdue_since([SILENT], since, before, now)
     assert (now, leases.in_grace([SILENT], since, now)) == (SILENT.lease_until, [])
+
+
+@pytest.mark.parametrize(("lease", "retry", "grace"), [(6, 0.6, 4), (60, 1, 32), (600, 1, 32)])
+def test_retries_and_grace_grow_with_the_lease_up_to_a_cap(lease: int, retry: float, grace: int) -> None:
+    worker = replace(SILENT, lease=lease * SECOND, lease_until=lease * SECOND)
+    assert (leases.retry_interval(worker.lease), leases.grace(worker)) == (retry * SECOND, grace * SECOND)
+
+
+@pytest.mark.parametrize(
+    ("since", "now", "expected"),
+    [
+        pytest.param(None, 10, 18, id="when the grace period begins"),
+        pytest.param(None, 27.5, 1, id="never sooner than the interval"),
+        pytest.param(28, 40, 1, id="often while it is overdue"),
+        pytest.param(10, 59.75, 0.25, id="when the lease expires"),
+        pytest.param(50, 81.5, 0.5, id="when a late grace period ends"),
+        pytest.param(28, 60, 1, id="without spinning once it is dead"),
+    ],
+)
+def test_the_next_look_is_for_the_most_urgent_worker(since: int | None, now: float, expected: float) -> None:
+    healthy = replace(SILENT, id="healthy", lease_until=600 * SECOND)
+    watched = {} if since is None else {SILENT.id: since * SECOND}
+    assert leases.next_look([healthy, SILENT], watched, int(now * SECOND)) == expected * SECOND

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import pytest
+from msgspec.structs import replace
 
-from rota.model import Again, Cancelled, Claimed, Cooldown, Failed, Failure, Outcome, Released, Snoozed
+from rota.model import Again, Cancelled, Claimed, Cooldown, Failed, Failure, Outcome, Released, Snoozed, State, Succeeded
 from rota.model.control import Abandon, Retry, Snooze
 from rota.rules.limits import Declared, Limit, limits_of
-from rota.rules.outcomes import Interrupted, Raised, Stopped, decide
+from rota.rules.outcomes import Interrupted, Raised, Stopped, decide, is_retained, unknown_task_outcome
 from rota.rules.retry_policies import Fixed, FunctionPolicy, Never
 
 NO = Failure("ValueError", "no")
@@ -91,3 +92,18 @@ def test_a_faulty_policy_costs_no_attempt_and_is_reported() -> None:
 def test_a_cancel_and_an_interruption_are_no_failures() -> None:
     assert decide(Stopped(), job(claim=3), Fixed(5), 0.5) == Cancelled()
     assert decide(Interrupted("the worker was shut down"), job(claim=3), Fixed(5), 0.5) == Released("the worker was shut down")
+
+
+@pytest.mark.parametrize("kept", [State.SUCCEEDED, State.FAILED, State.CANCELLED])
+def test_only_a_finished_job_whose_state_is_not_kept_is_deleted(kept: State) -> None:
+    final = {State.SUCCEEDED: Succeeded(), State.FAILED: Failed(NO), State.CANCELLED: Cancelled()}
+    assert [state for state, outcome in final.items() if is_retained(outcome, frozenset({kept}))] == [kept]
+    assert all(is_retained(outcome, frozenset()) for outcome in (Again(NO, 1), Snoozed(1), Released("stopping")))
+
+
+def test_a_job_of_an_unknown_task_is_released_twelve_times_and_then_fails() -> None:
+    reason = "no performer is named ship"
+    assert unknown_task_outcome(replace(job(), looks=11)) == Released(reason, 900_000_000, 12)
+    assert unknown_task_outcome(replace(job(), looks=12), remedy="add it") == Failed(
+        Failure("UnknownTask", f"{reason} (add it)")
+    )

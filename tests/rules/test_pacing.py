@@ -37,3 +37,12 @@ def test_a_stall_is_not_tolerated_however_many_jobs_it_delays() -> None:
     for began in range(8):
         waits = waits.after(began, 10.0)
     assert waits.tolerance == 0
+
+
+def test_old_bounds_widen_by_the_drift_of_the_clocks() -> None:
+    later = KNOWN.after(sent=199.0, store_now=105 * SECOND, received=201.002)
+    assert (later.low, later.high) == pytest.approx((95 - 0.101, 95.002 + 0.101), abs=1e-5)
+
+
+def test_waits_that_follow_each_other_count_by_their_length() -> None:
+    assert RecordWaits().after(4.0, 4.25).after(4.25, 4.75).waits == (0.0, 0.25, 0.5)

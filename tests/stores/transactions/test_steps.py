@@ -82,6 +82,7 @@ def test_a_caught_error_and_a_repeated_transaction(shop, on):
     assert (job.refresh().status, calls, shop._look("select sum(number) from orders")) == ("succeeded", ["ship"], [(2,)])
 
 
+@pytest.mark.smoke
 def test_a_step_that_wrote_nothing_outlasts_the_rollback(postgres_shop):
     app, calls = postgres_shop.app, []
 
@@ -98,6 +99,7 @@ def test_a_step_that_wrote_nothing_outlasts_the_rollback(postgres_shop):
     assert (job.refresh().status, calls) == ("succeeded", ["charge"])
 
 
+@pytest.mark.smoke
 def test_of_two_attempts_only_one_commits_a_step(postgres_shop):
     shop, app = postgres_shop, postgres_shop.app
     with psycopg.connect(shop.url) as stalled:

@@ -31,10 +31,12 @@ from rota.testing.contract.deploys import RollingDeploys
 from rota.testing.contract.edits import Editing, EditingHeld
 from rota.testing.contract.expiry import Expiry
 from rota.testing.contract.extremes import Extremes
+from rota.testing.contract.fences import Fences
 from rota.testing.contract.held_jobs import HeldJobs
 from rota.testing.contract.history import History
 from rota.testing.contract.id_collisions import IdCollisions
 from rota.testing.contract.inserts import Inserting
+from rota.testing.contract.key_values import ExpiringValues
 from rota.testing.contract.leases import Leases
 from rota.testing.contract.lifetime import Lifetime
 from rota.testing.contract.limit_claims import LimitClaims
@@ -72,6 +74,7 @@ __all__ = ["StoreContract"]
 
 class StoreContract(
     History,
+    ExpiringValues,
     Lifetime,
     Inserting,
     IdCollisions,
@@ -95,6 +98,7 @@ class StoreContract(
     ContextPropagation,
     Workers,
     Leases,
+    Fences,
     Starts,
     Searching,
     Overview,

@@ -203,6 +203,11 @@ class Leases:
         assert state(store, other.id) is State.RUNNING
         assert [worker.id for worker in store.workers()] == [living]
 
+    def test_ending_an_expired_lease_does_not_extend_it(self, store: Store) -> None:
+        running(store, worker := join(store))
+        store.expire(worker, now=EXPIRY + MINUTE)
+        assert len(store.lost(10, now=EXPIRY).lost) == 1
+
     def test_only_the_jobs_of_the_dead_worker_are_lost(self, store: Store) -> None:
         dead, alive = join(store), join(store)
         gone, kept = running(store, dead), running(store, alive)

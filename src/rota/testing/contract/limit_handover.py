@@ -56,6 +56,11 @@ def _one_running(store: Store, held: int = 2) -> tuple[str, list[Claimed], list[
 class Handovers:
     """A freed permit passes to the next held job in the request that frees it."""
 
+    def test_no_more_permits_pass_than_the_worker_has_slots(self, store: Store) -> None:
+        worker = join_worker(store)
+        put(store, job(), job(), third := job(), job())
+        assert ids(_hand_over(store, worker, admit_all(store, worker, TWO), size=2, slots=1).claimed) == [third.id]
+
     def test_a_permit_passes_down_the_held_jobs_in_order(self, store: Store) -> None:
         worker, running, held = _one_running(store)
         for left, id in zip((1, 0), held, strict=True):

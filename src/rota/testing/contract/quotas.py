@@ -106,6 +106,15 @@ class Quotas:
         store.finish(worker, [completion_of(second, charges=(Charge(RATE, "", -57, 0),))], now=NOW)
         assert _counts(store, worker, 0) == [1]
 
+    def test_stale_claim_corrects_no_cost(self, store: Store) -> None:
+        store, worker = _with_worker(store)
+        _put(store, 50)
+        [job] = _started(store, worker, 0)
+        end = completion_of(job, charges=(Charge(RATE, "", 7, SECOND),))
+        store.finish(join_worker(store), [end], now=NOW)
+        store.finish(worker, [replace(end, claim=job.claim - 1)], now=NOW)
+        assert limit_row(store, RATE).used == 50
+
     def test_reserved_starts_follow_the_costs(self, store: Store) -> None:
         store, worker = _with_worker(store)
         limits = mail(rate=Limit("1000/s", burst=50, cost=_cost))

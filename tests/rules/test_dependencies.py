@@ -1,0 +1,77 @@
+"""Decisions about the links between jobs."""
+
+from __future__ import annotations
+
+from types import SimpleNamespace
+
+import pytest
+
+from rota.model import Link, State
+from rota.rules.dependencies import (
+    CAUGHT,
+    cancel_reason,
+    cancelled_by,
+    first_cause,
+    is_replaceable,
+    parent_ids,
+    signal_refused,
+    uncounted,
+    uses_signals,
+)
+from rota.rules.steps import REJECTED, SIGNAL, stored_name
+
+SIGNALLED = Link("job", stored_name("go", SIGNAL), 1, outcome=State.SUCCEEDED)
+DONE = Link("job", "", 1, "done", strict=True, outcome=State.SUCCEEDED)
+FAILED = Link("job", "", 2, "failed", strict=True, outcome=State.FAILED)
+OPEN = Link("job", "", 3, "open", strict=True)
+
+
+@pytest.mark.parametrize("reason", [None, "", "cancelled"])
+def test_a_reason_that_says_nothing_is_left_out(reason: str | None) -> None:
+    assert cancel_reason("A", State.CANCELLED, reason) == "dependency A was cancelled"
+
+
+def test_only_a_job_that_can_keep_a_signal_is_advised_to() -> None:
+    assert ["keep=True" in str(signal_refused("A", state)) for state in (State.FAILED, State.SUCCEEDED)] == [True, False]
+
+
+def test_signals_and_predecessors_are_no_parents() -> None:
+    assert parent_ids([OPEN, SIGNALLED, Link("job", "", 0, "predecessor"), DONE]) == ["done", "open"]
+
+
+@pytest.mark.parametrize(
+    ("waits", "listening", "expected"),
+    [(None, False, []), (1, False, []), (2, False, [FAILED]), (3, True, [SIGNALLED, FAILED, DONE])],
+)
+def test_an_imported_job_counts_first_the_links_that_cancel_it(
+    waits: int | None, listening: bool, expected: list[Link]
+) -> None:
+    job = SimpleNamespace(waits=waits, listening=listening)
+    assert uncounted(SimpleNamespace(job=job, links=[SIGNALLED, DONE, FAILED, OPEN])) == expected
+
+
+@pytest.mark.parametrize(
+    ("state", "reason", "parent", "cause"),
+    [
+        (State.CANCELLED, "dependency B was cancelled: dependency A failed: no", "B", "A"),
+        (State.CANCELLED, "dependency B was cancelled: deleted", "B", None),
+        (State.CANCELLED, None, None, None),
+        (State.FAILED, "dependency B failed", None, None),
+    ],
+)
+def test_a_reason_names_the_parent_and_the_first_cause(state, reason, parent, cause) -> None:
+    job = SimpleNamespace(state=state, reason=reason)
+    assert (cancelled_by(job), first_cause(job)) == (parent, cause)
+
+
+def test_a_kept_signal_replaces_only_a_rejected_one_or_an_uncaught_timeout() -> None:
+    timeout = Link("job", SIGNALLED.name, 1, outcome=State.CANCELLED)
+    rejected, caught = Link("job", stored_name("go", REJECTED), 0), Link("job", "go" + CAUGHT, 0)
+    cases = [(SIGNALLED, []), (SIGNALLED, [rejected]), (timeout, []), (timeout, [caught])]
+    assert [is_replaceable(*case) for case in cases] == [False, True, True, False]
+
+
+def test_a_job_needs_signals_if_it_halts_its_sequence_or_has_one() -> None:
+    cases = [(False, [DONE]), (True, []), (False, [SIGNALLED])]
+    jobs = [SimpleNamespace(job=SimpleNamespace(halt=halt), links=links) for halt, links in cases]
+    assert [uses_signals(job) for job in jobs] == [False, True, True]

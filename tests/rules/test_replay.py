@@ -1,0 +1,80 @@
+"""From a job's saved links to the errors and the order that a replay needs."""
+
+from __future__ import annotations
+
+import msgspec
+
+from rota.rules.replay import TOP, FailedTry, History, Mark, StoredError, began, ended, read_history
+from rota.rules.steps import SEEN, stored_name
+
+ERROR, CANCELLED = FailedTry([("builtins", "OSError")], "no"), FailedTry([("asyncio", "CancelledError")], "", cancelled=True)
+
+
+def history(*links: tuple[str, object]) -> History:
+    return read_history((name, msgspec.json.encode(value).decode()) for name, value in links)
+
+
+def mark(step: str = "", number: int = 0, **fields: object) -> tuple[str, Mark]:
+    return stored_name(step, SEEN, number), Mark(**fields)
+
+
+def order(found: History, scope: str = TOP) -> list[str]:
+    return sorted(found.events[scope], key=found.events[scope].__getitem__)
+
+
+def test_values_and_errors_replay_in_the_order_in_which_they_were_saved() -> None:
+    found = history(("a", 1), (ended("b", 0), ERROR), ("b", 2))
+    assert (order(found), found.errors) == (["a", ended("b", 0), "b"], {ended("b", 0): StoredError(ERROR, None)})
+
+
+def test_only_what_precedes_the_first_concurrent_run_is_unordered() -> None:
+    found = history(
+        ("a", 1), (ended("b", 0), ERROR), mark(seconds=2.0), ("c", 1), (ended("d", 0), ERROR), mark("", 1, seconds=1.0)
+    )
+    assert (found.unordered, found.seconds) == ({"a", ended("b", 0)}, 2.0)
+
+
+def test_an_error_that_was_saved_late_follows_the_steps_that_it_names() -> None:
+    found = history(("a", 1), ("b", 1), ("c", 1), (ended("d", 0), FailedTry([("builtins", "OSError")], "no", after=["a", "b"])))
+    assert (order(found), ended("d", 0) in found.unordered) == (["a", "b", ended("d", 0), "c"], False)
+
+
+def test_a_cancelled_try_has_no_place_and_voids_the_value_before_it() -> None:
+    found = history(("a", 1), (ended("a", 0), CANCELLED), ("b", 1), (ended("c", 0), ERROR))
+    assert (order(found), found.with_outcomes("abcd", TOP)) == (["b", ended("c", 0)], ["b", "c"])
+
+
+def test_a_step_that_only_began_has_no_outcome() -> None:
+    assert history(mark(began={began("a", 0): None}), mark("b", error=CANCELLED)).with_outcomes("ab", TOP) == []
+
+
+def test_an_error_in_a_mark_counts_until_it_is_forgotten() -> None:
+    failed = mark("a", error=ERROR)
+    assert history(failed).errors == {ended("a", 0): StoredError(ERROR, failed[0])}
+    found = history(mark(began={began("a", 0): None}), failed, mark("", 1, forgotten=[failed[0]], strict=True))
+    assert (found.errors, found.retried_at, found.overtaken, found.strict) == ({}, (2,), {began("a", 0)}, True)
+
+
+def test_a_value_takes_the_place_of_its_forgotten_error() -> None:
+    failed = mark("a", error=ERROR)
+    found = history(failed, ("b", 1), mark(forgotten=[failed[0]]), ("a", 1))
+    assert (order(found), found.moved, found.with_outcomes("a", TOP)) == ([ended("a", 0), "b"], {"a"}, ["a"])
+
+
+def test_a_forgotten_wait_ends_where_it_ends_anew() -> None:
+    timed_out = mark("a", error=ERROR, waits=True)
+    found = history(("a", 1), timed_out, ("b", 1), mark(forgotten=[timed_out[0]]), mark("a", 1, waits=True))
+    assert order(found) == ["a", "b", ended("a", 0)]
+
+
+def test_a_mark_can_put_its_event_before_an_earlier_one() -> None:
+    found = history(("a", 1), mark(began={began("b", 0): "a"}), mark("b", before="a"))
+    assert order(found) == [began("b", 0), ended("b", 0), "a"]
+
+
+def test_nested_steps_replay_within_the_try_around_them() -> None:
+    first, second = ended("outer", 0), ended("outer", 1)
+    inside = mark(inside={ended("a", 0): first, ended("a", 1): second}, skipped=["z"])
+    found = history(inside, (ended("a", 0), ERROR), ("a", 1), ("outer", 1))
+    assert [order(found, scope) for scope in (first, second, TOP)] == [[ended("a", 0)], ["a"], ["outer"]]
+    assert found.skipped == {"z"}
