@@ -26,7 +26,7 @@ WORKERS ?= $(shell $(PYTHON) -c 'import os; print(min(4, 2 + (os.cpu_count() or 
 PYTEST = $(BIN)/python -m compileall -q src examples tests && $(BIN)/python -m pytest --numprocesses $(WORKERS) --dist worksteal --durations 20
 
 .DEFAULT_GOAL := help
-.PHONY: help docs setup demo dashboard guestbook test test-slow test-full static lock bench bench-all clean
+.PHONY: help docs setup demo dashboard guestbook test test-slow test-full mutate static lock bench bench-all clean
 
 help: ## list what can be made
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-10s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
@@ -50,6 +50,9 @@ test-slow: $(WITH_SLOW) ## run the slow tests; some fetch programs from Debian a
 
 test-full: $(WITH_SLOW) ## run every test on every store and with every version of the libraries
 	@$(PYTEST) --full
+
+mutate: $(WITH_TEST) ## plant bugs in a copy of src/ and list those that the quick tests miss; see `make mutate ARGS=--help`
+	@PYTHONPATH=tests $(BIN)/python -m mutation $(ARGS)
 
 static: $(WITH_STATIC) ## check format, types and layers
 	$(BIN)/ruff check .
