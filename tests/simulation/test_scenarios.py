@@ -129,22 +129,22 @@ def test_a_job_that_was_rescued_before_the_record_of_its_start_runs_once() -> No
     World("once", 0).check(scenario)
 
 
-@pytest.mark.parametrize("rejoins", [False, True], ids=["join", "rejoin"])
-def test_a_lease_counts_from_the_join_and_not_from_its_reply(rejoins: bool) -> None:
+@pytest.mark.parametrize("renewal", ["join", "rejoin", "beat"])
+def test_a_lease_counts_from_the_request_and_not_from_its_reply(renewal: str) -> None:
     def scenario(world: World) -> None:
         def script(call: str, message: str) -> float | None:
-            if (call, message) == ("join", "replies"):
-                joins.append(world.kernel.now)
+            if (call, message) == (renewal.removeprefix("re"), "replies"):
+                renewals.append(world.kernel.now)
                 return LEASE / 2
-            return None if call == "beat" and joins else 0.0
+            return None if call == "beat" and renewals else 0.0
 
-        joins: list[float] = []
+        renewals: list[float] = []
         link = world.start_worker(1)
-        if rejoins:
+        if renewal == "rejoin":
             world.kernel.sleep(0.1)
             world.app.store.leave(world.workers[link].id)
         link.script = script
-        world.wait_until(lambda: joins)
+        world.wait_until(lambda: renewals)
         world.start_worker(1)
         world.kernel.sleep(LEASE - 0.3)
         for _ in range(200):
@@ -154,6 +154,21 @@ def test_a_lease_counts_from_the_join_and_not_from_its_reply(rejoins: bool) -> N
         world.settle()
 
     World("plain", 0).check(scenario)
+
+
+def test_a_claim_that_outlives_its_connection_is_released() -> None:
+    def scenario(world: World) -> None:
+        delays = iter([None])
+        for _ in range(2):
+            world.enqueue("plain", 4 * LEASE)
+        link = world.start_worker(1)
+        link.script = lambda call, message: next(delays, 0.0) if call == "finish" else 0.0
+        world.settle()
+
+    worlds = [World("plain", seed) for seed in range(6)]
+    for world in worlds:
+        world.check(scenario)
+    assert any(world.counts["requests that outlive their connection"] for world in worlds)
 
 
 def test_a_later_reconciliation_spares_the_jobs_of_a_pending_claim() -> None:
