@@ -5,6 +5,7 @@ import pytest
 from rota import current_job
 from rota.model import Released
 from rota.testing.contract.helpers import MINUTE, finish
+from support.workers import eventually
 
 
 def emit(job, child):
@@ -63,3 +64,20 @@ def test_a_wait_that_is_over_stores_no_timeout_once_the_claim_is_lost(clocked, c
     clock.forward(2)
     clocked.run_one()
     assert seen == [("Suspend", False), ("Halt", True)]
+
+
+def test_a_task_that_only_emits_learns_that_its_claim_is_lost(app):
+    seen = []
+
+    @app.task
+    def stalled() -> None:
+        lose_claim(app)
+        try:
+            eventually(lambda: current_job().emit("log", 1))  # a thread writes the items
+        except BaseException as error:
+            seen.append(type(error).__name__)
+            raise
+
+    stalled.enqueue()
+    app.run_one()
+    assert seen == ["Halt"]
