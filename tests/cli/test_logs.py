@@ -40,7 +40,7 @@ def event(kind: EventKind, reason: str | None = None, wait: int | None = None) -
         ),
         (event(EventKind.FAILED, "no"), "failed shop.greet on attempt 2: no  [9f3a61, 1.5 ms, attempt 2 of 5, given up]"),
         (event(EventKind.SNOOZED, wait=60_000_000), "snoozed shop.greet for 60 s  [9f3a61, 1.5 ms]"),
-        (event(EventKind.RELEASED, "bye"), "handed back shop.greet: bye  [9f3a61]"),
+        (event(EventKind.RELEASED, "bye"), "released shop.greet: bye  [9f3a61]"),
         (
             event(EventKind.LOST, "worker w was lost; queued again"),
             "lost shop.greet on attempt 2: worker w was lost; queued again  [9f3a61]",
@@ -54,7 +54,7 @@ def test_each_outcome_has_its_line(told: Event, line: str) -> None:
 def test_each_of_several_processes_logs_its_name() -> None:
     told = event(EventKind.RELEASED, "bye")
     line = text_formatter(coloured=False, process="front-1\u202e")(record(str(told), event=told))
-    assert line[8:] == " [front-1\\u202e] handed back shop.greet: bye  [9f3a61]"
+    assert line[8:] == " [front-1\\u202e] released shop.greet: bye  [9f3a61]"
     assert json.loads(json_formatter("front-1")(record(str(told), event=told)))["process"] == "front-1"
     assert "process" not in json.loads(json_formatter()(record(str(told), event=told)))
 

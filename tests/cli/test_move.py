@@ -109,7 +109,7 @@ def test_a_worker_on_the_old_store_ends_and_reports_where_its_jobs_are(
     ended = in_process("worker", "--app", "shop:app", cwd=folder, env=environment(ROTA_URL=source))
     assert ended.returncode == 1
     [line] = ended.stderr.splitlines()
-    assert f"critical: the worker ends: the jobs of this store were moved to {target}" in line
+    assert f"critical: the worker exits: the jobs of this store were moved to {target}" in line
 
 
 def test_a_worker_in_the_way_is_one_line_and_status_1(files: tuple[str, str], call: Call) -> None:

@@ -50,7 +50,7 @@ def test_workers_that_start_at_once_on_a_full_server_wait_and_then_share_it(
                 while True:
                     crowd.enter_context(small.connect())
             workers = [fleet.worker(concurrency=SLOTS, lease=30) for _ in range(WORKERS)]
-            eventually(lambda: all("the store is away" in worker.log for worker in workers))
+            eventually(lambda: all("the store is unavailable" in worker.log for worker in workers))
             assert all(worker.alive for worker in workers)
         eventually(lambda: starts(ledger) == WORKERS * SLOTS, within=PATIENCE)
         assert sum(" rota: " in said for said in small.backends().values()) <= WORKERS * EACH

@@ -27,7 +27,7 @@ def test_a_web_server_keeps_responding_while_the_store_is_unavailable(
             web = fleet.program("fault_web")
             assert app.get(answer(web, "/enqueue")).wait(PATIENCE).status is State.SUCCEEDED
             frail.stop("immediate")
-            eventually(lambda: web.log.count("the store is away") >= 3)
+            eventually(lambda: web.log.count("the store is unavailable") >= 3)
             assert answer(web, "/") == "here"
             with pytest.raises(HTTPError, match="503"):
                 answer(web, "/enqueue")

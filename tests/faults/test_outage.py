@@ -64,7 +64,7 @@ def test_an_outage_is_waited_out_quietly(app: Rota, fleet: Fleet, server: Server
         app.named("quick").enqueue()
     assert time.monotonic() - down < PATIENCE / 3  # a store that is slow is waited for longer
     go.touch()  # the busy one's body ends with nowhere to write it
-    eventually(lambda: "the store is away" in leaving.log)
+    eventually(lambda: "the store is unavailable" in leaving.log)
     leaving.send(signal.SIGTERM)
     assert leaving.wait() == 0, leaving.log
     threading.Event().wait(max(0.0, down + 5 - time.monotonic()))
@@ -89,7 +89,7 @@ def test_an_outage_is_waited_out_quietly(app: Rota, fleet: Fleet, server: Server
 def test_a_worker_started_before_its_server_works_once_that_is_there(fleet: Fleet, server: Server, url: str) -> None:
     server.stop()
     worker, other = fleet.worker(), fleet.worker()
-    eventually(lambda: all("the store is away" in each.log for each in (worker, other)))
+    eventually(lambda: all("the store is unavailable" in each.log for each in (worker, other)))
     other.send(signal.SIGTERM)
     assert other.wait() == 0
     server.start()

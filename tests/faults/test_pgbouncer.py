@@ -203,7 +203,7 @@ def test_a_worker_frozen_in_a_claim_delays_others_only_briefly(app: Rota, fleet:
     stop(worker)
     assert more.wait(PATIENCE).status is State.SUCCEEDED
     stop(frozen)
-    assert "the store is away" in frozen.log  # its transaction was over
+    assert "the store is unavailable" in frozen.log  # its transaction was over
     assert account(app, [*ids, more.id], ledger).repeated == {}
 
 

@@ -204,7 +204,7 @@ def test_a_worker_started_before_its_server_works_once_that_is_there_and_has_rea
         eventually(lambda: not frail_redis.info("persistence")["aof_rewrite_in_progress"])
         frail_redis.stop()
         worker, other = fleet.worker(), fleet.worker()
-        eventually(lambda: all("the store is away" in each.log for each in (worker, other)))
+        eventually(lambda: all("the store is unavailable" in each.log for each in (worker, other)))
         other.send(signal.SIGTERM)
         assert other.wait() == 0
         started = beside.submit(frail_redis.start)

@@ -53,7 +53,7 @@ def test_many_processes_and_a_slow_writer_share_a_file_without_an_error(app: Rot
     assert (done.states, done.repeated) == ({State.SUCCEEDED: len(ids)}, {})
     assert len(ids) > 40
     assert "Traceback" not in fleet.logs()
-    assert "the store is away" not in fleet.logs()
+    assert "the store is unavailable" not in fleet.logs()
 
 
 def test_ten_processes_may_make_a_new_file_at_once(app: Rota, fleet: Fleet) -> None:

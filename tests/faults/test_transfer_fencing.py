@@ -52,5 +52,5 @@ def test_a_worker_that_wakes_after_a_move_exits_with_one_message(
     assert " ERROR " not in worker.log
     lines = worker.log.splitlines()
     [at] = [at for at, line in enumerate(lines) if " CRITICAL " in line]
-    assert f"the worker ends: the jobs of this store were moved to {there}" in lines[at]
-    assert not [line for line in lines[at:] if "the store is away" in line]
+    assert f"the worker exits: the jobs of this store were moved to {there}" in lines[at]
+    assert not [line for line in lines[at:] if "the store is unavailable" in line]

@@ -59,9 +59,7 @@ def test_nothing_is_left_open_at_its_end(kind: str, request: pytest.FixtureReque
             text=True,
             check=False,
         )
-    said = [
-        line for line in ended.stderr.splitlines() if not line.startswith(("rota: ran greet", "rota: the worker beside this"))
-    ]
+    said = [line for line in ended.stderr.splitlines() if not line.startswith(("rota: ran greet", "rota: the embedded worker"))]
     assert (ended.returncode, said) == (0, [])
 
 

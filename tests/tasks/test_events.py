@@ -17,7 +17,7 @@ LINES: list[tuple[Outcome, EventKind, str, int]] = [
     (Failed(NO), EventKind.FAILED, "failed ship on attempt 2: no", logging.ERROR),
     (Again(NO, 5_000_000), EventKind.AGAIN, "failed ship on attempt 2: no", logging.WARNING),
     (Snoozed(1_500_000), EventKind.SNOOZED, "snoozed ship for 1.5 s", logging.INFO),
-    (Released("the worker was shut down"), EventKind.RELEASED, "handed back ship: the worker was shut down", logging.INFO),
+    (Released("the worker was shut down"), EventKind.RELEASED, "released ship: the worker was shut down", logging.INFO),
     (Cancelled(), EventKind.CANCELLED, "cancelled ship on attempt 2", logging.INFO),
     (Cancelled("expired"), EventKind.CANCELLED, "cancelled ship: it expired before it started", logging.INFO),
 ]

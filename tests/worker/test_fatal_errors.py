@@ -95,7 +95,7 @@ def test_a_worker_whose_heartbeat_stops_ends(store_url: str, caplog: pytest.LogC
 
     with Rota(store_url, clock=clock) as app:
         assert Worker(app, lease=0.6).run() == 1
-        assert "the lease cannot be kept, so the worker ends: SystemExit: the clock stands still" in caplog.text
+        assert "the lease cannot be kept, so the worker exits: SystemExit: the clock stands still" in caplog.text
         assert app.workers() == []
 
 
@@ -115,7 +115,7 @@ def test_a_worker_exits_if_its_heartbeat_dies_of_an_unprintable_error(store_url:
         worker = Worker(app, lease=0.6)
         assert worker.run() == 1
         assert worker.trouble is not None
-        assert "the lease cannot be kept, so the worker ends: Wordless: <its message cannot be shown" in worker.trouble
+        assert "the lease cannot be kept, so the worker exits: Wordless: <its message cannot be shown" in worker.trouble
         assert worker.trouble in caplog.text
         assert app.workers() == []
 
@@ -138,7 +138,7 @@ def test_a_worker_logs_why_it_exits_for_an_unprintable_error(store_url: str, cap
         assert worker.wait(30)
         assert worker.trouble is not None
         assert "Wordless: <its message cannot be shown" in worker.trouble
-        assert "the worker ends: " in caplog.text
+        assert "the worker exits: " in caplog.text
 
 
 class Full(logging.Handler):
@@ -185,7 +185,7 @@ def test_a_worker_whose_slots_are_all_kept_by_task_functions_without_end_ends(
     waiting = quick.enqueue()
     assert Worker(app, concurrency=2, poll=0.1).run() == 1
     go.set()
-    assert "every slot (2) is kept by a body that runs on after its time-out" in caplog.text
+    assert "every slot (2) is held by a job that is still running after its timeout" in caplog.text
     assert app.workers() == []
     assert {job.refresh().status for job in jobs} == {State.FAILED}
     assert (waiting.refresh().status, waiting.attempt) == (State.QUEUED, 0)

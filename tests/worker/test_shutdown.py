@@ -216,7 +216,7 @@ def test_a_stop_before_the_store_is_there_ends_soon(tmp_path: Path, caplog: pyte
 
     worker = Worker(app, shutdown_timeout=10 * PATIENCE)
     worker.start()
-    eventually(lambda: "the store is away" in caplog.text)
+    eventually(lambda: "the store is unavailable" in caplog.text)
     before = time.monotonic()
     worker.stop()
     assert time.monotonic() - before < PATIENCE

@@ -72,7 +72,7 @@ class Event(Struct, frozen=True):
             case EventKind.SNOOZED:
                 return f"snoozed {self.task} for {(self.wait or 0) / SECOND:g} s"
             case EventKind.RELEASED:
-                return f"handed back {self.task}: {self.reason}"
+                return f"released {self.task}: {self.reason}"
             case EventKind.CANCELLED if self.reason == EXPIRED:
                 return f"cancelled {self.task}: it expired before it started"
             case EventKind.CANCELLED:

@@ -23,7 +23,7 @@ _ALWAYS_LOGGED = 10
 """Consecutive tries that are all logged. Later ones are logged if the error is new, or the outage has doubled in length."""
 _MAX_SILENCE = 3600.0
 _MAX_REMEMBERED = 20
-_STORE_IS_BACK = "the store is back"
+_STORE_RECOVERED = "the store is available again"
 
 
 class Backoff:
@@ -41,10 +41,10 @@ class Backoff:
         self._logged: set[str] = set()
         self._interrupt = interrupt
         self._max_delay = max_delay
-        self._recovery = _STORE_IS_BACK
+        self._recovery = _STORE_RECOVERED
         self._tries = 0
 
-    def log_and_wait(self, problem: str, error: BaseException | None, recovery: str = _STORE_IS_BACK) -> None:
+    def log_and_wait(self, problem: str, error: BaseException | None, recovery: str = _STORE_RECOVERED) -> None:
         """Log the problem, then sleep until the next try or an interrupt. `reset` logs the first problem's `recovery`."""
         if not self._tries:
             self._recovery = recovery
@@ -89,7 +89,7 @@ class Backoff:
             )
             if self._fail is None:
                 raise StoreUnavailable(reason) from error
-            self._fail(f"the worker ends: {reason}")
+            self._fail(f"the worker exits: {reason}")
 
     def _next_delay(self) -> float:
         if not self._tries:

@@ -115,7 +115,7 @@ class Heartbeat:
         try:
             self._loop()
         except BaseException as error:  # noqa: BLE001  # such as SystemExit from a custom clock or a log handler
-            self._fail(f"the lease cannot be kept, so the worker ends: {kind_and_message(error)}")
+            self._fail(f"the lease cannot be kept, so the worker exits: {kind_and_message(error)}")
 
     def _loop(self) -> None:
         self._next_heartbeat_at = monotonic() + self._interval  # joining counts as the first heartbeat
@@ -127,7 +127,7 @@ class Heartbeat:
                 errors = 0
             except StoreUnavailable as error:
                 if error.for_good:
-                    self._fail(f"the worker ends: {message_of(error)}")
+                    self._fail(f"the worker exits: {message_of(error)}")
                     return
                 if self._outcomes is not None:
                     self._outcomes.reset()
@@ -140,7 +140,7 @@ class Heartbeat:
                 errors += 1
                 log.exception("unexpected error in the heartbeat thread; retrying")
                 if errors == FATAL_TRIES:
-                    self._fail(f"the lease cannot be kept after {errors} consecutive errors: the worker ends")
+                    self._fail(f"the lease cannot be kept after {errors} consecutive errors: the worker exits")
                 self._backoff.log_and_wait("the heartbeat failed", None)
 
     def _step(self) -> None:

@@ -73,7 +73,7 @@ class Scheduler:
         try:
             self._loop()
         except BaseException as error:  # noqa: BLE001  # a worker that kept running would silently skip its schedules
-            self._fail(f"periodic jobs cannot be enqueued, so the worker ends: {kind_and_message(error)}")
+            self._fail(f"periodic jobs cannot be enqueued, so the worker exits: {kind_and_message(error)}")
 
     def _loop(self) -> None:
         backoff, errors = Backoff(self._stopping), 0

@@ -67,7 +67,7 @@ def join_store(app: App, registration: Registration, stopping: threading.Event) 
             if error.for_good:
                 raise
             registration.activate(registration.new_row())  # the join may have succeeded although its reply was lost
-            backoff.log_and_wait("the store is away", error)
+            backoff.log_and_wait("the store is unavailable", error)
         except BaseException:
             if store is not None:
                 store.close()
@@ -105,12 +105,12 @@ def log_startup(app: App, store: Store, row: WorkerRow, weights: Mapping[str, in
     queues = "all queues" if row.queues is None else "queues " + ", ".join(row.queues)
     queues += " except " + ", ".join(row.excluded) if row.excluded else ""
     log.info(
-        "worker %s (pid %d) on %s serves %s with %d slots; its tasks (%d): %s",
+        "worker %s (pid %d) on %s serves %s with %s; its tasks (%d): %s",
         row.name,
         os.getpid(),
         store.url,
         queues,
-        row.concurrency,
+        "1 slot" if row.concurrency == 1 else f"{row.concurrency} slots",
         len(app.tasks),
         ", ".join(sorted(app.tasks)) or "none",
     )

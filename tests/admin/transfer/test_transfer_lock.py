@@ -107,7 +107,7 @@ def test_a_worker_that_starts_while_jobs_are_moved_waits_for_the_end_of_that(
         assert f"the jobs of this store were moved to {moved.target}" in str(workers[0].trouble)
         assert workers[1].trouble is None
     assert "Traceback" not in caplog.text
-    assert caplog.text.count("the worker ends") == 1
+    assert caplog.text.count("the worker exits") == 1
 
 
 def test_neither_store_takes_jobs_while_they_are_on_their_way(urls: tuple[str, str], small_pages: None) -> None:

@@ -58,7 +58,7 @@ def test_a_worker_exits_with_an_error_when_the_schema_becomes_too_new(url: str, 
     worker.start()
     eventually(lambda: job.refresh().status is State.RUNNING)
     migrated(url, "-- Older processes end.\n")
-    eventually(lambda: "ends: the store's tables were migrated by a newer Rota" in caplog.text)
+    eventually(lambda: "exits: the store's tables were migrated by a newer Rota" in caplog.text)
     go.set()
     assert worker.wait(20)
     assert job.refresh().status is State.SUCCEEDED
@@ -75,7 +75,7 @@ def test_a_worker_whose_queries_fail_on_changed_tables_ends_too(url: str, caplog
     with newer(END), Rota(url) as fresh:
         fresh.send("wake")
     assert worker.wait(20)
-    assert "ends" in caplog.text
+    assert "worker exits" in caplog.text
     assert "Traceback" not in caplog.text
     worker.stop()
     app.close()

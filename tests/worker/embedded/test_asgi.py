@@ -78,7 +78,7 @@ def test_a_store_that_is_unavailable_keeps_no_server_from_starting(caplog: pytes
 
     async def live(worker: bool) -> None:
         async with away.lifespan(worker=worker)(None):
-            await soon(lambda: "the store is away" in caplog.text)
+            await soon(lambda: "the store is unavailable" in caplog.text)
         caplog.clear()
 
     asyncio.run(live(True))

@@ -36,13 +36,13 @@ def test_outcomes_and_warnings_are_written_and_nothing_else() -> None:
         reporter.install()
         ran()
         log.info("a worker says hello")
-        log.warning("the store is away")
+        log.warning("the store is unavailable")
         events.log_event([Event(EventKind.FAILED, "id", "deliver", "mail", 5, 5, reason="it\nbroke \x1b[31m")])
         reporter.uninstall()
         ran("later")
         assert stream.getvalue().splitlines() == [
             "rota: ran deliver",
-            "rota: the store is away",
+            "rota: the store is unavailable",
             "rota: failed deliver on attempt 5: it broke \\x1b[31m",
         ]
 
@@ -68,10 +68,10 @@ def test_logging_that_is_configured_later_uses_its_own_level() -> None:
         handler = logging.StreamHandler(own)
         logging.getLogger().addHandler(handler)
         ran("quietly")  # its level is WARNING
-        log.warning("the store is away")
+        log.warning("the store is unavailable")
         reporter.uninstall()
         assert stream.getvalue() == ""
-        assert own.getvalue() == "the store is away\n"
+        assert own.getvalue() == "the store is unavailable\n"
 
 
 def test_a_level_that_the_program_has_set_stays() -> None:

@@ -105,7 +105,7 @@ def test_beginning_waits_for_no_store_and_neither_does_the_end(caplog: pytest.Lo
     def limited() -> None: ...
 
     with away, away.beside():
-        eventually(lambda: "the store is away" in caplog.text)
+        eventually(lambda: "the store is unavailable" in caplog.text)
     eventually(lambda: threads() == set())
 
 
@@ -229,7 +229,7 @@ def test_one_that_falls_is_started_again_and_check_reports_it(app: Rota, full: F
         assert "web-1 crashed (OSError: the log is full); it was restarted" in problem.text
         (row,) = app.workers()
         assert row.trouble == "OSError: the log is full"
-    assert "the worker beside this program fell (OSError: the log is full); restarting in" in caplog.text
+    assert "the embedded worker crashed (OSError: the log is full); restarting in" in caplog.text
     assert app.workers() == []
 
 
@@ -260,7 +260,9 @@ def test_the_waits_between_falls_grow(app: Rota, full: Full, caplog: pytest.LogC
     full.times = 4
     with app.beside():
         eventually(lambda: full.times == 0)
-    waits = [float(record.args[1]) for record in caplog.records if "fell" in record.msg and isinstance(record.args, tuple)]
+    waits = [
+        float(record.args[1]) for record in caplog.records if "worker crashed" in record.msg and isinstance(record.args, tuple)
+    ]
     assert waits == sorted(waits)
     assert waits[-1] > 2 * waits[0]
 
@@ -295,7 +297,7 @@ def test_its_end_is_bounded_although_the_store_has_gone_silent(caplog: pytest.Lo
             ending.start()
             # Its lease, and what a network may be silent for, are far longer than this.
             assert ended.wait(20)
-            assert "does not end" in caplog.text
+            assert "did not stop in time" in caplog.text
         finally:
             for process in silent:
                 process.resume()

@@ -57,7 +57,7 @@ def test_so_do_those_of_one_that_a_task_function_ended_with_status_zero(yard: Ya
     parent = yard.start("--processes", "1", "--lease", "10m")
     assert job.wait(PATIENCE).status is State.FAILED
     assert "worker lost" in (job.reason or "")
-    parent.said(r"ended with status 0: another starts at once")
+    parent.said(r"exited with status 0: another starts at once")
     yard.working(1)
     assert parent.stopped() == 0
 
@@ -100,7 +100,7 @@ def test_a_process_that_stands_still_is_killed_and_replaced(yard: Yard, app: Rot
     eventually(lambda: starts(yard.ledger) == 1)
     [row] = [row for row in app.workers() if row.id == job.refresh().row.worker]
     freeze(row.pid, yard.url)
-    parent.said(rf"\(pid {row.pid}\) has given no sign of life for \d s and is killed")
+    parent.said(rf"\(pid {row.pid}\) has been unresponsive for \d s and is killed")
     (yard.folder / "go").touch()
     assert (job.wait(PATIENCE).status, job.refresh().attempt) == (State.SUCCEEDED, 2)
     assert row.pid not in yard.working(2)
@@ -142,7 +142,7 @@ def test_a_process_whose_threads_wait_for_each_other_is_killed_where_another_get
 
     def killed() -> bool:
         ids.append(app.named("quick").enqueue().id)
-        return f"(pid {pid}) has not got on for " in parent.log
+        return f"(pid {pid}) has made no progress for " in parent.log
 
     eventually(killed, within=PATIENCE)
     eventually(lambda: stuck.refresh().status.final, within=PATIENCE)
@@ -222,9 +222,9 @@ def test_an_unavailable_or_hung_database_ends_no_worker(frail: tuple[PostgresSer
     parent = yard.start("--processes", "2", "--lease", "1s", "--wedged-after", "4s")
     pids = yard.working(2)
     server.stop()
-    parent.said("the store is away", times=4)
+    parent.said("the store is unavailable", times=4)
     server.start()
-    parent.said("the store is back", times=2)
+    parent.said("the store is available again", times=2)
     with server.paused():
         until = time.monotonic() + 8
         eventually(lambda: time.monotonic() > until)

@@ -36,7 +36,7 @@ def test_a_process_is_replaced_after_so_many_jobs(yard: Yard, app: Rota) -> None
     ids: list[str] = []
     for _ in range(2):
         before = len(parent.log)
-        while "another process takes its place: it has finished" not in parent.log[before:]:
+        while "is being replaced: it has finished" not in parent.log[before:]:
             jobs = app.named("quick").enqueue_many([()] * 10)
             ids += [job.id for job in jobs]
             eventually(lambda jobs=jobs: all(job.refresh().status.final for job in jobs))
@@ -56,7 +56,7 @@ def test_a_process_that_has_grown_too_large_is_replaced_and_the_others_are_not(y
     before = yard.working(processes)
     assert app.named("leak").enqueue(300).wait(60).status is State.SUCCEEDED
     [grown] = {line.pid for line in lines(yard.ledger)}
-    [seen] = parent.said(rf"\(pid {grown}\): another process takes its place: it uses (\d+) MB of memory")
+    [seen] = parent.said(rf"\(pid {grown}\) is being replaced: it uses (\d+) MB of memory")
     assert 180 <= int(seen) < 400  # it may be seen while it grows, and its own limit is nine tenths of the given one or more
     eventually(lambda: grown not in [row.pid for row in app.workers()] and len(app.workers()) == processes, within=PATIENCE)
     assert len({*before} & {row.pid for row in app.workers()}) == processes - 1

@@ -57,7 +57,7 @@ def test_a_new_process_that_does_not_start_ends_it_and_the_others_go_on(yard: Ya
     good = (yard.folder / "shop.py").read_text()
     (yard.folder / "shop.py").write_text(good + "\nthis is no Python\n")
     parent.send(signal.SIGHUP)
-    parent.said(r"rolling restart: worker 1 \(pid \d+\) ended with status 1 before it worked, so no more are replaced")
+    parent.said(r"rolling restart: worker 1 \(pid \d+\) exited with status 1 during startup, so no more are replaced")
     assert sorted(process.pid for process in parent.processes()) == sorted(before)
     assert parent.log.count("SyntaxError: ") == 1
     assert app.named("quick").enqueue().wait(60).status is State.SUCCEEDED
@@ -72,7 +72,7 @@ def test_a_stop_during_it_ends_all(yard: Yard, app: Rota) -> None:
     parent = yard.start("--processes", "3")
     yard.working(3)
     parent.send(signal.SIGHUP)
-    parent.said("another process takes its place")
+    parent.said("is being replaced")
     children = parent.processes()
     assert parent.stopped() == 0
     assert psutil.wait_procs(children, timeout=10)[1] == []
@@ -83,7 +83,7 @@ def test_two_in_a_row_end_with_the_newest_code_everywhere(yard: Yard, app: Rota)
     parent = yard.start("--processes", "2")
     yard.working(2)
     parent.send(signal.SIGHUP)
-    parent.said("another process takes its place")
+    parent.said("is being replaced")
     (yard.folder / "shop.py").write_text((yard.folder / "shop.py").read_text().replace('name="quick"', 'name="newest"'))
     parent.send(signal.SIGHUP)
     parent.said(DONE)

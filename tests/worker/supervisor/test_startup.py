@@ -18,7 +18,7 @@ def test_an_app_that_cannot_be_imported_ends_the_start_with_its_traceback(yard: 
     parent = yard.start("--processes", "3", app="broken:app")
     assert parent.wait() == 1
     assert parent.log.count("ModuleNotFoundError: No module named 'no_such_dependency'") == 1
-    assert "ended with status 1 during startup: the supervisor exits" in parent.log
+    assert "exited with status 1 during startup: the supervisor exits" in parent.log
 
 
 @pytest.mark.parametrize("named", ["no_such_module:app", ".\\\\workers.py", "shop:nothing", "shop:SHOP_URL", ""])
@@ -70,7 +70,7 @@ def test_processes_that_start_on_a_full_server_wait_for_it(tmp_path: Path) -> No
                     while True:
                         crowd.enter_context(server.connect())
                 parent = yard.start("--processes", "4", "--concurrency", "20")
-                parent.said("the store is away", times=8)
+                parent.said("the store is unavailable", times=8)
                 children = [process.pid for process in parent.processes()]
             assert sorted(yard.working(4)) == sorted(children)
             assert sum(" rota: " in said for said in server.backends().values()) <= 20

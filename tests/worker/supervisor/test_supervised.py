@@ -44,7 +44,7 @@ def test_a_task_that_no_worker_knows_is_looked_at_now_and_then_and_holds_nobody_
     assert {job.wait(PATIENCE).status for job in (good, more)} == {State.SUCCEEDED}
     eventually(lambda: odd.refresh().row.excused > 1)
     assert (odd.status, odd.attempt) == (State.SCHEDULED, 0)
-    parent.said("handed back no.such.task")
+    parent.said("released no.such.task")
     assert parent.stopped() == 0
 
 
@@ -148,8 +148,8 @@ def test_a_process_that_does_not_end_in_time_is_killed(yard: Yard, app: Rota) ->
     [first, _] = yard.working(2)
     freeze(first, yard.url)  # so that the other can end
     assert parent.stopped() == 1
-    assert f"(pid {first}) has not ended in time and is killed" in parent.log
-    assert parent.log.count("has not ended in time") == 1
+    assert f"(pid {first}) did not exit in time and is killed" in parent.log
+    assert parent.log.count("did not exit in time") == 1
 
 
 LATE = """

@@ -86,7 +86,7 @@ def leave(run: Run, worker: str, now: Micros | None) -> None:
 def reconcile(run: Run, worker: str, in_flight: Sequence[str], now: Micros | None) -> int:
     """Release the worker's jobs that are not in `in_flight`, and return how many."""
     untracked = list(starmap(_Claim, run("untracked_claims", {"worker": worker, "ids": list(in_flight)})))
-    _release_permits(run, _release_jobs(run, untracked, "its worker never heard that it had claimed it", now), now)
+    _release_permits(run, _release_jobs(run, untracked, "its worker never received the reply to its claim", now), now)
     return len(untracked)
 
 

@@ -66,7 +66,7 @@ class Timeouts:
         if self._slots.blocked_for() < ALL_BLOCKED_TIMEOUT:
             return None
         return (
-            f"every slot ({self._slots.capacity}) is kept by a body that runs on after its time-out: "
+            f"every slot ({self._slots.capacity}) is held by a job that is still running after its timeout: "
             "the worker exits so that it can be restarted"
         )
 
@@ -102,7 +102,7 @@ class Timeouts:
         if reassigned is None:
             return
         log.error(
-            "%s (job %s) runs on after its time-out and cannot be stopped; %s. Use isolated=True to have it killed",
+            "%s (job %s) is still running after its timeout and cannot be stopped; %s. Use isolated=True to have it killed",
             attempt.job.task,
             attempt.job.id,
             "its slot is reassigned" if reassigned else "too many jobs are hung, so it keeps its slot",

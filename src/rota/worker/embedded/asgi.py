@@ -65,7 +65,7 @@ class Lifespan:
         try:
             self._app.store.open()
         except StoreUnavailable as error:
-            log.warning("the store is away and will be opened on first use: %s", error)
+            log.warning("the store is unavailable and will be opened on first use: %s", error)
 
     async def _serve(self, application: ASGI, scope: Message, receive: Receive, send: Send) -> None:
         """Run the ASGI lifespan protocol with the server."""

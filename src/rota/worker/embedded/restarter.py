@@ -66,7 +66,7 @@ class Restarter:
         if ended:
             self._thread.join()
         else:
-            log.warning("the worker beside this program does not end: its jobs are requeued when its lease expires")
+            log.warning("the embedded worker did not stop in time: its jobs are requeued when its lease expires")
 
     def _loop(self) -> None:
         crashes = 0
@@ -106,7 +106,7 @@ class Restarter:
     def _wait_to_restart(self, reason: str, wait: float) -> None:
         self.down = True
         with suppress(Exception):  # logging itself may be what failed
-            log.error("the worker beside this program fell (%s); restarting in %.1f s", reason, wait)
+            log.error("the embedded worker crashed (%s); restarting in %.1f s", reason, wait)
         with self._crash_reported(reason, wait):
             self._stopping.wait(wait)
 

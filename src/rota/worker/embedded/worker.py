@@ -212,7 +212,7 @@ class EmbeddedWorker(Generic[AppT]):
             self._sigterm_handler = None
         if had_one and not _forked_by_multiprocessing():
             log.warning(
-                "the worker beside this program stays in process %d, and this fork of it (%d) has none: call start() here too, "
+                "the embedded worker stays in process %d, and this fork of it (%d) has none: call start() here too, "
                 "for example in gunicorn's post_fork, or start it only after the fork",
                 parent,
                 self._pid,

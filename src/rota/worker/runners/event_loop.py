@@ -197,7 +197,7 @@ class Loop:
             if self._is_first:
                 self._environment.blocked = False
             self._slots.resume(list(self._started))
-        log.warning("the event loop of thread %s answers again: its jobs resume", self.thread.name)
+        log.warning("the event loop of thread %s is responsive again: its jobs resume", self.thread.name)
 
     def _end(self) -> None:
         for task in self._tasks:

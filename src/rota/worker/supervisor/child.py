@@ -107,7 +107,7 @@ class Child:
     def describe_exit(self) -> str:
         status = self.status or 0
         if status >= 0:
-            return f"ended with status {status}"
+            return f"exited with status {status}"
         try:
             return f"was killed by {signal.Signals(-status).name}"
         except ValueError:

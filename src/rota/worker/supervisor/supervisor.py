@@ -242,7 +242,7 @@ class Supervisor:
         if previous is None:
             slot.start_at = monotonic() + wait
         if self._restarts.fail(slot):
-            log.error("rolling restart: %s %s before it worked, so no more are replaced", child, child.describe_exit())
+            log.error("rolling restart: %s %s during startup, so no more are replaced", child, child.describe_exit())
             self._notifier.ready("rolling restart failed: a new worker did not start")
             return
         slot.no_recycle_until = monotonic() + wait
@@ -266,7 +266,7 @@ class Supervisor:
     def _maintain(self, now: float) -> None:
         for child in self._children():
             if child.kill_at is not None and now >= child.kill_at and not child.killed:
-                log.error("%s has not ended in time and is killed", child)
+                log.error("%s did not exit in time and is killed", child)
                 self._status = self._status or (1 if self._signals else 0)
                 child.kill()
         if self._signals:
@@ -292,10 +292,10 @@ class Supervisor:
         for child in watched:
             quiet, stalled = child.silent_for(), child.stalled_for(child not in healthy and bool(healthy))
             if quiet > (silence if child.loaded else max(silence, START_TIMEOUT)):
-                log.error("%s has given no sign of life for %d s and is killed", child, quiet)
+                log.error("%s has been unresponsive for %d s and is killed", child, quiet)
                 child.kill()
             elif stalled > silence:
-                log.error("%s has not got on for %d s, while others do, and is killed", child, stalled)
+                log.error("%s has made no progress for %d s, unlike other workers, and is killed", child, stalled)
                 child.kill()
 
     def _replace_next(self) -> None:
@@ -303,7 +303,7 @@ class Supervisor:
             return
         slot, reason = found
         previous = slot.child
-        log.info("%s: another process takes its place: %s", previous or f"worker {slot.number}", reason)
+        log.info("%s is being replaced: %s", previous or f"worker {slot.number}", reason)
         slot.replacement = self._start(slot)
         if slot.replacement is None:
             slot.start_at = None if previous is not None else slot.start_at

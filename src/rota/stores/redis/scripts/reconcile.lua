@@ -5,7 +5,7 @@ local worker, in_flight = input[2], {}
 for _, id in ipairs(input[3]) do in_flight[id] = true end
 local released = 0
 for _, id in ipairs(call('HKEYS', running_key(worker))) do
-  if not in_flight[id] and release_job(worker, id, 'its worker never heard that it had claimed it') then
+  if not in_flight[id] and release_job(worker, id, 'its worker never received the reply to its claim') then
     released = released + 1
   end
 end
