@@ -40,6 +40,11 @@ def test_an_application_keeps_its_meaning(version, kind, request, tmp_path):
         run_tests(version, "behaviour.py", url, tmp_path)
 
 
+@pytest.mark.parametrize("version", [only_full("5.5"), only_full("5.6"), "5.7"])
+def test_celerys_own_command_starts_rotas_worker(version, tmp_path):
+    run_tests(version, "processes.py", f"sqlite:///{tmp_path}/jobs.db", tmp_path)
+
+
 @pytest.mark.parametrize("kind", kinds("postgres", "redis"))
 def test_a_django_project(kind, request, tmp_path):
     with fresh_database(kind, request, tmp_path) as url:

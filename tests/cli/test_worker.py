@@ -6,6 +6,7 @@ import json
 import os
 import signal
 import subprocess
+import sys
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -209,3 +210,35 @@ def test_a_worker_does_not_import_what_it_does_not_use(tmp_path: Path) -> None:
 
 def os_variables() -> dict[str, str]:
     return {"PYTHONDONTWRITEBYTECODE": "1"} if os.environ.get("PYTHONDONTWRITEBYTECODE") else {}
+
+
+FORKED = """
+import logging, os
+from rota import Rota
+app = Rota()
+IMPORTED_BY = os.getpid()
+
+@app.task(name="where", isolated=True, keep_result=True)
+def where() -> list[int]:
+    logging.getLogger("shop").warning("a line from the task")
+    return [IMPORTED_BY, os.getpid(), len(app.jobs())]
+
+@app.task(name="hang", isolated=True, timeout=0.2, max_attempts=1)
+def hang() -> None:
+    __import__("time").sleep(60)
+"""
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="other systems spawn")
+@pytest.mark.parametrize("start", ["", "__import__('threading').Timer(3, int).start()"])
+def test_fork_shares_the_imported_app_unless_that_has_started_a_thread(tmp_path: Path, start: str) -> None:
+    url = f"sqlite:///{tmp_path}/jobs.db"
+    (tmp_path / "forked.py").write_text(FORKED.replace("Rota()", f"Rota({url!r})") + start)
+    with Rota(url) as app:
+        hung, job = app.named("hang").using(max_attempts=1).enqueue(), app.send("where")
+        command = [sys.executable, "-m", "rota", "worker", "--app", "forked:app", "--burst", "--fork", "--concurrency", "1"]
+        with subprocess.Popen(command, cwd=tmp_path, stderr=subprocess.PIPE, text=True) as worker:
+            log = worker.communicate(timeout=60)[1]
+        imported_by, pid, jobs = job.result()
+        assert (imported_by, jobs, hung.refresh().status) == (pid if start else worker.pid, 2, "failed")
+    assert (log.count("a line from the task"), "--fork is ignored" in log) == (1, bool(start))

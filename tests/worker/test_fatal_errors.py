@@ -80,7 +80,7 @@ def test_a_worker_that_can_never_queue_what_is_due_ends_although_it_claims(
     refuse(app, "no job may be queued", "old.state = 'scheduled' and new.state = 'queued'")
     assert worker.run() == 1
     assert "no job may be queued" in caplog.text
-    assert app.workers() == []
+    assert [each for each in app.workers() if not each.cannot_store] == []
     assert [job.refresh().status for job in later] == [State.SCHEDULED]
 
 

@@ -32,7 +32,6 @@ def test_the_problem_is_reported_until_an_outcome_is_stored(refusing, monkeypatc
     with working(app, lease=1.5):
         [text] = eventually(lambda: reported(app))
         assert "cannot store outcomes" in text
-        assert "no room at the inn" in text
         assert 'rota_problems{trouble="outcomes"} 1.0' in exposition(app)[0].decode()
         database.execute("drop trigger refuse")
         job.wait(30)

@@ -26,11 +26,13 @@ def raising_after(seconds: float, error: Callable[[], BaseException]) -> Iterato
     target, over = threading.get_ident(), threading.Event()
     due = armed = False
 
-    def on_signal(_number: int, frame: FrameType | None) -> None:
+    def on_signal(number: int, frame: FrameType | None) -> None:
         nonlocal armed
         if due and armed and not _is_fragile(frame):
             armed = False
             raise error()
+        if not due and callable(previous):
+            previous(number, frame)
 
     def ring() -> None:
         nonlocal due

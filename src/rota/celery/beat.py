@@ -4,14 +4,17 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Collection
+from datetime import UTC, datetime, timedelta
 from typing import Any
 
 from celery import schedules
+from celery.beat import BeatLazyFunc
 
 from rota import ConfigError, Cron, Every, Rota, current_job
 
 _PRIORITY = 1_000
 """Above Celery's priorities, so that a backlog does not delay the sending."""
+_MICROSECOND = timedelta(microseconds=1)
 _CLEANUP = "celery.backend_cleanup"
 
 
@@ -27,11 +30,8 @@ def declare(celery: Any, rota: Rota, queue: str | None) -> None:
         due = current_job().scheduled_at
         if due and _has_both_days(when) and due.astimezone(celery.timezone).isoweekday() % 7 not in when.day_of_week:
             return
-        task, call = entry["task"], (entry.get("args") or (), entry.get("kwargs") or {})
-        if task in celery.tasks:
-            celery.tasks[task].apply_async(*call, **entry.get("options") or {})
-        else:
-            celery.send_task(task, *call, **entry.get("options") or {})
+        for run in _runs(when, due):
+            _send(celery, entry, run)
 
     for name, entry in entries.items() if queue is not None else ():
         send.using(queue=queue).schedule(timing_of(celery, name, entry), name)
@@ -56,9 +56,30 @@ def timing_of(celery: Any, name: str, entry: Any) -> Cron | Every:
             (when.minute, when.hour, when.day_of_month, when.month_of_year, weekdays), (60, 24, 31, 12, 7), strict=True
         )
         return Cron(" ".join(_field(*each) for each in fields), zone=str(celery.timezone), name=label)
-    if type(when) is schedules.schedule and not (when.relative or entry.get("relative")) and when.seconds % 1 == 0:
-        return Every(when.seconds, name=label)
-    raise ConfigError(f"the beat entry {name!r} has the schedule {when!r}, which Rota cannot express: run `rota celery beat`")
+    if type(when) is schedules.schedule and not (when.relative or entry.get("relative")) and when.seconds > 0:
+        return Every(max(1, int(when.seconds)), name=label)
+    raise ConfigError(f"the beat entry {name!r} has the schedule {when!r}, which Rota cannot express: run `celery beat`")
+
+
+def _runs(when: Any, due: datetime | None) -> list[datetime | None]:
+    """Return the times of the runs that one job sends. An interval with a fraction has those until the next job."""
+    if due is None or type(when) is not schedules.schedule or when.seconds % 1 == 0:
+        return [None]
+    interval, start = when.run_every // _MICROSECOND, int(due.timestamp()) * 10**6
+    first, end = start + -start % interval, start + max(1, int(when.seconds)) * 10**6
+    return [datetime.fromtimestamp(each / 10**6, UTC) for each in range(first, end, interval)]
+
+
+def _send(celery: Any, entry: Any, at: datetime | None) -> None:
+    args = [each() if isinstance(each, BeatLazyFunc) else each for each in entry.get("args") or ()]
+    kwargs = {name: each() if isinstance(each, BeatLazyFunc) else each for name, each in (entry.get("kwargs") or {}).items()}
+    options = dict(entry.get("options") or {})
+    if at is not None:
+        options.setdefault("eta", at + timedelta(seconds=options.pop("countdown", 0)))
+    if entry["task"] in celery.tasks:
+        celery.tasks[entry["task"]].apply_async(args, kwargs, **options)
+    else:
+        celery.send_task(entry["task"], args, kwargs, **options)
 
 
 def _has_both_days(when: Any) -> bool:

@@ -2,19 +2,23 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Any
 
+import click
 from celery import Task, __version__, signals
 from celery.app.defaults import DEFAULTS
+from celery.concurrency import ALIASES
 from celery.utils.imports import symbol_by_name
+from click.core import ParameterSource
 
 from rota import ConfigError
 from rota._utils import alarm
-from rota.celery import beat
+from rota.celery import beat, bootsteps
 from rota.celery.settings import Settings, store_url
+from rota.execution import fork_server
 
-POOLS = ("prefork", "threads", "solo")
+POOLS = ("prefork", "threads", "solo", "gevent", "eventlet")
 _VERSIONS = ("5.5.", "5.6.", "5.7.")
 _REFUSED_SETTINGS = {
     "task_protocol": "Rota carries only protocol 2",
@@ -29,20 +33,21 @@ _UNUSED_SETTINGS = {
     "task_send_sent_event": _EVENTS,
     "worker_prefetch_multiplier": "Rota prefetches by how long tasks take",
     "worker_state_db": "revocations are kept in the store",
-    "worker_soft_shutdown_timeout": "a second SIGTERM or SIGINT ends the running tasks at once",
+    "worker_enable_soft_shutdown_on_idle": "an idle worker holds no task, so it exits at once",
     "worker_cancel_long_running_tasks_on_connection_loss": "a task is stopped when its worker's lease is lost",
     "beat_cron_starting_deadline": "with -B, the latest missed run is sent if it is less than an hour late",
 }
-_NEVER_SENT = ("heartbeat_sent", "task_rejected", "task_unknown", "worker_before_create_process", "beat_embedded_init")
+_UNUSED_FLAGS = ("task_events", "optimization", "prefetch_multiplier", "disable_prefetch", "statedb", "schedule_filename")
+_NEVER_SENT = ("task_rejected", "task_unknown", "worker_before_create_process", "beat_embedded_init")
 _SIGNALS = {
     **dict.fromkeys(_NEVER_SENT, "is never sent"),
-    **dict.fromkeys(("celeryd_init", "worker_init"), "is also sent in each pool process, which is spawned, not forked"),
+    **dict.fromkeys(() if fork_server.AVAILABLE else ("celeryd_init", "worker_init"), "is also sent in each pool process"),
     "task_received": "is sent in the task's process, just before it starts",
     "beat_init": "is sent by `rota celery beat`, but not with -B",
 }
 
 
-def refusals(celery: Any, pool: str, *, with_beat: bool) -> Iterator[str]:
+def refusals(celery: Any, pool: str, *, with_beat: bool, scheduler: str | None = None) -> Iterator[str]:
     """Yield the reasons why a worker cannot run this application."""
     conf = celery.conf
     if not __version__.startswith(_VERSIONS):
@@ -55,19 +60,20 @@ def refusals(celery: Any, pool: str, *, with_beat: bool) -> Iterator[str]:
         yield "broker_read_url and broker_write_url differ: set only broker_url"
     yield from (f"{name} is set: {why}" for name, why in _REFUSED_SETTINGS.items() if _is_set(conf, name))
     for step in (*celery.steps["worker"], *celery.steps["consumer"]):
-        yield f"the bootstep {getattr(step, '__name__', step)} needs Celery's own worker: use a worker signal instead"
+        if needed := bootsteps.unmet(step):
+            yield f"the bootstep {getattr(step, '__name__', step)} requires {needed}, which Rota lacks: use a worker signal"
     for name, queue in celery.amqp.queues.items():
         if queue.exchange is not None and queue.exchange.type not in ("direct", "topic"):
             yield f"the queue {name} has an exchange of type {queue.exchange.type}: Rota has only direct and topic exchanges"
     for task in celery.tasks.values():
         yield from _task_refusals(task, conf, pool)
     if with_beat:
-        yield from beat_refusals(celery)
+        yield from beat_refusals(celery, scheduler)
 
 
-def beat_refusals(celery: Any) -> Iterator[str]:
-    if _is_set(celery.conf, "beat_scheduler"):
-        yield f"-B cannot use the scheduler {celery.conf.beat_scheduler}: run `rota celery beat`"
+def beat_refusals(celery: Any, scheduler: str | None = None) -> Iterator[str]:
+    if (scheduler := scheduler or celery.conf.beat_scheduler) != DEFAULTS["beat_scheduler"]:
+        yield f"-B cannot use the scheduler {scheduler}: run `celery beat`"
         return
     for name, entry in beat.entries_of(celery).items():
         try:
@@ -92,7 +98,35 @@ def differences(celery: Any) -> Iterator[str]:
     if "first_priority" not in options and any(task.priority for task in celery.tasks.values()):
         yield "the highest priority runs first: coming from Redis, set broker_transport_options['first_priority'] to 'lowest'"
     if store_url(conf.broker_url) is None:
-        yield "broker_url is not Rota's yet: `rota celery worker` needs one such as rota+postgresql://host/shop"
+        yield "broker_url is not Rota's yet: set one such as rota+postgresql://host/shop"
+
+
+def pool_differences(celery: Any, pool: str, autoscale: Sequence[int] | None = None) -> Iterator[str]:
+    """Yield what stands in for the features of a pool."""
+    if pool in ("gevent", "eventlet"):
+        yield f"the pool {pool} runs as threads"
+    if autoscale:
+        yield f"--autoscale keeps {autoscale[1]} processes, starts up to {autoscale[0]} on demand, and does not scale down"
+    if pool != "prefork":
+        conf, tasks = celery.conf, celery.tasks.values()
+        if conf.task_time_limit or any(task.time_limit for task in tasks):
+            yield "a time limit fails its task but cannot stop its thread: use --pool prefork for that"
+        if conf.task_soft_time_limit or any(task.soft_time_limit for task in tasks):
+            yield "a soft time limit has no effect in a thread: use --pool prefork"
+
+
+def unused_flags() -> Iterator[str]:
+    """Yield the flags of the running command that have no effect."""
+    if (command := click.get_current_context(silent=True)) is not None:
+        for flag in (each for each in command.command.params if each.name in _UNUSED_FLAGS):
+            if command.get_parameter_source(flag.name or "") in (ParameterSource.COMMANDLINE, ParameterSource.ENVIRONMENT):
+                yield f"{max(flag.opts, key=len)} has no effect"
+
+
+def pool_name(pool: Any) -> str:
+    path = pool if isinstance(pool, str) else f"{pool.__module__}:{pool.__name__}"
+    path = ALIASES.get(path) or path
+    return next((name for name in (*POOLS, *ALIASES) if ALIASES.get(name) == path), path)
 
 
 def _task_refusals(task: Any, conf: Any, pool: str) -> Iterator[str]:
@@ -101,10 +135,7 @@ def _task_refusals(task: Any, conf: Any, pool: str) -> Iterator[str]:
             yield f"task {task.name} has its own {name}, which needs Celery's own worker"
     if getattr(task, "retry_on_worker_lost", False):
         yield f"task {task.name} has retry_on_worker_lost: use acks_late with reject_on_worker_lost"
-    soft = task.soft_time_limit or conf.task_soft_time_limit
-    if pool != "prefork" and (soft or task.time_limit or conf.task_time_limit):
-        yield f"task {task.name} has a time limit, which cannot stop a thread: use --pool prefork"
-    elif soft and not alarm.AVAILABLE:
+    if pool == "prefork" and (task.soft_time_limit or conf.task_soft_time_limit) and not alarm.AVAILABLE:
         yield f"task {task.name} has a soft time limit, which needs POSIX signals"
 
 

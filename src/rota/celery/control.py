@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from typing import Any
 
 import msgspec
@@ -13,20 +14,40 @@ from celery.platforms import signals
 from celery.utils.functional import maybe_list
 from kombu.matcher import match
 
-from rota import Job, NotSupported, State, Transition
+from rota import Job, NotSupported, RotaError, State, Transition
 from rota.admin import jobs as admin_jobs
 from rota.admin.celery_jobs import has_message
 from rota.celery.message import Message
 from rota.celery.revocations import keys_for, keys_of, revocations_at
 from rota.celery.settings import Settings, client, store_url
+from rota.celery.values import values_at
 from rota.model import FINAL, WorkerRow
 
 TERMINATED = "rota.celery.terminated"
 """The task by which a Celery application's worker is recognized. Only older senders enqueue it."""
-NO_CONSUMERS = "nothing can consume from a rota+… broker URL: start workers with `rota celery worker`, not `celery worker`"
+NO_CONSUMERS = "nothing can consume from a rota+… broker URL: only Celery's `worker` command runs its tasks"
 
 _READY = (State.QUEUED, State.HELD)
 _PAGE = 500
+ALIVE_FOR = 8.0
+"""Seconds after its last report at which a worker no longer replies."""
+_MARKS_KEPT = 3600.0
+
+
+def report_alive(url: str, worker: str) -> None:
+    """Let the worker reply to control commands for `ALIVE_FOR`. One that never reports replies until its lease expires."""
+    values_at(url).set(f"alive:{worker}", b"yes", ALIVE_FOR)
+    values_at(url).set(f"reports:{worker}", b"yes", _MARKS_KEPT)
+
+
+def signal_for(url: str, job: str) -> int | None:
+    """Return the signal with which a job's task was revoked, if it was."""
+    with suppress(RotaError):
+        values = values_at(url)
+        if (number := values.get([f"signal:{job}"])[0]) is not None:
+            values.delete(f"signal:{job}")
+            return int(number)
+    return None
 
 
 class Control:
@@ -54,7 +75,9 @@ class Control:
 
     def workers(self) -> list[WorkerRow]:
         now = self._rota.store.vitals().now
-        return [each for each in self._rota.workers() if TERMINATED in each.tasks and each.lease_until > now]
+        leased = [each for each in self._rota.workers() if TERMINATED in each.tasks and each.lease_until > now]
+        marks = values_at(self._url).get([f"{kind}:{each.id}" for each in leased for kind in ("reports", "alive")])
+        return [each for each, reports, alive in zip(leased, marks[::2], marks[1::2], strict=True) if alive or not reports]
 
     def size(self, queue: str) -> int:
         return sum(each.states.get(state, 0) for each in self._rota.queues() if each.name == queue for state in _READY)
@@ -100,13 +123,13 @@ class Control:
         return self._revoke({**arguments, "terminate": True})
 
     def _flag(self, keys: Sequence[str], arguments: Mapping[str, Any]) -> None:
-        """Store revocations, which workers read before each task, and kill the running tasks if the command asks for it."""
+        """Store revocations, which workers read before each task, and signal the running tasks if the command asks for it."""
         terminate, signal = arguments.get("terminate"), arguments.get("signal") or "TERM"
-        if terminate and signals.signum(signal) not in (signals.signum("TERM"), 9):
-            raise NotSupported(f"revoke(signal={signal!r}): Rota can only kill a task's process; pass SIGTERM or SIGKILL")
+        number = signals.signum(signal)
         revocations_at(self._url).add(keys)
         for job, found in list(self.jobs([State.RUNNING])) if terminate else ():
             if not set(keys).isdisjoint(keys_of(Message.of(found))):
+                values_at(self._url).set(f"signal:{job.id}", b"%d" % number, _MARKS_KEPT)
                 job.cancel()
 
     def _active(self, _: Mapping[str, Any]) -> Reply:

@@ -24,7 +24,6 @@ from rota import (
     EventKind,
     FailedAttempt,
     Limit,
-    NotSupported,
     Retry,
     Rota,
     RotaError,
@@ -59,6 +58,10 @@ _RAISED_BY_RUN = "_rota_celery_run"
 """The attribute that tells a task's own exception from one that the worker made, such as its `TimeoutError`."""
 _SUPERSEDED = "retried as another job"
 """The start of the reason for which such a job fails. Its recorded attempts are what keeps it from running again."""
+
+
+class Terminated(SystemExit):
+    """Raised in a task that was revoked with SIGTERM, so that its `finally` blocks run."""
 
 
 class Runner:
@@ -173,14 +176,12 @@ class Runner:
             self._tracers[task.name] = tracer
         soft = request.time_limits[1] or task.soft_time_limit or self._celery.conf.task_soft_time_limit
         try:
-            if not self._isolated and (soft or request.time_limits[0]):
-                raise NotSupported(f"{task.name} was sent with a time limit, which cannot stop a thread: use --pool prefork")
-            with raising_after(soft, SoftTimeLimitExceeded) if soft else nullcontext():
+            with raising_after(soft, SoftTimeLimitExceeded) if soft and self._isolated else nullcontext():
                 outcome = tracer(request.id, request.args, request.kwargs, request.request_dict)
         except Reject as error:
             request.on_failure(ExceptionInfo(), return_ok=True)
             return states.REJECTED, error
-        except Suspend:
+        except (Suspend, Terminated):
             raise
         except BaseException as error:  # such as the task's `SystemExit`, which the tracer lets through
             failure = error if isinstance(error, Exception) else WorkerLostError(f"Worker exited prematurely: {error!r}.")

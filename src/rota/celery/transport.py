@@ -1,4 +1,4 @@
-"""The kombu transport of `rota+…` URLs. It only publishes: `rota celery worker` claims jobs from the store itself."""
+"""The kombu transport of `rota+…` URLs. It only publishes: the worker claims jobs from the store itself."""
 
 from __future__ import annotations
 

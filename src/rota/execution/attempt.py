@@ -428,8 +428,8 @@ class Attempt:
         and may have copied the lock while it was held.
         """
         self.check_not_halted()
-        if self._steps is not None:
-            self._steps.check_nothing_skipped()
+        if self._steps is not None or (self.task.strict_steps and self.may_have_steps):
+            self.steps().check_nothing_skipped()
         if result is not UNSET and not self.task.keep_result:
             raise ConfigError(
                 f"finish_within got a result, but {self.task.name} keeps none: declare it with @app.task(keep_result=True)"

@@ -1,7 +1,7 @@
 """Runs isolated tasks (`isolated=True`) in a separate process, which is killed on timeout, cancellation or shutdown.
 
-The child is spawned, never forked. It loads the app and runs one job after another until it is closed or killed. Only names,
-the store's settings, JSON text and outcomes cross the pipe.
+The child is spawned, or forked by a `ForkServer`. It loads the app and runs one job after another until it is closed or
+killed. Only names, the store's settings, JSON text and outcomes cross the pipe.
 """
 
 from __future__ import annotations
@@ -30,10 +30,10 @@ from rota.execution.isolated_main import STOP, JobRequest, Setting, serve
 from rota.execution.log_relay import LogSettings, RecordData, log_forwarded
 from rota.execution.process_tree import kill_tree
 from rota.execution.task_loader import TaskSource, source_of
-from rota.model import Cancelled, Claimed, Outcome, Released
+from rota.model import Cancelled, Claimed, Outcome, Released, Succeeded
 from rota.model.jobs import EXPIRED
 from rota.model.starts import INTERRUPTED_PREFIX
-from rota.rules.outcomes import End, Raised
+from rota.rules.outcomes import End, Raised, Stopped
 from rota.tasks.current_job import CurrentJob
 from rota.tasks.task import Task
 
@@ -41,12 +41,16 @@ if TYPE_CHECKING:  # multiprocessing is imported only for isolated tasks
     from multiprocessing.connection import Connection
     from multiprocessing.process import BaseProcess
 
+    from rota.execution.fork_server import ForkedProcess, ForkServer
+
 log = logging.getLogger("rota")
 
 START_TIMEOUT = 60.0
 """Seconds that a process may take to start and import a task's module. A task's timeout applies instead if it is longer."""
 EXIT_TIMEOUT = 5.0
 """Seconds that an idle process may take to exit before it is killed."""
+SIGNAL_GRACE = 10.0
+"""Seconds that a cancelled job has to act on the signal that it was cancelled with, before its process is killed."""
 _POLL_INTERVAL = 0.1
 """Seconds between checks for a stop request."""
 _OUT_OF_RESOURCES = (errno.EMFILE, errno.ENFILE, errno.EAGAIN, errno.ENOMEM)
@@ -62,8 +66,14 @@ class ChildDied(Exception):
 class Child:
     """A process for isolated tasks, used by one thread at a time. It starts with the first job, and again after a kill."""
 
-    def __init__(self) -> None:
-        self._process: BaseProcess | None = None
+    def __init__(
+        self, index: int = 0, fork_server: ForkServer | None = None, signal_for: Callable[[str], int | None] | None = None
+    ) -> None:
+        """`signal_for` returns the signal to send before the process of a cancelled job is killed, given the job's id."""
+        self.index = index
+        self._fork_server = fork_server
+        self._signal_for = signal_for
+        self._process: BaseProcess | ForkedProcess | None = None
         self._pipe: Connection[Any, Any] | None = None
         self._owner = os.getpid()
         self._exiting = False
@@ -104,6 +114,8 @@ class Child:
                         self.close()
                     return outcome
                 end = _reason_to_kill(attempt, start_deadline)
+            if isinstance(end, Stopped) and (outcome := self._signal(attempt, on_start)) is not None:
+                return outcome
             return self._terminate(attempt, on_start, end)
         except (EOFError, OSError) as error:
             return conclude(attempt, self._died(attempt, error))
@@ -212,14 +224,23 @@ class Child:
         context = multiprocessing.get_context("spawn")
         parent_end, child_end = context.Pipe()
         start_method = multiprocessing.get_start_method(allow_none=True)
-        process = context.Process(target=serve, args=(child_end, start_method, preload), name="rota-isolated", daemon=True)
-        try:
-            process.start()
-        finally:
-            child_end.close()
+        with child_end:
+            process: BaseProcess | ForkedProcess | None = self._fork(child_end, start_method, preload, self.index)
+            if process is None:
+                process = context.Process(
+                    None, serve, "rota-isolated", (child_end, start_method, preload, self.index), daemon=True
+                )
+                process.start()
         # The child ignores the SIGTERM that Python sends to daemon processes at exit.
         atexit.register(self._kill_tree)
         self._pipe, self._process = parent_end, process
+
+    def _fork(self, pipe: Connection[Any, Any], *args: object) -> ForkedProcess | None:
+        try:
+            return None if self._fork_server is None else self._fork_server.start(serve, pipe, *args)
+        except EOFError as error:
+            log.warning("%s, so this isolated process is spawned and imports the app", error)
+            return None
 
     def _send(self, attempt: Attempt, start_deadline: float) -> End | None:
         """Send the job once the process is ready, or return the end of an attempt that must stop first.
@@ -281,6 +302,21 @@ class Child:
             case _:
                 attempt.mirror(kind, payload)
         return None
+
+    def _signal(self, attempt: Attempt, on_start: Callable[[Attempt], object]) -> Outcome | None:
+        """Send a cancelled job its signal, if it has one. Return the outcome if it then succeeds."""
+        if self._signal_for is None or attempt.started is None or (number := self._signal_for(attempt.job.id)) is None:
+            return None
+        assert self._pipe is not None
+        assert self._process is not None
+        assert self._process.pid is not None
+        outcome, deadline = None, monotonic() + SIGNAL_GRACE
+        with suppress(EOFError, OSError):  # the signal has ended the process
+            self._pipe.send(STOP)
+            os.kill(self._process.pid, number)
+            while outcome is None and monotonic() < deadline:
+                outcome = self._receive(attempt, on_start) if self._poll(_POLL_INTERVAL) else None
+        return outcome if isinstance(outcome, Succeeded) else None
 
     def _terminate(self, attempt: Attempt, on_start: Callable[[Attempt], object], end: End) -> Outcome:
         """Kill the process and return the outcome: the job's own if it finished first."""

@@ -17,6 +17,7 @@ from rota._utils.loops import caller_loop
 from rota._utils.signals import TERMINATE, install_handler
 from rota.codec import failure_of
 from rota.codec.remote_errors import describe_error
+from rota.execution import task_loader
 from rota.execution.attempt import SHUTDOWN, Attempt, perform
 from rota.execution.coroutines import perform_on_loop
 from rota.execution.log_relay import Forwarder, LogSettings
@@ -86,7 +87,7 @@ class _ForwardingAttempt(Attempt):
         self._send("first", self.job.id, None)
 
 
-def serve(pipe: Connection[Any, Any], start_method: str | None, preload: Sequence[TaskSource] = ()) -> None:
+def serve(pipe: Connection[Any, Any], start_method: str | None, preload: Sequence[TaskSource] = (), index: int = 0) -> None:
     """Load the `preload` tasks, then run jobs until the worker sends `None`.
 
     `start_method` is the worker's default for `multiprocessing`.
@@ -97,6 +98,7 @@ def serve(pipe: Connection[Any, Any], start_method: str | None, preload: Sequenc
     for number in {signal.SIGINT, signal.SIGTERM, TERMINATE}:
         install_handler(number, _ignore_signal)
     lead_tree()
+    task_loader.process_index = index
     multiprocessing.current_process().daemon = False  # a daemon may not have children
     multiprocessing.set_start_method(None, force=True)  # the app may set it on import, which works only once
     send_lock = threading.Lock()  # several threads of a task may report progress at once

@@ -6,7 +6,8 @@ import logging
 import threading
 from collections.abc import Callable, Iterable
 from contextlib import suppress
-from typing import Any
+from itertools import count
+from typing import TYPE_CHECKING, Any
 
 from rota._utils.clock import monotonic
 from rota.execution import isolated
@@ -15,6 +16,9 @@ from rota.execution.isolated import Child
 from rota.execution.task_loader import TaskSource, source_of
 from rota.model import Outcome
 from rota.tasks.task import Task
+
+if TYPE_CHECKING:  # it imports multiprocessing
+    from rota.execution.fork_server import ForkServer
 
 log = logging.getLogger("rota")
 
@@ -27,6 +31,11 @@ class ChildPool:
         """The number of jobs after which a process is replaced."""
         self.max_memory: int | None = None
         """The resident bytes above which a process is replaced after its job."""
+        self.fork_server: ForkServer | None = None
+        """Forks the processes, which are otherwise spawned. The pool closes it."""
+        self.signal_for: Callable[[str], int | None] | None = None
+        """See `Child`."""
+        self._indexes: set[int] = set()
         self._idle: dict[Child, set[str]] = {}
         """Each idle process and the tasks that it has run, most recently used last."""
         self._busy = 0
@@ -36,13 +45,13 @@ class ChildPool:
         self._lock = threading.Lock()
         self._closed = False
 
-    def prestart(self, count: int, tasks: Iterable[Task[..., Any, Any]], stopping: threading.Event) -> None:
-        """Keep `count` processes running, and wait until they have loaded the isolated tasks or `stopping` is set.
+    def prestart(self, number: int, tasks: Iterable[Task[..., Any, Any]], stopping: threading.Event) -> None:
+        """Keep `number` processes running, and wait until they have loaded the isolated tasks or `stopping` is set.
 
         Call it before the first job.
         """
         self._preload = [source_of(task) for task in tasks if task.isolated]
-        self._minimum = count if self._preload else 0
+        self._minimum = number if self._preload else 0
         with self._lock:
             self._replenish()
             children, self._idle = self._idle, {}
@@ -75,13 +84,15 @@ class ChildPool:
             child.close(deadline)
         for thread in self._retiring:
             thread.join()
+        if self.fork_server is not None and not self._busy:  # otherwise it ends with this process
+            self.fork_server.close()
 
     def _take(self, task: str) -> tuple[Child, set[str]]:
         """Prefer a process that has run this task, because it has the task's imports and caches."""
         with self._lock:
             self._busy += 1
             if not self._idle:
-                return Child(), set()
+                return self._new_child(), set()
             child = max(reversed(self._idle), key=lambda each: task in self._idle[each])
             return child, self._idle.pop(child)
 
@@ -92,6 +103,7 @@ class ChildPool:
             if child.started and not self._closed and reason is None:
                 self._idle[child] = tasks
                 return
+            self._indexes.discard(child.index)
             retired = child.started and not self._closed and self._retire(child)
             if replace:
                 self._replenish()
@@ -114,6 +126,11 @@ class ChildPool:
         """Start the missing processes. They are used last, because they are still loading. The caller holds the lock."""
         with suppress(OSError):  # the next job tries again, and reports the error
             while not self._closed and len(self._idle) + self._busy < self._minimum:
-                child = Child()
-                child.start(self._preload)
+                child = self._new_child()
                 self._idle = {child: set(), **self._idle}
+                child.start(self._preload)
+
+    def _new_child(self) -> Child:
+        """The caller holds the lock."""
+        self._indexes.add(index := next(each for each in count() if each not in self._indexes))
+        return Child(index, self.fork_server, self.signal_for)

@@ -20,6 +20,13 @@ log = logging.getLogger("rota")
 
 _apps: list[App] = []
 """The app that this process has loaded: a factory runs once, however many jobs follow."""
+process_index = 0
+"""The number of this isolated process among those of its worker. A replacement takes that of its predecessor."""
+
+
+def inherit(app: App) -> None:
+    """Let the forks of this process use its app."""
+    _apps.append(app)
 
 
 class TaskSource(Struct, frozen=True):

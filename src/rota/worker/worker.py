@@ -24,6 +24,7 @@ from rota.codec import kind_and_message, message_of
 from rota.errors import ConfigError, NotSupported, ResourceError, SchemaMismatch
 from rota.execution.attempt import Attempt
 from rota.execution.host import host_of
+from rota.execution.isolated_pool import ChildPool
 from rota.execution.rescuer import Rescuer
 from rota.execution.starts import check_store
 from rota.model import Rotation, WorkerRow
@@ -227,9 +228,10 @@ class Worker(Generic[AppT]):
         """Run jobs in an environment that outlives this worker, so that a restart keeps the loop and the resources."""
         self._environment = environment
 
-    def _limit_isolated(self, max_jobs: int | None, max_memory: int | None) -> None:
-        """Replace an isolated process after this many jobs, or after a job that leaves it with more resident bytes."""
-        self._threads.children.max_jobs, self._threads.children.max_memory = max_jobs, max_memory
+    @property
+    def _children(self) -> ChildPool:
+        """The pool of isolated processes, for commands to configure before the worker starts."""
+        return self._threads.children
 
     def _release_environment(self) -> None:
         if self._owns_environment and self._environment is not None:
@@ -311,7 +313,7 @@ class Worker(Generic[AppT]):
 
     def _shut_out(self, error: SchemaMismatch) -> None:
         """Shut down gracefully, because the store no longer accepts this version. The exit status is that of an error."""
-        reason = f"this worker ends: {message_of(error)}"
+        reason = f"this worker exits: {message_of(error)}"
         with self._outdated_lock:
             first, self._outdated = self._outdated is None, self._outdated or reason
         if first:
@@ -330,7 +332,7 @@ class Worker(Generic[AppT]):
             self._error = error
             with suppress(BaseException):  # logging itself may be what failed
                 cause = error.__cause__ if isinstance(error, ResourceError) else None
-                log.critical("the worker ends: %s", message_of(error), exc_info=cause)
+                log.critical("the worker exits: %s", message_of(error), exc_info=cause)
         self._watchdog.dispatcher_ended(self.shutdown_timeout)
         try:
             if self._dispatcher is not None:

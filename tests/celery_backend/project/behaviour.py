@@ -14,6 +14,7 @@ from uuid import uuid4
 import pytest
 import shop
 from celery import Celery, chord
+from celery.bootsteps import ConsumerStep
 from celery.exceptions import ChordError, InvalidTaskError, NotRegistered, TaskRevokedError, TimeLimitExceeded, WorkerLostError
 from celery.schedules import crontab
 from kombu import Exchange, Producer, Queue
@@ -277,8 +278,6 @@ def test_terminate(worker):
     result = shop.sleep.delay(600, "to be killed")
     eventually(lambda: "to be killed" in events())
     assert result.id in [each["id"] for each in app.control.inspect().active()["one@shop"]]
-    with pytest.raises(NotSupported, match="SIGINT"):
-        result.revoke(terminate=True, signal="SIGINT")
     result.revoke(terminate=True)
     with pytest.raises(TaskRevokedError):
         get(result)
@@ -322,8 +321,8 @@ def test_beat(worker):
     eventually(lambda: "tick" in events())
     assert beat.timing_of(app, "friday", app.conf.beat_schedule["friday"]).expression == "0 9 13 * *"
     assert beat.timing_of(app, "n", {"schedule": crontab(30, 7, "sun,mon")}).expression == "30 7 * * 0,1"
-    with pytest.raises(ConfigError, match="'fast'"):
-        beat.timing_of(app, "fast", {"schedule": 0.5})
+    with pytest.raises(ConfigError, match="'relative'"):
+        beat.timing_of(app, "relative", {"schedule": 5, "relative": True})
 
 
 def test_results_expire_and_can_be_forgotten():
@@ -362,20 +361,24 @@ def test_what_cannot_work_is_refused_at_the_call():
 def test_check_names_what_is_refused_and_what_differs():
     other = Celery(backend="rpc://", set_as_current=False)
     other.conf.update(task_protocol=1, worker_send_task_events=True, broker_transport_options={"visibility_timeout": 1})
-    other.steps["worker"].add(dict)
+    other.steps["consumer"].add(ConsumerStep)
     other.task(name="own", Request="builtins:dict", soft_time_limit=1, shared=False)(eventually)
-    refused = "\n".join(checks.refusals(other, "gevent", with_beat=False))
-    assert all(each in refused for each in ("gevent", "rpc://", "task_protocol", "bootstep", "own Request", "time limit"))
-    assert all(each in "\n".join(checks.differences(other)) for each in ("Flower", "visibility_timeout", "celeryd_init"))
+    refused = "\n".join(checks.refusals(other, "my:Pool", with_beat=False))
+    assert all(each in refused for each in ("my:Pool", "rpc://", "task_protocol", "bootstep", "own Request"))
+    assert all(each in "\n".join(checks.differences(other)) for each in ("Flower", "visibility_timeout"))
+    assert len(list(checks.pool_differences(other, "gevent", (4, 1)))) == 3
 
 
 @pytest.mark.parametrize(
     ("command", "status", "text"),
     [
         ((*ROTA, "-A", "shop", "check"), 0, "differs: the rate_limit of shop.limited"),
-        ((*ROTA, "-A", "shop", "worker", "--autoscale", "4,1"), 2, "--autoscale does not exist"),
-        ((*ROTA, "-A", "shop", "worker", "--purge"), 2, "--purge does not exist"),
-        ((sys.executable, "-m", "celery", "-A", "shop", "worker", "-P", "solo"), 1, "`rota celery worker`"),
+        ((*ROTA, "-A", "shop", "worker", "--detach"), 2, "use `celery worker --detach`"),
+        (
+            (sys.executable, "-m", "celery", "-A", "shop", "worker", "-B", "--scheduler", "my:Own"),
+            1,
+            "cannot use the scheduler",
+        ),
     ],
 )
 def test_commands(command, status, text, tmp_path):
@@ -405,7 +408,9 @@ def test_the_workers_flags():
 
 
 def test_a_task_waits_while_no_process_can_import_the_application():
-    with running(*ROTA, "-A", "shop", "worker", "-c", "1", "-Q", "deploy", "--max-tasks-per-child", "1"):
+    spawning = "import rota.execution.fork_server as it; it.AVAILABLE = False; from rota.cli import main; main()"
+    flags = "celery -A shop worker -c 1 -Q deploy --max-tasks-per-child 1"
+    with running(sys.executable, "-c", spawning, *flags.split()):
         first = shop.wait_for.apply_async(["deploying"], queue="deploy")
         eventually(lambda: "waiting for deploying" in events())
         Path("broken").touch()
@@ -421,11 +426,11 @@ def test_a_task_waits_while_no_process_can_import_the_application():
 
 
 @pytest.mark.parametrize("pool", ["threads", "solo"])
-def test_other_pools_run_tasks_in_the_worker_and_refuse_time_limits(pool):
+def test_other_pools_run_tasks_in_the_worker(pool):
     with running(*ROTA, "-A", "shop", "worker", "-P", pool, "-Q", pool) as process:
         assert get(shop.limited.apply_async(kwargs={"tenant": pool}, queue=pool)) == process.pid
-        with pytest.raises(Exception, match="cannot stop a thread"):
-            get(shop.echo.apply_async(queue=pool, soft_time_limit=5))
+        with pytest.raises(TimeLimitExceeded):
+            get(shop.sleep.apply_async([3], queue=pool, time_limit=0.2, soft_time_limit=0.1))
 
 
 def test_the_form_for_new_jobs_offers_no_celery_task():

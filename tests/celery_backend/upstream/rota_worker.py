@@ -8,9 +8,8 @@ from contextlib import contextmanager
 
 import celery.contrib.testing.worker
 import pytest
-from celery._state import _set_task_join_will_block
 
-from rota.celery.worker import Options, configured
+import rota.celery  # noqa: F401
 
 
 @pytest.fixture(autouse=True)
@@ -33,20 +32,10 @@ def start_worker(app, **_):
 
 
 @contextmanager
-def start_worker_in_process(app, **_):
-    unset = dict.fromkeys(("app", "logfile", "time_limit", "soft_time_limit", "max_tasks_per_child", "max_memory_per_child"))
-    empty = {"queues": [], "exclude_queues": [], "include": [], "custom": {}}
-    app.conf.update(worker_redirect_stdouts=False, worker_hijack_root_logger=False)
-    options = Options(hostname="rota@pytest", pool="threads", concurrency=2, loglevel="INFO", beat=False, **unset, **empty)
-    for name in [name for name, task in app.tasks.items() if task.time_limit or task.soft_time_limit]:
-        del app.tasks[name]  # a pool of threads refuses them, and these tests call none
-    with configured(app, options) as worker:
-        _set_task_join_will_block(False)
-        worker.start()
-        try:
-            yield worker
-        finally:
-            worker.stop()
+def start_worker_in_process(app, **options):
+    with celerys_own(app, **options | {"pool": "threads", "concurrency": 2}) as worker:
+        yield worker
 
 
+celerys_own = celery.contrib.testing.worker.start_worker
 celery.contrib.testing.worker.start_worker = start_worker_in_process if "IN_PROCESS" in os.environ else start_worker

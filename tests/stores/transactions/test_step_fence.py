@@ -86,7 +86,6 @@ def test_finish_within_is_refused_if_a_strict_task_skipped_a_saved_step(sqlite_s
 
     @shop.app.task(name="pay", retry=0, strict_steps=True)
     def pay() -> None:
-        current_job().step("start", int)
         if current_job().attempt == 1:
             current_job().step("charge", int)
             raise ConnectionError

@@ -8,11 +8,13 @@ import sys
 import threading
 from collections.abc import Callable, Sequence
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import click
 from click.core import ParameterSource
 
 from rota._utils.health import Health
+from rota.app import Rota
 from rota.cli.loader.monkey_patching import refusing_late_patch
 from rota.cli.loader.options import app_options, app_spec, host_loader, load_app, prepare_worker
 from rota.cli.output.log_setup import worker_logging
@@ -29,6 +31,9 @@ from rota.worker.supervisor import Supervisor, SupervisorConfig
 from rota.worker.supervisor.pipe import SupervisorPipe
 from rota.worker.supervisor.rolling_restart import MEASURABLE
 from rota.worker.supervisor.systemd import Announcer, Notifier
+
+if TYPE_CHECKING:  # it imports multiprocessing
+    from rota.execution.fork_server import ForkServer
 
 log = logging.getLogger("rota")
 
@@ -81,6 +86,11 @@ log = logging.getLogger("rota")
     default=0,
     metavar="N",
     help="Start N processes for isolated tasks before taking jobs, and keep that many running. Default: start them on demand.",
+)
+@click.option(
+    "--fork",
+    is_flag=True,
+    help="On Linux, fork the processes for isolated tasks once the app is imported, so that they share its memory.",
 )
 @click.option(
     "--max-jobs", type=click.IntRange(min=1), metavar="N", help="Restart a worker or isolated process after about N jobs."
@@ -141,6 +151,7 @@ def worker(
     name: str | None,
     processes: int | None,
     prestart: int,
+    fork: bool,
     max_jobs: int | None,
     max_memory: int | None,
     wedged_after: float | None,
@@ -221,10 +232,33 @@ def worker(
             burst=burst,
             prestart=prestart,
         )
-        instance._limit_isolated(max_jobs, max_memory)
+        instance._children.max_jobs, instance._children.max_memory = max_jobs, max_memory
+        instance._children.fork_server = _fork_server(app) if fork else None
         report_health(instance.health)
         status = _run(instance, pipe)
     ctx.exit(status)
+
+
+def _fork_server(app: Rota) -> ForkServer | None:
+    """Return a server that forks isolated processes, unless that is unsafe here."""
+    from rota.execution import fork_server, task_loader
+
+    threads = [each.name for each in threading.enumerate() if each is not threading.main_thread()]
+    if (others := [name for name in threads if not name.startswith(("rota-", "supervisor-"))]) or not fork_server.AVAILABLE:
+        why = f"importing the app has started threads ({', '.join(others)})" if others else "forking is safe only on Linux"
+        log.warning("--fork is ignored, and isolated processes are spawned: %s", why)
+        return None
+
+    def prepare() -> None:
+        logging.getLogger().handlers[:] = [each for each in logging.getLogger().handlers if not _is_rotas(each)]
+        task_loader.inherit(app)
+
+    return fork_server.ForkServer(prepare)
+
+
+def _is_rotas(handler: logging.Handler) -> bool:
+    """Return whether this command installed the handler. An isolated process sends those lines to the worker."""
+    return type(handler).__module__.startswith("rota.")
 
 
 def _if_chosen(ctx: click.Context, name: str, value: str) -> str | None:

@@ -165,6 +165,8 @@ class Steps:
 
     def check_nothing_skipped(self) -> None:
         """Call it before the task completes its job in a transaction."""
+        if self._run.attempt.task.strict_steps:
+            self._journal.load()
         if not self._replay.is_concurrent:
             self._replay.check_skipped(TOP, "finished")
 

@@ -101,8 +101,8 @@ class Dispatcher:
         """Whether a reply has arrived since the last unexpected error."""
         self.failed: str | None = None
         """The reason for a fatal error, if there was one."""
-        self._error: tuple[int, str] | None = None
-        """The last error, with the number of writes at that time."""
+        self._errors_while_unstored: deque[tuple[int, str]] = deque(maxlen=2)
+        """The last errors at which an outcome was left unwritten, each with the number of writes at that time."""
         self._fail_lock = threading.Lock()
         self.stepped_at = monotonic()
         self.before_sleep: Callable[[], None] | None = None
@@ -122,8 +122,9 @@ class Dispatcher:
 
     @property
     def last_error(self) -> str | None:
-        """The last error since an outcome was written."""
-        return self._error[1] if self._error is not None and self._error[0] == self.writes else None
+        """The error that keeps outcomes from being written. One error alone may have had another cause."""
+        errors = [text for writes, text in self._errors_while_unstored.copy() if writes == self.writes]
+        return errors[-1] if len(errors) > 1 else None
 
     def notify(self) -> None:
         """Signal that the store may have new jobs."""
@@ -172,24 +173,25 @@ class Dispatcher:
             try:
                 self._step()
             except Exception as error:
-                self._error = self.writes, kind_and_message(error)
+                if self.has_unstored:
+                    self._errors_while_unstored.append((self.writes, kind_and_message(error)))
                 raise
         except StoreUnavailable as error:
             self._drop_channel()
             if error.for_good:
-                self.fail(f"the worker ends: {message_of(error)}")
+                self.fail(f"the worker exits: {message_of(error)}")
                 for attempt in list(self._slots.in_flight):
                     attempt.interrupt(LOST)  # other workers will run its job from another store
                 return False
             if self._shutdown.past_deadline() and self._backoff.tries >= 3:
-                log.warning("the store is away during shutdown: jobs are requeued when the lease expires")
+                log.warning("the store is unavailable during shutdown: jobs are requeued when the lease expires")
                 return False
             if self.failed is not None:  # the fatal error, such as a store transfer, is already logged
                 self._backoff.wait()
             elif isinstance(error, _LeaseExpired):
                 self._backoff.log_and_wait("claims are suspended", error, "claims have resumed")
             else:
-                self._backoff.log_and_wait("the store is away", error)
+                self._backoff.log_and_wait("the store is unavailable", error)
             self._shutdown.interrupt_backoff.clear()  # a stop cuts one wait short; later tries back off again
         except SchemaMismatch as error:
             self._drop_channel()

@@ -1,0 +1,152 @@
+"""Prepares the processes of the `prefork` pool as Celery would. They are forked, or else import the application anew."""
+
+from __future__ import annotations
+
+import argparse
+import os
+import signal
+import sys
+import time
+import traceback
+from collections.abc import Callable
+from functools import partial
+from multiprocessing.util import Finalize
+from types import FrameType
+from typing import Any
+
+import billiard.process
+import msgspec
+from celery import current_app, signals
+from celery._state import _set_task_join_will_block
+from celery.app import trace
+from celery.app.utils import find_app
+from celery.exceptions import SoftTimeLimitExceeded
+from celery.utils.imports import import_from_cwd, symbol_by_name
+
+from rota import ConfigError, Rota
+from rota.celery.runner import NOT_LOADED, Runner, Terminated
+from rota.celery.settings import required_url, settings_of
+from rota.execution import task_loader
+from rota.execution.attempt import Attempt
+from rota.tasks.current_job import attempt_of, running_job
+
+_RELOAD_DELAY = 2.0
+"""Seconds for which a process that cannot load the application keeps the worker from starting the next."""
+
+_inherited: list[tuple[Any, Rota]] = []
+"""In a forked process, the Celery application and the Rota app."""
+
+
+class _Options(msgspec.Struct, frozen=True):
+    """What a spawned process needs of the worker's command line."""
+
+    app: str | None
+    hostname: str
+    concurrency: int
+    loglevel: int | str
+    logfile: str | None
+    include: list[str]
+    time_limits: tuple[float | None, float | None]
+    options: dict[str, Any]
+
+
+class _Sender:
+    """Stands for Celery's worker in the signals of a spawned process."""
+
+    def __init__(self, celery: Any, options: _Options) -> None:
+        self.app, self.hostname, self.options = celery, options.hostname, options.options
+        self.pool_cls, self.concurrency = "prefork", options.concurrency
+        self.controller, self.pid = self, os.getpid()
+
+
+def loader(controller: Any) -> Callable[[], Rota]:
+    """Return the function with which a pool process gets the app. It can be pickled."""
+    parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False, exit_on_error=False)
+    parser.add_argument("-A", "--app", nargs="?", default=os.environ.get("CELERY_APP"))
+    plain = {name: each for name, each in controller.options.items() if isinstance(each, str | int | float | list | None)}
+    options = _Options(
+        *(parser.parse_known_args()[0].app, controller.hostname, controller.concurrency, controller.loglevel),
+        *(controller.logfile, list(controller.include or ()), (controller.time_limit, controller.soft_time_limit), plain),
+    )
+    return partial(_load_or_exit, options)
+
+
+def inherit(celery: Any, rota: Rota) -> None:
+    """Let the forks of this process use its application."""
+    _inherited.append((celery, rota))
+
+
+def apply_time_limits(celery: Any, hard: float | None, soft: float | None) -> None:
+    for name, limit in (("task_time_limit", hard), ("task_soft_time_limit", soft)):
+        if limit:
+            celery.conf[name] = limit
+
+
+def app_of(celery: Any) -> tuple[str, Rota]:
+    """Return the store's URL and the app that gets the Celery tasks: the application's own, or a new one."""
+    url = required_url(celery)
+    settings = settings_of(celery.conf.broker_transport_options)
+    plain = Rota(url, max_payload=settings.max_payload)
+    if settings.app is None:
+        return url, plain
+    where = f"broker_transport_options['app'] is {settings.app!r}"
+    try:
+        rota = symbol_by_name(settings.app, imp=import_from_cwd)
+    except (ImportError, AttributeError, ValueError) as error:
+        raise ConfigError(f"{where}, which cannot be imported: {error}") from error
+    if not isinstance(rota, Rota):
+        raise ConfigError(f"{where}, which is not a Rota app")
+    with rota.lazy_store.borrow() as own, plain.lazy_store.borrow() as brokers:
+        if own.url != brokers.url:
+            raise ConfigError(f"{where}, whose store is {own.url}, but the broker's is {brokers.url}: use the same URL")
+    return url, rota
+
+
+def _load_or_exit(options: _Options) -> Rota:
+    """Load the application in a pool process. A half-imported one, such as Django's, would fail every task that followed."""
+    try:
+        billiard.process.current_process().index = task_loader.process_index
+        celery, rota = _inherited[0] if _inherited else _import(options)
+        _initialize(celery, options.hostname)
+    except BaseException:  # noqa: BLE001  # a module may raise anything, or exit
+        print(f"rota: a pool process cannot load the application:\n{traceback.format_exc()}", file=sys.__stderr__, flush=True)
+        time.sleep(_RELOAD_DELAY)
+        os._exit(NOT_LOADED)
+    return rota
+
+
+def _import(options: _Options) -> tuple[Any, Rota]:
+    """Import the application's tasks and set up logging, with the signals of Celery's start-up."""
+    celery = current_app._get_current_object() if options.app is None else find_app(options.app)
+    apply_time_limits(celery, *options.time_limits)
+    sender = _Sender(celery, options)
+    celery.loader.init_worker()  # with Django's checks again: they import the URLs, whose modules may declare tasks
+    for module in options.include:
+        celery.loader.import_task_module(module)
+    trace.setup_worker_optimizations(celery, options.hostname)
+    signals.celeryd_init.send(sender=options.hostname, instance=sender, conf=celery.conf, options=sender.options)
+    signals.worker_init.send(sender=sender)
+    redirect = celery.conf.worker_redirect_stdouts, celery.conf.worker_redirect_stdouts_level
+    celery.log.setup(options.loglevel, options.logfile, *redirect, hostname=options.hostname)
+    url, rota = app_of(celery)
+    Runner(celery, rota, url, options.hostname, isolated=True).declare()
+    return celery, rota
+
+
+def _initialize(celery: Any, hostname: str) -> None:
+    _set_task_join_will_block(True)
+    celery.set_current()
+    for name, error in (("SIGTERM", Terminated), ("SIGUSR1", SoftTimeLimitExceeded)):
+        if sys.platform != "win32":
+            signal.signal(signal.Signals[name], partial(_raise_if_revoked, error))
+    celery.loader.init_worker_process()
+    signals.worker_process_init.send(sender=hostname)
+    Finalize(None, partial(signals.worker_process_shutdown.send, sender=hostname, pid=os.getpid(), exitcode=0), exitpriority=0)
+
+
+def _raise_if_revoked(error: type[BaseException], _number: int, _frame: FrameType | None) -> None:
+    """Act only on a signal that the worker has announced. A service manager sends SIGTERM to every process."""
+    if (job := running_job()) is not None and isinstance(attempt := attempt_of(job), Attempt):
+        attempt.must_stop()  # reads the worker's message
+        if attempt.stop is not None:
+            raise error
