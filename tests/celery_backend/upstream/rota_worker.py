@@ -33,7 +33,7 @@ def start_worker(app, **_):
 
 @contextmanager
 def start_worker_in_process(app, **options):
-    with celerys_own(app, **options | {"pool": "threads", "concurrency": 2}) as worker:
+    with celerys_own(app, **options | {"pool": "threads", "concurrency": 2, "loglevel": "INFO"}) as worker:
         yield worker
 
 

@@ -13,8 +13,8 @@ import click
 def celery(args: tuple[str, ...]) -> None:
     """Run a Celery command with Rota as the broker. ARGS are those of `celery`. Needs the `celery` extra.
 
-    `worker` starts a Rota worker, as Celery's own command does on a rota+ URL. `check` lists what will differ, and `move` transfers
-    waiting tasks from or to another broker.
+    `worker` starts a Rota worker, as Celery's own command does on a rota+ URL. `check` lists what will differ, and
+    `move` transfers waiting tasks from or to another broker.
 
     \b
     Examples:
