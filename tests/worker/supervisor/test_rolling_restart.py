@@ -26,7 +26,7 @@ def test_one_after_another_is_replaced_while_jobs_run_to_their_end(yard: Yard, a
     eventually(lambda: starts(yard.ledger) == 3)
     parent.send(signal.SIGHUP)
     parent.said(DONE)
-    assert re.findall(r"worker (\d) \(pid \d+\): another process", parent.log) == ["1", "2", "3"]
+    assert re.findall(r"worker (\d) \(pid \d+\) is being replaced", parent.log) == ["1", "2", "3"]
     go.touch()
     eventually(lambda: all(job.refresh().status is State.SUCCEEDED for job in jobs))
     assert not {*before} & {*yard.working(3)}
