@@ -62,10 +62,10 @@ def timing_of(celery: Any, name: str, entry: Any) -> Cron | Every:
 
 
 def _runs(when: Any, due: datetime | None) -> list[datetime | None]:
-    """Return the times of the runs that one job sends. An interval with a fraction has those until the next job."""
+    """Return the times of the runs that one job sends. For an interval with a fraction, it sends them a second ahead."""
     if due is None or type(when) is not schedules.schedule or when.seconds % 1 == 0:
         return [None]
-    interval, start = when.run_every // _MICROSECOND, int(due.timestamp()) * 10**6
+    interval, start = when.run_every // _MICROSECOND, (int(due.timestamp()) + 1) * 10**6
     first, end = start + -start % interval, start + max(1, int(when.seconds)) * 10**6
     return [datetime.fromtimestamp(each / 10**6, UTC) for each in range(first, end, interval)]
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import multiprocessing
 import os
 import signal
 import sys
@@ -105,9 +106,10 @@ def app_of(celery: Any) -> tuple[str, Rota]:
 def _load_or_exit(options: _Options) -> Rota:
     """Load the application in a pool process. A half-imported one, such as Django's, would fail every task that followed."""
     try:
-        billiard.process.current_process().index = task_loader.process_index
+        billiard.process.current_process().index = index = task_loader.process_index
+        billiard.process.current_process().name = multiprocessing.current_process().name = f"ForkPoolWorker-{index + 1}"
         celery, rota = _inherited[0] if _inherited else _import(options)
-        _initialize(celery, options.hostname)
+        _initialize(celery, options)
     except BaseException:  # noqa: BLE001  # a module may raise anything, or exit
         print(f"rota: a pool process cannot load the application:\n{traceback.format_exc()}", file=sys.__stderr__, flush=True)
         time.sleep(_RELOAD_DELAY)
@@ -126,14 +128,17 @@ def _import(options: _Options) -> tuple[Any, Rota]:
     trace.setup_worker_optimizations(celery, options.hostname)
     signals.celeryd_init.send(sender=options.hostname, instance=sender, conf=celery.conf, options=sender.options)
     signals.worker_init.send(sender=sender)
-    redirect = celery.conf.worker_redirect_stdouts, celery.conf.worker_redirect_stdouts_level
-    celery.log.setup(options.loglevel, options.logfile, *redirect, hostname=options.hostname)
+    _set_up_logging(celery, options)
     url, rota = app_of(celery)
     Runner(celery, rota, url, options.hostname, isolated=True).declare()
     return celery, rota
 
 
-def _initialize(celery: Any, hostname: str) -> None:
+def _initialize(celery: Any, options: _Options) -> None:
+    hostname = options.hostname
+    if _inherited and "%i" in (options.logfile or "").lower():  # each process has its own file
+        celery.log.already_setup = False
+        _set_up_logging(celery, options)
     _set_task_join_will_block(True)
     celery.set_current()
     for name, error in (("SIGTERM", Terminated), ("SIGUSR1", SoftTimeLimitExceeded)):
@@ -142,6 +147,11 @@ def _initialize(celery: Any, hostname: str) -> None:
     celery.loader.init_worker_process()
     signals.worker_process_init.send(sender=hostname)
     Finalize(None, partial(signals.worker_process_shutdown.send, sender=hostname, pid=os.getpid(), exitcode=0), exitpriority=0)
+
+
+def _set_up_logging(celery: Any, options: _Options) -> None:
+    redirect = celery.conf.worker_redirect_stdouts, celery.conf.worker_redirect_stdouts_level
+    celery.log.setup(options.loglevel, options.logfile, *redirect, hostname=options.hostname)
 
 
 def _raise_if_revoked(error: type[BaseException], _number: int, _frame: FrameType | None) -> None:

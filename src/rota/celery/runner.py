@@ -71,14 +71,21 @@ class Runner:
         self._url = url
         self._hostname = hostname
         self._isolated = isolated
+        self._declared: set[str] = set()
         self._tracers: dict[str, Callable[..., Any]] = {}
 
     def declare(self) -> None:
-        for task in list(self._celery.tasks.values()):
-            self._declare(task)
+        self.declare_new()
         self._rota.task(name=TERMINATED)(self._report_terminated)
         self._rota.on_failure(self._report_failure)
         log.addFilter(self._is_news)
+
+    def declare_new(self) -> None:
+        """Declare the Celery tasks that were registered since the last call."""
+        for task in list(self._celery.tasks.values()):
+            if task.name not in self._declared:
+                self._declare(task)
+                self._declared.add(task.name)
 
     def _declare(self, task: Any) -> None:
         def run(id: Any = None, args: Any = None, kwargs: Any = None, secret_envelope: Any = None) -> None:
@@ -224,7 +231,8 @@ class Runner:
             leave_notice(store_at(self._url), job.queue, job.task, [ending])
             return
         task, error = self._celery.tasks.get(job.task), failure.error
-        if task is not None and (error is None or _RAISED_BY_RUN in vars(error)):  # none comes from a pool process
+        # No exception comes from a pool process, whose tracer has reported it, or from a shutdown, which nothing has.
+        if task is not None and (failure.type != "Interrupted" if error is None else _RAISED_BY_RUN in vars(error)):
             return
         if self._isolated and _never_started(job, error):
             with suppress(RotaError):  # such as a job that was not kept

@@ -44,7 +44,7 @@ class Shutdown:
             self._handle(self._received.popleft())
         for flag, cold in ((state.should_stop, False), (state.should_terminate, True)):
             if flag is not None and flag is not False and (self.exitcode is None or cold > self.is_cold):
-                self._stop(cold=cold, exitcode=int(flag))
+                self.stop(cold=cold, exitcode=int(flag))
 
     def end(self) -> None:
         """Stop a worker that is still running, because an error has ended the wait for it."""
@@ -58,10 +58,10 @@ class Shutdown:
         exitcode = EX_FAILURE if cold or name == "SIGINT" else EX_OK
         how = "Cold" if cold else "Warm"
         if cold or not self.is_cold:
-            self._stop(cold=cold, exitcode=exitcode)
+            self.stop(cold=cold, exitcode=exitcode)
         signals.worker_shutting_down.send(sender=self._controller.hostname, sig=name, how=how, exitcode=exitcode)
 
-    def _stop(self, *, cold: bool, exitcode: int) -> None:
+    def stop(self, *, cold: bool, exitcode: int) -> None:
         """A cold shutdown gives running tasks the soft timeout, and a second one gives them nothing."""
         soft = 0.0 if self.is_cold else float(self._controller.app.conf.get("worker_soft_shutdown_timeout") or 0)
         self._worker.request_stop(soft if cold else math.inf)

@@ -68,6 +68,9 @@ def run(controller: Any) -> None:
         is_ready = False
         while not worker.wait(_POLL_INTERVAL):
             shutdown.step()
+            if (server := worker._children.fork_server) is not None and shutdown.exitcode is None and not server.is_alive():
+                log.critical("the process that forks the pool has died, so the worker exits")
+                shutdown.stop(cold=False, exitcode=EX_FAILURE)
             if joined.event.is_set() and not is_ready:
                 is_ready = True
                 _start_heartbeats(controller, worker, url, stack)
@@ -89,7 +92,8 @@ def _queues(controller: Any, rota: Rota) -> list[str]:
 
 def _worker(controller: Any, url: str, rota: Rota, queues: list[str], *, isolated: bool) -> Worker:
     celery = controller.app
-    Runner(celery, rota, url, controller.hostname, isolated=isolated).declare()
+    (runner := Runner(celery, rota, url, controller.hostname, isolated=isolated)).declare()
+    controller.reload = lambda *_, **__: runner.declare_new()  # tests call it after they have declared a task
     beat.declare(celery, rota, queues[0] if controller.options.get("beat") else None)
     rota.lazy_store.loader = pool.loader(controller)
     is_solo = checks.pool_name(controller.pool_cls) == "solo"
@@ -103,6 +107,7 @@ def _worker(controller: Any, url: str, rota: Rota, queues: list[str], *, isolate
     children.signal_for = partial(signal_for, url)
     if isolated and fork_server.AVAILABLE and getattr(controller, "pool_start_method", None) != "spawn":
         children.fork_server = fork_server.ForkServer(partial(pool.inherit, celery, rota))
+        children.prestart_timeout = celery.conf.worker_proc_alive_timeout
     return worker
 
 

@@ -56,6 +56,12 @@ class ForkServer:
             raise reply
         return ForkedProcess(reply, status)
 
+    def is_alive(self) -> bool:
+        """The server sends nothing on this socket, so it is readable only once it is closed."""
+        with suppress(OSError, ValueError):  # this end has been closed
+            return not wait([self._socket], 0)
+        return True
+
     def close(self) -> None:
         """Any process that is left is killed."""
         if self._socket.fileno() >= 0:

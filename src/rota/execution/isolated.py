@@ -120,11 +120,13 @@ class Child:
         except (EOFError, OSError) as error:
             return conclude(attempt, self._died(attempt, error))
 
-    def wait_until_ready(self, stopping: threading.Event) -> None:
-        """Wait until the started process can take a job. It is killed if `stopping` is set first."""
+    def wait_until_ready(self, stopping: threading.Event, deadline: float) -> None:
+        """Wait until the started process can take a job. It is killed if `stopping` is set or `deadline` passes first."""
         with suppress(EOFError, OSError):  # it has died; a job will start another and report why
             while not self._check_ready() and not stopping.is_set():
-                pass
+                if monotonic() >= deadline:
+                    log.error("isolated process %s did not start in time, and is killed", self.index)
+                    break
         if not self._ready:
             self.kill()
 

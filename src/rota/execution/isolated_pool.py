@@ -33,6 +33,8 @@ class ChildPool:
         """The resident bytes above which a process is replaced after its job."""
         self.fork_server: ForkServer | None = None
         """Forks the processes, which are otherwise spawned. The pool closes it."""
+        self.prestart_timeout = isolated.START_TIMEOUT
+        """Seconds after which `prestart` kills a process that is not ready."""
         self.signal_for: Callable[[str], int | None] | None = None
         """See `Child`."""
         self._indexes: set[int] = set()
@@ -56,8 +58,9 @@ class ChildPool:
             self._replenish()
             children, self._idle = self._idle, {}
             self._busy += len(children)
+        deadline = monotonic() + self.prestart_timeout
         for child in children:
-            child.wait_until_ready(stopping)
+            child.wait_until_ready(stopping, deadline)
         for child in children:
             self._put_back(child, set(), replace=False)
 

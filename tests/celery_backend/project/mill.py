@@ -15,6 +15,7 @@ URL = "rota+" + os.environ["SHOP_STORE"]
 IMPORTED_BY = os.getpid()
 app = Celery("mill", broker=URL, backend=URL)
 app.conf.worker_soft_shutdown_timeout = float(os.environ.get("SOFT", "0"))
+app.conf.worker_proc_alive_timeout = 2 if "HANG" in os.environ else 60
 app.conf.beat_schedule = {"tick": {"task": "mill.record", "schedule": 0.25, "args": [BeatLazyFunc(str, "tick")]}}
 
 
@@ -42,6 +43,12 @@ app.steps["worker"].add(Probe)
 signals.heartbeat_sent.connect(lambda **_: note("heartbeat"), weak=False)
 signals.worker_ready.connect(lambda **_: note("ready"), weak=False)
 signals.worker_shutting_down.connect(lambda sig, how, **_: note(f"{sig} {how}"), weak=False)
+
+
+@signals.worker_process_init.connect
+def hang(**_):
+    if "HANG" in os.environ and current_process().index:
+        time.sleep(600)
 
 
 @app.task

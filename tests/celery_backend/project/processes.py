@@ -87,7 +87,7 @@ def test_a_signal_stops_the_worker_as_in_celery(names, variables, finishes, stat
             eventually(lambda count=count: [each for each in events() if each.startswith("SIG")] == names[:count])
         if finishes:
             note("go")
-        assert (process.wait(60), result.successful()) == (status, finishes)
+        assert (process.wait(60), result.state) == (status, "SUCCESS" if finishes else "FAILURE")
 
 
 def test_sighup_restarts_the_worker_and_a_dead_one_soon_stops_replying():
@@ -103,5 +103,25 @@ def test_sighup_restarts_the_worker_and_a_dead_one_soon_stops_replying():
 
 
 def test_the_worker_of_celerys_pytest_fixtures_runs_tasks():
-    with start_worker(app, perform_ping_check=False, queues=["pytest"]):
+    with start_worker(app, perform_ping_check=False, queues=["pytest"]) as worker:
         assert get(mill.wait_for.apply_async(["waiting"], queue="pytest")) == "waiting"
+
+        @app.task(name="late")
+        def late():
+            return "declared in the test"
+
+        worker.reload()
+        assert get(late.apply_async(queue="pytest")) == "declared in the test"
+
+
+def test_a_process_that_hangs_at_its_start_holds_up_no_other_and_each_has_its_log():
+    with working("-c", "2", "-Q", "hang", "-l", "info", "-f", "pool%I.log", HANG="1"):
+        assert get(mill.where.apply_async(queue="hang"))[1] == 0
+    assert "succeeded" in Path("pool-1.log").read_text()
+
+
+def test_the_worker_exits_if_the_process_that_forks_its_pool_dies():
+    with working("-c", "1", "-Q", "orphans") as process:
+        [server] = Path(f"/proc/{process.pid}/task/{process.pid}/children").read_text().split()
+        os.kill(int(server), signal.SIGKILL)
+        assert process.wait(60) == 1
