@@ -133,15 +133,16 @@ SECTIONS = (
     ),
     Section(
         "A Celery application on Rota",
-        "The same Celery application with empty tasks and no results, on Celery's worker and on `rota celery worker`.\n"
+        "The same Celery application with empty tasks and no results, on Celery's worker and on Rota's.\n"
         "Each has two child processes, and is timed in the middle of a backlog. `delay()` is timed with no worker running.\n"
         "The default is early acknowledgement, for which Rota records each start before the task runs.\n"
-        "With `acks_late`, Celery's prefetch multiplier is 100.",
+        "With `acks_late`, Celery's prefetch multiplier is 100. Memory is the proportional set size after 200 tasks.",
         "celery-app",
         compared=(
             Figure("Tasks per second", "celery app"),
             Figure("With `acks_late`", "celery app late"),
             Figure("`delay()` calls per second", "celery app delay"),
+            Figure("Memory of all processes", "celery app memory", "{:.0f} MB"),
         ),
     ),
     Section(

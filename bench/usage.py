@@ -33,6 +33,12 @@ def server_pid(place: Place) -> int | None:
     return None
 
 
+def proportional_megabytes(pid: int) -> float:
+    """Return the memory of a process and its descendants, with each shared page divided among its users. Needs Linux."""
+    root = psutil.Process(pid)
+    return sum(each.memory_full_info().pss for each in (root, *root.children(recursive=True))) / 1e6
+
+
 def peak_megabytes(pid: int) -> float:
     """Return the largest resident set that a process has had. Needs Linux."""
     status = dict(line.split(":", 1) for line in Path(f"/proc/{pid}/status").read_text().splitlines())

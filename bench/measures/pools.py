@@ -8,6 +8,9 @@ from functools import partial
 from bench.cases import case, steady_rate
 from bench.contenders import ROOT, Contender, celery_worker
 from bench.session import Measure, Session, is_rota, rate
+from bench.usage import proportional_megabytes
+
+_JOBS_BEFORE_MEMORY = 200
 
 
 @dataclass(frozen=True)
@@ -42,7 +45,7 @@ def application(session: Session, contender: Contender) -> None:
     """The same Celery application on both."""
     pool = POOLS[-1]
     if is_rota(contender):
-        command = f"-m rota celery --app peer_celery worker --concurrency {pool.concurrency} --loglevel WARNING"
+        command = f"-m celery --app peer_celery worker --concurrency {pool.concurrency} --loglevel WARNING"
         on_rota = replace(
             contender,
             adapter="peer_celery",
@@ -59,6 +62,11 @@ def application(session: Session, contender: Contender) -> None:
     session.note(contender, "celery app", early)
     with session.run(setups[-1]) as run:
         session.note(contender, "celery app delay", rate(run.answers("enqueue", session.size(5_000, 1_500))))
+    with session.run(setups[-1]) as run:
+        run.answers("fill", _JOBS_BEFORE_MEMORY)
+        with run.workers() as workers:
+            run.wait_for_jobs(_JOBS_BEFORE_MEMORY, workers)
+            session.note(contender, "celery app memory", sum(proportional_megabytes(each.pid) for each in workers))
 
 
 def _celery(celery: Contender, pool: Pool, prefetch: int, ack: str) -> Contender:
