@@ -34,7 +34,7 @@ class _Entry(NamedTuple):
 
 
 class Journal:
-    """Entries are written in the order in which they were added, by whoever calls `flush` first."""
+    """Entries are written in the order in which they were added, by the first caller of `flush`."""
 
     def __init__(self, run: Run, before_write: Callable[[], None]) -> None:
         self._run = run
