@@ -273,3 +273,105 @@ def test_a_running_job_stops_within_a_second_of_its_cancellation() -> None:
         assert world.promises.row(id).state is State.CANCELLED
 
     World("plain", 0).check(scenario)
+
+
+def prefetch_behind_a_slow_job(world: World) -> Link:
+    """Return a worker whose only slot has just started a long job, with others claimed behind it."""
+    ids = [world.enqueue("plain", 2.0 if number == 30 else 0.001) for number in range(60)]
+    link = world.start_worker(1)
+    world.wait_until(lambda: any(run.id == ids[30] for run in world.promises.runs))
+    world.kernel.sleep(0.02)  # until the earlier outcomes are written
+    assert running(world) > 1
+    return link
+
+
+def test_prefetched_jobs_are_released_after_half_a_second_without_using_an_attempt() -> None:
+    def scenario(world: World) -> None:
+        prefetch_behind_a_slow_job(world)
+        world.kernel.sleep(0.4)
+        assert running(world) > 1
+        world.kernel.sleep(0.1)
+        assert running(world) == 1
+        world.settle()
+        assert {row.claim - row.excused for row in world.app.store.get(list(world.promises.specs))} == {1}
+
+    World("plain", 0).check(scenario)
+
+
+def test_a_shutdown_releases_prefetched_jobs_at_once() -> None:
+    def scenario(world: World) -> None:
+        world.stop(prefetch_behind_a_slow_job(world), 10)
+        world.kernel.sleep(0.02)
+        assert running(world) == 1
+        world.start_worker(1)
+        world.settle()
+
+    World("plain", 0).check(scenario)
+
+
+def test_a_hung_job_loses_its_slot_at_its_timeout() -> None:
+    def scenario(world: World) -> None:
+        world.enqueue("timed", 10)
+        world.enqueue("plain", 0)
+        world.start_worker(1)
+        world.settle()
+        hung, following = world.promises.runs[:2]
+        assert following.at - hung.at == pytest.approx(0.5, abs=0.01)
+
+    World("plain", 0).check(scenario)
+
+
+def test_a_stopping_worker_claims_no_new_job_and_closes_its_channel() -> None:
+    def scenario(world: World) -> None:
+        link = world.start_worker(2)
+        world.enqueue("timed", 0.4)  # it ignores the stop request
+        await_starts(world, 1, by=link)
+        world.kernel.sleep(0.1)
+        world.stop(link, 10)
+        world.kernel.sleep(0.01)
+        late = world.enqueue("plain", 0)
+        world.kernel.sleep(2)
+        assert world.promises.row(late).claim == 0
+        assert [thread for thread in world.kernel.threads if thread.process.name == "server" and thread.is_alive()] == []
+        world.start_worker(1)
+        world.settle()
+
+    World("plain", 0).check(scenario)
+
+
+def test_a_paused_task_is_not_claimed() -> None:
+    def scenario(world: World) -> None:
+        world.app.pause_task("timed")
+        paused, other = world.enqueue("timed", 0), world.enqueue("plain", 0)
+        world.start_worker(1)
+        world.kernel.sleep(2)
+        assert (world.promises.row(paused).claim, world.promises.row(other).state) == (0, State.SUCCEEDED)
+        world.app.resume_task("timed")
+        world.settle()
+
+    World("plain", 0).check(scenario)
+
+
+def test_a_retry_starts_when_it_is_due_and_not_at_the_next_poll() -> None:
+    def scenario(world: World) -> None:
+        world.start_worker(1)
+        world.kernel.sleep(1.2)
+        world.enqueue("plain", 0, fails=True)
+        world.settle()
+        first, second = world.promises.runs
+        assert second.at - first.at == pytest.approx(0.05, abs=0.02)
+
+    World("plain", 0).check(scenario)
+
+
+def test_an_idle_worker_claims_at_most_once_per_poll() -> None:
+    def scenario(world: World) -> None:
+        world.start_worker(1)
+        world.kernel.sleep(5.5)
+        before = world.promises.calls.copy()
+        world.kernel.sleep(10)
+        calls = world.promises.calls - before
+        assert 10 <= calls["queues"] <= 20  # an empty claim also looks for new queues
+        assert calls["finish"] <= 10
+
+    World("plain", 0).check(scenario)

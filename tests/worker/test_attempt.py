@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import ast
+import math
 from pathlib import Path
 
 import pytest
 
 import rota
-from rota.execution.attempt import SHUTDOWN, Attempt, Phase
+from rota._utils.clock import SECOND, monotonic
+from rota.execution.attempt import CANCELLED, LOST, SHUTDOWN, Attempt, Phase, Reservation, not_started
 from rota.model import Claimed
+from rota.rules.outcomes import Interrupted, Stopped
 
 
 @pytest.fixture
@@ -30,6 +33,30 @@ def test_a_recorded_start_outlasts_a_call_that_did_not_happen(attempt: Attempt) 
     assert (attempt.phase, attempt.start_sent) == (Phase.RUNNING, True)
     attempt.did_not_run()
     assert attempt.phase is Phase.START_RECORDED
+
+
+@pytest.mark.parametrize(
+    ("stop", "end"),
+    [
+        (CANCELLED, Stopped()),
+        (LOST, Interrupted("the lease was lost", False)),
+        (SHUTDOWN, Interrupted("the worker was shut down", False)),
+    ],
+)
+def test_one_that_never_started_ends_for_the_reason_of_its_stop(attempt: Attempt, stop: str, end: object) -> None:
+    attempt.request_stop(stop)
+    assert not_started(attempt) == end
+
+
+def test_a_wait_in_an_isolated_process_is_noted(attempt: Attempt) -> None:
+    before = monotonic()
+    attempt.mirror("waited_at", 0.0)
+    assert attempt.waited_at >= before
+
+
+def test_a_later_start_pays_again_for_the_rates_whose_tolerance_it_exceeds() -> None:
+    reservation = Reservation((), 0.0, 0, {"strict": monotonic() + 10, "lenient": math.inf})
+    assert reservation.paid(11 * SECOND) == ["lenient"]
 
 
 def test_no_other_module_assigns_its_fields() -> None:

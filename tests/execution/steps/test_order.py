@@ -1,0 +1,189 @@
+"""`Order` gives saved outcomes their turns, and lets the task act on each before the next."""
+
+import asyncio
+import math
+import threading
+
+import pytest
+
+from rota.execution.steps.order import Goal, Order, Waiter
+
+pytestmark = pytest.mark.usefixtures("stopwatch")
+
+
+def order_of(events, skipped=""):
+    return Order({event: (at, math.inf) for at, event in enumerate(events)}, set(skipped))
+
+
+def waiting(order, event=None, goal=Goal.TURN, flow=None):
+    waiter = Waiter(goal, flow or object(), event)
+    order.arrive(waiter.flow, event)
+    order.add(waiter)
+    return waiter
+
+
+def pass_all(order):
+    passed = []
+    while (head := order.head()) is not None:
+        passed.append(head)
+        order.passed(head)
+    return "".join(passed)
+
+
+def test_steps_get_their_turns_in_the_saved_order_whatever_the_order_of_the_calls():
+    order = order_of("abc")
+    waiters = {event: waiting(order, event) for event in "cab"}
+    for event in "abc":
+        assert [name for name, waiter in waiters.items() if order.pause(waiter) is None] == [event]
+        order.remove(waiters.pop(event))
+        order.passed(event)
+    assert order.is_replayed
+
+
+def test_new_outcomes_go_before_the_saved_ones_that_are_left():
+    order = order_of("ab")
+    order.passed("a")
+    assert [order.append("y"), order.append("x")] == ["b", "b"]
+    assert pass_all(order) == "yxb"
+
+
+def test_it_is_stalled_only_while_the_next_step_is_not_called_and_no_function_runs():
+    order = order_of("ab")
+    order.arrive(object(), "b")
+    assert order.is_stalled
+    order.running += 1
+    assert not order.is_stalled
+    order.running -= 1
+    order.arrive(object(), "a")
+    assert not order.is_stalled
+
+
+def test_skipping_stops_at_a_step_that_has_been_called():
+    order = order_of("abcd")
+    order.arrive(object(), "c")
+    assert order.skip() == ["a", "b"]
+    assert pass_all(order) == "cd"
+
+
+def test_skipped_steps_are_all_expected_again_once_one_of_them_comes():
+    order = order_of("abc")
+    order.arrive(object(), "c")
+    order.skip()
+    order.arrive(object(), "b")
+    assert pass_all(order) == "abc"
+
+
+def test_steps_that_an_earlier_run_skipped_hold_up_no_other():
+    order = order_of("ab", skipped="a")
+    assert order.pause(waiting(order, "b")) is None
+
+
+def test_a_withdrawn_step_keeps_its_place_for_its_next_call():
+    order = order_of("ab")
+    order.withdraw("a")
+    assert order.head() == "b"
+    order.arrive(object(), "a")
+    assert pass_all(order) == "ab"
+
+
+def test_a_step_that_came_late_is_not_restored_by_another():
+    order = order_of("abc", skipped="ab")
+    order.arrive(object(), "a")
+    order.withdraw("a")
+    order.arrive(object(), "b")
+    assert pass_all(order) == "bc"
+
+
+def test_only_an_earlier_event_is_before_a_position():
+    order = order_of("ab")
+    assert [order.is_before(event, (1, math.inf)) for event in ("a", "b", "other", None)] == [True, False, False, False]
+
+
+def test_new_steps_are_woken_once_when_the_replay_is_over():
+    order, woken = order_of("a"), []
+    for name in "xy":
+        order.add(Waiter(Goal.REPLAYED, object(), wake=lambda name=name: woken.append(name)))
+    order.wake()
+    assert woken == []
+    order.passed("a")
+    order.wake()
+    assert woken == ["x", "y"]
+
+
+@pytest.mark.parametrize(("replayed", "seconds"), [(True, 0.025), (False, 0.002)])
+def test_a_thread_has_time_to_act_on_an_outcome_before_another_gets_the_next(stopwatch, replayed, seconds):
+    order = order_of("b")
+    order.hand_to(threading.current_thread(), replayed=replayed)
+    waiter = waiting(order, "b")
+    assert order.pause(waiter) == pytest.approx(0.002)  # short, because nothing wakes it when the thread ends
+    stopwatch.seconds += seconds - 0.0001
+    assert order.pause(waiter) == pytest.approx(0.0001)
+    stopwatch.seconds += 0.0002
+    assert order.pause(waiter) is None
+
+
+def test_a_thread_does_not_wait_for_itself():
+    order, flow = order_of("b"), threading.current_thread()
+    order.hand_to(flow, replayed=True)
+    assert order.pause(waiting(order, "b", flow=flow)) is None
+
+
+@pytest.mark.parametrize("how", ["ends", "calls a step"])
+def test_the_pause_is_shorter_once_the_thread_has_gone_on(stopwatch, how):
+    order, flow = order_of("b"), threading.current_thread()
+    if how == "ends":
+        flow = threading.Thread(target=int)
+        flow.start()
+        flow.join()
+    order.hand_to(flow, replayed=True)
+    if how == "calls a step":
+        order.arrive(flow, None)
+    waiter = waiting(order, "b")
+    assert order.pause(waiter) == pytest.approx(0.002)
+    stopwatch.seconds += 0.0021
+    assert order.pause(waiter) is None
+
+
+def test_a_thread_gives_a_coroutine_its_whole_pause_although_that_has_called_a_step(stopwatch):
+    order = order_of("b")
+
+    async def receive():
+        order.hand_to(asyncio.current_task(), replayed=True)
+        order.arrive(asyncio.current_task(), None)
+
+    asyncio.run(receive())
+    waiter = waiting(order, "b")
+    stopwatch.seconds += 0.02
+    assert order.pause(waiter) is not None
+
+
+@pytest.mark.parametrize("hides", [False, True])
+def test_coroutines_pause_only_on_a_loop_that_hides_its_callbacks(monkeypatch, hides):
+    if hides:
+        monkeypatch.setattr("rota.execution.steps.order.has_ready_callback", lambda *_: None)
+
+    async def pause():
+        order = order_of("b")
+        order.hand_to(object(), replayed=True)
+        return order.pause(waiting(order, "b"))
+
+    assert asyncio.run(pause()) == (0.002 if hides else None)
+
+
+def test_a_wait_suspends_the_job_only_after_those_that_are_over_or_still_looking():
+    order = order_of("")
+    last, over = waiting(order, goal=Goal.LAST), waiting(order, goal=Goal.QUIET)
+    assert (order.pause(last) is None, order.pause(over) is None) == (False, True)
+    order.remove(over)
+    order.looking += 1
+    assert order.pause(last) is not None
+    order.looking -= 1
+    assert order.pause(last) is None
+
+
+def test_the_task_can_act_on_one_suspension_before_the_next():
+    order = order_of("")
+    first, second = waiting(order, goal=Goal.LAST), waiting(order, goal=Goal.LAST)
+    assert order.pause(first) is None
+    order.remove(first)
+    assert order.pause(second) == pytest.approx(0.002)

@@ -1,0 +1,30 @@
+"""What a step saves with the task's block or transaction."""
+
+import pytest
+
+from rota.codec import Signature
+from rota.execution.steps.values import NewStep
+from rota.rules.replay import Mark, ended
+from rota.rules.steps import split_name
+
+
+def new_step(run, call):
+    return NewStep(run.run, run.journal, run.replay, call, Signature(lambda: None), 7)
+
+
+@pytest.mark.parametrize("locked", [False, True])
+def test_caught_errors_join_a_transaction_only_if_that_locks_the_store(parts, locked):
+    run, error = parts(), (ended("charge", 0), "{}")
+    run.journal.add(*error)
+    run.journal.mark("", Mark(seconds=1))
+    call = run.call("refund")
+    call.is_locked = locked
+    assert new_step(run, call).links == [*[error] * locked, ("refund", "7")]
+
+
+def test_a_postponed_step_takes_one_turn(parts):
+    run = parts()
+    step = new_step(run, run.call("book"))
+    step.postponed()
+    step.postponed()
+    assert [split_name(name)[0] for name, _ in run.journal.unwritten()].count("book") == 1

@@ -1,0 +1,122 @@
+"""Sleeps and gathers in runs that are stopped, replayed or concurrent."""
+
+import asyncio
+from contextlib import suppress
+from decimal import Decimal
+
+import pytest
+
+from rota import StoreUnavailable, current_job
+from rota.execution.attempt import SHUTDOWN, Attempt, classify_error
+from rota.model.control import Suspend
+from rota.rules.outcomes import Interrupted, Raised
+from rota.rules.steps import SEEN, stored_name
+from rota.tasks.current_job import attempt_of
+from rota.testing import replay_after_each_step
+
+
+def test_a_swallowed_suspension_begins_no_later_sleep(memory):
+    @memory.task
+    def order() -> None:
+        with suppress(BaseException):
+            current_job().sleep("first", 60)
+        current_job().sleep("second", 60)
+
+    job = order.enqueue()
+    memory.run_one()
+    assert [step.name for step in job.steps()] == ["first"]
+
+
+def test_the_turn_of_a_concurrent_wait_is_stored_before_the_task_gets_it(memory):
+    stored = []
+
+    @memory.task
+    async def order() -> None:
+        await asyncio.create_task(current_job().asleep("nap", 0))
+        stored.extend(link.name for link in memory.store.steps(current_job().id))
+
+    order.enqueue()
+    memory.run_one()
+    assert stored_name("nap", SEEN) in stored
+
+
+def test_a_replay_after_each_step_also_comes_before_a_wait(memory):
+    log = []
+
+    @memory.task
+    def order() -> None:
+        current_job().step("book", int)
+        log.append("booked")
+        current_job().sleep("nap", 0)
+        log.append("slept")
+
+    order.enqueue()
+    with replay_after_each_step(memory):
+        memory.drain()
+    assert log == ["booked", "booked", "slept", "booked", "slept"]
+
+
+@pytest.mark.parametrize(("at_most_once", "end"), [(False, Raised), (True, Interrupted)])
+def test_an_outage_suspends_only_a_job_that_may_run_again(memory, parts, at_most_once, end):
+    attempt = Attempt(parts().run.job, memory.task(lambda: None, name="reader", at_most_once=at_most_once))
+    attempt.steps()
+    outage = Suspend(1, "the store is unavailable")
+    outage.__cause__ = StoreUnavailable("down")
+    assert type(classify_error(attempt, outage)) is end
+
+
+@pytest.mark.parametrize(("stopped", "status"), [(False, "cancelled"), (True, "queued")])
+def test_a_gather_past_its_timeout_cancels_its_jobs_unless_the_run_must_stop(clocked, clock, stopped, status):
+    child = clocked.task(lambda: None, name="child", queue="idle")
+    clocked.pause("idle")
+
+    @clocked.task
+    def parent() -> None:
+        if stopped and current_job().excused:
+            attempt_of(current_job()).request_stop(SHUTDOWN)
+        current_job().gather("all", child, [()], timeout=1)
+
+    parent.enqueue()
+    clocked.run_one()
+    clock.forward(2)
+    assert clocked.run_one() is not None
+    assert [job.status for job in clocked.jobs(task="child")] == [status]
+
+
+def test_a_gather_of_jobs_that_run_at_most_once_is_marked_before_any_starts(memory):
+    child = memory.task(lambda: None, name="child", at_most_once=True)
+    job = memory.task(lambda: current_job().gather("all", child, [()]), name="parent").enqueue()
+    memory.run_one()
+    memory.jobs(task="child")[0].cancel()
+    memory.drain()
+    assert "they run at most once" in job.refresh().reason
+
+
+def test_a_gather_that_saved_only_its_size_refuses_more_calls(memory):
+    child = memory.task(lambda: None, name="child")
+
+    @memory.task(retry=0)
+    def parent() -> None:
+        if current_job().attempt == 1:
+            current_job().step("all", lambda: {"jobs": 0})  # as earlier releases saved a gather
+            raise OSError
+        current_job().gather("all", child, [()])
+
+    job = parent.enqueue()
+    memory.drain()
+    assert "enqueued 0 calls, and this run passes 1" in job.refresh().reason
+
+
+def test_arguments_that_differ_only_in_their_json_have_not_changed(memory):
+    @memory.task(keep_result=True)
+    def pay(account: str, amount: Decimal) -> str:
+        return account
+
+    @memory.task(keep_result=True, strict_steps=True)
+    def parent() -> list[str]:
+        amount = Decimal("1.00" if current_job().excused else "1.0")
+        return current_job().gather("all", pay, [("a", amount), ("b", amount)])
+
+    job = parent.enqueue()
+    memory.drain()
+    assert job.result() == ["a", "b"]
