@@ -7,7 +7,9 @@ from itertools import count
 import pytest
 
 from rota import State
+from rota.errors import SchemaMismatch
 from rota.model import Filter
+from rota.worker.liveness import Health
 from simulation.network import Link, Weather
 from simulation.world import LEASE, World
 
@@ -375,3 +377,36 @@ def test_an_idle_worker_claims_at_most_once_per_poll() -> None:
         assert calls["finish"] <= 10
 
     World("plain", 0).check(scenario)
+
+
+def test_an_idle_worker_with_limits_is_healthy_again_after_an_outage() -> None:
+    def scenario(world: World) -> None:
+        link = world.start_worker(1)
+        world.kernel.sleep(0.5)
+        link.cut_until = world.kernel.now + 1.5
+        world.kernel.sleep(1.4)
+        assert world.workers[link].health() != Health()
+        world.kernel.sleep(LEASE)
+        assert world.workers[link].health() == Health()
+
+    World("wide", 0).check(scenario)
+
+
+def test_a_worker_that_the_store_shuts_out_still_writes_the_outcome_of_its_running_job() -> None:
+    def scenario(world: World) -> None:
+        def script(call: str, message: str) -> float:
+            if call == "queues":
+                link.script = lambda call, message: 0.0
+                raise SchemaMismatch("the tables are newer")
+            return 0.0
+
+        link = world.start_worker(1)
+        world.kernel.sleep(0.8)
+        id = world.enqueue("timed", 0.45)  # it ignores the stop request
+        await_starts(world, 1, by=link)
+        link.script = script
+        world.kernel.sleep(2)
+        assert world.promises.row(id).state is State.SUCCEEDED
+
+    [logged] = World("plain", 0).run(scenario).broken
+    assert "this worker exits: the tables are newer" in logged

@@ -126,3 +126,11 @@ def test_a_refused_writer_ends_its_thread_although_items_are_left(parts):
         assert (writer.flush(), len(threads)) == (False, 1)
     finally:
         writer.close()
+
+
+def test_a_sequential_run_has_gone_on_after_a_signal_once_it_saves_a_step(parts):
+    journal, name = parts().journal, stored_name("go", SIGNAL)
+    journal.add(name, "{}")
+    assert not journal.went_on_after(name)
+    journal.add("next", "1")
+    assert journal.went_on_after(name)

@@ -4,6 +4,7 @@ import asyncio
 
 import pytest
 
+from rota import current_job
 from rota.execution.attempt import SHUTDOWN
 from rota.model.control import Suspend
 from rota.rules.replay import TOP, began
@@ -156,3 +157,17 @@ def test_a_cancelled_wait_hands_no_outcome_to_the_task(parts, may_return):
     a, b = run.call("a"), run.call("b")
     run.replay.leave(a, may_return=may_return)
     assert waits(run.replay.turn(b)) != may_return
+
+
+def test_a_strict_task_that_skips_a_saved_step_fails_before_it_calls_a_new_one(memory):
+    calls = []
+
+    @memory.task(strict_steps=True, retry=0)
+    def order() -> None:
+        name = f"charge {current_job().attempt}"
+        current_job().step(name, calls.append, name)
+        raise OSError
+
+    job = order.enqueue()
+    memory.drain()
+    assert (job.refresh().status, calls) == ("failed", ["charge 1"])

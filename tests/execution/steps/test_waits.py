@@ -6,7 +6,7 @@ from decimal import Decimal
 
 import pytest
 
-from rota import StoreUnavailable, current_job
+from rota import StoreUnavailable, WaitTimeout, current_job
 from rota.execution.attempt import SHUTDOWN, Attempt, classify_error
 from rota.model.control import Suspend
 from rota.rules.outcomes import Interrupted, Raised
@@ -120,3 +120,31 @@ def test_arguments_that_differ_only_in_their_json_have_not_changed(memory):
     job = parent.enqueue()
     memory.drain()
     assert job.result() == ["a", "b"]
+
+
+def test_the_saved_error_of_a_wait_is_raised_in_its_turn(clocked, clock):
+    seen = []
+
+    async def book() -> None:
+        await current_job().astep("book", int)
+        seen.append("booked")
+
+    async def approve() -> None:
+        with suppress(WaitTimeout):
+            await current_job().areceive("approval", timeout=0)
+        seen.append("timed out")
+
+    @clocked.task(strict_steps=True)
+    async def order() -> None:
+        if current_job().excused:
+            await asyncio.gather(approve(), book())
+        else:
+            await asyncio.create_task(book())
+            await asyncio.create_task(approve())
+        await current_job().asleep("settle", 1)
+
+    order.enqueue()
+    clocked.run_one()
+    clock.forward(2)
+    clocked.run_one()
+    assert seen == ["booked", "timed out"] * 2
