@@ -396,15 +396,18 @@ def test_a_worker_that_the_store_shuts_out_still_writes_the_outcome_of_its_runni
     def scenario(world: World) -> None:
         def script(call: str, message: str) -> float:
             if call == "queues":
+                assert not world.promises.runs[0].returned
                 link.script = lambda call, message: 0.0
                 raise SchemaMismatch("the tables are newer")
             return 0.0
 
-        link = world.start_worker(1)
-        world.kernel.sleep(0.8)
+        link = world.start_worker(2)
         id = world.enqueue("timed", 0.45)  # it ignores the stop request
         await_starts(world, 1, by=link)
+        world.kernel.sleep(0.1)
         link.script = script
+        world.app.pause("other")
+        world.app.resume("other")  # wakes the worker, which finds no job and looks for queues
         world.kernel.sleep(2)
         assert world.promises.row(id).state is State.SUCCEEDED
 
