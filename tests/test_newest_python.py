@@ -24,6 +24,7 @@ LIBRARIES = (
     "fastapi",
     "markupsafe",
     "requests",
+    "httpx",
 )
 """What these tests import besides Rota's extras."""
 

@@ -42,7 +42,7 @@ import sentry_sdk, sentry_sdk.integrations.logging
 class Local(sentry_sdk.transport.Transport):
     def capture_envelope(self, envelope):
         if (event := envelope.get_event()) is not None:
-            print("sentry:", event["logentry"]["formatted"], flush=True)
+            __import__("os").write(1, f"sentry: {event['logentry']['formatted']}\\n".encode())  # one write, beside the log's
 logs = sentry_sdk.integrations.logging.LoggingIntegration(event_level=logging.WARNING)
 sentry_sdk.init(transport=Local(), integrations=[logs], default_integrations=False)
 """
