@@ -265,3 +265,21 @@ def test_a_decorator_that_hides_names_is_named_as_the_cause(app: Rota) -> None:
     app.task(careless(greet))
     with pytest.raises(ConfigError, match=r"two tasks are named .* use functools\.wraps"):
         app.task(careless(agreet))
+
+
+def test_a_wrapper_that_changes_positional_arguments_as_it_passes_them_on_gets_them(app: Rota) -> None:
+    def shouting(function):
+        @functools.wraps(function)
+        def wrapper(*args, **kwargs):
+            return function(*map(str.upper, args), **kwargs)
+
+        return wrapper
+
+    @app.task(keep_result=True)
+    @shouting
+    def move(source: str, target: str) -> str:
+        return f"{source} to {target}"
+
+    jobs = [move.enqueue("a", "b"), move.enqueue("a", target="b")]
+    app.drain()
+    assert [job.refresh().result() for job in jobs] == ["A to B", "A to b"]

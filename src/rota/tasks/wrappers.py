@@ -116,7 +116,8 @@ def read_wrapper(layer: Callable[..., Any], inner: Callable[..., Any]) -> Wrappe
     _read_call(wrapper, nodes, {name for name, value in values.items() if value is inner}, args)
     _read_uses(wrapper, nodes, args, kwargs)
     wrapper.reads_args = _uses(nodes, args) > _uses(nodes, kwargs)
-    wrapper.only_forwards = bool(nodes) and _uses(nodes, args) <= 1
+    unpacked = _uses(tuple(node.value for node in nodes if isinstance(node, ast.Starred)), args)
+    wrapper.only_forwards = bool(nodes) and _uses(nodes, args) == unpacked <= 1
     wrapper.keywords.update(value for value in values.values() if isinstance(value, str))
     if _uses(nodes, args) > 1:  # it may hand them to a helper, such as a key function, or to a format string
         helpers = [*values.values(), *(function.__globals__.get(name) for name in function.__code__.co_names)]
