@@ -158,6 +158,39 @@ def test_a_wrapper_that_reads_keywords_gets_them_however_the_job_was_enqueued(ap
     assert result_of(app, locked("{name}{mark}")(greet), "ada", "?") == "ada?"
 
 
+def test_a_wrapper_that_sees_other_keywords_than_in_a_direct_call_is_reported_once(app: Rota, caplog) -> None:
+    def marked(f):
+        @functools.wraps(f)
+        def wrapper(*args, **kwargs):
+            return kwargs.get("mark", "") + f(*args, **kwargs)
+
+        return wrapper
+
+    task = app.task(keep_result=True)(marked(greet))
+    task.enqueue(name="ada", mark="?")
+    app.task(name="plain")(passes_on(greet)).enqueue("ada", "?")
+    assert not caplog.messages
+    jobs = [task.enqueue("ada", "?") for _ in range(2)]
+    [message] = caplog.messages
+    assert "passes name, mark to it by keyword" in message
+    app.drain()
+    assert jobs[0].refresh().result() == "?ada?"
+
+
+def test_enqueue_binds_in_the_order_of_the_wrappers_parameters(app: Rota) -> None:
+    def swapped(f):
+        return functools.wraps(f)(lambda mark, name: f(name, mark))
+
+    def mark_first(f):
+        return functools.wraps(f)(lambda mark, *args, **kwargs: f(*args, mark=mark, **kwargs))
+
+    def with_options(f):
+        return functools.wraps(f)(lambda mark, name, **kwargs: f(name, mark, **kwargs))
+
+    for decorate in (swapped, mark_first, with_options):
+        assert result_of(app, decorate(greet), "?", "ada") == decorate(greet)("?", "ada") == "ada?"
+
+
 @pytest.mark.parametrize("how", ["enqueue", "send", "output", "schedule"])
 def test_a_wrapper_that_cannot_be_read_gets_the_arguments_as_they_were_passed(app: Rota, how: str) -> None:
     opaque = eval("lambda *args, **kwargs: [list(args), kwargs]")

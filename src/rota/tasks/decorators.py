@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import inspect
+import logging
 from collections.abc import Callable
 from contextlib import suppress
 from functools import cached_property, partial
@@ -19,6 +20,8 @@ from rota.tasks.wrappers import Wrapper, read_wrapper
 
 Function = Callable[..., Any]
 
+log = logging.getLogger("rota")
+
 _MAX_LAYERS = 50
 _RUNS_A_LOOP = frozenset({"run", "run_until_complete", "run_coroutine_threadsafe", "async_to_sync", "AsyncToSync"})
 _NEEDS_A_LOOP = frozenset({"create_task", "current_task", "ensure_future", "gather", "get_running_loop", "shield"})
@@ -33,6 +36,7 @@ class Decorated:
 
     def __init__(self, function: Function) -> None:
         self._function = function
+        self._warned = False
         self.__wrapped__ = _inside(function)
         self.__qualname__ = getattr(function, "__qualname__", type(function).__qualname__)
 
@@ -51,8 +55,24 @@ class Decorated:
 
     def recorded(self, job: NewJob, args: tuple[Any, ...]) -> NewJob:
         """Add to a new job how many arguments were passed by position, if a wrapper could tell the difference."""
-        _, needed, most = self._positions
+        names, needed, most = self._positions
+        if not self._warned and (as_keywords := names[max(needed, most) : len(args)]):
+            self._warn(job.task, as_keywords)
         return replace(job, context=with_positional(job.context, len(args))) if min(len(args), most) > needed else job
+
+    def _warn(self, task: str, as_keywords: list[str]) -> None:
+        """Warn once if a wrapper that reads only `kwargs` will find more there than in a direct call.
+
+        Programs rely on finding them, so a job cannot do as the direct call does.
+        """
+        self._warned = True
+        if any(each is not None and each.only_forwards and each.reads_kwargs for each in self._outside[2]):
+            log.warning(
+                "a decorator of %s reads only keyword arguments, so a job passes %s to it by keyword, unlike a direct call with"
+                " the same arguments. Pass them by keyword, so that both behave alike",
+                task,
+                ", ".join(as_keywords),
+            )
 
     @cached_property
     def _positions(self) -> tuple[list[str], int, int]:

@@ -40,13 +40,15 @@ class Wrapper:
     """Whether it reads `args` in some other way than it reads `kwargs`."""
     only_forwards: bool = False
     """Whether its source shows that it does nothing with `args` but pass them on."""
+    reads_kwargs: bool = False
+    """Whether it does more with `kwargs` than pass them on."""
     keywords: set[str] = field(default_factory=set)
     """The names that it may look up in `kwargs`."""
 
     def signature(self, inner: Signature) -> Signature:
         """Return the signature that the wrapper offers, given that of the function inside."""
         try:
-            return inner.replace(parameters=self._parameters(inner))
+            return inner.replace(parameters=self._in_own_order(self._parameters(inner)))
         except ValueError:  # no valid signature describes it
             return inner
 
@@ -92,6 +94,16 @@ class Wrapper:
         added = [each for each in self.own if each.kind is Parameter.KEYWORD_ONLY and each.name not in known]
         return sorted(parameters + added, key=lambda each: each.kind)
 
+    def _in_own_order(self, parameters: list[Parameter]) -> list[Parameter]:
+        """Put the parameters that the wrapper names first, as a direct call binds them."""
+        by_name = {each.name: each for each in parameters}
+        leading = self._leading()
+        names = [each.name for each in leading]
+        in_order = len(by_name) == len(parameters) and names == list(by_name)[: len(names)]
+        if in_order or not by_name.keys() >= set(names):
+            return parameters
+        return [_annotated(each, by_name.pop(each.name)) for each in leading] + list(by_name.values())
+
     def _leading(self) -> list[Parameter]:
         return [each for each in self.own if each.kind <= Parameter.POSITIONAL_OR_KEYWORD]
 
@@ -118,6 +130,8 @@ def read_wrapper(layer: Callable[..., Any], inner: Callable[..., Any]) -> Wrappe
     wrapper.reads_args = _uses(nodes, args) > _uses(nodes, kwargs)
     unpacked = _uses(tuple(node.value for node in nodes if isinstance(node, ast.Starred)), args)
     wrapper.only_forwards = bool(nodes) and _uses(nodes, args) == unpacked <= 1
+    forwarded = _uses(tuple(node.value for node in nodes if isinstance(node, ast.keyword) and node.arg is None), kwargs)
+    wrapper.reads_kwargs = _uses(nodes, kwargs) > forwarded
     wrapper.keywords.update(value for value in values.values() if isinstance(value, str))
     if _uses(nodes, args) > 1:  # it may hand them to a helper, such as a key function, or to a format string
         helpers = [*values.values(), *(function.__globals__.get(name) for name in function.__code__.co_names)]
