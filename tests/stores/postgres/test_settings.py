@@ -19,6 +19,8 @@ from rota.admin.transfer import move
 from rota.errors import StoreSealed
 from rota.model import StoreWarning
 from rota.stores import open_store
+from rota.stores.postgres.connection import Backend, Connection
+from rota.stores.shared.deadline import Activity
 from rota.stores.sql import queries
 from support.postgres_helpers import database_of, worker
 from support.postgres_servers import AWKWARD, PostgresServer
@@ -122,3 +124,22 @@ def test_a_full_notify_queue_is_reported_with_its_remedy() -> None:
             with pytest.raises(StoreUnavailable, match=r"NOTIFY queue .* is full .*end the session that ran LISTEN"):
                 app.send("x")
             assert StoreWarning.NOTIFY_QUEUE in {problem.warning for problem in app.check()}
+
+
+@pytest.mark.parametrize(
+    ("said", "activity"),
+    [
+        ("FATAL:  sorry, too many clients already", Activity.UNKNOWN),
+        ("ВАЖНО:  извините, уже слишком много клиентов", Activity.UNKNOWN),
+        ("FATALT:  ledsen, för många klienter", Activity.UNKNOWN),
+        ("致命错误:  对不起, 已经有太多的客户", Activity.UNKNOWN),
+        ("Connection refused\n\tIs the server running on that host and accepting TCP/IP connections?", Activity.IDLE),
+    ],
+    ids=["en", "ru", "sv", "zh", "network"],
+)
+def test_a_rejected_probe_is_recognized_in_any_language(monkeypatch: pytest.MonkeyPatch, said: str, activity: Activity) -> None:
+    def reject(*_: object, **__: object) -> None:
+        raise psycopg.OperationalError(f'connection failed: connection to server at "db", port 5432 failed: {said}')
+
+    monkeypatch.setattr(Connection, "connect", reject)
+    assert Backend("", {}, 1).activity() is activity

@@ -27,8 +27,11 @@ T = TypeVar("T")
 LOGIN = "login"
 """The key of the `Login` among a connection's settings. The others are libpq's."""
 
-_REJECTED = re.compile(r"\b(FATAL|ERROR):")
-"""Matches a connection error that the server or a pooler sent, as opposed to one of the network."""
+_REJECTED = re.compile(r"\w:  \S")
+"""Matches a connection error that the server or a pooler sent, as opposed to one of the network.
+
+Such an error has no SQLSTATE, and `lc_messages` translates even its severity, but libpq puts two spaces after that.
+"""
 
 _ACTIVITY: LiteralString = """
 select exists (
