@@ -14,7 +14,7 @@ from click.testing import CliRunner, Result
 from msgspec.structs import replace
 
 from dashboard.shop import client_of, listed, post, text
-from rota import Rota, current_job
+from rota import Limit, Rota, current_job
 from rota._utils.ids import new_id
 from rota.admin.redaction import Redactor
 from rota.cli.group import rota
@@ -86,6 +86,42 @@ def test_pages_and_commands_do_not_load_all_large_values(app: Rota, store_url: s
     steps = json.loads(command(store_url, "jobs", "show", job.id, "--json").output)["steps"]
     assert [step["value"] for step in steps[1:3]] == [large, large]
     assert json.loads(command(store_url, "jobs", "--json", "--limit", "1").output)["jobs"][0]["kwargs"] == {"value": large}
+
+
+@pytest.mark.all_stores
+def test_a_job_page_loads_neither_its_whole_values_nor_all_attempts(app: Rota) -> None:
+    @app.task(name="echo", keep_result=True, max_attempts=200, retry=0)
+    def echo(value: str, failures: int) -> str:
+        if current_job().attempt <= failures:
+            raise ValueError(f"failure {current_job().attempt} " + "y" * 2_000)
+        return value
+
+    small, large = echo.enqueue("x" * 60_000, 0), echo.enqueue("x" * 8 * SIZE, 0)
+    few, many = echo.enqueue("", 50), echo.enqueue("", 199)
+    app.drain()
+    client = client_of(app)
+    peaks = {job.id: peak(partial(client.get, f"/jobs/{job.id}")) for job in (small, large, few, many)}
+    assert peaks[large.id] < peaks[small.id] + 2 * SIZE
+    assert peaks[many.id] < 1.2 * peaks[few.id]
+    assert text(client.get(f"/jobs/{large.id}")).count("The beginning of more than 50,000 characters") == 2
+    shown = text(client.get(f"/jobs/{many.id}"))
+    assert ("149 earlier attempts" in shown, "failure 149 " in shown, "failure 199 " in shown) == (True, False, True)
+
+
+def test_a_job_page_finds_a_limit_key_behind_a_large_argument(app: Rota) -> None:
+    keys: list[str] = []
+
+    def key(tenant: str) -> str:
+        keys.append(tenant)
+        return tenant
+
+    @app.task(name="store", concurrency=Limit(1, key=key))
+    def store(value: str, tenant: str) -> None: ...
+
+    job = store.enqueue("x" * SIZE, "acme")
+    keys.clear()
+    client_of(app).get(f"/jobs/{job.id}")
+    assert set(keys) == {"acme"}
 
 
 def test_no_cut_reveals_a_secret(memory: Rota) -> None:

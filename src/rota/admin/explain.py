@@ -51,6 +51,8 @@ def _stalls(store: Store, job: JobRow, workers: Sequence[WorkerRow], now: Micros
 
 def _blocking_partition(store: Store, registry: LimitRegistry | None, job: JobRow, now: Micros | None) -> LimitStatus | None:
     """Return the partition that holds the job or, for a queued job, the first of its partitions that is full."""
+    if registry is not None and registry.reads_arguments(job.task):
+        job = whole_call(store, job)
     wanted = [job.held_by] if job.state is State.HELD else [] if registry is None else _partitions_of(registry, job)
     if not wanted:
         return None

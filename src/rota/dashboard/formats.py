@@ -12,9 +12,10 @@ from markupsafe import Markup, escape
 
 from rota._utils.clock import SECOND, Micros, to_datetime
 from rota.codec.text import visible
+from rota.stores.base.extended import DETAIL_LENGTH
 
 NO_VALUE = "\N{EN DASH}"
-MAX_JSON = 50_000
+MAX_JSON = DETAIL_LENGTH
 _JSON_TOKEN = re.compile(r'(?P<key>"(?:[^"\\]|\\.)*"(?=:))|(?P<string>"(?:[^"\\]|\\.)*"?)|(?P<literal>[\w.+-]+)')
 _MENTION = re.compile(
     r"(?P<time>\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\+00:00)"

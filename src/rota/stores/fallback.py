@@ -9,10 +9,12 @@ from rota._utils.clock import Micros
 from rota.errors import NotSupported
 from rota.model import (
     FINAL,
+    AttemptRow,
     Completion,
     Count,
     DueSchedules,
     Filter,
+    JobRow,
     NewJob,
     ScheduleChange,
     ScheduleKey,
@@ -188,6 +190,13 @@ class _Replacements:
 
     def preview_reader(self) -> Reader:
         return extended(self._store)
+
+    def job_detail(self, id: str) -> JobRow | None:
+        return next(iter(self._store.get([id])), None)
+
+    def last_attempts(self, id: str, limit: int) -> tuple[list[AttemptRow], int]:
+        attempts = self._store.attempts(id)
+        return attempts[-limit:], max(0, len(attempts) - limit)
 
     def followed(self, ids: Sequence[str]) -> list[str]:
         return list(ids)

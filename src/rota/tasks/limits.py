@@ -180,6 +180,11 @@ class LimitRegistry:
         arguments = _arguments(limited, args)
         return None if arguments is None else costs_of(limited.task.limits, arguments)
 
+    def reads_arguments(self, task: str) -> bool:
+        """Return whether `partitions` or `units` depend on the arguments of this task's jobs."""
+        limited = self._tasks.get(task)
+        return limited is not None and (limited.partitions is None or limited.has_costs)
+
     def cooldowns(self, job: Claimed, outcome: Outcome) -> tuple[tuple[tuple[str, str], ...], int]:
         """Return the partitions, by name and key, that an outcome puts into cooldown, and the cooldown's duration.
 

@@ -85,7 +85,10 @@ ONLY_POSTGRES = {
 
 def names(dialect: str) -> set[str]:
     return {
-        name.removesuffix(queries.IN_RANGES).removesuffix(queries.AMONG_HELD).removesuffix(queries.PREVIEW)
+        name.removesuffix(queries.IN_RANGES)
+        .removesuffix(queries.AMONG_HELD)
+        .removesuffix(queries.PREVIEW)
+        .removesuffix(queries.DETAIL)
         for name in queries.load(dialect)
     }
 

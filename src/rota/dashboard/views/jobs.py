@@ -15,6 +15,7 @@ from rota.admin.explain import explanation
 from rota.admin.graph import graph_of
 from rota.admin.search import is_retrying
 from rota.admin.waits import MAX_WARNINGS, marks_of, steps_of
+from rota.codec.previews import Cut
 from rota.dashboard import forms
 from rota.dashboard.formats import MAX_JSON
 from rota.dashboard.graph import draw, progress_of
@@ -24,6 +25,7 @@ from rota.model import TRANSITIONS, State, Transition
 from rota.rules.dependencies import cancelled_by
 from rota.stores.fallback import extended
 from rota.stores.previews import cut_job, previews
+from rota.tasks.job import not_found
 from rota.tasks.metadata import POSITIONAL_NAME, SCHEDULE_NAME, schedule_of
 
 PAGE_SIZE = 50
@@ -99,29 +101,30 @@ def _search(page: Page, search: Search, before: str | None, oldest_first: bool) 
 
 
 def show(page: Page, id: str) -> Response:
-    job = page.job(id)
-    attempts = page.store.attempts(id)
+    found = extended(page.store).job_detail(id) if is_id(id) else None
+    if found is None:
+        raise not_found(id)
+    job = cut_job(found, MAX_JSON)
+    attempts, omitted = extended(page.store).last_attempts(id, _MAX_ATTEMPTS)
     explained = explanation(page.store, page.app.limit_registry, job, page.app.now())
     graph = graph_of(page.store, job)
     steps, earlier_steps = steps_of(page.store, job)
-    shown = cut_job(job, MAX_JSON)
     around = [] if graph is None else [member.row for row in graph.rows for node in row for member in node.members]
-    context = shown.context and page.site.redactor.payload(shown.context)
+    context = job.context and page.site.redactor.payload(job.context)
     if isinstance(context, dict):
         context.pop(SCHEDULE_NAME, None)
         context.pop(POSITIONAL_NAME, None)
     return page.render(
         "job.html",
         job=job,
-        shown=shown,
         retrying=is_retrying(job, attempts[-1].failure.type if attempts and attempts[-1].failure else None),
         context=context,
-        editable=can_edit(shown, page.site.redactor),
-        workers=page.worker_labels([job.worker, *(attempt.worker for attempt in attempts[-_MAX_ATTEMPTS:])]),
-        run=schedule_of(job.context),
+        editable=can_edit(job, page.site.redactor),
+        workers=page.worker_labels([job.worker, *(attempt.worker for attempt in attempts)]),
+        run=schedule_of(page.job(id).context if isinstance(job.context, Cut) else job.context),
         explanation=explained,
-        attempts=attempts[-_MAX_ATTEMPTS:],
-        omitted=max(0, len(attempts) - _MAX_ATTEMPTS),
+        attempts=attempts,
+        omitted=omitted,
         progress=progress_of(job),
         # A retry skips neither a dependency nor a sleep.
         actions=[action for action in actions_for([job.state]) if not (explained.wait and action is Transition.RETRY)],
@@ -129,6 +132,7 @@ def show(page: Page, id: str) -> Response:
         steps=steps,
         earlier_steps=earlier_steps,
         marks=marks_of(page.store, job),
+        is_cut=lambda text: isinstance(text, Cut),
         max_json=MAX_JSON,
         max_warnings=MAX_WARNINGS,
         revives=job.state in (State.FAILED, State.CANCELLED) and any(row and cancelled_by(row) == id for row in around),

@@ -10,6 +10,7 @@ from msgspec import Struct
 from rota._utils.clock import Micros
 from rota.errors import StoreUnavailable
 from rota.model import (
+    AttemptRow,
     Backlog,
     Changed,
     Count,
@@ -44,6 +45,8 @@ from rota.stores.base.waiter import Waiter
 
 PREVIEW_LENGTH = 2_000
 """The characters of a large value that a listing reads."""
+DETAIL_LENGTH = 50_000
+"""The characters of a large value that the page of one job reads."""
 
 
 class Reader(Protocol):
@@ -400,6 +403,14 @@ class ExtendedStore(Store, HistoryStore, SignalStore, Protocol):
 
     def preview_reader(self) -> Reader:
         """Return reads that may drop the end of arguments, contexts and results, but keep more than `PREVIEW_LENGTH` of it."""
+        ...
+
+    def job_detail(self, id: str) -> JobRow | None:
+        """Return a job, or `None`. Its arguments, context and result may lack their end, but keep more than `DETAIL_LENGTH`."""
+        ...
+
+    def last_attempts(self, id: str, limit: int) -> tuple[list[AttemptRow], int]:
+        """Return a job's last `limit` unsuccessful attempts, oldest first, and the number of earlier ones."""
         ...
 
     def key_values(self) -> KeyValues:

@@ -11,26 +11,27 @@ from rota.stores.base.extended import PREVIEW_LENGTH
 from rota.stores.redis import records, search, workflows
 from rota.stores.redis.client import Client, batched
 
-_BYTES = 4 * (PREVIEW_LENGTH + 1)
-"""Scripts count bytes, and a character has up to four."""
 _PER_SCRIPT = 50
 """The server reads each value whole, so a script reads few."""
 _links = msgpack.Decoder(list[tuple[int, str | None, bool, bool, State | None, str | None, str | None]]).decode
 
 
 class RedisPreviews:
-    def __init__(self, client: Client) -> None:
+    """Jobs keep more than `length` characters of each value, and links more than `PREVIEW_LENGTH`."""
+
+    def __init__(self, client: Client, length: int = PREVIEW_LENGTH) -> None:
         self._client = client
+        self._bytes = _bytes_for(length)
 
     def get(self, ids: Sequence[str]) -> list[JobRow]:
         batches = batched(map(records.compact_id, ids), _PER_SCRIPT)
-        return [row for batch in batches for row in records.jobs(self._client.run("get", batch, _BYTES))]
+        return [row for batch in batches for row in records.jobs(self._client.run("get", batch, self._bytes))]
 
     def find(self, which: Filter, limit: int, before: str | None = None) -> list[JobRow]:
-        return search.find(self._client, which, limit, before, _BYTES)
+        return search.find(self._client, which, limit, before, self._bytes)
 
     def latest(self, state: State, limit: int) -> list[JobRow]:
-        return search.latest(self._client, state, limit, _BYTES)
+        return search.latest(self._client, state, limit, self._bytes)
 
     def links(self, job: str, limit: int, name: str | None = None, after: tuple[str, int] | None = None) -> list[Link]:
         return workflows.links(self._client, job, limit, name, after, _read_links)
@@ -39,7 +40,14 @@ class RedisPreviews:
         return workflows.steps(self._client, job, _read_links)
 
 
+def _bytes_for(length: int) -> int:
+    """Scripts count bytes, and a character has up to four."""
+    return 4 * (length + 1)
+
+
 def _read_links(client: Client, job: str, places: Iterable[tuple[str, int]], step: int = _PER_SCRIPT) -> Iterator[Link]:
     for batch in batched(places, min(step, _PER_SCRIPT)):
-        for at, parent, *fields in _links(client.run("preview_links", records.compact_id(job), batch, _BYTES)):
+        for at, parent, *fields in _links(
+            client.run("preview_links", records.compact_id(job), batch, _bytes_for(PREVIEW_LENGTH))
+        ):
             yield Link(job, *batch[at], parent and records.canonical_id(parent), *fields)  # type: ignore[arg-type]

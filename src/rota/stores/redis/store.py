@@ -68,7 +68,7 @@ from rota.rules.limit_partitions import Partition
 from rota.rules.limit_sizes import Size
 from rota.stores.base import Limits
 from rota.stores.base.dialect import Dialect
-from rota.stores.base.extended import LockedJob
+from rota.stores.base.extended import DETAIL_LENGTH, LockedJob
 from rota.stores.base.gates import Gate
 from rota.stores.base.waiter import Waiter
 from rota.stores.redis import acl, health, limit_state, reads, records, search, stats, transfer, transitions, workflows
@@ -460,6 +460,21 @@ class RedisStore:
 
     def preview_reader(self) -> RedisPreviews:
         return RedisPreviews(self._ready())
+
+    def job_detail(self, id: str) -> JobRow | None:
+        return next(iter(RedisPreviews(self._ready(), DETAIL_LENGTH).get([id])), None)
+
+    def last_attempts(self, id: str, limit: int) -> tuple[list[AttemptRow], int]:
+        client = self._ready()
+        key = client.key(f"attempts:{records.compact_id(id)}")
+        last: list[bytes] = []
+        total = 0
+        while True:  # in pages, because the documented ACL has no LLEN
+            found = client.send(b"LRANGE", key, b"%d" % total, b"%d" % (total + limit - 1))
+            assert isinstance(found, list)
+            last, total = [*last, *found][-limit:], total + len(found)
+            if len(found) < limit:
+                return [records.attempt(packed) for packed in last], total - len(last)
 
     def add_links(self, worker: str, job: str, claim: int, links: Sequence[Link], *, durable: bool) -> bool:
         return workflows.add_links(self._ready(), worker, job, claim, links)

@@ -10,7 +10,7 @@ from rota.stores.sql.database import Database
 
 
 class SqlReader:
-    """`suffix` selects the form of the queries: none, or `queries.PREVIEW`."""
+    """`suffix` selects the form of the queries: none, `queries.PREVIEW` or, only for `get`, `queries.DETAIL`."""
 
     def __init__(self, database: Database, suffix: str = "") -> None:
         self._database = database

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import get_args, get_type_hints
 
 from rota.model import NEVER, JobRow, NewJob
-from rota.stores.base.extended import PREVIEW_LENGTH
+from rota.stores.base.extended import DETAIL_LENGTH, PREVIEW_LENGTH
 from rota.stores.sql.outcomes import End
 
 IN_RANGES = "_in_ranges"
@@ -24,6 +24,8 @@ AMONG_HELD = "_among_held"
 """Ends the name of a query in which fragments with this ending replace those without it."""
 PREVIEW = "_preview"
 """Ends the name of the second form of the queries in `_PREVIEWED`, which reads only the beginning of large values."""
+DETAIL = "_detail"
+"""Ends the name of the form of `get` that reads a longer beginning."""
 
 _PREVIEWED = ("get", "find", "find_failed", "find_key", "latest", "links", "named_links", "steps")
 _NAMED = re.compile(r"^-- (name|fragment): (\w+)\n", re.MULTILINE)
@@ -49,6 +51,7 @@ def load(dialect: str) -> Mapping[str, str]:
     texts |= {
         name + PREVIEW: expand(written[name], PREVIEW).replace(":preview", str(PREVIEW_LENGTH + 1)) for name in _PREVIEWED
     }
+    texts["get" + DETAIL] = expand(written["get"], PREVIEW).replace(":preview", str(DETAIL_LENGTH + 1))
     if dialect == "postgres":
         plain = {name: text for name, text in written.items() if not name.endswith(AMONG_HELD)}
         forms = {name + IN_RANGES: form for name, text in plain.items() if (form := expand(text, IN_RANGES)) != texts[name]}

@@ -209,6 +209,11 @@ select {finished_columns} from rota_history where id in :ids
 -- The attempts of a job that did not succeed, oldest first.
 select {attempt_columns} from rota_attempts where job in :ids order by claim
 
+-- name: last_attempts
+-- The last attempts of a job that did not succeed, newest first, each with the number of them all.
+select {attempt_columns}, (select count(*) from rota_attempts where job in :ids)
+from rota_attempts where job in :ids order by claim desc limit :limit
+
 -- fragment: job_filter
 (:before is null or id < :before) and (:queue is null or queue = :queue) and (:task is null or task = :task)
 and (:worker is null or worker = :worker)

@@ -83,7 +83,7 @@ from rota.stores.sql.gate import require_steps
 from rota.stores.sql.limits.admit import admit_jobs, reserve_starts
 from rota.stores.sql.links import TAGS
 from rota.stores.sql.previews import SqlReader
-from rota.stores.sql.queries import PREVIEW
+from rota.stores.sql.queries import DETAIL, PREVIEW
 from rota.stores.sql.recount import recount
 from rota.stores.sql.settle import one_by_one, settle, settle_if_pending
 
@@ -370,6 +370,13 @@ class SqlStore:
 
     def preview_reader(self) -> SqlReader:
         return SqlReader(self._database, PREVIEW)
+
+    def job_detail(self, id: str) -> JobRow | None:
+        return next(iter(SqlReader(self._database, DETAIL).get([id])), None)
+
+    def last_attempts(self, id: str, limit: int) -> tuple[list[AttemptRow], int]:
+        found = self._database.read("last_attempts", {"ids": [id], "limit": limit})
+        return [rows.attempt(row[:-1]) for row in reversed(found)], found[0][-1] - len(found) if found else 0
 
     def counts(self) -> list[Count]:
         return [rows.count(row) for row in self._database.read("counts", {})]

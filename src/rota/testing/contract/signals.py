@@ -9,7 +9,7 @@ from rota.errors import JobNotFound, MoveRefused
 from rota.model import Again, Claimed, Failed, Link, Outcome, Snoozed, State, Succeeded, Transition
 from rota.rules.steps import ERROR, GATHER, SIGNAL, STREAM, stored_name
 from rota.stores.base import ExtendedStore, Store
-from rota.stores.base.extended import PREVIEW_LENGTH
+from rota.stores.base.extended import DETAIL_LENGTH, PREVIEW_LENGTH
 from rota.stores.fallback import extended
 from rota.testing.contract.helpers import (
     BROKEN,
@@ -74,6 +74,25 @@ class Signals:
         assert large.startswith(text)
         assert PREVIEW_LENGTH < len(text) < len(large)
         assert (reader.steps(job.id), reader.get([job.id])) == (store.steps(job.id), store.get([job.id]))
+
+    def test_a_job_detail_has_the_beginning_of_large_arguments(self, store: Store) -> None:
+        store = having(store, "job_detail")
+        large = f'["{"😀" * 2 * DETAIL_LENGTH}"]'
+        small, job = queued(store), store.job_detail(queued(store, args=large))
+        assert job is not None
+        assert large.startswith(job.args)
+        assert DETAIL_LENGTH < len(job.args) < len(large)
+        assert [store.job_detail(small), store.job_detail(new_id())] == [*store.get([small]), None]
+
+    def test_last_attempts_counts_the_earlier_ones(self, store: Store) -> None:
+        store = having(store, "last_attempts")
+        worker, id = join(store), queued(store)
+        assert store.last_attempts(id, 2) == ([], 0)
+        for _ in range(3):
+            [job] = claim(store, worker)
+            finish(store, worker, job, Again(BROKEN, 0))
+        attempts = store.attempts(id)
+        assert (store.last_attempts(id, 2), store.last_attempts(id, 4)) == ((attempts[1:], 1), (attempts, 0))
 
     @pytest.mark.parametrize("outcome", LISTENS, ids=["deadline", "for ever"])
     @pytest.mark.parametrize("while_running", [False, True])
