@@ -203,3 +203,20 @@ def test_a_field_for_bytes_names_its_encoding(memory: Rota) -> None:
 
     page = text(client_of(memory).get("/jobs/new?task=upload"))
     assert "body bytes (base64) extra bytes (base64) | None, default None" in page
+
+
+def test_text_that_is_refused_as_json_stays_text(memory: Rota) -> None:
+    body, calls = '{"a":1,"a":2}', []
+
+    @memory.task(name="hook", retry=False)
+    def hook(body: str) -> None:
+        calls.append(body)
+        raise ValueError
+
+    client = client_of(memory)
+    post(client, "/jobs/new", {"task": "hook", "arg-body": body})
+    job = failed(memory, body=body)
+    assert calls == [body]
+    assert client.get(f"/jobs/{job.id}").status_code == 200
+    edit(client, job)
+    assert (job.refresh().status, json.loads(job.row.args)["body"]) == ("queued", body)

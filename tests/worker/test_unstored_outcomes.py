@@ -7,6 +7,7 @@ import pytest
 
 from rota import Rota
 from rota.metrics import exposition
+from rota.rules import pruning
 from rota.worker import Worker
 from support.workers import eventually, working
 
@@ -46,3 +47,18 @@ def test_the_problem_outlasts_a_worker_that_exits_because_of_it(refusing, monkey
     assert worker.wait(30)
     [text] = reported(app)
     assert "no room at the inn" in text
+
+
+def test_a_worker_that_cannot_prune_is_a_problem_until_it_can(tmp_path, monkeypatch):
+    monkeypatch.setattr(pruning, "MIN_INTERVAL", 0.05)
+    monkeypatch.setattr(pruning, "MAX_INTERVAL", 0.05)
+    url = f"sqlite:///{tmp_path}/jobs.db"
+    with Rota(url, keep_succeeded=0.01) as app, closing(sqlite3.connect(tmp_path / "jobs.db", timeout=30)) as database:
+        app.task(name="t")(lambda: None).enqueue()
+        database.execute(REFUSE.replace("insert", "delete"))
+        with working(app):
+            [problem] = eventually(lambda: [each for each in app.check() if each.name == "pruning"])
+            assert not reported(app)
+            assert "no room at the inn" in problem.text
+            database.execute("drop trigger refuse")
+            eventually(lambda: not app.check())

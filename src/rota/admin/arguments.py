@@ -25,7 +25,7 @@ from rota.codec import encode_untyped
 from rota.codec.json_values import check_size, encode_json
 from rota.codec.pending import slots_of
 from rota.codec.previews import Cut
-from rota.codec.typed_json import check_typed, is_too_deep
+from rota.codec.typed_json import RefusedJson, check_typed, is_too_deep
 from rota.errors import ArgumentsError, MoveRefused
 from rota.model import FINAL, Changed, JobRow, State, Transition
 from rota.rules.restarts import check_from_step
@@ -224,7 +224,12 @@ def retry_edited(
 def read_value(task: _AnyTask | None, name: str, text: str) -> Any:
     """Return the first reading that the parameter accepts: the JSON value, the text, or a word such as `True` or `None`."""
     readings: list[Any] = [text]
-    check_typed(text)
+    try:
+        check_typed(text)
+    except RefusedJson:
+        if task is not None and _accepts(task, name, text) and not any(_accepts(task, name, each) for each in ([], {})):
+            return text  # the parameter takes no JSON
+        raise
     with suppress(ValueError):
         readings.insert(0, _loads(text))
     if (flag := parse_bool(text)) is not None or text == "None":
@@ -286,7 +291,7 @@ def _hint(parameter: _Parameter) -> str:
 def _text(task: _AnyTask | None, name: str, value: Any) -> str:
     """Return the text that `read_value` turns into the value: without quotes, if that is unambiguous."""
     if isinstance(value, str) and value and value.isprintable() and value == value.strip():
-        with suppress(ArgumentsError):
+        with suppress(ArgumentsError, RefusedJson):
             if read_value(task, name, value) == value:
                 return value
     text = json.dumps(value, ensure_ascii=False)

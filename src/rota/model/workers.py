@@ -32,6 +32,8 @@ class AdmissionResult(Struct, frozen=True):
 
 UNSTORED = "cannot store outcomes: "
 """Begins the `trouble` of a row that reports this about the worker of the same name."""
+UNPRUNED = "cannot prune finished jobs: "
+"""Likewise."""
 
 
 class WorkerRow(Struct, frozen=True):
@@ -68,6 +70,11 @@ class WorkerRow(Struct, frozen=True):
     def cannot_store(self) -> bool:
         """Whether the row reports a worker that cannot store the outcomes of its jobs."""
         return self.crashed and (self.trouble or "").startswith(UNSTORED)
+
+    @property
+    def cannot_prune(self) -> bool:
+        """Whether the row reports a worker that cannot delete finished jobs."""
+        return self.crashed and (self.trouble or "").startswith(UNPRUNED)
 
     @property
     def outdated(self) -> bool:

@@ -62,6 +62,8 @@ class ProblemKind(StrEnum):
     """A worker's lease expired and no other worker has rescued its jobs."""
     OUTCOMES = "outcomes"
     """A worker reaches the store, but cannot store the outcomes of its jobs."""
+    PRUNING = "pruning"
+    """A worker cannot delete the finished jobs that are past their retention."""
     UNKNOWN_TASK = "unknown-task"
     """Jobs are waiting whose task no live worker of their queue has registered."""
     UNSERVED_QUEUE = "unserved-queue"
@@ -165,7 +167,7 @@ def problems(
     waiting = due_counts(counts, now)
     found = _expired_leases([worker for worker in expired_workers(workers, now) if running.get(worker.id)], running, now)
     found += [_cannot_store(worker) for worker in {each.name: each for each in leased if each.cannot_store}.values()]
-    found += _crashed_workers([worker for worker in leased if not worker.cannot_store], now)
+    found += _crashed_workers([worker for worker in leased if not (worker.cannot_store or worker.cannot_prune)], now)
     found += map(_stalled, stalls)
     found += _unserved_queues(waiting, live)
     # A job with an unknown task is released repeatedly with backoff, so between claims it is scheduled.
@@ -176,6 +178,7 @@ def problems(
         found += _long_waits(waiting, max_wait, now, locked or {})
     if max_pause is not None:
         found += _long_pauses(paused.values(), due_counts(paused_counts, now), max_pause, now)
+    found += [_cannot_prune(worker) for worker in leased if worker.cannot_prune][:1]
     found += _mixed_versions(live, now)
     return found + warned
 
@@ -291,6 +294,11 @@ def _expired_leases(expired: Sequence[WorkerRow], running: Mapping[str, int], no
 def _cannot_store(worker: WorkerRow) -> Problem:
     text = f"worker {worker.name} {one_line(worker.trouble or '')}; its jobs stay running and may run again: see its log"
     return Problem(ProblemKind.OUTCOMES, text)
+
+
+def _cannot_prune(worker: WorkerRow) -> Problem:
+    text = f"worker {worker.name} {one_line(worker.trouble or '')}; the store grows until that is fixed: see its log"
+    return Problem(ProblemKind.PRUNING, text)
 
 
 def _crashed_workers(workers: Sequence[WorkerRow], now: Micros) -> list[Problem]:

@@ -4,13 +4,17 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 
 from rota._utils.clock import Micros, monotonic
-from rota.errors import SchemaMismatch, StoreUnavailable
+from rota.codec import message_of
+from rota.errors import RotaError, SchemaMismatch, StoreUnavailable
 from rota.model import State
+from rota.model.workers import UNPRUNED
 from rota.rules import pruning
 from rota.stores.base import Store
 from rota.worker import primitives
+from rota.worker.trouble import TroubleReport
 
 log = logging.getLogger("rota")
 _STOP_TIMEOUT = 3.0
@@ -20,10 +24,13 @@ _STOP_TIMEOUT = 3.0
 class Pruner:
     """Prunes on a timer, one batch after another until no job is past its retention."""
 
-    def __init__(self, store: Store, ages: Mapping[State, Micros], now: Callable[[], Micros | None]) -> None:
+    def __init__(
+        self, store: Store, ages: Mapping[State, Micros], now: Callable[[], Micros | None], trouble: TroubleReport
+    ) -> None:
         self._store = store
         self._ages = ages
         self._now = now
+        self._trouble = trouble
         self._batch = pruning.MIN_BATCH
         self._stopping = primitives.event()
         self._thread = primitives.thread("rota-pruner", self._serve)
@@ -44,6 +51,7 @@ class Pruner:
             try:
                 wait = self._prune()
                 failure = None
+                self._trouble.withdraw()
             except (StoreUnavailable, SchemaMismatch) as error:  # the heartbeat reports these
                 log.debug("finished jobs could not be pruned: %s", error)
             except Exception as error:
@@ -51,6 +59,10 @@ class Pruner:
                     log.exception("unexpected error while pruning finished jobs; retrying every %g s", pruning.MAX_INTERVAL)
                 failure = repr(error)
                 wait = pruning.MAX_INTERVAL
+                with suppress(RotaError):
+                    self._trouble.renew(UNPRUNED + message_of(error))
+        with suppress(RotaError):
+            self._trouble.withdraw()
 
     def _prune(self) -> float:
         """Delete one batch, and return the seconds to wait before the next."""

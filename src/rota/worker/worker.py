@@ -52,6 +52,7 @@ from rota.worker.runners.threads import Threads
 from rota.worker.scheduler import Scheduler
 from rota.worker.slots import Slots
 from rota.worker.startup import declared_queues, join_store, leave_store, log_startup
+from rota.worker.trouble import TroubleReport
 from rota.worker.watchdog import ShutdownWatchdog
 
 if TYPE_CHECKING:
@@ -376,7 +377,7 @@ class Worker(Generic[AppT]):
                 store, self._idle(dispatcher), dispatcher.notify, poller.skipped(poller.foreign.by_queue)
             )
         dispatcher.hooks.context = self._environment.context
-        self._outcomes = OutcomeWatch(store, self._registration, self.app.now, dispatcher)
+        self._outcomes = OutcomeWatch(TroubleReport(store, self._registration, self.app.now), dispatcher)
         self._heartbeat = Heartbeat(
             self.app,
             store,
@@ -399,7 +400,9 @@ class Worker(Generic[AppT]):
             dispatcher.stop(self._release_in)
         self.liveness.joined(self._registration.id)
         self._heartbeat.start()
-        self._pruner = Pruner(store, self.app.settings.ages, self.app.now)
+        self._pruner = Pruner(
+            store, self.app.settings.ages, self.app.now, TroubleReport(store, self._registration, self.app.now)
+        )
         self._pruner.start()
         if dispatcher.history is not None:
             dispatcher.history.worker = lambda: self._registration.row

@@ -37,7 +37,7 @@ def test_a_server_that_keeps_jobs_is_not_warned_of(store: Store) -> None:
         ({"maxmemory_policy": "allkeys-random"}, {"maxmemory_policy": "noeviction"}, "maxmemory-policy is allkeys-random"),
         ({"appendonly": "no"}, {"appendonly": "yes"}, "the server has no persistence: a restart loses every job"),
         ({"appendonly": "no", "save": "3600 1"}, {"appendonly": "yes", "save": ""}, "loses the jobs since its last snapshot"),
-        ({"maxmemory": "1mb"}, {"maxmemory": "0"}, "90% of the server's memory limit of 1048576 bytes"),
+        ({"maxmemory": "1mb"}, {"maxmemory": "0"}, "% of the server's memory limit of 1048576 bytes"),
     ],
 )
 def test_settings_that_lose_or_refuse_jobs_are_reported(

@@ -98,7 +98,7 @@ def _lease_cell(worker: WorkerRow, now: Micros) -> Cell | str:
     if worker.outdated:
         return Cell("outdated", "yellow")
     if worker.crashed:
-        return Cell("cannot store" if worker.cannot_store else "crashed", "red")
+        return Cell("cannot store" if worker.cannot_store else "cannot prune" if worker.cannot_prune else "crashed", "red")
     if worker.lease_until <= now:
         return Cell(f"lost {elapsed(worker.lease_until, now)} ago", "red")
     return Cell("stopping", "yellow") if worker.queues == [] else f"{elapsed(now, worker.lease_until)} left"

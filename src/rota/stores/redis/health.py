@@ -45,9 +45,9 @@ def _warnings(client: Client, info: Mapping[str, str]) -> dict[StoreWarning, str
             f"maxmemory-policy is {policy}: the server silently evicts jobs when memory runs out; set it to noeviction, so "
             "that new jobs are rejected instead"
         )
-    if maxmemory and int(info.get("used_memory", 0)) >= maxmemory * _MEMORY_WARNING:
+    if maxmemory and (used := int(info.get("used_memory", 0))) >= maxmemory * _MEMORY_WARNING:
         warnings[StoreWarning.MEMORY] = (
-            f"{_MEMORY_WARNING:.0%} of the server's memory limit of {maxmemory} bytes is in use, and new jobs are rejected "
+            f"{used / maxmemory:.0%} of the server's memory limit of {maxmemory} bytes is in use, and new jobs are rejected "
             "at the limit: raise maxmemory, or delete old jobs"
         )
     if info.get("aof_enabled") == "0":
