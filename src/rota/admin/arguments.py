@@ -227,7 +227,7 @@ def read_value(task: _AnyTask | None, name: str, text: str) -> Any:
     try:
         check_typed(text)
     except RefusedJson:
-        if task is not None and _accepts(task, name, text) and not any(_accepts(task, name, each) for each in ([], {})):
+        if task is not None and _accepts(task, name, text) and not (_accepts(task, name, []) or _accepts(task, name, {})):
             return text  # the parameter takes no JSON
         raise
     with suppress(ValueError):
