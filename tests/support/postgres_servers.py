@@ -226,6 +226,7 @@ class PostgresServer:
         try:
             yield url
         finally:
+            self._lower_gate(name)
             if self._shape(name) == self._made[name] and self._emptied(name):
                 self._spare.append(name)
             else:
@@ -278,6 +279,13 @@ class PostgresServer:
             return shape
         made = SQL("select * from {}.rota_migrations order by version").format(Identifier(schema))
         return [*shape, *self._admin().execute(made).fetchall()]
+
+    def _lower_gate(self, schema: str) -> None:
+        """Undo `require`, which the first use of many a feature calls."""
+        version, *_, needs = self._made[schema][-1]
+        with suppress(psycopg.ProgrammingError):  # the test has dropped or changed the table
+            restore = SQL("update {}.rota_migrations set needs = {} where version = {}")
+            self._admin().execute(restore.format(Identifier(schema), needs, version))
 
     def _emptied(self, schema: str) -> bool:
         """Delete all rows from the store's tables, unless they take much room."""
