@@ -10,7 +10,7 @@ from psycopg import sql
 from rota.admin import limit_jobs
 from rota.model import Claimed
 from rota.stores.base import Store
-from rota.testing.contract.helpers import LEASE, NOW, claim, put
+from rota.testing.contract.helpers import LEASE, NOW, claim, put, running
 from rota.testing.contract.limit_helpers import MAIL, admit_all, job, join_worker, mail, running_and_held
 from support.postgres_servers import PostgresServer
 from support.postgres_tables import table
@@ -43,6 +43,7 @@ def test_counted_permits_are_taken_for_every_worker(store: Store, store_url: str
 def test_counted_permits_end_with_their_worker(store: Store, store_url: str, end: str) -> None:
     put(store, *(job() for _ in range(3)))
     worker, _ = claim_counted(store, store_url, 3)
+    running(store, join_worker(store, lease=2 * LEASE))
     if end == "left":
         store.leave(worker, now=NOW)
     else:
@@ -53,4 +54,5 @@ def test_counted_permits_end_with_their_worker(store: Store, store_url: str, end
 def test_jobs_whose_permits_are_only_counted_are_listed_as_holders(store: Store, store_url: str) -> None:
     put(store, *(job() for _ in range(3)))
     _, claimed = claim_counted(store, store_url, 2)
+    assert claim(store, join_worker(store))
     assert {row.id for row in limit_jobs(store, MAIL).running} == {each.id for each in claimed}

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
@@ -11,9 +12,26 @@ import psycopg
 import pytest
 from psycopg.sql import SQL, Identifier
 
-from rota.model import ClaimRequest, Completion, Report, Rotation, State, Succeeded, Transition
-from rota.testing.contract.helpers import LEASE, MINUTE, NOW, OUTCOMES, change, claim, finish, ids, join, put, row, running
-from rota.testing.contract.limit_helpers import NONE, ONE, admit_all, job, join_worker, mail, succeed
+from rota.model import ClaimRequest, Completion, Handover, HistoryRow, Report, Rotation, State, Succeeded, Transition
+from rota.testing.contract.channel_helpers import next_result, open_channel
+from rota.testing.contract.helpers import (
+    LEASE,
+    MINUTE,
+    NOW,
+    OUTCOMES,
+    change,
+    claim,
+    finish,
+    ids,
+    job_in,
+    join,
+    put,
+    queued,
+    row,
+    running,
+)
+from rota.testing.contract.limit_helpers import MAIL, NONE, ONE, admit_all, completion_of, job, join_worker, mail, succeed
+from rota.testing.contract.workflow_helpers import after, is_waiting, run_all
 from support.postgres_servers import PostgresServer
 from support.workers import eventually
 
@@ -35,11 +53,26 @@ def _admit(store, worker, queues, limits, **fields):
     return store.admit(ClaimRequest(worker, queues, 1, 1, **fields), limits, NOW).claimed
 
 
+def _survey(store):
+    """Make the store search within surveyed ranges, as it does while a client holds an old snapshot."""
+    ranges = store._database._ranges
+    ranges._needed_until, ranges._full_survey_at = math.inf, 0
+    ranges.update()
+    assert ranges._survey is not None
+
+
+def _hand_over(store, worker, ended):
+    request = ClaimRequest(worker, ("default",), 9, handover=Handover((MAIL,), {MAIL: (1, ("mail",))}))
+    with open_channel(store) as channel:
+        channel.post(worker, [completion_of(ended)], request, NOW)
+        return next_result(channel).claimed
+
+
 class Rival:
     """A transaction that stays open while an operation of the store runs."""
 
     def __init__(self, connection: psycopg.Connection[Any], pool: ThreadPoolExecutor) -> None:
-        self.run, self._connection, self._pool = connection.execute, connection, pool
+        self.run, self.commit, self._pool = connection.execute, connection.commit, pool
 
     def takes(self, *jobs: str) -> None:
         self.run("update rota_jobs set worker = 'rival', claim = claim + 1 where id = any(%s::uuid[])", [list(jobs)])
@@ -53,7 +86,7 @@ class Rival:
     def commits_during(self, operation: Callable[..., Any], *arguments: Any) -> Any:
         result = self._pool.submit(operation, *arguments)
         eventually(lambda: result.done() or self._blocks())
-        self._connection.commit()
+        self.commit()
         return result.result()
 
     def _blocks(self) -> bool:
@@ -84,12 +117,118 @@ def test_a_claim_that_resumes_skips_them_at_every_priority(store, rival):
     assert rival.does_not_delay(store.claim, ClaimRequest(worker, ("default",), 9, behind={"default": last}), NOW) == []
 
 
-def test_a_claim_skips_a_held_job_that_another_is_taking(store, rival):
+@pytest.mark.parametrize("surveyed", [False, True])
+def test_a_claim_skips_a_held_job_that_another_is_taking(store, rival, surveyed):
     worker = join_worker(store)
     put(store, job(), taken := job(), free := job())
+    if surveyed:
+        _survey(store)
     succeed(store, worker, *admit_all(store, worker, ONE))
+    if surveyed:
+        _survey(store)
     rival.takes(taken.id)
     assert ids(rival.does_not_delay(admit_all, store, worker, ONE)) == [free.id]
+
+
+def test_a_claim_within_ranges_skips_a_taken_job_and_waits_for_its_worker(store, rival):
+    worker = join(store)
+    put(store, taken := job(), free := job(), job())
+    _survey(store)
+    rival.takes(taken.id)
+    assert ids(rival.does_not_delay(claim, store, worker, 1)) == [free.id]
+    rival.run("delete from rota_workers")
+    assert rival.commits_during(claim, store, worker) == []
+
+
+def test_a_promotion_within_ranges_takes_only_scheduled_jobs(store):
+    put(store, job(delay=1), job(delay=2))
+    queued(store, NOW + 2)
+    _survey(store)
+    assert store.promote(9, NOW + 2).count == 2
+
+
+@pytest.mark.parametrize("fair", [None, "a"])
+def test_a_turn_skips_a_later_job_that_another_is_taking(store, rival, fair):
+    put(store, job(fair="b"), taken := job(fair=fair), free := job(fair=fair))
+    rival.takes(taken.id)
+    rotation = Rotation(True, last_keys={("default", 0): "b"})
+    worker = join_worker(store)
+    assert ids(rival.does_not_delay(lambda: _admit(store, worker, ("default",), NONE, rotation=rotation))) == [free.id]
+
+
+def test_a_handover_skips_a_job_that_another_is_taking(store, rival):
+    worker = join_worker(store)
+    put(store, job(), taken := job())
+    [ended] = admit_all(store, worker, ONE)
+    rival.takes(taken.id)
+    assert rival.does_not_delay(_hand_over, store, worker, ended) == []
+
+
+def test_a_claim_skips_a_partition_that_another_is_rechecking(store, rival):
+    worker = join_worker(store)
+    put(store, job(), job())
+    succeed(store, worker, *admit_all(store, worker, ONE))
+    put(store, unlimited := job("other"))
+    rival.run("select from rota_rooms for update")
+    assert ids(rival.does_not_delay(_admit, store, worker, ("default",), ONE)) == [unlimited.id]
+
+
+def test_pruning_skips_a_partition_in_use_and_a_job_that_is_being_retried(store, rival):
+    worker = join_worker(store)
+    put(store, job())
+    succeed(store, worker, *admit_all(store, worker, ONE))
+    rival.run("select from rota_rooms for update; select from rota_history for update")
+    assert not any(rival.does_not_delay(store.prune, {State.SUCCEEDED: 0}, 9, NOW + MINUTE).values())
+
+
+def test_a_retry_sees_a_deletion_that_commits_while_it_waits(store, rival):
+    failed = job_in(store, State.FAILED, join(store))
+    rival.run("delete from rota_history")
+    changed = rival.commits_during(change, store, Transition.RETRY, failed.id)
+    assert (changed.before, changed.after) == (None, None)
+
+
+def test_a_history_swap_yields_to_one_that_is_being_written(store, rival):
+    store.put_history(HistoryRow("version", 0, "1"))
+    rival.run("update rota_metrics set data = '2'")
+    assert not rival.does_not_delay(store.swap_history, "1", HistoryRow("version", 0, "3"), [], [])
+
+
+@pytest.mark.parametrize(("table", "surveyed"), [("rota_jobs", False), ("rota_links", False), ("rota_links", True)])
+def test_settling_skips_a_locked_follower_or_link(store, rival, table, surveyed):
+    parent = running(store, worker := join(store))
+    follower = queued(store, after=after(parent.id, strict=False))
+    finish(store, worker, parent, OUTCOMES["failed"])
+    if surveyed:
+        _survey(store)
+    rival.run(SQL("select from {} for update").format(Identifier(table)))
+    assert rival.does_not_delay(store.promote, 9, NOW).settled == 0
+    assert is_waiting(store, follower)
+
+
+def test_a_follower_is_inserted_while_its_parent_is_locked(store, rival):
+    parent = queued(store)
+    rival.run("select from rota_jobs for update")
+    rival.does_not_delay(put, store, follower := job(after=after(parent)))
+    rival.commit()
+    assert run_all(store, join(store)) == [[parent], [follower.id]]
+
+
+def test_a_sequence_continues_if_its_halted_job_is_deleted_while_a_link_to_it_opens(store, rival):
+    finish(store, worker := join(store), running(store, worker, sequence="s", halt=True), OUTCOMES["failed"])
+    later = queued(store, sequence="s")
+    rival.run("delete from rota_history")
+    rival.does_not_delay(store.promote, 9, NOW)
+    rival.commit()
+    assert run_all(store, worker) == [[later]]
+
+
+def test_only_jobs_that_are_still_locked_are_reported(store, rival):
+    locked = queued(store, key="k")
+    rival.run("select from rota_jobs for key share")
+    assert [each.id for each in rival.does_not_delay(store.locked_jobs)] == [locked]
+    rival.commit()
+    assert store.locked_jobs() == []
 
 
 @pytest.mark.parametrize("how", CLAIMS)

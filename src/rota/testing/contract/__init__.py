@@ -32,6 +32,7 @@ from rota.testing.contract.edits import Editing, EditingHeld
 from rota.testing.contract.expiry import Expiry
 from rota.testing.contract.extremes import Extremes
 from rota.testing.contract.fences import Fences
+from rota.testing.contract.guards import StateGuards
 from rota.testing.contract.held_jobs import HeldJobs
 from rota.testing.contract.history import History
 from rota.testing.contract.id_collisions import IdCollisions
@@ -99,6 +100,7 @@ class StoreContract(
     Workers,
     Leases,
     Fences,
+    StateGuards,
     Starts,
     Searching,
     Overview,

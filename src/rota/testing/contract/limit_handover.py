@@ -89,6 +89,12 @@ class Handovers:
         assert _hand_over(store, worker, running).claimed == []
         assert ids(admit_all(store, worker, ONE))[0] == urgent.id
 
+    def test_running_and_scheduled_jobs_do_not_stop_a_handover(self, store: Store) -> None:
+        worker, running, held = _one_running(store)
+        put(store, job("other", priority=1), job("other", priority=1, delay=SECOND))
+        assert len(admit_all(store, worker, ONE)) == 1
+        assert ids(_hand_over(store, worker, running).claimed) == held[:1]
+
     def test_a_handover_does_not_overtake_a_held_job_of_another_queue(self, store: Store) -> None:
         worker, running, _ = _one_running(store)
         put(store, urgent := job(queue="urgent", priority=1))
@@ -140,6 +146,7 @@ class Handovers:
         succeed(store, worker, first)
         admit(store, worker, TWO, queues=("elsewhere",))
         assert ids(_hand_over(store, worker, [second], size=2).claimed) == [jobs[2].id, jobs[3].id]
+        assert running_and_held(store, MAIL) == (2, 1)
 
 
 def _reserve(store: Store, worker: str, now: Micros, limits: DeclaredLimits = _FAST, starts: int = 50) -> list[int]:
