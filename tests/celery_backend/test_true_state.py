@@ -15,7 +15,7 @@ STORES = {"5.5": "postgres", "5.6": "sqlite", "5.7": "redis"}
 CASES = [(version, backend) for version in STORES for backend in ("rota", "redis", "django", "database")]
 
 
-@pytest.mark.parametrize(("version", "backend"), [case if case == ("5.6", "redis") else only_full(*case) for case in CASES])
+@pytest.mark.parametrize(("version", "backend"), [case if case == ("5.7", "rota") else only_full(*case) for case in CASES])
 def test_celerys_state_stays_true(version, backend, request, tmp_path):
     shutil.copytree(HERE / "project", tmp_path, dirs_exist_ok=True)
     with serving(listen="tcp") as redis, fresh_url(STORES[version], request, tmp_path) as url:

@@ -1,7 +1,8 @@
-"""The documentation site, built once per test process from a copy of the sources."""
+"""The documentation site, built once per test run from a copy of the sources."""
 
 from __future__ import annotations
 
+import os
 import shutil
 import subprocess
 import sys
@@ -13,13 +14,20 @@ from threading import Thread
 
 import pytest
 
+from support.once import made_once
+
 ROOT = Path(__file__).parents[2]
 
 
 @pytest.fixture(scope="session")
 def site(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """The folder of the built site."""
-    project = tmp_path_factory.mktemp("docs")
+    base = tmp_path_factory.getbasetemp()
+    return made_once((base.parent if "PYTEST_XDIST_WORKER" in os.environ else base) / "docs" / "built", _build)
+
+
+def _build(work: Path) -> Path:
+    project = work / "project"
     for folder in ("docs", "src", "bench"):
         shutil.copytree(ROOT / folder, project / folder, ignore=shutil.ignore_patterns("__pycache__"))
     for file in (ROOT / "zensical.toml", *ROOT.glob("*.md")):

@@ -40,7 +40,7 @@ FAULTS: dict[str, Callable[[Link], None]] = {
     "cut": Link.cut,
 }
 SILENT = ("silence", "no replies")
-FAULT_CASES = [only_full("silence"), "no replies", "delay", "cut"]
+FAULT_CASES = [only_full("silence"), "no replies", only_full("delay"), "cut"]
 """The client sees the same in both silent faults. With "no replies" the server has also done the work."""
 
 WORKER_CONNECTIONS = [

@@ -18,7 +18,7 @@ from rota import Rota
 from rota._utils.clock import SECOND
 from rota.model import JobRow, State
 from support.execution_log import Line, account, lines
-from support.stores import fresh_url
+from support.stores import fresh_url, only_full
 from support.workers import eventually
 
 STORES = ("sqlite", "postgres", "redis")
@@ -32,7 +32,9 @@ TASKS = ("pair", "shared one", "shared two", "spaced", "tenant")
 
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize(
-    ("stores", "seconds"), [pytest.param(["sqlite"], 5.0, marks=pytest.mark.smoke), (STORES, 60.0)], ids=["short", "long"]
+    ("stores", "seconds"),
+    [pytest.param(["sqlite"], 5.0, marks=pytest.mark.smoke), (STORES, 20.0), only_full(STORES, 60.0)],
+    ids=["short", "all", "long"],
 )
 def test_limits_hold_while_workers_are_killed(
     request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, stores: Sequence[str], seconds: float

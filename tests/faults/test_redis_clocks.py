@@ -14,6 +14,7 @@ from rota import Rota
 from rota._utils.clock import SECOND
 from rota.model import State
 from support.execution_log import account, lines, most_at_once
+from support.stores import only_full
 from support.workers import eventually
 
 pytestmark = pytest.mark.timeout(300)
@@ -64,8 +65,11 @@ def test_workers_with_clocks_an_hour_off_respect_delays_limits_and_leases(app: R
         assert "lease was lost" not in worker.log
 
 
-@pytest.mark.parametrize("shared_url", ["postgres", "redis"], indirect=True)
-@pytest.mark.parametrize("wrong", [HOUR, -HOUR])
+@pytest.mark.parametrize(
+    ("shared_url", "wrong"),
+    [("postgres", HOUR), ("redis", -HOUR), only_full("postgres", -HOUR), only_full("redis", HOUR)],
+    indirect=["shared_url"],
+)
 def test_a_worker_with_a_skewed_clock_is_rescued_and_rescues_correctly(app: Rota, fleet: Fleet, wrong: int) -> None:
     dying = started(fleet, wrong)
     job = app.named("tenant").using(max_attempts=3).enqueue("a")

@@ -34,6 +34,7 @@ def live_on(app: Rota, leases: int) -> None:
     eventually(lambda: all(worker.lease_until - before[worker.id] >= goal for worker in app.workers()))
 
 
+@pytest.mark.all_stores
 @pytest.mark.timeout(300)
 def test_a_worker_that_wakes_after_its_lease_changes_nothing_and_goes_on(
     app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path

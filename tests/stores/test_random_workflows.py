@@ -14,6 +14,7 @@ from rota.model import Again, Claimed, Dependency, Failed, JobRow, NewJob, State
 from rota.stores.base import Store
 from rota.testing.contract.helpers import BROKEN, NOW, OUTCOMES, claim, everything, finish, having, join, new
 from rota.testing.contract.workflow_helpers import PARKED, settle
+from support.stores import only_full
 from support.workflow_model import Graph, Node
 
 LEASE = 1_000_000 * SECOND
@@ -223,7 +224,7 @@ class Simulation:
 
 
 @pytest.mark.timeout(600)
-@pytest.mark.parametrize("examples", [8, pytest.param(80, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("examples", [25, only_full(80)])
 def test_no_job_starts_early_is_stuck_or_is_released_twice(store: Store, examples: int) -> None:
     # The example is a seed, which cannot be shrunk. A failure prints the operations that led to it.
     @settings(

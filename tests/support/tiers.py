@@ -86,7 +86,6 @@ STORE_TESTS = ("released/", "stores/")
 
 ALL_STORES = (
     "faults/test_real_starts.py",
-    "faults/test_stalled_workers.py",
     "tasks/test_random_steps.py",
     "tasks/test_signals.py",
     "tasks/test_step_replays.py",

@@ -21,13 +21,14 @@ def test_the_backends_tests_pass(version: str, pytestconfig: pytest.Config) -> N
     python = django_environments.python(f"django-{version}")
     assert subprocess.check_output([python, "-m", "django", "version"], text=True).startswith(version)
     # The `test_core_` files exercise Django's tasks framework, which Django 6 brings in place of the backport.
-    _run_tests(python, *(["--full"] if pytestconfig.getoption("full") else ["-k", "not slow or test_core_"]))
+    _run_tests(python, *(["--full"] if pytestconfig.getoption("full") else ["-k", "test_core_"]))
 
 
-def test_the_quick_tests_and_pytest_django_pass_with_the_lowest_versions() -> None:
+def test_the_backends_tests_pass_with_the_lowest_versions(pytestconfig: pytest.Config) -> None:
     python = django_environments.python("django-lowest")
     assert subprocess.check_output([python, "-m", "django", "version"], text=True).strip() == "5.2"
-    _run_tests(python, "-k", "not slow or test_pytest_django")
+    files = "" if pytestconfig.getoption("full") else " and test_core_"
+    _run_tests(python, "-k", f"(not slow{files}) or test_pytest_django")
 
 
 def _run_tests(python: Path, *options: str) -> None:

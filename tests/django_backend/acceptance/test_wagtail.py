@@ -8,7 +8,6 @@ import pytest
 
 from django_backend.acceptance.projects import Project
 from support import django_environments
-from support.stores import only_full
 from support.workers import eventually
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(django_environments.FETCHING)]
@@ -48,7 +47,8 @@ def found():
 UNFINISHED = ("scheduled", "queued", "held", "running")
 
 
-@pytest.mark.parametrize("version", [only_full("6.1"), "5.2"])
+@pytest.mark.full
+@pytest.mark.parametrize("version", ["6.1", "5.2"])
 def test_search_finds_published_pages_once_the_worker_has_run(version: str, tmp_path: Path) -> None:
     site = Project(django_environments.python(f"wagtail-{version}"), tmp_path)
     assert site.run(site.python, "-m", "django", "version").startswith(version)

@@ -32,7 +32,7 @@ def old_id() -> str:
     return f"{int(new[:8], 16) - 1:08x}{new[8:]}"
 
 
-@pytest.fixture(scope="module", params=["postgres_server", pytest.param("stock_postgres_server", marks=pytest.mark.slow)])
+@pytest.fixture(scope="module", params=["postgres_server", pytest.param("stock_postgres_server", marks=pytest.mark.full)])
 def planner(request: pytest.FixtureRequest) -> PostgresServer:
     """The wheel's server, and a distribution's with default settings and JIT."""
     return request.getfixturevalue(request.param)

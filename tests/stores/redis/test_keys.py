@@ -21,6 +21,7 @@ from rota.stores.base import Store
 from rota.testing.contract.helpers import claim, join, put
 from rota.testing.contract.schedules import DUE
 from support.redis_servers import RedisServer
+from support.stores import only_full
 from support.workers import eventually, working
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
@@ -228,7 +229,8 @@ def documented() -> dict[str, int]:
 
 
 @pytest.mark.parametrize(
-    ("name", "argument"), [("a job of one small argument", 123_456), ("a job of one text of 1,000 characters", "x" * 1_000)]
+    ("name", "argument"),
+    [("a job of one small argument", 123_456), only_full("a job of one text of 1,000 characters", "x" * 1_000)],
 )
 def test_a_job_weighs_what_the_guide_reports(store: Store, keys: Redis, name: str, argument: object) -> None:
     """To a tenth: how much room the server keeps for more keys goes by how many there are."""
