@@ -108,7 +108,6 @@ shop.close()
         return {**os.environ, "PYTHONPATH": os.pathsep.join([str(self._folder), str(TESTS)])}
 
 
-@pytest.mark.smoke
 def test_a_job_reaches_redis_with_the_commit_and_never_without(tmp_path: Path, database: str, redis_url: str) -> None:
     shop = Shop(tmp_path, database, redis_url)
     shop.order("rollback")

@@ -21,7 +21,6 @@ from rota.cli.demo.verify import run_checks
 from rota.model import JobRow
 
 
-@pytest.mark.smoke
 def test_the_demo_in_a_pipe_adds_up_and_ends_by_itself(tmp_path: Path) -> None:
     env = environment(TMPDIR=str(tmp_path), PYTHONIOENCODING="ascii:strict")
     ended = run("demo", "--seconds", "2", cwd=tmp_path, env=env)

@@ -33,8 +33,8 @@ TASKS = ("pair", "shared one", "shared two", "spaced", "tenant")
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize(
     ("stores", "seconds"),
-    [pytest.param(["sqlite"], 5.0, marks=pytest.mark.smoke), (STORES, 20.0), only_full(STORES, 60.0)],
-    ids=["short", "all", "long"],
+    [(STORES, 20.0), only_full(STORES, 60.0)],
+    ids=["short", "long"],
 )
 def test_limits_hold_while_workers_are_killed(
     request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, stores: Sequence[str], seconds: float

@@ -144,6 +144,7 @@ def _create(url: str, barrier: threading.Barrier) -> None:
     store.close()
 
 
+@pytest.mark.slow
 def test_ten_processes_may_make_the_file_at_once(url: str, store: Store) -> None:
     store.close()
     path = Path(url.removeprefix("sqlite:///"))
