@@ -112,3 +112,19 @@ def test_a_backlog_wakes_the_worker_and_is_claimed_from_the_cursor(rig):
     assert (rig.poller.asleep, rig.poller.claim_request(2, finishing=False).behind) == (False, {"default": last})
     rig.clock.move(seconds=1.1)
     assert rig.poller.claim_request(2, finishing=False).behind == {}
+
+
+def test_a_pause_that_ends_between_handovers_makes_a_claim_due(rig):
+    rig.app.pause("default")
+    rig.fall_asleep()
+    rig.app.resume("default")
+    rig.clock.move(seconds=1.1)
+    notifications = rig.poller.notifications
+    assert (rig.poller.served_queues(), rig.poller.notifications) == (("default",), notifications + 1)
+
+
+def test_the_promoter_passes_on_when_the_next_stored_schedule_is_due(rig):
+    reports = []
+    rig.promoter.on_schedule = reports.append
+    rig.promoter.promote(asleep=True)
+    assert reports == [None]

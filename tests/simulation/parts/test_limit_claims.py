@@ -1,0 +1,160 @@
+"""Claims under limits: handovers, kept permits, and start times that were missed."""
+
+from types import SimpleNamespace
+
+import pytest
+
+from rota._utils.clock import SECOND, monotonic
+from rota.execution.attempt import MISSED, SHUTDOWN, Attempt, Reservation
+from rota.model import SUCCEEDED, Completion, FinishResult, Released, Reserved
+from rota.worker.dispatch.fetcher import PendingRequest
+from rota.worker.dispatch.limit_claims import LimitClaims
+from rota.worker.dispatch.limit_prefetch import PrefetchCheck
+from rota.worker.dispatch.pacer import Pacer
+
+PERMIT = (("concurrency of task", ""),)
+CHANNEL = SimpleNamespace(hands_over=True)
+
+
+class Claims(LimitClaims):
+    def __init__(self, worker):
+        self.sent = []
+
+        def send(_channel, id, outcomes, request):
+            self.sent.append((outcomes, request))
+            worker.completer.mark_sent(id)
+
+        used = (worker.link, worker.slots, worker.fetcher, worker.poller, worker.completer)
+        super().__init__(worker.app, worker.app.limit_registry, *used, send=send, accept=lambda: None)
+
+
+def with_permit(worker):
+    return Attempt(worker.claim()[0].job, worker.task, worker.id, PERMIT)
+
+
+@pytest.mark.parametrize("permits", [PERMIT, (("concurrency of task", "an old key"),), ()])
+def test_a_job_that_is_handed_over_starts_only_with_its_own_permits(parts, permits):
+    worker = parts(concurrency=1)
+    job = worker.claim()[0].job
+    Claims(worker).handle_reply(
+        PendingRequest([], [], None, worker.id, 0), FinishResult(frozenset(), [job], places={job.id: permits})
+    )
+    released = [(each.permits, type(outcome)) for each, outcome in worker.completer.buffered(worker.id)]
+    assert ([each.permits for each in worker.started], released) == (
+        ([PERMIT], []) if permits == PERMIT else ([], [(permits, Released)])
+    )
+
+
+@pytest.mark.parametrize("permits", [PERMIT, ()])
+def test_a_claim_is_due_when_a_freed_permit_was_not_passed_on(parts, permits):
+    worker = parts(concurrency=1)
+    worker.poller.should_claim = False
+    sent = PendingRequest([], [Completion("id", 1, SUCCEEDED, places=permits)], None, worker.id, 0)
+    Claims(worker).handle_reply(sent, FinishResult(frozenset(), []))
+    assert worker.poller.should_claim == bool(permits)
+
+
+@pytest.mark.parametrize("channel", [CHANNEL, object()], ids=["current", "of an earlier release"])
+def test_a_handover_is_asked_only_of_a_channel_that_has_it(parts, channel):
+    worker = parts(concurrency=1)
+    claims = Claims(worker)
+    worker.completer.add((with_permit(worker), SUCCEEDED))
+    claims.exchange(channel, worker.id)
+    [(_, request)] = claims.sent
+    assert (request is not None, worker.called("admit")) == (channel is CHANNEL, [])
+
+
+def test_a_stream_of_outcomes_postpones_every_other_claim(parts):
+    worker = parts(slots=2, concurrency=1)
+    claims, admits = Claims(worker), []
+    for _ in range(4):
+        worker.completer.add((with_permit(worker), SUCCEEDED))
+        worker.poller.claim_again()
+        claims.exchange(CHANNEL, worker.id)
+        admits.append(len(worker.called("admit")))
+    assert admits == [0, 1, 1, 2]
+
+
+def test_the_slot_of_an_ended_job_is_kept_for_the_successor_to_its_permit(parts):
+    worker = parts(slots=3, concurrency=3)
+    worker.slots.end(worker.hold()[0], SUCCEEDED)
+    worker.slots.next()
+    Claims(worker).exchange(CHANNEL, worker.id)
+    assert [args[0].slots for args in worker.called("admit")] == [2]
+
+
+def test_a_job_that_outlives_a_forced_stop_is_not_released(parts):
+    worker = parts(slots=2, concurrency=2)
+    claims, attempts = Claims(worker), [with_permit(worker), with_permit(worker)]
+    outliving, returned = worker.slots.add(attempts)
+    worker.shutdown.begin(0)
+    for attempt in attempts:
+        attempt.start_clock()
+        attempt.interrupt(SHUTDOWN)
+        worker.slots.cut_off(attempt, Released("shut down"))
+    worker.slots.end(returned, SUCCEEDED)
+    for ended in worker.slots.take_outcomes():
+        worker.completer.add(ended)
+    claims.exchange(CHANNEL, worker.id)
+    assert (worker.slots.lingering, [each for each, _ in claims.sent[0][0]]) == ([outliving], [returned])
+
+
+def test_jobs_start_only_at_their_reserved_times(parts):
+    worker = parts(slots=2, rate="20/s")
+    worker.task.enqueue_many([()] * 2)
+    Claims(worker).exchange(CHANNEL, worker.id)
+    worker.sleep(0.045)
+    assert len(worker.started) == 1
+    worker.sleep(0.01)
+    assert len(worker.started) == 2
+
+
+def missed(worker, count=1):
+    attempts = worker.claim(count)
+    for attempt in reversed(attempts):
+        attempt.reserve(Reservation((("rate of task", ""),), 0.0, 0, {"rate of task": 0.0}))
+        attempt.request_stop(MISSED)
+        worker.completer.add((attempt, Released("the worker was shut down")))
+    return attempts
+
+
+def test_of_the_jobs_that_missed_their_start_the_first_in_line_get_the_free_slots(parts):
+    worker = parts(rate="20/s")
+    claims, (first, second) = Claims(worker), missed(worker, 2)
+    claims.exchange(CHANNEL, worker.id)
+    worker.sleep(0.01)
+    assert (worker.started, first.stop, first.reservation.misses) == ([first], None, 1)
+    assert claims.sent[0][0] == [(second, Released("it missed its start time under a rate limit", keeps_position=True))]
+
+
+@pytest.mark.parametrize("obstacle", ["recorded start", "no start time", "shutdown"])
+def test_a_job_that_missed_its_start_and_cannot_wait_is_released(parts, obstacle):
+    worker = parts(rate="20/s")
+    claims, [attempt] = Claims(worker), missed(worker)
+    match obstacle:
+        case "recorded start":
+            attempt.send_start()
+        case "no start time":
+            worker.replies["reserve_starts"] = Reserved({}, 0, {})
+        case "shutdown":
+            worker.shutdown.begin(10)
+    claims.exchange(CHANNEL, worker.id)
+    assert (worker.slots.in_flight, [each for each, _ in claims.sent[0][0]]) == (set(), [attempt])
+
+
+def test_only_jobs_under_a_rate_decide_how_many_reserve_a_start_for_one_slot(parts):
+    worker = parts(rate="20/s")
+    [paced], [slow] = missed(worker), worker.claim()
+    slow.start_clock()
+    worker.sleep(1)
+    paced.start_clock()
+    worker.sleep(0.009)
+    Pacer(worker.slots, worker.app.limit_registry).observe([paced, slow])
+    assert (slow.took > SECOND, worker.slots.deferred_per_slot) == (True, 5)
+
+
+def test_the_limits_of_waiting_jobs_are_checked_ten_times_a_second(parts):
+    worker = parts(concurrency=100)
+    check = PrefetchCheck(worker.slots, worker.link, worker.app.limit_registry, worker.app.now)
+    check.check()
+    assert check.next_at == pytest.approx(monotonic() + 0.1)

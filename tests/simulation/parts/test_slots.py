@@ -1,0 +1,103 @@
+"""No slot is lost or used twice, whatever becomes of its job."""
+
+import pytest
+
+from rota._utils.clock import monotonic
+from rota.execution.attempt import LOST, MISSED, Reservation
+from rota.model import SUCCEEDED, Released
+from simulation.world import LEASE
+
+GONE = Released("gone")
+
+
+def test_jobs_get_the_slots_in_the_order_of_their_claim(parts):
+    worker = parts(slots=2)
+    slots, attempts = worker.slots, worker.claim(5)
+    assert (slots.add(attempts[:3]), slots.add(attempts[3:])) == (attempts[:2], [])
+    assert (slots.take_waiting(1), [slots.next() for _ in range(3)], slots.free) == (attempts[4:], [*attempts[2:4], None], 1)
+
+
+def test_a_deferred_job_goes_first_at_its_time_unless_it_was_released(parts):
+    worker = parts()
+    slots, (_, waiting), deferred = worker.slots, worker.hold(2), worker.claim(3)
+    slots.defer(deferred)
+    slots.end(deferred[0], GONE)
+    slots.start_deferred(deferred)
+    assert (worker.started, slots.take_waiting(), slots.load) == ([], [*deferred[1:], waiting], 4)
+
+
+def test_deferred_jobs_reserve_their_slots_and_take_no_more(parts):
+    worker = parts(slots=2)
+    slots, deferred = worker.slots, worker.claim(3)
+    slots.deferred_per_slot = 3
+    slots.defer(deferred)
+    assert (slots.free, slots.load) == (1, 1)
+    slots.start_deferred(deferred)
+    assert (worker.started, slots.free, slots.load) == (deferred[:2], 0, 3)
+
+
+def test_an_abandoned_job_gives_up_its_slot_once_and_its_late_outcome_is_ignored(parts):
+    worker = parts()
+    slots, (hung, second, _) = worker.slots, worker.hold(3)
+    assert (slots.abandon(hung, GONE), slots.abandon(hung, GONE), slots.end(hung, SUCCEEDED)) == (True, None, False)
+    assert (worker.started, slots.take_outcomes()) == ([second], [(hung, GONE)])
+    assert slots.abandon(second, GONE)
+
+
+def test_beyond_the_capacity_an_abandoned_job_keeps_its_slot_until_it_returns(parts):
+    worker = parts()
+    slots, (first, second, _) = worker.slots, worker.hold(3)
+    assert (slots.abandon(first, GONE), slots.abandon(second, GONE), worker.started) == (True, False, [second])
+    worker.sleep(1)
+    assert (slots.end(second, SUCCEEDED), slots.blocked_for()) == (True, 0)
+
+
+def test_a_resumed_job_takes_the_next_free_slot_before_any_waiting_one(parts):
+    worker = parts()
+    slots, (suspended, second, third) = worker.slots, worker.hold(3)
+    assert (slots.suspend([suspended]), slots.suspend([suspended]), slots.load) == ([second], [], 2)
+    slots.resume([suspended])
+    assert (slots.end(second, SUCCEEDED), slots.next(), slots.free) == (True, None, 0)
+    assert (slots.end(suspended, SUCCEEDED), slots.next()) == (True, third)
+
+
+def test_a_resumed_job_takes_a_slot_that_is_free(parts):
+    worker = parts()
+    slots, attempts = worker.slots, worker.hold()
+    slots.suspend(attempts)
+    assert slots.free == 1
+    slots.resume(attempts)
+    assert (slots.free, slots.end(attempts[0], SUCCEEDED)) == (0, True)
+
+
+@pytest.mark.parametrize("then", ["ends", "is suspended again"])
+def test_a_resumed_job_that_has_no_slot_yet_frees_none(parts, then):
+    worker = parts()
+    slots, (resumed, _, third) = worker.slots, worker.hold(3)
+    slots.suspend([resumed])
+    slots.resume([resumed])
+    assert not (slots.end(resumed, SUCCEEDED) if then == "ends" else slots.suspend([resumed]))
+    assert slots.next() is third
+
+
+def test_a_pause_takes_only_the_waiting_jobs_of_its_queue_or_task(parts):
+    worker = parts()
+    slots, (_, waiting) = worker.slots, worker.hold(2)
+    assert (slots.take_waiting_in(frozenset({"other"}), ("other",)), slots.waiting) == ([], 1)
+    assert (slots.take_waiting_in(frozenset({"default"})), slots.next()) == ([waiting], None)
+    _, waiting = worker.hold(2)
+    assert (slots.take_waiting_in(frozenset(), ("task",)), slots.next()) == ([waiting], None)
+
+
+@pytest.mark.parametrize(("stall", "stop"), [(0.0, None), (0.5, MISSED), (LEASE, LOST)])
+def test_a_stall_during_the_record_of_a_start_keeps_the_job_from_starting(parts, stall, stop):
+    worker = parts()
+    [attempt] = worker.hold()
+    for _ in range(2):  # the usual wait is longer than the tolerance
+        since = monotonic()
+        worker.sleep(0.1)
+        worker.slots.check_recorded(attempt, since)
+    attempt.reserve(Reservation((), (since := monotonic()) + 0.02, 0, {}))
+    worker.sleep(0.1 + stall)
+    worker.slots.check_recorded(attempt, since)
+    assert attempt.stop == stop
