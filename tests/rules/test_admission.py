@@ -374,3 +374,16 @@ def test_a_worker_polls_as_often_as_its_shortest_interval(
 
 def test_the_floor_is_fifty_milliseconds() -> None:
     assert MIN_POLL_INTERVAL == SECOND // 20
+
+
+def test_a_start_under_a_concurrency_limit_is_its_last_start() -> None:
+    partner = Partition("partner")
+    assert admit([Candidate("a", (partner,))], {"partner": Concurrency(2)}, {}, NOW, 1).usage == {partner: Usage(1, NOW)}
+
+
+def test_a_job_that_a_quota_holds_for_the_sake_of_a_faster_rate_is_not_overtaken() -> None:
+    fast, quota = Partition("fast"), Partition("quota")
+    sizes = {"fast": Rate(1_000, SECOND), "quota": Rate(100, SECOND, has_costs=True)}
+    jobs = [Candidate("first", (fast, quota)), Candidate("second", (quota,))]
+    admission = admit(jobs, sizes, {quota: Usage(started_at=NOW)}, NOW, 2, starts=2)
+    assert [(held.id, held.by) for held in admission.held] == [("first", quota), ("second", quota)]

@@ -6,6 +6,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from rota.errors import JobNotFound, MoveRefused
 from rota.model import Link, State
 from rota.rules.dependencies import (
     CAUGHT,
@@ -75,3 +76,13 @@ def test_a_job_needs_signals_if_it_halts_its_sequence_or_has_one() -> None:
     cases = [(False, [DONE]), (True, []), (False, [SIGNALLED])]
     jobs = [SimpleNamespace(job=SimpleNamespace(halt=halt), links=links) for halt, links in cases]
     assert [uses_signals(job) for job in jobs] == [False, True, True]
+
+
+def test_a_signal_to_an_unknown_job_is_an_error_of_its_own() -> None:
+    assert [type(signal_refused("A", state)) for state in (None, State.FAILED)] == [JobNotFound, MoveRefused]
+
+
+def test_neither_a_tolerated_failure_nor_a_wait_for_a_signal_is_counted_first() -> None:
+    tolerated, wait = Link("job", "", 1, "tolerated", outcome=State.FAILED), Link("job", SIGNALLED.name, 0)
+    job = SimpleNamespace(waits=1, listening=True)
+    assert uncounted(SimpleNamespace(job=job, links=[wait, tolerated, FAILED])) == [FAILED]

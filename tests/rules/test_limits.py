@@ -12,7 +12,7 @@ import pytest
 from rota._utils.clock import SECOND
 from rota.errors import ConfigError
 from rota.rules.limit_sizes import Concurrency, Rate, Size
-from rota.rules.limits import Declared, Limit, check_consistent, effective_sizes, limits_of
+from rota.rules.limits import Declared, Limit, check_consistent, effective_sizes, key_arguments, limits_of
 
 MINUTE, HOUR, DAY = 60 * SECOND, 3_600 * SECOND, 86_400 * SECOND
 
@@ -197,3 +197,12 @@ def test_the_size_in_force_is_the_one_set_at_run_time_if_it_is_of_the_same_kind(
         "rate of t": Rate(10, SECOND),
         "rate of t (2)": Rate(1_000, DAY),
     }
+
+
+@pytest.mark.parametrize(
+    ("key", "names"),
+    [(lambda a, **_: a, None), (dict, None), (lambda a=0, /, *, b: b, {"b"})],
+    ids=["any keyword", "no signature", "optional by position"],
+)
+def test_a_key_gets_all_arguments_unless_it_names_those_that_it_takes(key: Any, names: set[str] | None) -> None:
+    assert key_arguments("its key", key, "t", None) == names

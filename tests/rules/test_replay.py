@@ -5,7 +5,7 @@ from __future__ import annotations
 import msgspec
 
 from rota.rules.replay import TOP, FailedTry, History, Mark, StoredError, began, ended, read_history
-from rota.rules.steps import SEEN, stored_name
+from rota.rules.steps import GATHER, SEEN, stored_name
 
 ERROR, CANCELLED = FailedTry([("builtins", "OSError")], "no"), FailedTry([("asyncio", "CancelledError")], "", cancelled=True)
 
@@ -78,3 +78,36 @@ def test_nested_steps_replay_within_the_try_around_them() -> None:
     found = history(inside, (ended("a", 0), ERROR), ("a", 1), ("outer", 1))
     assert [order(found, scope) for scope in (first, second, TOP)] == [[ended("a", 0)], ["a"], ["outer"]]
     assert found.skipped == {"z"}
+
+
+def test_a_mark_without_fields_is_the_end_of_a_wait() -> None:
+    assert order(history(("a", 1), (stored_name("a", SEEN), None))) == ["a", ended("a", 0)]
+
+
+def test_a_value_is_stored_under_its_name_and_other_tags_are_no_events() -> None:
+    assert order(history((stored_name("a", GATHER), {}), (stored_name("a"), 1))) == ["a"]
+
+
+def test_an_error_keeps_its_place_if_the_steps_that_it_names_are_gone() -> None:
+    found = history(("a", 1), (ended("b", 0), FailedTry([("builtins", "OSError")], "no", after=["gone"])))
+    assert order(found) == ["a", ended("b", 0)]
+
+
+def test_only_a_mark_that_forgets_errors_lets_steps_overtake() -> None:
+    found = history(mark(began={began("a", 0): None}))
+    assert (found.retried_at, found.overtaken) == ((-1,), set())
+
+
+def test_a_forgotten_error_also_drops_an_earlier_mark_of_its_try() -> None:
+    later = mark("a", 1, error=ERROR)
+    assert history(mark("a", error=CANCELLED), later, mark(forgotten=[later[0]])).errors == {}
+
+
+def test_only_a_new_cancellation_voids_the_value_before_it() -> None:
+    cancelled = mark("a", error=CANCELLED)
+    earlier_and_later = [
+        (cancelled, mark("a", 1, error=CANCELLED)),
+        (cancelled, (ended("a", 0), CANCELLED)),
+        (mark(), (ended("a", 0), ERROR)),
+    ]
+    assert ["a" in order(history(earlier, ("a", 1), later)) for earlier, later in earlier_and_later] == [False, True, True]

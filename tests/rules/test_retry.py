@@ -86,6 +86,10 @@ def test_jitter_spreads_either_way_by_its_share_and_not_beyond_the_cap(dice: flo
     assert plain * (1 - jitter) - 1 <= spread <= min(plain * (1 + jitter) + 1, 3_600 * SECOND)
 
 
+def test_a_power_of_zero_gives_a_constant_delay() -> None:
+    assert Polynomial(power=0).wait(9, ERROR, 0.5) == 3 * SECOND
+
+
 def test_jitter_reaches_both_ends() -> None:
     assert seconds(Fixed(10, jitter=0.2), 1, dice=0.0) == [8]
     assert seconds(Fixed(10, jitter=0.2), 1, dice=0.5) == [10]
@@ -196,7 +200,9 @@ def test_what_cannot_be_a_policy_is_refused_when_it_is_declared(given: Any) -> N
     [
         lambda: Polynomial(power=-1),
         lambda: Polynomial(power=timedelta(seconds=2)),
+        lambda: Polynomial(power=True),
         lambda: Polynomial(jitter=2),
+        lambda: Polynomial(jitter="0.2"),
         lambda: Polynomial(jitter=math.nan),
         lambda: Polynomial(cap=math.nan),
         lambda: Polynomial(plus="two"),

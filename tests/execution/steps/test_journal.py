@@ -4,10 +4,16 @@ import threading
 
 import pytest
 
+from rota.errors import StoreError
+from rota.execution.attempt import LOST, TIMED_OUT, Attempt
 from rota.execution.steps.journal import Journal
+from rota.execution.steps.run import Run
 from rota.execution.steps.streams import Streams, StreamWriter
+from rota.model import SUCCEEDED, Again, ClaimRequest, Failure, Released
+from rota.model.control import Halt
 from rota.rules.replay import Mark
-from rota.rules.steps import ERROR, SIGNAL, stored_name
+from rota.rules.steps import ERROR, SEEN, SIGNAL, stored_name
+from rota.testing.contract.helpers import finish
 from support.workers import eventually
 
 
@@ -134,3 +140,70 @@ def test_a_sequential_run_has_gone_on_after_a_signal_once_it_saves_a_step(parts)
     assert not journal.went_on_after(name)
     journal.add("next", "1")
     assert journal.went_on_after(name)
+
+
+@pytest.mark.parametrize("finishing", [False, True])
+def test_refused_items_end_the_run_unless_it_has_finished_its_own_job(memory, parts, finishing):
+    run = parts()
+    assert finish(memory.store, run.attempt.worker, run.run.job, SUCCEEDED, now=None)
+    if finishing:
+        run.attempt.mirror("finishing", True)
+    streams = Streams(run.run)
+    streams.emit("log", 1, None)
+    streams.close()
+    assert (run.run.halt is None) == finishing
+
+
+def test_a_run_that_has_lost_its_job_saves_nothing_and_stops(memory, parts):
+    run = parts()
+    assert finish(memory.store, run.attempt.worker, run.run.job, Released("rescued"), now=None)
+    run.journal.add("a", "1")
+    with pytest.raises(Halt):
+        run.journal.flush()
+    assert (stored(run), run.attempt.stop, run.journal.has_progressed) == ([], LOST, False)
+
+
+def test_an_entry_that_the_store_has_rejected_is_not_written_later(parts):
+    run = parts()
+    run.journal.add("a", "1")
+    with pytest.raises(Halt):
+        run.run.fail(StoreError("full"))
+    with pytest.raises(Halt):
+        run.journal.flush()
+    assert stored(run) == []
+
+
+def test_a_slow_read_does_not_replace_what_the_run_has_added_meanwhile(memory, parts, monkeypatch):
+    journal = parts().journal
+
+    def overtaken(_id):
+        monkeypatch.undo()
+        journal.load()
+        journal.add("a", "1")
+        return []
+
+    monkeypatch.setattr(memory.store, "steps", overtaken)
+    journal.load()
+    assert journal.saved == {"a": "1"}
+
+
+@pytest.mark.parametrize("obstacle", [None, "an unreached step", "only a mark", "an interruption", "an older store"])
+def test_the_attempts_count_anew_only_from_a_step_beyond_the_saved_ones(memory, parts, monkeypatch, obstacle):
+    first = parts()
+    for name in ("a", "b", stored_name("", SEEN)):
+        first.journal.add(name, "{}")
+    first.journal.flush()
+    worker = first.attempt.worker
+    assert finish(memory.store, worker, first.run.job, Again(Failure("OSError", "no"), 0), now=None)
+    memory.store.promote(1)
+    [job] = memory.store.claim(ClaimRequest(worker, ("default",), 1))
+    journal = Journal(Run(attempt := Attempt(job, first.attempt.task, worker)), lambda: None)
+    journal.load()
+    journal.reached("a" if obstacle == "an unreached step" else "b")
+    if obstacle == "an interruption":
+        attempt.interrupt(TIMED_OUT)
+    elif obstacle == "an older store":
+        monkeypatch.setattr(memory.store, "reset_attempts", None)
+    journal.add(stored_name("c", SEEN) if obstacle == "only a mark" else "c", "{}")
+    journal.flush()
+    assert (attempt.job.attempt, memory.store.get([job.id])[0].excused) == ((1, 1) if obstacle is None else (2, 0))

@@ -1,6 +1,7 @@
 """Sleeps and gathers in runs that are stopped, replayed or concurrent."""
 
 import asyncio
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from decimal import Decimal
 
@@ -148,3 +149,81 @@ def test_the_saved_error_of_a_wait_is_raised_in_its_turn(clocked, clock):
     clock.forward(2)
     clocked.run_one()
     assert seen == ["booked", "timed out"] * 2
+
+
+def test_a_new_timeout_of_a_wait_is_raised_after_the_saved_steps(clocked, clock):
+    seen = []
+
+    async def approve() -> None:
+        with suppress(WaitTimeout):
+            await current_job().areceive("approval", timeout=1)
+        seen.append("timed out")
+
+    async def book() -> None:
+        await current_job().astep("book", int)
+        seen.append("booked")
+
+    @clocked.task
+    async def order() -> None:
+        if current_job().excused:
+            await asyncio.wait([approving := asyncio.create_task(approve())], timeout=0.1)
+            await asyncio.gather(approving, book())
+        else:
+            await asyncio.create_task(book())
+            await asyncio.create_task(approve())
+
+    order.enqueue()
+    clocked.run_one()
+    clock.forward(2)
+    clocked.run_one()
+    assert seen == ["booked", "booked", "timed out"]
+
+
+def test_a_run_whose_timeout_the_store_refuses_does_not_take_the_signal(memory, monkeypatch):
+    received = []
+    job = memory.task(lambda: received.append(current_job().receive("go", timeout=0)), name="order").enqueue()
+
+    def refuse(*_args, **_options):
+        monkeypatch.undo()
+        job.signal("go", 1)
+        return False
+
+    monkeypatch.setattr(memory.store, "add_links", refuse)
+    memory.run_one()
+    assert (received, job.refresh().status.final) == ([], False)
+
+
+@pytest.mark.parametrize("fails", [False, True])
+def test_a_gather_whose_last_job_ends_just_at_its_timeout_cancels_nothing(memory, monkeypatch, fails):
+    child = memory.task(lambda: 1 / (not fails), name="child", max_attempts=1)
+    job = memory.task(lambda: current_job().gather("all", child, [()], timeout=0), name="parent").enqueue()
+
+    def count_and_finish(*args):
+        monkeypatch.undo()
+        counts = memory.store.waiting(*args)
+        with ThreadPoolExecutor() as elsewhere:
+            elsewhere.submit(memory.run_one).result()
+        return counts
+
+    monkeypatch.setattr(memory.store, "waiting", count_and_finish)
+    memory.run_one()
+    assert (job.refresh().status, "did not succeed" in (job.reason or "")) == ("failed" if fails else "succeeded", fails)
+
+
+def test_a_stop_request_while_a_step_waits_to_begin_keeps_its_function_from_being_called(memory, monkeypatch):
+    calls, save_step = [], memory.store.save_step
+
+    @memory.task(retry=0)
+    def order() -> None:
+        job = current_job()
+        if job.attempt == 1:
+            job.step("old", int)
+            raise OSError
+        # The run first saves a warning that it has skipped a step.
+        monkeypatch.setattr(memory.store, "save_step", lambda *args: attempt_of(job).request_stop(SHUTDOWN) or save_step(*args))
+        job.step("new", calls.append, "new")
+
+    job = order.enqueue()
+    for _ in range(2):
+        memory.run_one()
+    assert (calls, job.refresh().row.claim) == ([], 2)
