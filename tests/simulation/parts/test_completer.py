@@ -3,9 +3,10 @@
 import pytest
 
 from rota import Limit, State, StoreUnavailable
-from rota._utils.clock import monotonic
-from rota.execution.attempt import Reservation
-from rota.model import SUCCEEDED, Again, Failed, Failure, Released, Settled
+from rota._utils.clock import SECOND, monotonic
+from rota.errors import StoreError
+from rota.execution.attempt import Attempt, Reservation
+from rota.model import SUCCEEDED, Again, ClaimRequest, Cooldown, Failed, Failure, Released, Settled, Succeeded
 
 FAILED = Failed(Failure("OSError", "no"))
 NONE = frozenset()
@@ -144,3 +145,63 @@ def test_a_rolled_back_job_is_written_under_the_worker_id_of_its_claim(parts):
         worker.transactional.add(attempt, FAILED)
     worker.transactional.poll()
     assert [worker.row(attempt).state for attempt in (old, new)] == [State.FAILED] * 2
+
+
+def test_the_outcome_of_a_later_attempt_is_not_taken_for_that_of_an_earlier_one(parts):
+    worker = parts()
+    [earlier] = worker.claim()
+    worker.take_away(earlier)
+    [job] = worker.store.claim(ClaimRequest(worker.id, ("default",), 1), None)
+    worker.write(Attempt(job, worker.task, worker.id), FAILED)
+    worker.completer.resend([(worker.id, [(earlier, FAILED)])])
+    worker.completer.write_singly(worker.id)
+    assert reported(worker) == []
+
+
+def test_a_success_whose_reply_was_lost_is_reported_after_a_manual_retry(parts):
+    worker = parts()
+    [attempt] = worker.claim()
+    worker.write(attempt, SUCCEEDED)
+    worker.app.retry(attempt.job.id)
+    worker.completer.resend([(worker.id, [(attempt, SUCCEEDED)])])
+    worker.completer.write_singly(worker.id)
+    assert reported(worker) == [(attempt, type(SUCCEEDED))]
+
+
+@pytest.mark.parametrize("outcome", [SUCCEEDED, FAILED, Released("x")], ids=["succeeded", "failed", "released"])
+def test_the_units_that_a_job_reported_are_charged_and_its_permits_freed(parts, outcome):
+    worker = parts(function=lambda units=5: None, rate=Limit("10/s", name="api", cost=lambda units: units))
+    attempt = Attempt(worker.claim()[0].job, worker.task, worker.id, permits := (("narrow", ""),))
+    attempt.reserve(Reservation((("api", ""),), 0.0, 0, {"api": monotonic() + 1}))
+    attempt.spend("api", 8)
+    completion = worker.completer.completion(attempt, outcome)
+    assert ([charge.units for charge in completion.charges], completion.places) == ([3], permits)
+
+
+def test_a_cooldown_is_written_with_the_outcome(parts):
+    worker = parts(rate=Limit("10/s", name="api"))
+    worker.completer.add((worker.claim()[0], Again(FAILED.failure, 0, Cooldown(("api",), 60 * SECOND))))
+    worker.completer.write_singly(worker.id)
+    assert [bool(row.closed_until) for row in worker.store.rooms()] == [True]
+
+
+@pytest.mark.parametrize("in_transaction", [False, True])
+@pytest.mark.parametrize(("outcome", "state"), [(Succeeded("1"), State.SUCCEEDED), (Released("x"), State.FAILED)])
+def test_an_outcome_that_the_store_rejects_is_replaced_and_never_repeats_the_job(parts, caplog, in_transaction, outcome, state):
+    caplog.set_level("CRITICAL", "rota")
+    worker = parts()
+    [attempt], call = worker.claim(), worker.link.observer
+
+    def observer(link, name, method, args):
+        if name.startswith("finish") and args[1][0].outcome is outcome:
+            raise StoreError("rejected")
+        return call(link, name, method, args)
+
+    worker.link.observer = observer
+    if in_transaction:
+        worker.transactional.add(attempt, outcome)
+        worker.transactional.poll()
+    else:
+        worker.completer.add((attempt, outcome))
+        worker.completer.write_singly(worker.id)
+    assert (worker.row(attempt).state, worker.row(attempt).result) == (state, None)

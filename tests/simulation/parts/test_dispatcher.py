@@ -1,13 +1,15 @@
 """The dispatcher alone: no heartbeat or runner makes up for what it lets through."""
 
+import math
 from unittest.mock import Mock
 
 import pytest
 
-from rota import State
+from rota import Limit, State
 from rota.errors import SchemaMismatch, StoreSealed
 from rota.execution.attempt import LOST
-from rota.model import SUCCEEDED, Settled
+from rota.model import SUCCEEDED, ClaimRequest, Failed, Failure, Settled
+from rota.rules.limit_sizes import Concurrency
 from rota.worker.dispatch.dispatcher import Dispatcher
 from simulation.network import Channel
 from simulation.world import LEASE
@@ -131,3 +133,93 @@ def test_a_new_channel_makes_a_claim_due(parts):
     worker.poller.should_claim = False
     dispatcher_of(worker).use_channel(worker.link.line())
     assert worker.poller.should_claim
+
+
+def test_it_wakes_for_each_timeout_and_exits_when_every_slot_is_hung(parts):
+    worker = parts(timeout=0.2, max_attempts=1)
+    attempts = worker.hold(2)
+    worker.registration.renewed_at = math.inf
+    dispatcher, _ = dispatch(worker)
+    for attempt in attempts:
+        worker.slots.start_timer(attempt)
+        worker.sleep(0.21)
+        assert worker.row(attempt).state is State.FAILED
+    worker.link.freeze(60)
+    worker.sleep(60.1)
+    assert "every slot" in dispatcher.failed
+
+
+def test_a_waiting_job_is_released_within_two_checks_after_its_limit_has_shrunk(parts):
+    worker = parts(concurrency=Limit(100, name="wide"))
+    worker.task.enqueue_many([()] * 2)
+    admitted = worker.store.admit(ClaimRequest(worker.id, ("default",), 2, slots=2), worker.app.limit_registry, None)
+    worker.slots.add(attempts := worker.fetcher.attempts(admitted.claimed, worker.id, admitted.places))
+    dispatch(worker)
+    assert [worker.row(each).state for each in attempts] == [State.RUNNING] * 2
+    worker.replies["overrides"] = {"wide": Concurrency(1)}
+    worker.sleep(0.2)
+    assert [worker.row(each).state is State.RUNNING for each in attempts] == [True, False]
+
+
+def test_a_claim_that_ran_after_its_connection_was_lost_is_released_five_seconds_later(parts):
+    worker = parts()
+    worker.hold()
+    delay_once(worker, ("line", "requests"), None)
+    dispatch(worker, 1)
+    worker.registration.renewed_at = math.inf
+    [orphan] = worker.claim()
+    worker.sleep(3.9)
+    assert worker.row(orphan).state is State.RUNNING
+    worker.sleep(0.2)
+    assert worker.row(orphan).state is State.QUEUED
+
+
+@pytest.mark.parametrize("ahead", [1, 2])
+def test_no_more_requests_are_pending_than_the_channel_allows(parts, monkeypatch, ahead):
+    worker, posted, post = parts(slots=3), [], Channel.post
+    worker.link.ahead, attempts = ahead, worker.hold(3)
+    dispatcher, _ = dispatch(worker)
+    monkeypatch.setattr(Channel, "post", lambda *args: posted.append(args) or post(*args))
+    delay_once(worker, ("finish", "replies"), 1.0)
+    for attempt in attempts:
+        worker.slots.wake_after = 1
+        worker.slots.end(attempt, SUCCEEDED)
+        worker.sleep(0.01)
+    assert (len(posted), dispatcher.idle()) == (ahead, False)
+
+
+def test_a_batch_that_the_store_rejects_is_written_one_by_one_with_its_progress(parts, monkeypatch, caplog):
+    caplog.set_level("CRITICAL", "rota")
+    worker = parts()
+    [attempt] = worker.hold()
+    dispatcher, _ = dispatch(worker)
+    monkeypatch.setattr(Channel, "post", Mock())
+    monkeypatch.setattr(Channel, "answered", lambda _: monkeypatch.undo() or 1 / 0)
+    attempt.report_progress("1")
+    worker.slots.end(attempt, Failed(Failure("OSError", "no")))
+    worker.sleep(0.01)
+    assert (worker.row(attempt).state, worker.row(attempt).progress, dispatcher.writes) == (State.FAILED, "1", 1)
+
+
+def test_an_outcome_is_reported_when_its_reply_arrives(parts):
+    worker = parts()
+    [attempt] = worker.hold()
+    dispatcher, _ = dispatch(worker)
+    assert not dispatcher.idle()
+    delay_once(worker, ("finish", "replies"), 0.5)
+    worker.slots.end(attempt, SUCCEEDED)
+    worker.sleep(0.4)
+    assert (dispatcher.writes, dispatcher.has_unstored, dispatcher.idle()) == (0, True, False)
+    worker.sleep(0.2)
+    assert (dispatcher.writes, dispatcher.has_unstored, dispatcher.idle()) == (1, False, True)
+
+
+def test_a_fatal_error_interrupts_the_jobs_at_once_and_releases_them_a_second_later(parts):
+    worker = parts()
+    [attempt] = worker.hold()
+    dispatcher, thread = dispatch(worker, 1.5)
+    dispatcher.fail("broken")
+    worker.sleep(0.01)
+    assert (attempt.interrupted, worker.row(attempt).state) == (True, State.RUNNING)
+    worker.sleep(1.1)
+    assert (thread.is_alive(), worker.row(attempt).state) == (False, State.QUEUED)

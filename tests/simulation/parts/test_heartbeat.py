@@ -3,8 +3,10 @@
 from unittest.mock import Mock
 
 import pytest
+from msgspec.structs import replace
 
 from rota import State
+from rota._utils.clock import SECOND
 from rota.errors import SchemaMismatch, StoreSealed
 from rota.execution.attempt import CANCELLED, LOST, Attempt
 from rota.execution.rescuer import Rescuer
@@ -13,11 +15,11 @@ from rota.worker.heartbeat import Heartbeat
 from simulation.world import LEASE
 
 
-def beat(worker, seconds=0.1):
+def beat(worker, seconds=0.1, maintenance=()):
     """Run a new heartbeat thread for this long. Return it, and the mock of the worker that it reports to."""
     owner = Mock()
     used = (worker.slots, worker.registration, worker.liveness, worker.hooks, owner.notify, owner.fail, owner.shut_out)
-    heartbeat = Heartbeat(worker.app, worker.link, *used, Rescuer(worker.link, worker.app.now, short_lived=False), [])
+    heartbeat = Heartbeat(worker.app, worker.link, *used, Rescuer(worker.link, worker.app.now, short_lived=False), maintenance)
     heartbeat.start()
     worker.sleep(seconds)
     return heartbeat, owner
@@ -149,6 +151,7 @@ def test_the_job_of_an_exited_process_is_rescued_before_its_lease_expires(parts)
     heartbeat.expire_worker(orphan.worker)
     worker.sleep(1)
     assert (worker.row(orphan).state, owner.notify.called) == (State.QUEUED, True)
+    assert [job.id for job in worker.hooks.lost.call_args.args[0]] == [orphan.job.id]
 
 
 @pytest.mark.parametrize("error", [StoreSealed("transferred", for_good=True), SystemExit(), KeyError()], ids=repr)
@@ -164,3 +167,34 @@ def test_a_worker_that_is_shut_out_keeps_the_lease_of_its_running_jobs(parts):
     worker.link.script = Mock(side_effect=SchemaMismatch("the tables are newer"))
     _, owner = beat(worker, 2 * LEASE)
     assert (owner.shut_out.called, worker.registration.lease_expired) == (True, False)
+
+
+def test_a_lost_job_whose_transaction_has_not_committed_is_stopped(parts):
+    worker = parts()
+    [attempt] = worker.hold()
+    attempt.mirror("finishing", True)
+    worker.take_away(attempt)
+    beat(worker)
+    assert (attempt.stop, attempt.finished) == (LOST, False)
+
+
+@pytest.mark.parametrize(("state", "beats"), [("idle", 0), ("busy", 2), ("unknown to the store", 1)])
+def test_under_a_long_lease_only_an_idle_worker_waits_more_than_a_second(parts, state, beats):
+    worker = parts()
+    worker.store.leave(worker.id)
+    worker.registration.row = replace(worker.registration.row, lease=60 * SECOND)
+    worker.rejoin()
+    beat(worker)
+    if state == "busy":
+        worker.hold()
+    elif state != "idle":
+        worker.store.leave(worker.id)
+        worker.registration.needs_rejoin = True
+    worker.sleep(2)
+    assert len(worker.called("beat")) == 1 + beats
+
+
+def test_the_jobs_of_other_versions_are_checked_against_the_limits(parts):
+    worker, backfill = parts(concurrency=1), Mock()
+    beat(worker, 1.1, [backfill])
+    assert (backfill.update_workers.called, backfill.step.called) == (True, True)

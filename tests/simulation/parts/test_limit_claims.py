@@ -4,6 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from rota import Limit
 from rota._utils.clock import SECOND, monotonic
 from rota.execution.attempt import MISSED, SHUTDOWN, Attempt, Reservation
 from rota.model import SUCCEEDED, Completion, FinishResult, Released, Reserved
@@ -158,3 +159,49 @@ def test_the_limits_of_waiting_jobs_are_checked_ten_times_a_second(parts):
     check = PrefetchCheck(worker.slots, worker.link, worker.app.limit_registry, worker.app.now)
     check.check()
     assert check.next_at == pytest.approx(monotonic() + 0.1)
+
+
+def test_a_permit_is_not_handed_over_where_a_job_needs_several(parts):
+    worker = parts(concurrency=[1, Limit(2, name="shared")])
+    claims = Claims(worker)
+    worker.completer.add((with_permit(worker), SUCCEEDED))
+    claims.exchange(CHANNEL, worker.id)
+    assert claims.sent[0][1] is None
+
+
+def test_a_full_limit_ends_prefetching_and_claiming(parts):
+    worker = parts(slots=5, concurrency=4)
+    worker.task.enqueue_many([()] * 5)
+    claims, limits = Claims(worker), worker.app.limit_registry
+    assert worker.fetcher.limit_prefetch.may_prefetch(limits)
+    claims.exchange(CHANNEL, worker.id)
+    assert (len(worker.started), worker.fetcher.limit_prefetch.may_prefetch(limits), worker.poller.asleep) == (4, False, True)
+
+
+def test_jobs_without_a_rate_and_of_unknown_tasks_are_not_paced(parts):
+    worker = parts(slots=3, rate="20/s")
+    for task in (worker.task, worker.app.task(lambda: None, name="free"), worker.app.named("unknown")):
+        task.enqueue()
+    Claims(worker).exchange(CHANNEL, worker.id)
+    worker.sleep(0.01)
+    assert len(worker.slots.in_flight) == 2
+    assert [each.job.task for each, _ in worker.completer.buffered(worker.id)] == ["unknown"]
+
+
+def test_a_miss_changes_the_outcome_of_no_other_job(parts):
+    worker = parts(rate="20/s")
+    claims, _, [other] = Claims(worker), missed(worker), worker.claim()
+    worker.completer.add((other, SUCCEEDED))
+    claims.exchange(CHANNEL, worker.id)
+    assert claims.sent[0][0] == [(other, SUCCEEDED)]
+
+
+def test_after_a_miss_a_job_pays_its_cost_again_only_where_its_start_has_lapsed(parts):
+    rates = [Limit("100/s", name=name, burst=50, cost=lambda units: units) for name in ("lapsed", "paid")]
+    worker = parts(function=lambda units=5: None, rate=rates)
+    claims, [attempt] = Claims(worker), missed(worker)
+    paid_until = {"lapsed": monotonic() + 0.5, "paid": monotonic() + 2}
+    attempt.reserve(Reservation((("lapsed", ""), ("paid", "")), 0.0, 0, paid_until))
+    claims.exchange(CHANNEL, worker.id)
+    assert [(row.name, row.used) for row in worker.store.rooms()] == [("lapsed", 5)]
+    assert attempt.reservation.paid_until["paid"] == paid_until["paid"]

@@ -101,3 +101,22 @@ def test_a_stall_during_the_record_of_a_start_keeps_the_job_from_starting(parts,
     worker.sleep(0.1 + stall)
     worker.slots.check_recorded(attempt, since)
     assert attempt.stop == stop
+
+
+@pytest.mark.parametrize("deferred", [False, True])
+def test_the_wait_for_a_slot_counts_from_when_the_job_could_start(parts, deferred):
+    worker = parts()
+    slots, _, attempts = worker.slots, worker.hold(), worker.claim()
+    if deferred:
+        slots.defer(attempts)
+    worker.sleep(1)
+    (slots.start_deferred if deferred else slots.add)(attempts)
+    worker.sleep(0.25)
+    assert (slots.longest_wait(), slots.wakeup.is_set()) == (pytest.approx(0.25, abs=0.001), deferred)
+
+
+@pytest.mark.parametrize("end", ["end", "abandon", "cut_off"])
+def test_an_outcome_wakes_the_dispatcher(parts, end):
+    worker = parts()
+    getattr(worker.slots, end)(worker.hold()[0], GONE)
+    assert worker.slots.wakeup.is_set()

@@ -2,6 +2,7 @@
 
 import pytest
 
+from rota._utils.clock import SECOND
 from rota.execution.attempt import TIMED_OUT
 from rota.model import Again, Failed
 from rota.worker.dispatch.timeouts import ALL_BLOCKED_TIMEOUT, Timeouts
@@ -27,8 +28,13 @@ def test_a_thread_is_abandoned_at_its_timeout_and_not_before(parts, options, out
     assert (state_after(worker, timeouts, 0.01), hung.stop, worker.started) == ([outcome], TIMED_OUT, [following])
 
 
-def test_a_coroutine_has_five_seconds_to_stop(parts):
-    worker = parts(function=coroutine, timeout=1)
+def in_process():
+    pass
+
+
+@pytest.mark.parametrize("function", [coroutine, in_process])
+def test_a_job_that_can_be_interrupted_has_five_seconds_to_stop(parts, function):
+    worker = parts(function=function, timeout=1, isolated=function is in_process)
     timeouts, [hung] = Timeouts(worker.slots), worker.hold()
     worker.slots.start_timer(hung)
     assert (state_after(worker, timeouts, 1), hung.interrupted) == ([], True)
@@ -53,3 +59,16 @@ def test_a_worker_whose_slots_are_all_hung_exits_after_a_minute(parts):
     assert timeouts.fatal_reason() is None
     worker.sleep(0.1)
     assert "every slot" in timeouts.fatal_reason()
+
+
+def test_a_slow_retry_policy_decides_once_for_each_job_while_it_returns_in_time(parts):
+    calls = []
+    worker = parts(slots=2, timeout=1, retry=lambda *_: calls.append(worker.sleep(4)) or 77)
+    timeouts = Timeouts(worker.slots)
+    for count in (2, 1):
+        for hung in worker.hold(count):
+            worker.slots.start_timer(hung)
+        for seconds in (1, 1, 5):
+            worker.sleep(seconds)
+            timeouts.end_overdue()
+    assert ([outcome.wait for _, outcome in worker.slots.take_outcomes()], len(calls)) == ([77 * SECOND] * 3, 3)
