@@ -31,6 +31,7 @@ from rota.testing.contract.helpers import (
     running,
 )
 from rota.testing.contract.limit_helpers import MAIL, NONE, ONE, admit_all, completion_of, job, join_worker, mail, succeed
+from rota.testing.contract.schedules import _run, _save, _stored
 from rota.testing.contract.workflow_helpers import after, is_waiting, run_all
 from support.postgres_servers import PostgresServer
 from support.workers import eventually
@@ -140,11 +141,30 @@ def test_a_claim_within_ranges_skips_a_taken_job_and_waits_for_its_worker(store,
     assert rival.commits_during(claim, store, worker) == []
 
 
-def test_a_promotion_within_ranges_takes_only_scheduled_jobs(store):
-    put(store, job(delay=1), job(delay=2))
-    queued(store, NOW + 2)
+def test_searches_within_ranges_pass_over_jobs_in_other_states(store):
+    running(store, worker := join(store), expires=1)
+    queued(store, queue="other", expires=1)
+    first, scheduled, last = queued(store, NOW + 1), queued(store, delay=2), queued(store, NOW + 3)
     _survey(store)
-    assert store.promote(9, NOW + 2).count == 2
+    assert ids(claim(store, worker)) == [first, last]
+    promoted = store.promote(9, NOW + 3)
+    assert (promoted.count, promoted.expired, ids(claim(store, worker))) == (1, 1, [scheduled])
+
+
+@pytest.mark.parametrize("how", ["plain", "many queues", "skipping a task"])
+def test_a_claim_passes_over_jobs_that_changed_after_its_snapshot(store, rival, how):
+    worker = join(store)
+    put(store, taken := job(), postponed := job(), free := job())
+    rival.run("select from rota_workers for update")
+    rival.takes(taken.id)
+    rival.run("update rota_jobs set state = 'scheduled' where id = %s", [postponed.id])
+    assert ids(rival.commits_during(CLAIMS[how], store, worker)) == [free.id]
+
+
+def test_a_run_skips_a_schedule_that_is_being_changed(store, rival):
+    [saved] = _save(store, _stored())
+    rival.run("select from rota_stored_schedules for update")
+    assert rival.does_not_delay(store.enqueue_runs, [_run(saved)], NOW) == {}
 
 
 @pytest.mark.parametrize("fair", [None, "a"])

@@ -14,12 +14,10 @@ from rota._utils.wakeup import Wakeup
 from rota.model import ClaimRequest, Completion, State, Succeeded
 from rota.stores import open_store
 from rota.stores.base import Store, WorkerChannel
-from rota.stores.base.gates import Gate
-from rota.stores.fallback import extended
 from rota.stores.redis.channel import RedisChannel
 from rota.stores.redis.client import Client
 from rota.testing.contract.channel_helpers import SOON, drain_notifications, next_result, notified, open_channel
-from rota.testing.contract.helpers import LEASE, NOW, finish, join, new, put, queued, row, running, state
+from rota.testing.contract.helpers import LEASE, NOW, finish, join, new, put, queued, row, state
 from support.redis_servers import RedisServer
 from support.stores import fresh_url
 from support.workers import eventually, working
@@ -161,16 +159,6 @@ def test_a_worker_that_left_is_handed_nothing(store: Store) -> None:
     with open_channel(store) as line:
         assert not offer(line, worker)
         store.leave(worker, now=NOW)
-        assert state(store, queued(store)) is State.QUEUED
-
-
-def test_a_worker_that_is_shut_out_is_handed_nothing_although_it_has_a_lease(store: Store) -> None:
-    running(store, worker := join(store))
-    sleeper(store)
-    extended(store).require(Gate(schema=999, layout=999))
-    store.rest(worker, True)
-    with open_channel(store) as line:
-        assert not offer(line, worker)
         assert state(store, queued(store)) is State.QUEUED
 
 

@@ -53,6 +53,7 @@ from rota.testing.contract.pruning import Pruning
 from rota.testing.contract.queries import BoundedCounts, JobsOfLimits, Scanning
 from rota.testing.contract.quotas import Quotas
 from rota.testing.contract.races import Races
+from rota.testing.contract.repeats import Repeats
 from rota.testing.contract.restarts import GatheredAtMostOnce, RetriesFromSteps, SignalsForRetries
 from rota.testing.contract.schedules import Schedules, StoredSchedules
 from rota.testing.contract.search import Searching
@@ -101,6 +102,7 @@ class StoreContract(
     Leases,
     Fences,
     StateGuards,
+    Repeats,
     Starts,
     Searching,
     Overview,

@@ -9,12 +9,28 @@ import pytest
 
 from rota._utils.clock import SECOND
 from rota._utils.ids import new_id
-from rota.model import Adopted, Again, Claimed, ClaimRequest, Edit, Released, Rotation, Snoozed, State, Succeeded, Transition
+from rota.model import (
+    Adopted,
+    Again,
+    Claimed,
+    ClaimRequest,
+    Edit,
+    Released,
+    Rotation,
+    Snoozed,
+    Start,
+    State,
+    Succeeded,
+    Transition,
+)
 from rota.model.workflows import NEVER
+from rota.rules.limit_partitions import Partition
 from rota.stores.base import Store
+from rota.stores.base.gates import Gate
 from rota.testing.contract import limit_helpers as limited
 from rota.testing.contract.helpers import (
     BROKEN,
+    LEASE,
     MINUTE,
     NOW,
     OUTCOMES,
@@ -35,7 +51,7 @@ from rota.testing.contract.helpers import (
 from rota.testing.contract.limit_helpers import MAIL, NONE, ONE
 from rota.testing.contract.signals import LISTENS, OK, waiting_for_ok
 from rota.testing.contract.transfer import exported, load
-from rota.testing.contract.workflow_helpers import after, is_waiting, settle
+from rota.testing.contract.workflow_helpers import PARKED, after, is_waiting, parked, run_all, settle
 from rota.testing.limit_cases import DeclaredLimits
 
 _MANY = ("default", *map(str, range(30)))
@@ -101,8 +117,10 @@ class StateGuards:
         store = having(store, "cancel_expired", "retrying")
         worker = join(store)
         job = running(store, worker, expires=SECOND)
+        assert store.promote(9, NOW).next_in is None
         assert (store.cancel_expired(9, NOW + MINUTE), state(store, job.id)) == (0, State.RUNNING)
         finish(store, worker, job, Again(BROKEN, 0))
+        assert row(store, job.id).expires_at is None
         claim(store, worker)
         assert store.retrying(9) == []
 
@@ -152,8 +170,9 @@ class StateGuards:
         worker = limited.join_worker(store)
         put(store, limited.job())
         limited.admit_all(store, worker, ONE)
+        assert store.permit_holders("another limit", "", 9) == []
         store.reconcile(worker, [], NOW)
-        assert store.permit_holders(MAIL, "", 9) == []
+        assert (store.permit_holders(MAIL, "", 9), limited.running_and_held(store, MAIL)) == ([], (0, 0))
 
     def test_job_that_a_limit_has_released_is_no_longer_held(self, store: Store) -> None:
         store = having(store, "held_jobs")
@@ -228,3 +247,83 @@ class StateGuards:
         postponed = queued(store, run_at=NEVER)
         store.change(Transition.CANCEL, [job.id, postponed], now=NOW)
         assert [row(store, id).due for id in (job.id, postponed)] == [NOW + MINUTE, NEVER]
+
+    def test_waiting_job_with_a_key_can_be_retried(self, store: Store) -> None:
+        assert change(store, Transition.RETRY, queued(store, key="k", delay=MINUTE)).after is State.QUEUED
+
+    def test_parked_job_still_listens_after_a_retry(self, store: Store) -> None:
+        store = having(store, "signal")
+        job = running(store, worker := join(store))
+        store.save_step(worker, job.id, job.claim, "parts", None, [new()], NOW)
+        finish(store, worker, job, LISTENS[1])
+        assert change(store, Transition.RETRY, job.id).after is State.SCHEDULED
+        store.signal(job.id, OK, "1", NOW)
+        assert state(store, job.id) is State.QUEUED
+
+    @pytest.mark.parametrize("keep", [True, False])
+    def test_success_of_a_job_that_could_halt_leaves_no_attempt_and_no_halt(self, store: Store, keep: bool) -> None:
+        store = having(store, "halted_job")
+        job = running(store, worker := join(store), sequence="s", halt=True)
+        finish(store, worker, job, Succeeded(), keep=keep)
+        assert (bool(state(store, job.id)), store.attempts(job.id), store.halted_job("s")) == (keep, [], None)
+
+    def test_deleted_job_that_never_finished_has_no_outcome_to_keep(self, store: Store) -> None:
+        store = having(store, "kept_outcome")
+        queued(store, after=after(parent := queued(store)))
+        change(store, Transition.DELETE, parent)
+        assert store.kept_outcome(parent) is None
+
+    def test_pruning_keeps_the_permits_of_a_partition_whose_cooldown_is_over(self, store: Store) -> None:
+        worker = limited.join_worker(store)
+        put(store, limited.job())
+        limited.admit_all(store, worker, ONE)
+        limited.start_cooldown(store, [Partition(MAIL)], 1, NOW)
+        store.prune({}, 9, NOW + SECOND)
+        assert limited.running_and_held(store, MAIL) == (1, 0)
+
+    def test_claim_that_skips_paused_queues_takes_from_the_others(self, store: Store) -> None:
+        having(store, "backlogs")
+        _, free = queued(store), queued(store, queue="other")
+        store.pause("default", now=NOW)
+        assert ids(store.claim(ClaimRequest(join(store), ("default", "other"), 9, skip_paused=True), NOW)) == [free]
+
+    def test_jobs_of_a_worker_that_dies_while_it_is_shut_out_are_rescued(self, store: Store) -> None:
+        store = having(store, "require")
+        job = running(store, worker := join(store))
+        queued(store)
+        store.require(Gate(schema=999, layout=999))
+        assert (store.lost(9, NOW + LEASE - 1).lost, claim(store, worker)) == ([], [])
+        assert [lost.id for lost in store.lost(9, NOW + LEASE).lost] == [job.id]
+
+    def test_lost_job_that_was_to_be_cancelled_is_not_reported_as_interrupted(self, store: Store) -> None:
+        store = having(store, "record_starts")
+        job = running(store, worker := join(store))
+        store.record_starts(worker, [Start(job.id, job.claim, at_most_once=True)])
+        change(store, Transition.CANCEL, job.id)
+        store.lost(9, NOW + LEASE)
+        assert (row(store, job.id).reason or "").startswith("worker lost")
+
+    def test_queue_that_has_only_scheduled_jobs_is_not_listed(self, store: Store) -> None:
+        put(store, new(queue="a", delay=MINUTE), new(queue="b"))
+        assert store.queues() == ["b"]
+
+    def test_job_that_parks_with_nothing_to_wait_for_is_queued(self, store: Store) -> None:
+        having(store, "save_step")
+        finish(store, worker := join(store), job := running(store, worker), PARKED)
+        assert (state(store, job.id), row(store, job.id).due) == (State.QUEUED, NOW)
+
+    def test_retry_does_not_repeat_a_child_that_has_succeeded_since(self, store: Store) -> None:
+        store = having(store, "kept_outcome")
+        job, [child] = parked(store, worker := join(store), 1)
+        for _ in (child, job):
+            finish(store, worker, claim(store, worker)[0], OUTCOMES["failed"])
+            settle(store)
+        change(store, Transition.RETRY, child)
+        assert run_all(store, worker) == [[child]]
+        change(store, Transition.RETRY, job.id)
+        assert run_all(store, worker) == [[job.id]]
+
+    def test_link_to_a_parent_that_succeeded_has_no_reason(self, store: Store) -> None:
+        store = having(store, "save_step")
+        finish(store, worker := join(store), parent := running(store, worker), Succeeded(reason="the result was dropped"))
+        assert [link.reason for link in store.links(queued(store, after=after(parent.id)), 9)] == [None]

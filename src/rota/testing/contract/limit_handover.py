@@ -139,14 +139,15 @@ class Handovers:
         store.leave(worker, now=NOW)
         assert _hand_over(store, worker, running).claimed == []
 
-    def test_a_job_that_the_limit_has_released_keeps_its_turn(self, store: Store) -> None:
+    @pytest.mark.parametrize("slots", [1, 2])
+    def test_a_job_that_the_limit_has_released_keeps_its_turn(self, store: Store, slots: int) -> None:
         worker = join_worker(store)
         put(store, *(jobs := [job() for _ in range(5)]))
         first, second = admit_all(store, worker, TWO)
         succeed(store, worker, first)
         admit(store, worker, TWO, queues=("elsewhere",))
-        assert ids(_hand_over(store, worker, [second], size=2).claimed) == [jobs[2].id, jobs[3].id]
-        assert running_and_held(store, MAIL) == (2, 1)
+        assert ids(_hand_over(store, worker, [second], size=2, slots=slots).claimed) == [jobs[2].id, jobs[3].id][:slots]
+        assert running_and_held(store, MAIL) == (slots, 3 - slots)
 
 
 def _reserve(store: Store, worker: str, now: Micros, limits: DeclaredLimits = _FAST, starts: int = 50) -> list[int]:
