@@ -40,10 +40,11 @@ def test_an_outage_keeps_the_outcomes_that_were_not_written(parts):
 def test_a_rejected_outcome_is_reported_only_if_a_request_that_lost_its_reply_wrote_it(parts, outcome, written):
     worker = parts()
     [attempt] = worker.claim()
+    attempt.stop_clock()
     worker.write(attempt, outcome if written else Released("rescued"))
     worker.completer.resend([(worker.id, [(attempt, outcome)])])
-    worker.completer.write_singly(worker.id)
-    assert (reported(worker), worker.completer.pending) == ([(attempt, type(outcome))] * written, {})
+    worker.completer.report([(attempt, outcome)], [worker.completer.completion(attempt, outcome)], NONE)
+    assert reported(worker) == [(attempt, type(outcome))] * written
 
 
 @pytest.mark.parametrize("lost", [None, "job", "registration"])

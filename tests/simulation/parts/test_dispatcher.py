@@ -156,7 +156,7 @@ def test_a_waiting_job_is_released_within_two_checks_after_its_limit_has_shrunk(
     worker.slots.add(attempts := worker.fetcher.attempts(admitted.claimed, worker.id, admitted.places))
     dispatch(worker)
     assert [worker.row(each).state for each in attempts] == [State.RUNNING] * 2
-    worker.replies["overrides"] = {"wide": Concurrency(1)}
+    worker.store.set_limit("wide", Concurrency(1))
     worker.sleep(0.2)
     assert [worker.row(each).state is State.RUNNING for each in attempts] == [True, False]
 
@@ -223,3 +223,68 @@ def test_a_fatal_error_interrupts_the_jobs_at_once_and_releases_them_a_second_la
     assert (attempt.interrupted, worker.row(attempt).state) == (True, State.RUNNING)
     worker.sleep(1.1)
     assert (thread.is_alive(), worker.row(attempt).state) == (False, State.QUEUED)
+
+
+@pytest.mark.parametrize("obstacle", [None, "new id", "claim due"])
+def test_outcomes_share_a_request_with_the_next_claim_only_if_that_can_wait(parts, monkeypatch, obstacle):
+    worker, post_idle = parts(), Mock()
+    [attempt] = worker.hold()
+    monkeypatch.setattr(Channel, "post_idle", post_idle, raising=False)
+    for _ in range(2):  # until the worker is asleep
+        worker.poller.after_claim(ClaimRequest(worker.id, ("default",), 1), [], math.inf)
+    dispatch(worker)
+    worker.poller.should_claim = obstacle == "claim due"
+    if obstacle == "new id":
+        request = ClaimRequest("a new id", ("default",), 1)
+        monkeypatch.setattr(worker.poller, "request_on_notify", lambda _size: request)
+    worker.slots.end(attempt, SUCCEEDED)
+    worker.sleep(0.01)
+    assert (post_idle.called, worker.row(attempt).state) == ((False, State.SUCCEEDED) if obstacle else (True, State.RUNNING))
+
+
+def test_after_an_unexpected_error_the_jobs_of_the_reply_are_claimed_anew(parts, monkeypatch, caplog):
+    caplog.set_level("CRITICAL", "rota")
+    worker, add = parts(), Mock(side_effect=KeyError)
+    worker.task.enqueue()
+    monkeypatch.setattr(worker.slots, "add", add)
+    dispatch(worker, 0.05)
+    monkeypatch.undo()
+    worker.sleep(0.1)
+    assert (add.call_count, [each.job.claim for each in worker.started]) == (1, [2])
+
+
+def test_a_job_that_has_waited_half_a_second_for_a_slot_is_released(parts):
+    worker = parts()
+    _, waiting = worker.hold(2)
+    dispatch(worker, 0.49)
+    assert worker.row(waiting).state is State.RUNNING
+    worker.sleep(0.02)
+    assert worker.row(waiting).state is State.QUEUED
+
+
+def test_a_due_reconciliation_holds_back_further_requests(parts, monkeypatch):
+    worker, posted, post = parts(slots=2), [], Channel.post
+    worker.link.ahead, attempts = 2, worker.hold(2)
+    delay_once(worker, ("line", "requests"), None)  # it reconciles now, and again after five seconds
+    dispatch(worker, 0.5)
+    worker.registration.renewed_at = math.inf
+    worker.sleep(4.4)
+    monkeypatch.setattr(Channel, "post", lambda *args: posted.append(args) or post(*args))
+    delay_once(worker, ("finish", "replies"), 1.0)
+    for attempt, seconds in zip(attempts, (0.2, 0.01), strict=True):
+        worker.slots.wake_after = 1
+        worker.slots.end(attempt, SUCCEEDED)
+        worker.sleep(seconds)
+    assert len(posted) == 1
+
+
+@pytest.mark.parametrize("jobs", [1, 2], ids=["last job", "another runs"])
+def test_a_stopping_worker_settles_the_followers_of_its_jobs_at_once(parts, jobs):
+    worker = parts(slots=jobs)
+    parent = worker.hold(jobs)[0]
+    follower = worker.task.using(after=parent.job.id).enqueue()
+    dispatcher, thread = dispatch(worker)
+    dispatcher.stop(10)
+    worker.slots.end(parent, Failed(Failure("OSError", "no")))
+    thread.join(0.1)
+    assert follower.refresh().status is State.CANCELLED

@@ -114,7 +114,7 @@ def test_a_worker_that_the_store_has_dropped_stops_its_old_jobs_and_rejoins(part
     worker.store.leave(id)
     worker.liveness.joined = lambda _id: new.extend(worker.hold())
     _, owner = beat(worker)
-    assert (old.stop, new[0].stop, owner.notify.called) == (LOST, None, True)
+    assert (old.stop, new[0].stop, owner.notify.called, len(worker.called("declare"))) == (LOST, None, True, 1)
     assert (worker.registration.owns(id), [row.id for row in worker.store.workers()]) == (False, [worker.id])
 
 
@@ -123,8 +123,8 @@ def test_a_dropped_worker_has_no_lease_until_it_has_rejoined(parts):
     worker.store.leave(worker.id)
     worker.sleep(LEASE)
     worker.link.script = lambda call, message: None if call == "join" else 0.0
-    beat(worker)
-    assert worker.registration.lease_expired
+    _, owner = beat(worker)
+    assert (worker.registration.lease_expired, owner.fail.called) == (True, False)
 
 
 def test_progress_is_sent_once_and_a_newer_one_is_kept(parts):

@@ -205,3 +205,21 @@ def test_after_a_miss_a_job_pays_its_cost_again_only_where_its_start_has_lapsed(
     claims.exchange(CHANNEL, worker.id)
     assert [(row.name, row.used) for row in worker.store.rooms()] == [("lapsed", 5)]
     assert attempt.reservation.paid_until["paid"] == paid_until["paid"]
+
+
+def test_a_missed_job_that_has_paid_all_its_rates_reserves_no_further_start(parts):
+    worker = parts(rate="20/s")
+    claims, [attempt] = Claims(worker), missed(worker)
+    attempt.reserve(Reservation((("rate of task", ""),), 0.0, 0, {"rate of task": monotonic() + 2}))
+    claims.exchange(CHANNEL, worker.id)
+    assert worker.called("reserve_starts") == []
+
+
+def test_the_final_outcome_of_a_job_that_outlives_a_forced_stop_is_written(parts):
+    worker = parts(concurrency=1)
+    claims, attempt = Claims(worker), with_permit(worker)
+    attempt.interrupt(SHUTDOWN)
+    worker.slots.outliving.add(attempt)
+    worker.completer.add((attempt, SUCCEEDED))
+    claims.exchange(CHANNEL, worker.id)
+    assert (worker.slots.lingering, claims.sent[0][0]) == ([], [(attempt, SUCCEEDED)])

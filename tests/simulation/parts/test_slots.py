@@ -3,8 +3,8 @@
 import pytest
 
 from rota._utils.clock import monotonic
-from rota.execution.attempt import LOST, MISSED, Reservation
-from rota.model import SUCCEEDED, Released
+from rota.execution.attempt import LOST, MISSED, Attempt, Reservation
+from rota.model import SUCCEEDED, Failed, Failure, Released
 from simulation.world import LEASE
 
 GONE = Released("gone")
@@ -80,6 +80,14 @@ def test_a_resumed_job_that_has_no_slot_yet_frees_none(parts, then):
     assert slots.next() is third
 
 
+def test_a_suspended_job_that_is_abandoned_frees_no_second_slot(parts):
+    worker = parts()
+    slots, (suspended, second, _) = worker.slots, worker.hold(3)
+    slots.suspend([suspended])
+    assert (slots.abandon(suspended, GONE), worker.started, slots.end(suspended, SUCCEEDED)) == (True, [], False)
+    assert slots.end(second, SUCCEEDED)
+
+
 def test_a_pause_takes_only_the_waiting_jobs_of_its_queue_or_task(parts):
     worker = parts()
     slots, (_, waiting) = worker.slots, worker.hold(2)
@@ -120,3 +128,10 @@ def test_an_outcome_wakes_the_dispatcher(parts, end):
     worker = parts()
     getattr(worker.slots, end)(worker.hold()[0], GONE)
     assert worker.slots.wakeup.is_set()
+
+
+def test_a_failure_without_a_cooldown_releases_no_other_job_of_its_limit(parts):
+    worker = parts()
+    failing, waiting = attempts = [Attempt(each.job, worker.task, worker.id, (("api", ""),)) for each in worker.claim(2)]
+    worker.slots.add(attempts)
+    assert (worker.slots.end(failing, Failed(Failure("OSError", "no"))), worker.slots.next()) == (True, waiting)

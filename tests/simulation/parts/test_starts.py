@@ -5,7 +5,7 @@ from msgspec.structs import replace
 
 from rota._utils.clock import SECOND
 from rota.execution.attempt import LOST, SHUTDOWN, Attempt
-from rota.execution.starts import accept, final_outcome, needs_record, start_of
+from rota.execution.starts import accept, check_store, final_outcome, needs_record, start_of
 from rota.model import SUCCEEDED, Failed, Released, Start, StartResult
 
 RELEASED = Released("shut down")
@@ -64,3 +64,7 @@ def test_an_interrupted_job_fails_only_if_it_runs_at_most_once(parts, once, outc
     start_of(attempt)
     attempt.may_run()
     assert (type(final_outcome(attempt, RELEASED)), final_outcome(attempt, SUCCEEDED)) == (outcome, SUCCEEDED)
+
+
+def test_a_store_that_records_no_starts_serves_other_tasks(parts):
+    check_store(object(), [parts().task])

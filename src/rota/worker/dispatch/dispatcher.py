@@ -261,6 +261,8 @@ class Dispatcher:
             self._poller.promote()
         if not self._has_work() and not self._done():
             self._sleep(channel)
+            if self._poller.promoter.releasing and self._done():  # the last reply has just arrived, and no step follows
+                self._poller.promote()
         if self._got_reply:  # not reached if claims succeed but promoting due jobs always fails
             self._errors = 0
 
