@@ -10,7 +10,7 @@ import inspect
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass
 from inspect import Parameter
-from typing import Literal, TypeGuard
+from typing import TypeGuard
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -159,7 +159,7 @@ def overridden(declared: Size, override: Size | None) -> Size:
     return override if isinstance(override, type(declared)) else declared
 
 
-def cooldown_limits(requested: Literal[True] | str, limits: Sequence[Declared]) -> tuple[str, ...]:
+def cooldown_limits(requested: bool | str, limits: Sequence[Declared]) -> tuple[str, ...]:
     """Return the names of the task's limits that `Retry(limit=…)` selects, which may be none.
 
     `True` selects all rate limits, which is the kind that external services impose, or all limits if there is no rate limit.

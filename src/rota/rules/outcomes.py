@@ -108,9 +108,7 @@ def is_retained(outcome: Outcome, kept: frozenset[State]) -> bool:
 
 def _with_cooldown(retry: Retry, failure: Failure, job: Claimed, limits: Sequence[Declared]) -> Outcome:
     """Return a retry, or the final failure, with a cooldown for the selected limits. The message reports a missing limit."""
-    names: tuple[str, ...] = ()
-    if limits and retry.limit is not False:
-        names = cooldown_limits(retry.limit, limits)
+    names = cooldown_limits(retry.limit, limits)
     if not names:
         available = ", ".join(repr(limit.name) for limit in limits) or "none"
         message = f"{failure.message} (limit={retry.limit!r} matches no limit: the limits of {job.task} are {available})"
