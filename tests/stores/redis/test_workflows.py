@@ -29,8 +29,10 @@ def test_a_parent_whose_key_was_deleted_does_not_leave_its_followers_waiting(sto
 def test_children_beyond_one_script_are_added_once(store):
     worker = join(store)
     job = running(store, worker)
-    for count in (2_000, 3_000):
-        assert store.save_step(worker, job.id, job.claim, "parts", None, [new() for _ in range(count)], NOW)
+    first, others = [new() for _ in range(2_000)], [new() for _ in range(3_000)]
+    for children in (first, first, others):
+        assert store.save_step(worker, job.id, job.claim, "parts", None, children, NOW)
+    assert row(store, job.id).waits == 2_000
     assert store.waiting([job.id]) == {job.id: Waiting(2_000, 0, 0, 2_000)}
     assert sum(count.jobs for count in store.counts()) == 2_001
 

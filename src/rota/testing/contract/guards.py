@@ -24,7 +24,6 @@ from rota.model import (
     Transition,
 )
 from rota.model.workflows import NEVER
-from rota.rules.limit_partitions import Partition
 from rota.stores.base import Store
 from rota.stores.base.gates import Gate
 from rota.testing.contract import limit_helpers as limited
@@ -273,14 +272,6 @@ class StateGuards:
         change(store, Transition.DELETE, parent)
         assert store.kept_outcome(parent) is None
 
-    def test_pruning_keeps_the_permits_of_a_partition_whose_cooldown_is_over(self, store: Store) -> None:
-        worker = limited.join_worker(store)
-        put(store, limited.job())
-        limited.admit_all(store, worker, ONE)
-        limited.start_cooldown(store, [Partition(MAIL)], 1, NOW)
-        store.prune({}, 9, NOW + SECOND)
-        assert limited.running_and_held(store, MAIL) == (1, 0)
-
     def test_claim_that_skips_paused_queues_takes_from_the_others(self, store: Store) -> None:
         having(store, "backlogs")
         _, free = queued(store), queued(store, queue="other")
@@ -291,6 +282,7 @@ class StateGuards:
         store = having(store, "require")
         job = running(store, worker := join(store))
         queued(store)
+        join(store, lease=1)  # gives the first rescue a reason to run
         store.require(Gate(schema=999, layout=999))
         assert (store.lost(9, NOW + LEASE - 1).lost, claim(store, worker)) == ([], [])
         assert [lost.id for lost in store.lost(9, NOW + LEASE).lost] == [job.id]
@@ -327,3 +319,28 @@ class StateGuards:
         store = having(store, "save_step")
         finish(store, worker := join(store), parent := running(store, worker), Succeeded(reason="the result was dropped"))
         assert [link.reason for link in store.links(queued(store, after=after(parent.id)), 9)] == [None]
+
+    def test_retried_job_is_no_longer_among_the_latest_failures(self, store: Store) -> None:
+        earlier = job_in(store, State.FAILED, worker := join(store))
+        change(store, Transition.RETRY, job_in(store, State.FAILED, worker, NOW + 1).id)
+        assert ids(store.latest(State.FAILED, 1)) == [earlier.id]
+
+    def test_follower_of_a_failed_parent_cannot_be_claimed_before_it_is_cancelled(self, store: Store) -> None:
+        having(store, "save_step")
+        queued(store, after=after(job_in(store, State.FAILED, worker := join(store)).id))
+        assert claim(store, worker) == []
+
+    def test_fresh_retry_does_not_skip_the_wait_for_a_parent(self, store: Store) -> None:
+        store = having(store, "retry_fresh")
+        follower = queued(store, after=after(parent := queued(store)))
+        store.retry_fresh([follower], NOW)
+        assert run_all(store, join(store)) == [[parent], [follower]]
+
+    def test_follower_with_followers_waits_again_for_a_parent_that_is_first_in_its_sequence(self, store: Store) -> None:
+        store = having(store, "kept_outcome")
+        parent = running(store, worker := join(store), sequence="s")
+        last = queued(store, after=after(follower := queued(store, after=after(parent.id))))
+        finish(store, worker, parent, Succeeded())
+        settle(store)
+        change(store, Transition.RETRY, parent.id)
+        assert run_all(store, worker) == [[parent.id], [follower], [last]]

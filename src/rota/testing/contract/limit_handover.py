@@ -180,9 +180,10 @@ class ReservedStarts:
         _reserve(store, worker, NOW)
         assert [len(admit_all(store, worker, _FAST, now=NOW + ms * _MS)) for ms in (0, 119, 120)] == [0, 0, 1]
 
-    def test_a_slower_rate_does_not_waste_the_start_times_of_a_faster_one(self, store: Store) -> None:
+    @pytest.mark.parametrize("rates", [["100/s", "20/s"], ["20/s", "100/s"]], ids=["faster first", "slower first"])
+    def test_a_slower_rate_does_not_waste_the_start_times_of_a_faster_one(self, store: Store, rates: list[str]) -> None:
         put(store, job(), job())
-        assert _reserve(store, join_worker(store), NOW, mail(rate=["100/s", "20/s"])) == [0]
+        assert _reserve(store, join_worker(store), NOW, mail(rate=rates)) == [0]
 
     def test_a_missed_start_is_reserved_anew_after_all_others(self, store: Store) -> None:
         put(store, *(job() for _ in range(5)))

@@ -8,6 +8,7 @@ import pytest
 
 from rota._utils.clock import SECOND
 from rota._utils.ids import new_id
+from rota.errors import StoreError
 from rota.model import Adopted, Completion, Edit, State, Succeeded, Transition
 from rota.rules.limit_partitions import Partition
 from rota.rules.limit_sizes import Rate
@@ -35,6 +36,13 @@ from rota.testing.contract.workflow_helpers import parked, settle
 
 
 class Repeats:
+    def test_second_worker_with_the_same_id_is_refused(self, store: Store) -> None:
+        having(store, "retire")
+        worker, before = join(store), store.workers()
+        with pytest.raises(StoreError, match="already registered"):
+            join(store, NOW + 1, id=worker)
+        assert store.workers() == before
+
     def test_success_that_comes_twice_in_a_batch_counts_once(self, store: Store) -> None:
         job = running(store, worker := join(store))
         store.finish(worker, [Completion(job.id, job.claim, Succeeded())] * 2, now=NOW)

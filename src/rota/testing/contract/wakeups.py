@@ -12,7 +12,8 @@ from rota._utils.wakeup import Wakeup
 from rota.model import ClaimRequest
 from rota.stores.base import Store
 from rota.testing.contract.channel_helpers import SOON, drain_notifications, next_result, notified, open_channel
-from rota.testing.contract.helpers import MINUTE, NOW, join, new, put, queued, state
+from rota.testing.contract.helpers import MINUTE, NOW, OUTCOMES, finish, having, join, new, put, queued, running, state
+from rota.testing.contract.workflow_helpers import after, settle
 
 LONG = 60.0
 """A timeout in seconds that no test should reach: the notification must come much sooner."""
@@ -23,6 +24,16 @@ class Wakeups:
         store.rest(join(store), True)
         with sleeper_on(store) as sleeper, clone_of(store) as clone:
             queued(clone)
+            assert sleeper.notified(SOON)
+
+    def test_a_follower_that_is_released_wakes_an_idle_worker(self, store: Store) -> None:
+        having(store, "save_step")
+        parent = running(store, worker := join(store))
+        queued(store, after=after(parent.id))
+        store.rest(join(store), True)
+        with sleeper_on(store) as sleeper, clone_of(store) as clone:
+            finish(clone, worker, parent, OUTCOMES["succeeded"])
+            settle(clone)
             assert sleeper.notified(SOON)
 
     def test_an_insert_of_the_same_store_rings_too(self, store: Store) -> None:
