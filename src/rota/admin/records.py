@@ -12,6 +12,7 @@ from typing import Any
 from msgspec.structs import asdict
 
 from rota._utils.clock import SECOND, Micros, to_datetime
+from rota.admin.audit import AuditRecord
 from rota.admin.health import Stats
 from rota.admin.queues import Queue
 from rota.admin.redaction import CELERY_ENVELOPE, REDACTED
@@ -268,3 +269,7 @@ def split_arguments(text: str) -> tuple[Any, Any]:
     if not isinstance(payload, dict):
         return [payload], {}
     return payload.pop("*", []), payload
+
+
+def audit_record(record: AuditRecord) -> dict[str, Any]:
+    return asdict(record) | {"at": iso_timestamp(record.at), "subject": record.subject or None}

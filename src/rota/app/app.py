@@ -15,8 +15,9 @@ from rota._utils.celery_hints import hint_keywords
 from rota._utils.clock import Clock, Micros, to_duration, to_timestamp
 from rota._utils.text import safe_repr
 from rota._utils.threads import in_new_thread
-from rota.admin import health
+from rota.admin import audit, health, signal_waits
 from rota.admin import jobs as admin_jobs
+from rota.admin.audit import AuditRecord
 from rota.admin.followers import warn_of_stranded
 from rota.admin.health import Stats
 from rota.admin.history import GroupBy, Series, Step, Summary, Total, series, summaries, totals
@@ -38,6 +39,7 @@ from rota.execution.host import Host
 from rota.execution.inline import InlineConfig
 from rota.execution.isolated import check_isolated
 from rota.model import Changed, Migration, PauseRow, State, Transition, WorkerRow
+from rota.model.signal_waits import SignalWait
 from rota.rules import schedule_changes
 from rota.rules.explain import Explanation
 from rota.rules.health import Problem, ignored_names
@@ -729,6 +731,30 @@ class Rota:
         return self.get(id).explain()
 
     aexplain = async_variant(explain)
+
+    def audit_log(self, *, job: str | None = None, limit: int = 100, before: Micros | None = None) -> list[AuditRecord]:
+        """List what operators changed in the last 30 days, in the dashboard or on the command line, newest first.
+
+        `job` is the id of a job, which may have been deleted. For the next page, pass the `at` of the last record as `before`.
+
+        >>> with Rota("memory://") as app:
+        ...     app.audit_log()
+        []
+        """
+        return audit.records(self.store, limit, before, self.now(), job)
+
+    aaudit_log = async_variant(audit_log)
+
+    def signal_waits(self, *, signal: str | None = None, limit: int = 100) -> list[SignalWait]:
+        """List the jobs that wait for a signal, or for the signal of this name, the longest wait first.
+
+        >>> with Rota("memory://") as app:
+        ...     app.signal_waits()
+        []
+        """
+        return signal_waits.longest(self.store, signal, limit)
+
+    asignal_waits = async_variant(signal_waits)
 
     def limits(self) -> list[LimitStatus]:
         """List each partition of each limit: its declared size and override, its running and held jobs, and whether it is full.

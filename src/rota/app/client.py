@@ -14,6 +14,7 @@ from rota._utils.ids import is_id
 from rota.admin.explain import explanation
 from rota.admin.followers import retry_with_followers, warn_of_stranded
 from rota.admin.jobs import change, edit
+from rota.admin.stacks import fetch_stack
 from rota.app.batcher import AsyncBatcher
 from rota.app.defaults import TaskDefaults
 from rota.app.schedules import ScheduleEdit
@@ -325,6 +326,9 @@ class Client:
         if not rows:
             raise not_found(id)
         return Job(self, id, rows[0]).result()
+
+    def stack(self, id: str, timeout: float) -> str:
+        return fetch_stack(self.app.store, id, timeout, self.app.now).text
 
     def explain(self, id: str) -> Explanation:
         rows = self.rows([id])

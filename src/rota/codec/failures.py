@@ -6,7 +6,7 @@ from collections import deque
 from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
-from itertools import islice
+from itertools import dropwhile, islice
 from traceback import StackSummary
 from types import FrameType, TracebackType
 
@@ -94,6 +94,16 @@ def task_traceback(error: BaseException) -> TracebackType | None:
         return _skip_rota_frames(error.__traceback__)
     except BaseException:  # noqa: BLE001  # the exception may override standard attributes
         return None
+
+
+def format_stack(frames: list[FrameType]) -> str:
+    """Format running frames like a traceback, without Rota's own leading ones and the middle of a very deep stack."""
+    calls = [(frame, frame.f_lineno or 0) for frame in list(dropwhile(_is_rota_frame, frames)) or frames]
+    if (left_out := len(calls) - _HEAD_FRAMES - _TAIL_FRAMES) > 0:
+        lines = [*_lines(calls[:_HEAD_FRAMES]), f"  … {left_out:,} frames left out …", *_lines(calls[-_TAIL_FRAMES:])]
+    else:
+        lines = _lines(calls)
+    return _truncate_middle("\n".join(lines), MAX_TRACE_LENGTH)
 
 
 def _trace(error: BaseException, message: str) -> str:

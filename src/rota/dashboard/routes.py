@@ -4,9 +4,11 @@ from werkzeug.routing import Map, Rule
 
 from rota.dashboard.views import (
     arguments,
+    audit,
     bulk,
     failures,
     from_step,
+    job,
     jobs,
     limits,
     metrics,
@@ -35,7 +37,8 @@ ROUTES = Map(
         Rule("/jobs/from-step", endpoint=from_step.retry, methods=["GET", "POST"]),
         Rule("/jobs/new", endpoint=arguments.new, methods=["GET", "POST"]),
         Rule("/jobs/arguments", endpoint=arguments.edit, methods=["GET", "POST"]),
-        Rule("/jobs/<id>", endpoint=jobs.show, methods=["GET"]),
+        Rule("/jobs/stack", endpoint=job.stack, methods=["POST"]),
+        Rule("/jobs/<id>", endpoint=job.show, methods=["GET"]),
         Rule("/failures", endpoint=failures.index, methods=["GET"]),
         Rule("/workers", endpoint=workers.index, methods=["GET"]),
         Rule("/limits", endpoint=limits.index, methods=["GET"]),
@@ -48,6 +51,7 @@ ROUTES = Map(
         Rule("/schedules/resume", endpoint=schedules.resume, methods=["POST"]),
         Rule("/schedules/delete", endpoint=schedules.delete, methods=["POST"]),
         Rule("/schedules/run", endpoint=schedules.run, methods=["POST"]),
+        Rule("/audit", endpoint=audit.index, methods=["GET"]),
         Rule("/metrics", endpoint=metrics.scrape, methods=["GET"]),
     ],
     merge_slashes=False,  # its redirects are absolute, and would lose a proxy's prefix

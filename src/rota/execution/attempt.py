@@ -28,6 +28,7 @@ from rota.errors import ConfigError, LeaseLost, StoreUnavailable
 from rota.execution.awaitables import check_awaited
 from rota.execution.before_hooks import acall_wrapped, call_wrapped
 from rota.execution.inputs import filled_arguments
+from rota.execution.stacks import stack_of
 from rota.execution.steps import Steps
 from rota.model import SUCCEEDED, Again, Cancelled, Claimed, Completion, Failed, Failure, Link, Outcome, Permits, Succeeded
 from rota.model.control import Abandon, Halt, Retry, Snooze, Suspend, find_job_control
@@ -48,6 +49,9 @@ TIMED_OUT = "timed out"
 LOST = "lost"
 SHUTDOWN = "shutdown"
 MISSED = "missed"
+
+_STALE_STACK = 2.0
+"""Seconds after which the last stack of an isolated process is marked as old."""
 
 
 class Phase(Enum):
@@ -112,6 +116,7 @@ class Attempt:
         "reservation",
         "result",
         "spent",
+        "stack",
         "start_by",
         "start_error",
         "started",
@@ -150,6 +155,8 @@ class Attempt:
         self.progress: str | None = None
         self.spent: dict[str, int] | None = None
         """The units that the task function reported, by limit name."""
+        self.stack: tuple[float, str] | None = None
+        """The stack that its isolated process last sent, or that it had at its timeout, with the time from `monotonic`."""
         self.started: int | None = None
         """When the task function started, from `monotonic_ns`."""
         self.started_at = started_at
@@ -302,12 +309,29 @@ class Attempt:
 
     def interrupt(self, reason: str) -> None:
         """Make `should_stop` true, and cancel a coroutine or kill an isolated process."""
+        if reason == TIMED_OUT:
+            self.keep_stack()
         with self._lock:
             if not self.interrupted:
                 self.stop = reason
             self.interrupted = True
         if (cancel := self.cancel) is not None:
             cancel()
+
+    def current_stack(self) -> str | None:
+        """Return where the task function is, or `None` if that is unknown."""
+        if self.flow is not None:
+            return stack_of(self.job.id, self.flow)
+        if self.stack is None:
+            return None
+        at, text = self.stack
+        age = (monotonic() if self.ended is None else self.ended / 1e9) - at
+        return text if age < _STALE_STACK else f"{text}\n  (as of {age:.0f} s earlier: its process has not replied since)"
+
+    def keep_stack(self) -> None:
+        """Note where the task function is, for the traceback of its timeout."""
+        if self.flow is not None and self.stack is None and (text := stack_of(self.job.id, self.flow)) is not None:
+            self.stack = monotonic(), text
 
     def on_interrupt(self, cancel: Callable[[], object] | None) -> None:
         """Set or remove the function that `interrupt` calls."""
@@ -340,6 +364,8 @@ class Attempt:
                 self.progress = value
             case "spent":
                 self.spent = value
+            case "stack":
+                self.stack = monotonic(), value
             case "finishing":
                 self.finishing = True
             case "result":
@@ -566,7 +592,11 @@ def timed_out(attempt: Attempt) -> Raised:
     """Return the end of an attempt that exceeded its timeout."""
     limit = (attempt.timeout or 0) / SECOND
     error = TimeoutError(f"timed out after {limit:g} s")
-    return Raised(error, failure_of(error))
+    failure = failure_of(error)
+    if attempt.stack is not None:
+        stack = attempt.current_stack() if attempt.flow is None else attempt.stack[1]
+        failure = replace(failure, trace=f"Traceback (most recent call last):\n{stack}\n{failure.trace}")
+    return Raised(error, failure)
 
 
 def _check_returned(attempt: Attempt, value: object) -> None:

@@ -8,7 +8,7 @@ from typing import Any, Protocol, TypeVar
 from msgspec.structs import replace
 
 from rota._utils.clock import Micros
-from rota.errors import NotSupported
+from rota.errors import MoveRefused, NotSupported
 from rota.execution.after_hooks import AfterHooks
 from rota.execution.attempt import Attempt
 from rota.execution.eager_workflows import EagerWorkflows
@@ -91,6 +91,9 @@ class EagerJobClient:
 
     async def asignal(self, id: str, name: str, value: object, connection: object, keep: bool = False) -> bool:
         return self.signal(id, name, value, connection, keep)
+
+    def stack(self, id: str, timeout: float) -> str:
+        raise MoveRefused(f"job {id} ran eagerly and has finished, so it has no stack")
 
     def explain(self, id: str) -> Explanation:
         return explain(self._row, self._row.finished_at or self._row.due)

@@ -34,10 +34,12 @@ from rota.model import (
     Succeeded,
     WorkerRow,
 )
+from rota.model.history import Usage
 from rota.rules.history import MINUTE, PENDING, RESUMED, VERSION, Batch, depths_of, floor
 from rota.stores.base import HistoryStore, Store
 from rota.stores.shared.history import history_of, last_rollup_in, roll_up_pending
 from rota.stores.shared.resumes import resume_times_in
+from rota.stores.shared.usage import usage_row
 from rota.stores.shared.worker_names import name_row
 
 log = logging.getLogger("rota")
@@ -98,6 +100,8 @@ class HistoryRecorder:
         self._failing = False
         self.worker: Callable[[], WorkerRow] | None = None
         """Returns the worker whose name is recorded with its first attempts."""
+        self.usage: Callable[[str, Micros], Usage] | None = None
+        """Samples that worker's memory and CPU, given its id and the time."""
         self._named: str | None = None
         self.due = threading.Event()
         """Set when the buffer is full."""
@@ -182,6 +186,8 @@ class HistoryRecorder:
         if seconds and self.worker is not None and (worker := self.worker()).id != self._named:
             self._history.put_history(name_row(worker))
             self._named = worker.id
+        if roll_up and self.worker is not None and self.usage is not None:
+            self._history.put_history(usage_row(self.usage(self.worker().id, now)))
         if sample:
             paused = frozenset(pause.queue for pause in pauses if pause.until is None or pause.until > now)
             roll_up_pending(self._history, depths_of(self._store.unfinished(), self._resumed, paused, now), now)

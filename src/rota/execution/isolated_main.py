@@ -42,6 +42,10 @@ JobRequest = tuple[Claimed, Setting | None]
 STOP = "stop"
 """The message that asks the running job to begin no further step."""
 
+_STACK_INTERVAL = 0.25
+"""Seconds between the stacks that are sent while a job runs. A timeout kills the process, so it cannot be asked then."""
+
+_running: _ForwardingAttempt | None = None
 _runtimes: set[Runtime] = set()
 """The runtimes of the apps whose jobs this process has run. `multiprocessing` skips their `atexit` functions."""
 
@@ -109,6 +113,7 @@ def serve(pipe: Connection[Any, Any], start_method: str | None, preload: Sequenc
             pipe.send_bytes(data)
 
     forwarder = Forwarder(lambda job, data: send("log", job, data))
+    threading.Thread(target=_send_stacks, args=(send,), name="rota-stacks", daemon=True).start()
     for source in preload:
         with suppress(BaseException):  # the task's first job loads it again, and reports the error
             load_task(source)
@@ -131,6 +136,15 @@ def serve(pipe: Connection[Any, Any], start_method: str | None, preload: Sequenc
     _stop_executors()
 
 
+def _send_stacks(send: SendMessage) -> None:
+    pause = threading.Event()  # a task may patch `time.sleep`
+    with suppress(OSError):  # the worker is gone
+        while not pause.wait(_STACK_INTERVAL):
+            if (attempt := _running) is not None and (text := attempt.current_stack()) is not None:
+                send("stack", attempt.job.id, text)
+            attempt = None
+
+
 def _stop_executors() -> None:
     """Shut down executors as Python does at exit. `multiprocessing` would first wait for their processes, forever."""
     if (shutdown := getattr(threading, "_shutdown", None)) is not None:
@@ -147,6 +161,7 @@ def _perform(
 ) -> None:
     import multiprocessing
 
+    global _running
     source, worker, log_settings = setting
     stack = ExitStack()
     try:
@@ -167,8 +182,9 @@ def _perform(
         return
     send("started", job.id, None)
     pid = os.getpid()
-    attempt = _ForwardingAttempt(job, task, worker, send, pipe)
+    attempt = _running = _ForwardingAttempt(job, task, worker, send, pipe)
     outcome = context.run(perform_on_loop, attempt, timed=False) if task.is_coroutine else context.run(perform, attempt)
+    _running = None
     if os.getpid() != pid:
         exit_forked_child(job.task, job.id, isinstance(outcome, Succeeded))
     if attempt.wrapped:

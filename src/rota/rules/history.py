@@ -7,6 +7,7 @@ step and scope (everything, one queue, or one task in one queue), and into the t
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from hashlib import blake2b
 
 from msgspec import Struct, json
 from msgspec.structs import astuple
@@ -29,6 +30,11 @@ _MAX_WRITERS = 5_000
 
 VERSION, INDEX, PENDING, RESUMED, WORKERS = "version", "index", "pending", "resumed", "workers"
 """The series that are not time series."""
+USAGE, STACK_REQUESTS, STACKS = "usage", "stack-requests", "stacks"
+"""Those about live workers, which a transfer leaves behind."""
+AUDIT, AUDIT_SUBJECTS = "audit", "audit-subjects"
+AUDIT_JOBS = tuple(f"audit-jobs-{shard}" for shard in range(32))
+"""The audit log; see `rota.admin.audit`."""
 
 Scope = tuple[()] | tuple[str] | tuple[str, str]
 """Everything, a queue, or a queue and a task."""
@@ -76,6 +82,11 @@ class Index(Struct, frozen=True):
     @property
     def scopes(self) -> list[Scope]:
         return [(), *((queue,) for queue in self.queues), *((queue, task) for _, queue, task, _ in self.pairs)]
+
+
+def position_of(name: str) -> int:
+    """Return the position of the row about a name, in a series with one row for each."""
+    return int.from_bytes(blake2b(name.encode(errors="replace"), digest_size=6).digest(), "big")
 
 
 def series_name(step: Micros, scope: Scope) -> str:
@@ -157,6 +168,7 @@ def expire(index: Index, now: Micros) -> tuple[Index, list[HistoryRange]]:
     """Return the index without the queues and tasks whose points have all expired, and the rows to delete."""
     first = {step: floor(now - kept, step) for step, kept in RETENTION.items()}
     expired = [HistoryRange(series_name(step, scope), 0, first[step] - 1) for step in RETENTION for scope in index.scopes]
+    expired += [HistoryRange(series, 0, first[HOUR] - 1) for series in (AUDIT, *AUDIT_JOBS)]
     queues = {queue: at for queue, at in index.queues.items() if at >= first[HOUR]}
     return Index(queues, [pair for pair in index.pairs if pair[0] >= first[HOUR]], index.writers), expired
 
@@ -168,6 +180,9 @@ def all_series(index: Index) -> list[str]:
         PENDING,
         RESUMED,
         WORKERS,
+        AUDIT,
+        AUDIT_SUBJECTS,
+        *AUDIT_JOBS,
         VERSION,
         INDEX,
     ]

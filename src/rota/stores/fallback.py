@@ -33,7 +33,7 @@ _FEATURE_OF = {method: feature for feature in reversed(Feature) for method in fe
 
 _EMPTY: dict[str, type] = {
     **dict.fromkeys(("links", "steps", "followers", "unsettled_counts", "locked_jobs", "rooms"), list),
-    **dict.fromkeys(("schedule_keys", "stored_schedules", "last_items", "backlogs"), list),
+    **dict.fromkeys(("schedule_keys", "stored_schedules", "last_items", "backlogs", "signal_waits"), list),
     **dict.fromkeys(("kept_outcome", "halted_job", "full_disk", "sealed", "require", "retire"), type(None)),
     "early_signal_bytes": type(None),
     "waiting": dict,

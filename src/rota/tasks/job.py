@@ -45,6 +45,7 @@ class JobClient(Protocol):
     def edit(self, wanted: Edit, ids: Sequence[str]) -> list[Changed]: ...
     def read_result(self, task: str, text: str) -> Any: ...
     def explain(self, id: str) -> Explanation: ...
+    def stack(self, id: str, timeout: float) -> str: ...
     def waiting(self, id: str) -> Waiting | None: ...
     def waiter(self, id: str) -> Waiter: ...
     def link_store(self) -> WorkflowStore: ...
@@ -364,6 +365,16 @@ class Job(Generic[R_co]):
 
     async def aexplain(self) -> Explanation:
         return await self._client.in_thread(self.explain)
+
+    def stack(self, timeout: float | timedelta | str = 10) -> str:
+        """Ask the job's worker where the task function is now, and return its calls as in a traceback, without variables.
+
+        It takes about a second. Raises `MoveRefused` unless the job is running, and `WaitTimeout` if no reply comes in time.
+        """
+        return self._client.stack(self.id, to_duration(timeout, "timeout") / SECOND)
+
+    async def astack(self, timeout: float | timedelta | str = 10) -> str:
+        return await self._client.in_thread(lambda: self.stack(timeout), may_wait=True)
 
     def cancel(self) -> State:
         """Cancel the job and return its resulting state.

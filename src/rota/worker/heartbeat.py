@@ -34,6 +34,7 @@ from rota.worker.liveness import Liveness
 from rota.worker.outcome_watch import OutcomeWatch
 from rota.worker.registration import Registration
 from rota.worker.slots import Slots
+from rota.worker.stack_requests import StackRequests
 from rota.worker.waiting import WaitingSlots
 
 log = logging.getLogger("rota")
@@ -85,6 +86,7 @@ class Heartbeat:
         self._thread = primitives.thread("rota-heartbeat", self._serve)
         self._next_heartbeat_at = 0.0
         self._rescue_at = 0.0
+        self._stacks = StackRequests(store, app.now)
         self._waiting = WaitingSlots(slots)
         self._retired_as: str | None = None
         self.stepped_at = monotonic()
@@ -163,6 +165,7 @@ class Heartbeat:
             self._hooks.lost(notice)
         if rescue:
             self._rescue(now)
+        self._stacks.step(self._registration.id, list(self._slots.in_flight))
         self._stopping.wait(min(_BUSY_INTERVAL, self._interval, max(0.01, self._rescue_at - now)))
         if not self._stopping.is_set():
             for each in self._limit_changes:

@@ -6,6 +6,7 @@ import random
 import threading
 
 from rota.execution.history import FLUSH_INTERVAL, HistoryRecorder
+from rota.worker.usage import UsageMeter
 
 _STOP_TIMEOUT = 3.0
 """Seconds that a stop waits for the last flush."""
@@ -29,6 +30,7 @@ class HistoryFlusher:
             self._thread.join(_STOP_TIMEOUT)
 
     def _serve(self) -> None:
+        self._recorder.usage = UsageMeter().sample
         while not self._stopping:
             # The jitter keeps workers that started together from all sampling the depth at once.
             self._recorder.due.wait(FLUSH_INTERVAL * random.uniform(0.8, 1.0))  # noqa: S311  # not for security

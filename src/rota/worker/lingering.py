@@ -9,20 +9,17 @@ from __future__ import annotations
 import atexit
 import logging
 import os
-import sys
-from collections.abc import Iterator
 from contextvars import Context
-from types import FrameType
 
 from rota._utils.clock import SECOND, Micros, monotonic
 from rota.codec import message_of
 from rota.errors import StoreError
 from rota.execution.attempt import SHUTDOWN, Attempt
+from rota.execution.stacks import jobs_in_executors
 from rota.execution.starts import final_outcome
 from rota.model import Completion, Released, WorkerRow
 from rota.stores.base import Store
 from rota.tasks.app_protocol import App
-from rota.tasks.current_job import entered
 from rota.worker import primitives
 from rota.worker.dispatch.completer import Completer
 from rota.worker.hooks import HookThread
@@ -43,7 +40,7 @@ def outlives_stop(slots: Slots, attempt: Attempt) -> bool:
     """Return whether this ended attempt holds permits and its code is still running after a shutdown interrupted it."""
     if not (attempt.permits and attempt.interrupted and attempt.stop == SHUTDOWN):
         return False
-    return attempt in slots.outliving or (attempt.task.on_loop and attempt.job.id in _jobs_in_threads())
+    return attempt in slots.outliving or (attempt.task.on_loop and attempt.job.id in jobs_in_executors())
 
 
 class PermitKeeper:
@@ -145,20 +142,3 @@ def release_lingering() -> None:
     """Release all lingering jobs, because the process is about to exit. Their attempts then do not count."""
     for keeper in list(_keepers):
         keeper.release_now()
-
-
-def _jobs_in_threads() -> set[str]:
-    """Return the ids of the jobs for which a thread is working in `asyncio.to_thread`, which cancellation does not stop."""
-    contexts = (context for frame in sys._current_frames().values() for context in _executor_contexts(frame))
-    return {job.id for context in contexts if (job := entered(context)) is not None}
-
-
-def _executor_contexts(frame: FrameType | None) -> Iterator[Context]:
-    """Yield the contexts in which an executor's thread runs a call. `to_thread` submits `partial(context.run, …)`."""
-    while frame is not None:
-        if frame.f_code.co_name == "run" and frame.f_globals.get("__name__") == "concurrent.futures.thread":
-            names = frame.f_locals
-            call = names.get("fn") or getattr(names.get("self"), "fn", None)  # a local from Python 3.14 on
-            if isinstance(context := getattr(getattr(call, "func", call), "__self__", None), Context):
-                yield context
-        frame = frame.f_back

@@ -1,4 +1,4 @@
-"""The job list and the page of one job."""
+"""The job list."""
 
 from __future__ import annotations
 
@@ -10,30 +10,19 @@ from werkzeug.wrappers import Response
 from rota._utils.clock import monotonic
 from rota._utils.ids import is_id
 from rota.admin import Search, SearchPage, search_jobs
-from rota.admin.arguments import can_edit
-from rota.admin.explain import explanation
-from rota.admin.graph import graph_of
 from rota.admin.search import is_retrying
-from rota.admin.waits import MAX_WARNINGS, marks_of, steps_of
-from rota.codec.previews import Cut
 from rota.dashboard import forms
-from rota.dashboard.formats import MAX_JSON
-from rota.dashboard.graph import draw, progress_of
+from rota.dashboard.graph import progress_of
 from rota.dashboard.page import Page
 from rota.errors import ConfigError
 from rota.model import TRANSITIONS, State, Transition
-from rota.rules.dependencies import cancelled_by
 from rota.stores.fallback import extended
-from rota.stores.previews import cut_job, previews
-from rota.tasks.job import not_found
-from rota.tasks.metadata import POSITIONAL_NAME, SCHEDULE_NAME, schedule_of
+from rota.stores.previews import previews
 
 PAGE_SIZE = 50
 SEARCH_SECONDS = 0.12
 """How long a request that continues a search or a count keeps starting new steps."""
 ACTIONS = (Transition.RETRY, Transition.EDIT, Transition.CANCEL, Transition.DELETE)
-_MAX_ATTEMPTS = 50
-"""The most attempts in a timeline. A job that snoozes can have thousands."""
 
 
 def index(page: Page) -> Response:
@@ -98,45 +87,6 @@ def _search(page: Page, search: Search, before: str | None, oldest_first: bool) 
         jobs, scanned, before = jobs + step.jobs, scanned + step.scanned, step.before
         if not step.truncated or monotonic() >= deadline:
             return SearchPage(jobs, scanned, before, step.truncated)
-
-
-def show(page: Page, id: str) -> Response:
-    found = extended(page.store).job_detail(id) if is_id(id) else None
-    if found is None:
-        raise not_found(id)
-    job = cut_job(found, MAX_JSON)
-    attempts, omitted = extended(page.store).last_attempts(id, _MAX_ATTEMPTS)
-    explained = explanation(page.store, page.app.limit_registry, job, page.app.now())
-    graph = graph_of(page.store, job)
-    steps, earlier_steps = steps_of(page.store, job)
-    around = [] if graph is None else [member.row for row in graph.rows for node in row for member in node.members]
-    context = job.context and page.site.redactor.payload(job.context)
-    if isinstance(context, dict):
-        context.pop(SCHEDULE_NAME, None)
-        context.pop(POSITIONAL_NAME, None)
-    return page.render(
-        "job.html",
-        job=job,
-        retrying=is_retrying(job, attempts[-1].failure.type if attempts and attempts[-1].failure else None),
-        context=context,
-        editable=can_edit(job, page.site.redactor),
-        workers=page.worker_labels([job.worker, *(attempt.worker for attempt in attempts)]),
-        run=schedule_of(page.job(id).context if isinstance(job.context, Cut) else job.context),
-        explanation=explained,
-        attempts=attempts,
-        omitted=omitted,
-        progress=progress_of(job),
-        # A retry skips neither a dependency nor a sleep.
-        actions=[action for action in actions_for([job.state]) if not (explained.wait and action is Transition.RETRY)],
-        graph=graph and draw(graph),
-        steps=steps,
-        earlier_steps=earlier_steps,
-        marks=marks_of(page.store, job),
-        is_cut=lambda text: isinstance(text, Cut),
-        max_json=MAX_JSON,
-        max_warnings=MAX_WARNINGS,
-        revives=job.state in (State.FAILED, State.CANCELLED) and any(row and cancelled_by(row) == id for row in around),
-    )
 
 
 def actions_for(states: Iterable[State]) -> list[Transition]:

@@ -34,6 +34,7 @@ from rota.model import (
     Waiting,
 )
 from rota.model.queries import FailedJob, UnfinishedCount
+from rota.model.signal_waits import SignalWait
 from rota.model.workflows import Restart
 from rota.rules.admission import Costs
 from rota.rules.limit_partitions import Partition
@@ -395,6 +396,10 @@ class ExtendedStore(Store, HistoryStore, SignalStore, Protocol):
 
         There it replaces a rejected signal, whose mark is deleted, or a timeout whose error was not caught.
         """
+        ...
+
+    def signal_waits(self, limit: int) -> list[SignalWait]:
+        """Return up to `limit` waits of scheduled jobs for signals that have not come, the longest first."""
         ...
 
     def early_signal_bytes(self, job: str, name: str) -> int | None:

@@ -62,6 +62,7 @@ from rota.model import (
     WorkerRow,
 )
 from rota.model.queries import FailedJob, UnfinishedCount
+from rota.model.signal_waits import SignalWait
 from rota.model.workflows import Restart
 from rota.rules.admission import Costs
 from rota.rules.limit_partitions import Partition
@@ -451,6 +452,9 @@ class RedisStore:
 
     def keep_signal(self, job: str, name: str, value: str, now: Micros | None = None) -> bool:
         return workflows.signal(self._ready(), job, name, value, now, keep=True)
+
+    def signal_waits(self, limit: int) -> list[SignalWait]:
+        return workflows.signal_waits(self._ready(), limit)
 
     def early_signal_bytes(self, job: str, name: str) -> int | None:
         return workflows.early_signal_bytes(self._ready(), job, name)

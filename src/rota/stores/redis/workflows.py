@@ -10,6 +10,7 @@ from msgspec import msgpack
 
 from rota._utils.clock import Micros
 from rota.model import Count, ExportedJob, KeptOutcome, Link, NewJob, State, Waiting
+from rota.model.signal_waits import SignalWait
 from rota.rules.dependencies import KEEPS_SIGNALS, signal_refused, uncounted
 from rota.rules.steps import STREAM, split_name
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
@@ -225,3 +226,7 @@ def _read_links(client: Client, job: str, places: Iterable[tuple[str, int]], ste
                     shared = client.send(b"HGET", client.key(f"kept:{parent}"), result[0].encode())
                     result, reason = (shared.decode(), None) if isinstance(shared, bytes) else (None, "its result was deleted")
                 yield Link(job, name, n, parent and canonical_id(parent), strict, output, outcome, result, reason)
+
+
+def signal_waits(client: Client, limit: int) -> list[SignalWait]:
+    raise NotImplementedError

@@ -11,12 +11,14 @@ from msgspec import DecodeError, json
 from rota._utils.clock import Micros
 from rota._utils.ids import new_id
 from rota.model import Depth, HistoryRange, HistoryRow
+from rota.model.history import Usage
 from rota.rules.history import (
     HOUR,
     INDEX,
     PENDING,
     RESUMED,
     RETENTION,
+    USAGE,
     VERSION,
     Batch,
     Cell,
@@ -84,6 +86,8 @@ def roll_up_pending(store: HistoryStore, depths: Mapping[str, Depth] | None, now
     if floor(last_rollup_in(rows), HOUR) != floor(now, HOUR):
         index, expired = expire(index, now)
         old = [position for position, (_, at) in decoded(rows, RESUMED, tuple[str, int]) if at < now - RETENTION[HOUR]]
+        reports = decoded(store.read_history([HistoryRange(USAGE)], now)[1], USAGE, Usage)
+        delete += [HistoryRange(USAGE, position, position) for position, usage in reports if usage.at < now - HOUR]
         delete += [*expired, *(HistoryRange(RESUMED, position, position) for position in old)]
     points = {
         (series_name(step, scope), at): cell

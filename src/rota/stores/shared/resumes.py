@@ -4,14 +4,13 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Iterable
-from hashlib import blake2b
 
 from msgspec import json
 
 from rota._utils.clock import Micros
 from rota.errors import StoreError, StoreUnavailable
 from rota.model import HistoryRange, HistoryRow, PauseRow
-from rota.rules.history import RESUMED
+from rota.rules.history import RESUMED, position_of
 from rota.stores.base import Store
 from rota.stores.shared.history import decoded, history_of
 
@@ -49,7 +48,7 @@ def record_resume(store: Store, queue: str, now: Micros | None) -> None:
     pause = None if history is None else next((pause for pause in store.pauses() if pause.queue == queue), None)
     if history is None or pause is None:
         return
-    position = int.from_bytes(blake2b(queue.encode(), digest_size=6).digest(), "big")  # one row for each queue
+    position = position_of(queue)
     try:
         present, _ = history.read_history([], now)
         at = present if pause.until is None else min(present, pause.until)

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 
 from rota._utils.clock import Micros
 from rota.model import Link, State
+from rota.model.signal_waits import SignalWait
 from rota.rules.dependencies import CAUGHT, KEEPS_SIGNALS, signal_refused
 from rota.rules.steps import REJECTED, SIGNAL, split_name, stored_name
 from rota.stores.base.dialect import Call, Steps
@@ -69,3 +70,7 @@ def add_links(run: Run, worker: str, job: str, claim: int, links: Sequence[Link]
 
 def add_links_call(job: str, links: Sequence[Link]) -> Call:
     return "add_links", {"job_id": job, "entries": as_json([(link.name, link.n, link.outcome, link.result) for link in links])}
+
+
+def waits_steps(limit: int) -> Steps[list[SignalWait]]:
+    raise NotImplementedError

@@ -63,6 +63,7 @@ from rota.model import (
     WorkerRow,
 )
 from rota.model.queries import MAX_ERROR_LENGTH, FailedJob, UnfinishedCount
+from rota.model.signal_waits import SignalWait
 from rota.model.workflows import Restart
 from rota.rules import dependencies
 from rota.rules.admission import Costs
@@ -468,6 +469,9 @@ class SqlStore:
         return self._database.transaction(
             lambda run: run_steps(run, signals.signal_steps(job, name, value, now, may_lock=True, keep=True))
         )
+
+    def signal_waits(self, limit: int) -> list[SignalWait]:
+        return run_steps(self._database.read, signals.waits_steps(limit))
 
     def early_signal_bytes(self, job: str, name: str) -> int | None:
         return run_steps(self._database.read, signals.early_bytes_steps(job, name))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from itertools import chain
 from typing import Any, TypeVar
 
@@ -12,11 +12,13 @@ from rota.app import Rota
 from rota.cli.params import comma_separated
 from rota.errors import ConfigError, JobNotFound
 from rota.model import Filter, State
+from rota.stores.base import Feature, supports
+from rota.stores.fallback import extended
 from rota.stores.previews import previews
 
 F = TypeVar("F", bound=Callable[..., Any])
 _SUFFIX_SEARCH_LIMIT = 2_000
-"""Number of most recent jobs that are searched for an id suffix."""
+"""Number of most recent jobs that are searched for an id suffix before all others are."""
 _ID_LENGTH = 36
 """Length of a full job id."""
 
@@ -83,15 +85,27 @@ def _filters_of(ctx: click.Context) -> dict[str, Any]:
 
 
 def resolve_id(app: Rota, id: str) -> str:
-    """Return a full job id. A suffix, as shown in log lines, is looked up among the most recent jobs."""
-    suffix = id.strip().lower()
+    """Return a full job id. A suffix, as shown in log lines, is looked up among the most recent jobs first."""
+    suffix = id.strip().strip("[],").lower()
     if len(suffix) >= _ID_LENGTH:
         return suffix
     if len(suffix) < 4:
         raise ConfigError(f"{id!r} is too short to identify a job: give at least the last four characters of its id")
-    found = [job.id for job in previews(app.store).find(Filter(), _SUFFIX_SEARCH_LIMIT) if job.id.endswith(suffix)]
+    newest = previews(app.store).find(Filter(), _SUFFIX_SEARCH_LIMIT)
+    found = [job.id for job in newest if job.id.endswith(suffix)]
+    if not found and len(newest) == _SUFFIX_SEARCH_LIMIT:
+        found = [each for each in _older_ids(app, newest[-1].id) if each.endswith(suffix)]
     if not found:
-        raise JobNotFound(f"no id among the newest {_SUFFIX_SEARCH_LIMIT} jobs ends in {id!r}: give the full id")
+        raise JobNotFound(f"no job has an id that ends in {id!r}: it was deleted, or pruned after its retention period")
     if len(found) > 1:
         raise ConfigError(f"{len(found)} jobs have an id that ends in {id!r}: {', '.join(found[:5])}")
     return found[0]
+
+
+def _older_ids(app: Rota, before: str) -> Iterator[str]:
+    if supports(app.store, Feature.SCAN):  # reads only the ids
+        yield from (id for id, _ in extended(app.store).scan(Filter(), before))
+        return
+    while rows := app.store.find(Filter(), _SUFFIX_SEARCH_LIMIT, before):
+        yield from (row.id for row in rows)
+        before = rows[-1].id

@@ -10,9 +10,11 @@ import click
 from msgspec.structs import replace
 
 from rota._utils.clock import SECOND, Micros
+from rota.admin.audit import records_of_job
 from rota.admin.jobs import find, where
 from rota.admin.records import (
     attempt_record,
+    audit_record,
     decode_payload,
     iso_timestamp,
     job_record,
@@ -27,7 +29,10 @@ from rota.app import Rota
 from rota.cli.commands.jobs import change
 from rota.cli.commands.jobs.explain import explain
 from rota.cli.commands.jobs.filters import filter_options, resolve_id
+from rota.cli.commands.jobs.logs import logs
 from rota.cli.commands.jobs.signal import signal
+from rota.cli.commands.jobs.stack import stack
+from rota.cli.commands.jobs.wait import wait
 from rota.cli.loader.options import app_or_url_options, current_time, open_existing_app, target_arguments
 from rota.cli.output.console import echo, styled
 from rota.cli.output.humanize import COLOURS, elapsed, job_timing, plural, short_id
@@ -179,13 +184,14 @@ def show(ctx: click.Context, id: str, as_json: bool) -> None:
     row, attempts = job.row, job.attempts()
     parents, links, predecessor = parents_of(app.store, row)
     steps, earlier = steps_of(app.store, row, whole=as_json)
-    marks = marks_of(app.store, row)
+    marks, changes = marks_of(app.store, row), records_of_job(app.store, row.id)
     if as_json:
         workflow = {
             "parents": waiting_record(parents),
             "steps": [step_record(each) for each in steps],
             "expects": {name: str(kind) for name, kind in marks.expected.items()},
             "warnings": marks.warnings,
+            "changes": [audit_record(each) for each in changes],
         }
         write_json(job_record(row) | {"attempts": [attempt_record(each) for each in attempts]} | workflow)
         return
@@ -194,6 +200,8 @@ def show(ctx: click.Context, id: str, as_json: bool) -> None:
     _print_job(shown, marks.warnings, names, current_time(app), target_arguments(ctx))
     _print_parents(shown, parents, links, predecessor)
     _print_steps(steps, earlier, marks)
+    for index, record in enumerate(changes):
+        _print_field("" if index else "changes", f"{iso_timestamp(record.at)}  {record.user} {record.description}")
     for each in attempts:
         _print_attempt(each, names)
 
@@ -351,6 +359,6 @@ def _print_attempt(row: AttemptRow, names: Mapping[str, str]) -> None:
         echo(f"  {line}")
 
 
-jobs.add_command(explain)
-jobs.add_command(signal)
+for _command in (explain, logs, stack, wait, signal):
+    jobs.add_command(_command)
 change.add_to(jobs)

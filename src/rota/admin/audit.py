@@ -1,0 +1,161 @@
+"""The audit log: who changed what, from the dashboard or the command line. It is part of the history.
+
+A record is a row of `AUDIT`, at its time. The ends of its jobs' ids are spread over `AUDIT_JOBS` at the same position, so that
+a job's page reads only a part of them. `AUDIT_SUBJECTS` has a copy of the last record of each limit and schedule.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from itertools import islice
+
+from msgspec import Struct, json
+from msgspec.structs import replace
+
+from rota._utils.clock import SECOND, Micros
+from rota._utils.ids import is_id
+from rota.codec.text import clean, one_line
+from rota.codec.values import brief
+from rota.errors import ConfigError, StoreError
+from rota.model import HistoryRange, HistoryRow
+from rota.rules.history import AUDIT, AUDIT_JOBS, AUDIT_SUBJECTS, HOUR, RETENTION, position_of
+from rota.stores.base import HistoryStore, Store
+from rota.stores.fallback import extended
+from rota.stores.shared.history import decoded, history_of
+
+MAX_LINKED = 100_000
+"""The most jobs whose timelines show one change."""
+_KEPT = RETENTION[HOUR]
+_TAIL = 12
+"""How many characters at the end of an id identify a job here. They are random."""
+_MAX_NAMED = 5
+
+
+class AuditRecord(Struct, frozen=True, omit_defaults=True):
+    """A change by an operator, as `Rota.audit_log` returns it."""
+
+    at: Micros
+    """When it was made. No two records have the same time."""
+    user: str
+    source: str
+    """`dashboard` or `command line`."""
+    action: str
+    """A verb, such as `retry`, `delete`, `pause` or `override`."""
+    description: str
+    jobs: int = 0
+    """How many jobs it changed."""
+    ids: tuple[str, ...] = ()
+    """The ids of the first five of them."""
+    subject: str = ""
+    """The limit or schedule that it changed."""
+
+
+def limit_subject(name: str) -> str:
+    return f"limit {name}"
+
+
+def schedule_subject(task: str, name: str) -> str:
+    return f"schedule {name} of {task}"
+
+
+def record(
+    store: Store,
+    user: str,
+    source: str,
+    action: str,
+    description: str,
+    now: Micros | None,
+    *,
+    ids: Sequence[str] = (),
+    subject: str = "",
+    continues: Micros | None = None,
+) -> Micros | None:
+    """Record a change, and return its time, or `None` if the store keeps no history. Raises `StoreError`.
+
+    `continues` is the time of a record of the same user and action, which then counts these jobs too.
+    """
+    if (history := history_of(store)) is None:
+        return None
+    at, _ = history.read_history([], now)
+    user, description = clean(one_line(user), 200), clean(one_line(description), 1_000)
+    new = AuditRecord(at, user, source, action, description, len(ids), tuple(ids[:_MAX_NAMED]), subject)
+    if continues is not None and _extend(history, replace(new, at=continues), ids):
+        return continues
+    expired = [HistoryRange(series, 0, max(0, at - _KEPT)) for series in (AUDIT, *_by_shard(ids[:MAX_LINKED]))]
+    while not history.swap_history(None, _row(new), expired, _index_rows(new, _by_shard(ids[:MAX_LINKED]))):
+        new = replace(new, at=new.at + 1)
+    return new.at
+
+
+def _extend(history: HistoryStore, new: AuditRecord, ids: Sequence[str]) -> bool:
+    at = new.at
+    _, rows = history.read_history([HistoryRange(AUDIT, at, at)])
+    old = next((each for _, each in decoded(rows, AUDIT, AuditRecord)), None)
+    if old is None or (old.user, old.source, old.action) != (new.user, new.source, new.action):
+        return False
+    shards = _by_shard(ids[: max(0, MAX_LINKED - old.jobs)])
+    for row in history.read_history([HistoryRange(series, at, at) for series in shards])[1]:
+        shards[row.series] += json.decode(row.data)
+    merged = replace(new, jobs=old.jobs + new.jobs, ids=(*old.ids, *new.ids)[:_MAX_NAMED])
+    return history.swap_history(rows[0].data, _row(merged), [], _index_rows(merged, shards))
+
+
+def _row(record: AuditRecord) -> HistoryRow:
+    return HistoryRow(AUDIT, record.at, json.encode(record).decode())
+
+
+def _index_rows(record: AuditRecord, shards: dict[str, list[str]]) -> list[HistoryRow]:
+    rows = [HistoryRow(series, record.at, json.encode(tails).decode()) for series, tails in shards.items()]
+    return [*rows, HistoryRow(AUDIT_SUBJECTS, position_of(record.subject), _row(record).data)] if record.subject else rows
+
+
+def _by_shard(ids: Iterable[str]) -> dict[str, list[str]]:
+    shards: dict[str, list[str]] = {}
+    for id in ids:
+        shards.setdefault(AUDIT_JOBS[int(id[-2:], 16) % len(AUDIT_JOBS)], []).append(id[-_TAIL:])
+    return shards
+
+
+def records(store: Store, limit: int, before: Micros | None, now: Micros | None, job: str | None = None) -> list[AuditRecord]:
+    """Return up to `limit` records that are older than `before`, newest first."""
+    if isinstance(limit, bool) or not isinstance(limit, int) or limit < 1:
+        raise ConfigError(f"limit={brief(limit)}: pass a whole number from 1 up")
+    if before is not None and (isinstance(before, bool) or not isinstance(before, int)):
+        raise ConfigError(f"before={brief(before)}: pass the `at` of the last record of the previous page")
+    history = extended(store, needs="read_history")
+    if job is not None:
+        if not is_id(job):
+            raise ConfigError(f"job={brief(job)}: pass a job's full id")
+        return [each for each in records_of_job(store, job, MAX_LINKED)[::-1] if before is None or each.at < before][:limit]
+    present, _ = history.read_history([], now)
+    first, latest = max(0, present - _KEPT), present + HOUR
+    last, span = latest if before is None else min(before - 1, latest), 10 * SECOND
+    found: list[AuditRecord] = []
+    while last >= first and len(found) < limit:  # a read has no limit, so ever longer periods are read
+        start = max(first, min(last, present) - span)
+        _, rows = history.read_history([HistoryRange(AUDIT, start, last)], now)
+        found += sorted((each for _, each in decoded(rows, AUDIT, AuditRecord)), key=lambda each: -each.at)
+        last, span = start - 1, span * 6
+    return found[:limit]
+
+
+def records_of_job(store: Store, id: str, limit: int = 50) -> list[AuditRecord]:
+    """Return the last records that concern a job, oldest first. The job may have been deleted."""
+    [series] = _by_shard([id])
+    rows = _read(store, [HistoryRange(series)])
+    times = islice(sorted((row.position for row in rows if f'"{id[-_TAIL:]}"' in row.data), reverse=True), limit)
+    found = decoded(_read(store, [HistoryRange(AUDIT, at, at) for at in times]), AUDIT, AuditRecord)
+    return sorted((each for _, each in found), key=lambda each: each.at)
+
+
+def last_records(store: Store, subjects: Iterable[str]) -> dict[str, AuditRecord]:
+    """Return the last record of those of these limits and schedules that have one, however old."""
+    rows = _read(store, [HistoryRange(AUDIT_SUBJECTS, at, at) for at in set(map(position_of, subjects))])
+    return {each.subject: each for _, each in decoded(rows, AUDIT_SUBJECTS, AuditRecord)}
+
+
+def _read(store: Store, ranges: Sequence[HistoryRange]) -> list[HistoryRow]:
+    try:
+        return history.read_history(ranges)[1] if ranges and (history := history_of(store)) is not None else []
+    except StoreError:  # a database role may lack the grant
+        return []

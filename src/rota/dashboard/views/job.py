@@ -1,0 +1,89 @@
+"""The page of one job."""
+
+from __future__ import annotations
+
+from werkzeug.utils import redirect
+from werkzeug.wrappers import Response
+
+from rota._utils.ids import is_id
+from rota.admin.arguments import can_edit
+from rota.admin.audit import records_of_job
+from rota.admin.explain import explanation
+from rota.admin.graph import graph_of
+from rota.admin.search import is_retrying
+from rota.admin.stacks import fetch_stack, last_stack
+from rota.admin.waits import MAX_WARNINGS, marks_of, steps_of
+from rota.codec.previews import Cut
+from rota.dashboard.formats import MAX_JSON, utc
+from rota.dashboard.graph import draw, progress_of
+from rota.dashboard.page import Page
+from rota.dashboard.views.jobs import actions_for
+from rota.errors import JobNotFound, MoveRefused, WaitTimeout
+from rota.model import State, Transition
+from rota.rules.dependencies import cancelled_by
+from rota.stores.fallback import extended
+from rota.stores.previews import cut_job
+from rota.tasks.job import not_found
+from rota.tasks.metadata import POSITIONAL_NAME, SCHEDULE_NAME, schedule_of
+
+_MAX_ATTEMPTS = 50
+"""The most attempts in a timeline. A job that snoozes can have thousands."""
+_STACK_TIMEOUT = 5.0
+
+
+def show(page: Page, id: str) -> Response:
+    found = extended(page.store).job_detail(id) if is_id(id) else None
+    if found is None:
+        raise _not_found(page, id)
+    job = cut_job(found, MAX_JSON)
+    attempts, omitted = extended(page.store).last_attempts(id, _MAX_ATTEMPTS)
+    explained = explanation(page.store, page.app.limit_registry, job, page.app.now())
+    graph = graph_of(page.store, job)
+    steps, earlier_steps = steps_of(page.store, job)
+    around = [] if graph is None else [member.row for row in graph.rows for node in row for member in node.members]
+    context = job.context and page.site.redactor.payload(job.context)
+    if isinstance(context, dict):
+        context.pop(SCHEDULE_NAME, None)
+        context.pop(POSITIONAL_NAME, None)
+    return page.render(
+        "job.html",
+        job=job,
+        retrying=is_retrying(job, attempts[-1].failure.type if attempts and attempts[-1].failure else None),
+        context=context,
+        editable=can_edit(job, page.site.redactor),
+        workers=page.worker_labels([job.worker, *(attempt.worker for attempt in attempts)]),
+        run=schedule_of(page.job(id).context if isinstance(job.context, Cut) else job.context),
+        explanation=explained,
+        attempts=attempts,
+        omitted=omitted,
+        changes=records_of_job(page.store, id),
+        stack=last_stack(page.store, job),
+        progress=progress_of(job),
+        # A retry skips neither a dependency nor a sleep.
+        actions=[action for action in actions_for([job.state]) if not (explained.wait and action is Transition.RETRY)],
+        graph=graph and draw(graph),
+        steps=steps,
+        earlier_steps=earlier_steps,
+        marks=marks_of(page.store, job),
+        is_cut=lambda text: isinstance(text, Cut),
+        max_json=MAX_JSON,
+        max_warnings=MAX_WARNINGS,
+        revives=job.state in (State.FAILED, State.CANCELLED) and any(row and cancelled_by(row) == id for row in around),
+    )
+
+
+def stack(page: Page) -> Response:
+    """Ask the job's worker for its stack, which the job's page then shows."""
+    id = page.job(page.request.form["id"]).id
+    try:
+        fetch_stack(page.store, id, _STACK_TIMEOUT, page.app.now)
+    except (MoveRefused, WaitTimeout) as error:
+        return page.redirect(f"jobs/{id}", f"No stack: {error}.", succeeded=False)
+    return redirect(page.url(f"jobs/{id}"), 303)
+
+
+def _not_found(page: Page, id: str) -> JobNotFound:
+    last = records_of_job(page.store, id, 1) if is_id(id) else []
+    if last and last[0].action == Transition.DELETE:
+        return JobNotFound(f"job {id} was deleted by {last[0].user} at {utc(last[0].at)}")
+    return not_found(id)

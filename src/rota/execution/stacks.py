@@ -1,0 +1,75 @@
+"""Reads where a running task function is, from another thread. Local variables are never read into the text."""
+
+from __future__ import annotations
+
+import sys
+import threading
+from collections.abc import Iterator
+from contextvars import Context
+from types import FrameType
+from typing import Any
+
+from rota.codec.failures import format_stack
+from rota.tasks.current_job import entered
+
+_MAX_DEPTH = 10_000
+
+
+def stack_of(job: str, flow: object) -> str | None:
+    """Return the stack of the thread or asyncio task that runs a job, outermost call first, or `None` if it has ended."""
+    threads = {ident: _outermost_first(frame) for ident, frame in sys._current_frames().items()}
+    if isinstance(flow, threading.Thread):
+        frames = threads.get(flow.ident or 0, [])
+        # The thread may belong to the application, as in `drain`.
+        entry = [at for at, frame in enumerate(frames) if frame.f_globals.get("__name__") == "rota.execution.attempt"]
+        return format_stack(frames[entry[-1] :]) if entry else None
+    if not (frames := list(_awaiting(flow))):
+        return None
+    for calls in threads.values():
+        if frames[-1] in calls:  # the coroutine is not suspended, and may be blocking its loop
+            return format_stack(frames + calls[calls.index(frames[-1]) + 1 :])
+    parts = [format_stack(frames)]
+    for calls in threads.values():
+        for at, frame in enumerate(calls):
+            if job_in_executor(frame) == job:
+                parts.append(f"In a thread that it started:\n{format_stack(calls[at + 1 :])}")
+    return "\n".join(parts)
+
+
+def job_in_executor(frame: FrameType) -> str | None:
+    """Return the id of the job whose `asyncio.to_thread` this frame runs. That submits `partial(context.run, …)`."""
+    if frame.f_code.co_name != "run" or frame.f_globals.get("__name__") != "concurrent.futures.thread":
+        return None
+    names = frame.f_locals
+    call = names.get("fn") or getattr(names.get("self"), "fn", None)  # a local from Python 3.14 on
+    context = getattr(getattr(call, "func", call), "__self__", None)
+    job = entered(context) if isinstance(context, Context) else None
+    return None if job is None else job.id
+
+
+def jobs_in_executors() -> set[str]:
+    """Return the ids of the jobs for which a thread is working in `asyncio.to_thread`, which cancellation does not stop."""
+    frames = (frame for last in sys._current_frames().values() for frame in _outermost_first(last))
+    return {job for frame in frames if (job := job_in_executor(frame)) is not None}
+
+
+def _outermost_first(frame: FrameType | None) -> list[FrameType]:
+    frames = []
+    while frame is not None:
+        frames.append(frame)
+        frame = frame.f_back
+    return frames[::-1]
+
+
+def _awaiting(task: Any) -> Iterator[FrameType]:
+    """Yield the frames of a task's coroutines, and then those of a task that it awaits. `Task.get_stack` has only the first."""
+    for _ in range(_MAX_DEPTH):
+        if not hasattr(task, "get_coro"):
+            return
+        coroutine = task.get_coro()
+        while (frame := getattr(coroutine, "cr_frame", None) or getattr(coroutine, "gi_frame", None)) is not None:
+            yield frame
+            coroutine = getattr(coroutine, "cr_await", None) or getattr(coroutine, "gi_yieldfrom", None)
+        # asyncio has no public names for these before Python 3.14. Without them, the stack ends here.
+        task = getattr(task, "_fut_waiter", None)
+        task = next((child for child in getattr(task, "_children", ()) if not child.done()), task)

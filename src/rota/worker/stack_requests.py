@@ -1,0 +1,48 @@
+"""Replies to an operator's request for the stack of a running job."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable, Sequence
+
+from rota._utils.clock import SECOND, Micros, monotonic
+from rota.errors import StoreError, StoreUnavailable
+from rota.execution.attempt import Attempt
+from rota.stores.base import Store
+from rota.stores.shared import stacks
+from rota.stores.shared.history import history_of
+
+log = logging.getLogger("rota")
+
+_MIN_AGE: Micros = SECOND
+"""How long a job must have run before its worker looks for requests. A worker with only short jobs never does."""
+_INTERVAL = 0.9
+_ERROR_INTERVAL = 60.0
+
+
+class StackRequests:
+    """Used by the heartbeat thread."""
+
+    def __init__(self, store: Store, now: Callable[[], Micros | None]) -> None:
+        self._history = history_of(store)
+        self._now = now
+        self._next_at = 0.0
+        self._served: stacks.StackRequest | None = None
+
+    def step(self, worker: str, attempts: Sequence[Attempt]) -> None:
+        if self._history is None or monotonic() < self._next_at or not any(each.took >= _MIN_AGE for each in attempts):
+            return
+        self._next_at = monotonic() + _INTERVAL
+        try:
+            now, wanted = stacks.last_request(self._history, worker, self._now())
+            if wanted is None or wanted == self._served:
+                return
+            for attempt in attempts:
+                if attempt.job.id == wanted.job and attempt.ended is None and (text := attempt.current_stack()) is not None:
+                    stacks.reply(self._history, stacks.Stack(wanted.job, attempt.job.claim, now, text))
+                    self._served = wanted
+        except StoreUnavailable:
+            pass  # the heartbeat reports it
+        except StoreError as error:  # a full store, or a role without the grant
+            log.debug("cannot reply to requests for stacks: %s", error)
+            self._next_at = monotonic() + _ERROR_INTERVAL
