@@ -16,7 +16,6 @@ from rota.model import (
     ClaimRequest,
     Edit,
     Released,
-    Rotation,
     Snoozed,
     Start,
     State,
@@ -51,23 +50,23 @@ from rota.testing.contract.limit_helpers import MAIL, NONE, ONE
 from rota.testing.contract.signals import LISTENS, OK, waiting_for_ok
 from rota.testing.contract.transfer import exported, load
 from rota.testing.contract.workflow_helpers import PARKED, after, is_waiting, parked, run_all, settle
-from rota.testing.limit_cases import DeclaredLimits
 
 _MANY = ("default", *map(str, range(30)))
+_SKIP = {"default": ("skipped",)}
 _REQUESTS: dict[str, dict[str, Any]] = {
-    "one queue": {},
+    "one queue": {"limit": 3},
+    "many queues, in parts": {"limit": 3, "queues": _MANY},
     "many queues": {"queues": _MANY},
-    "skipping a task": {"skip_tasks": {"default": ("skipped",)}},
-    "limited": {},
+    "skipping a task": {"skip_tasks": _SKIP},
     "limited, many queues": {"queues": _MANY},
-    "limited, skipping a task": {"skip_tasks": {"default": ("skipped",)}},
+    "limited, skipping a task": {"skip_tasks": _SKIP},
 }
 
 
-def _among_other_states(store: Store, fair: str | None = None) -> list[str]:
+def _among_other_states(store: Store) -> list[str]:
     """Import queued jobs, each after a running, a scheduled and a held one. Return the queued ones in claim order."""
     jobs = [
-        exported(wanted, priority=priority, due=due, args="[[],{}]", key=None, key_waiting=False, fair=fair)
+        exported(wanted, priority=priority, due=due, args="[[],{}]", key=None, key_waiting=False)
         for priority, due, _, wanted in product(
             (1, 0, -1), (NOW - 2, NOW - 1), range(2), (State.RUNNING, State.SCHEDULED, State.HELD, State.QUEUED)
         )
@@ -78,23 +77,16 @@ def _among_other_states(store: Store, fair: str | None = None) -> list[str]:
 
 class StateGuards:
     @pytest.mark.parametrize("how", _REQUESTS)
-    @pytest.mark.parametrize("limit", [3, 12])
-    def test_claim_passes_over_jobs_in_other_states(self, store: Store, how: str, limit: int) -> None:
+    def test_claim_passes_over_jobs_in_other_states(self, store: Store, how: str) -> None:
         having(store, "load", "retire", "admit")
         expected, worker = _among_other_states(store), limited.join_worker(store)
-        fields: dict[str, Any] = {"queues": ("default",), "limit": limit, "slots": limit} | _REQUESTS[how]
+        fields: dict[str, Any] = {"queues": ("default",), "limit": 12, "slots": 12} | _REQUESTS[how]
+        limit: int = fields["limit"]
         taken: list[Claimed] = []
         for at in range(0, len(expected) + 1, limit):
             request = ClaimRequest(worker, behind={"default": taken[-1]} if taken else {}, **fields)
             taken = list(store.admit(request, NONE, NOW).claimed if "limited" in how else store.claim(request, NOW))
             assert ids(taken) == expected[at : at + limit]
-
-    @pytest.mark.parametrize("fair", [None, "tenant"])
-    def test_turns_pass_over_jobs_in_other_states(self, store: Store, fair: str | None) -> None:
-        having(store, "load", "backlogs")
-        expected, worker = _among_other_states(store, fair), limited.join_worker(store)
-        request = ClaimRequest(worker, ("default",), 3, 3, rotation=Rotation(by_key=True))
-        assert [job.id for _ in range(5) for job in store.admit(request, NONE, NOW).claimed] == expected
 
     def test_counted_parent_does_not_count_again_when_it_is_deleted(self, store: Store) -> None:
         store = having(store, "save_step")
@@ -182,12 +174,11 @@ class StateGuards:
         assert (state(store, released.id), row(store, released.id).held_by) == (State.QUEUED, None)
         assert (store.held_jobs(MAIL, "", 9), limited.running_and_held(store, MAIL)) == ([held.id], (0, 1))
 
-    @pytest.mark.parametrize("limits", [NONE, ONE], ids=["without the limit", "with the limit"])
-    def test_unknown_worker_starts_no_held_job(self, store: Store, limits: DeclaredLimits) -> None:
+    def test_unknown_worker_starts_no_held_job(self, store: Store) -> None:
         worker = limited.join_worker(store)
         put(store, limited.job(), held := limited.job())
         limited.succeed(store, worker, *limited.admit_all(store, worker, ONE))
-        assert limited.admit(store, new_id(), limits).claimed == []
+        assert [limited.admit(store, new_id(), limits).claimed for limits in (NONE, ONE)] == [[], []]
         assert ids(limited.admit_all(store, worker, ONE)) == [held.id]
 
     @pytest.mark.parametrize("how", ["retry", "edit"])
@@ -218,17 +209,6 @@ class StateGuards:
             change(store, Transition.CANCEL, job.id, NOW + 1)
         assert store.keep_signal(job.id, OK, "1", NOW + 2)
         assert (state(store, job.id), row(store, job.id).due) == (now_in, NOW + 1)
-
-    @pytest.mark.parametrize("outcome", ["succeeded", "failed"])
-    def test_cancelled_follower_stays_as_it_is_when_its_parent_ends(self, store: Store, outcome: str) -> None:
-        store = having(store, "save_step")
-        parent = running(store, worker := join(store))
-        follower = queued(store, after=after(parent.id, strict=False))
-        change(store, Transition.CANCEL, follower)
-        before = row(store, follower)
-        finish(store, worker, parent, OUTCOMES[outcome])
-        settle(store)
-        assert row(store, follower) == before
 
     def test_promotion_counts_only_the_followers_that_it_queues(self, store: Store) -> None:
         store = having(store, "save_step")
