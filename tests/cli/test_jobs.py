@@ -115,7 +115,7 @@ def test_show_reports_what_a_job_carries_along(url: str, call: Call) -> None:
 
 def test_show_as_json_has_the_attempts_with_their_errors(shop: Shop, call: Call) -> None:
     told = call.json("jobs", "show", shop.refused[0].id)
-    assert set(told) == JOB | {"attempts", "parents", "steps", "expects", "warnings"}
+    assert set(told) == JOB | {"attempts", "parents", "steps", "expects", "warnings", "changes"}
     (attempt,) = told["attempts"]
     assert set(attempt) == {"attempt", "outcome", "ended_at", "took", "worker", "error"}
     assert attempt["outcome"] == "failed"
@@ -163,7 +163,7 @@ def test_the_end_of_an_id_is_enough(shop: Shop, call: Call) -> None:
 
 
 def test_an_unknown_id_is_refused_in_one_line(shop: Shop, call: Call) -> None:
-    for id, said in (("0198c0de-0000-7000-8000-000000000000", "no job"), ("zzzzzz", "give the full id"), ("a", "too short")):
+    for id, said in (("0198c0de-0000-7000-8000-000000000000", "no job"), ("zzzzzz", "no job has an id that ends in"), ("a", "too short")):
         result = call.result("jobs", "show", id)
         assert result.exit_code == 1
         assert said in result.stderr

@@ -79,7 +79,7 @@ def test_with_the_app_their_sizes_are_known(limited: list[Job[Any]], coded: list
 def test_limits_as_json_have_the_documented_fields(limited: list[Job[Any]], coded: list[str], call: Call) -> None:
     told = call.json("limits", *coded)
     assert set(told) == {"limits", "more"}
-    assert set(told["limits"][1]) == ROOM
+    assert set(told["limits"][1]) == ROOM | {"set_by"}
     room = told["limits"][1]
     assert (room["name"], room["key"], room["size"], room["held"], room["full"]) == ("partner", "a", "1/h", 2, True)
     wait = datetime.fromisoformat(room["opens_at"]) - datetime.fromisoformat(room["started_at"])

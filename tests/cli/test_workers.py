@@ -53,7 +53,7 @@ def test_workers_are_listed_with_the_jobs_that_they_run(url: str, call: Call) ->
     assert (running["id"], running["task"], running["progress"]["note"]) == (job.id, "shop.build", "pages")
     assert f"  worker     builder at {worker['host']} ({worker['id']})\n" in shown
     heads, row, _, job_heads, job_row = said
-    assert heads == ["WORKER", "HOST", "PID", "QUEUES", "JOBS", "SLOTS", "SINCE", "LEASE", "VERSION"]
+    assert heads == ["WORKER", "HOST", "PID", "QUEUES", "JOBS", "SLOTS", "SINCE", "LEASE", "VERSION", "MEMORY", "CPU"]
     assert (row[0], row[3:6]) == ("builder", ["reports", "1", "3"])
     assert job_heads == ["JOB", "TASK", "WORKER", "ATTEMPT", "FOR", "PROGRESS"]
     assert job_row[:4] == [job.id, "shop.build", "builder", "1/5"]

@@ -29,6 +29,14 @@ def tree_usage() -> tuple[int | None, float]:
     return memory, sum(os.times()[:4]) + sum(processes[pid][2] for pid in tree[1:])
 
 
+def format_size(size: int) -> str:
+    """
+    >>> format_size(45_600_000), format_size(2_340_000_000)
+    ('46 MB', '2.3 GB')
+    """
+    return f"{size / 1e9:.1f} GB" if size >= 999_500_000 else f"{size / 1e6:.0f} MB"
+
+
 def _from_proc() -> dict[int, tuple[int, int, float]]:
     """Return the parent, the resident bytes and the processor seconds of this process and its descendants, or of all."""
     processes = {}

@@ -6,19 +6,20 @@ a job's page reads only a part of them. `AUDIT_SUBJECTS` has a copy of the last 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from itertools import islice
 
 from msgspec import Struct, json
-from msgspec.structs import replace
+from msgspec.structs import asdict, replace
 
 from rota._utils.clock import SECOND, Micros
 from rota._utils.ids import is_id
 from rota.codec.text import clean, one_line
 from rota.codec.values import brief
 from rota.errors import ConfigError, StoreError
-from rota.model import HistoryRange, HistoryRow
+from rota.model import Edit, HistoryRange, HistoryRow, Transition
 from rota.rules.history import AUDIT, AUDIT_JOBS, AUDIT_SUBJECTS, HOUR, RETENTION, position_of
+from rota.rules.limit_status import LimitStatus
 from rota.stores.base import HistoryStore, Store
 from rota.stores.fallback import extended
 from rota.stores.shared.history import decoded, history_of
@@ -29,6 +30,9 @@ _KEPT = RETENTION[HOUR]
 _TAIL = 12
 """How many characters at the end of an id identify a job here. They are random."""
 _MAX_NAMED = 5
+_PASSING = ("edit", "run")
+"""The actions on a schedule that leave it paused."""
+_PAST = {Transition.RETRY: "retried", Transition.EDIT: "edited", Transition.CANCEL: "cancelled", Transition.DELETE: "deleted"}
 
 
 class AuditRecord(Struct, frozen=True, omit_defaults=True):
@@ -48,6 +52,8 @@ class AuditRecord(Struct, frozen=True, omit_defaults=True):
     """The ids of the first five of them."""
     subject: str = ""
     """The limit or schedule that it changed."""
+    value: str | None = None
+    """The size to which it set the limit."""
 
 
 def limit_subject(name: str) -> str:
@@ -56,6 +62,26 @@ def limit_subject(name: str) -> str:
 
 def schedule_subject(task: str, name: str) -> str:
     return f"schedule {name} of {task}"
+
+
+def describe_change(transition: Transition, edit: Edit | None, jobs: int, followers: int = 0) -> str:
+    """
+    >>> describe_change(Transition.RETRY, None, 1, 2)
+    'retried 1 job and 2 followers'
+    """
+    changes = "" if edit is None else f" to { {name: value for name, value in asdict(edit).items() if value is not None}!r}"
+    others = f" and {followers:,} follower{'' if followers == 1 else 's'}" if followers else ""
+    return f"{_PAST[transition]} {jobs:,} job{'' if jobs == 1 else 's'}{others}{changes}"
+
+
+def describe_filters(filters: Mapping[str, str | None]) -> str:
+    """Return the end of a bulk change's description. The text of a search, `q`, is left out: it may be a secret argument.
+
+    >>> describe_filters({"state": "failed", "queue": None, "q": "token=abc"})
+    ' matching state=failed and a search'
+    """
+    parts = ["a search" if name == "q" else f"{name}={value}" for name, value in filters.items() if value]
+    return f" matching {' and '.join(parts)}" if parts else ""
 
 
 def record(
@@ -67,19 +93,24 @@ def record(
     now: Micros | None,
     *,
     ids: Sequence[str] = (),
+    jobs: int | None = None,
     subject: str = "",
+    value: str | None = None,
     continues: Micros | None = None,
 ) -> Micros | None:
     """Record a change, and return its time, or `None` if the store keeps no history. Raises `StoreError`.
 
+    `jobs` counts the changed jobs if their `ids` are unknown.
     `continues` is the time of a record of the same user and action, which then counts these jobs too.
     """
     if (history := history_of(store)) is None:
         return None
     at, _ = history.read_history([], now)
     user, description = clean(one_line(user), 200), clean(one_line(description), 1_000)
-    new = AuditRecord(at, user, source, action, description, len(ids), tuple(ids[:_MAX_NAMED]), subject)
-    if continues is not None and _extend(history, replace(new, at=continues), ids):
+    new = AuditRecord(
+        at, user, source, str(action), description, len(ids) if jobs is None else jobs, tuple(ids[:_MAX_NAMED]), subject, value
+    )
+    if continues is not None and 0 <= continues <= at + HOUR and _extend(history, replace(new, at=continues), ids):
         return continues
     expired = [HistoryRange(series, 0, max(0, at - _KEPT)) for series in (AUDIT, *_by_shard(ids[:MAX_LINKED]))]
     while not history.swap_history(None, _row(new), expired, _index_rows(new, _by_shard(ids[:MAX_LINKED]))):
@@ -106,7 +137,11 @@ def _row(record: AuditRecord) -> HistoryRow:
 
 def _index_rows(record: AuditRecord, shards: dict[str, list[str]]) -> list[HistoryRow]:
     rows = [HistoryRow(series, record.at, json.encode(tails).decode()) for series, tails in shards.items()]
-    return [*rows, HistoryRow(AUDIT_SUBJECTS, position_of(record.subject), _row(record).data)] if record.subject else rows
+    return (
+        [*rows, HistoryRow(AUDIT_SUBJECTS, position_of(record.subject), _row(record).data)]
+        if record.subject and record.action not in _PASSING
+        else rows
+    )
 
 
 def _by_shard(ids: Iterable[str]) -> dict[str, list[str]]:
@@ -148,10 +183,21 @@ def records_of_job(store: Store, id: str, limit: int = 50) -> list[AuditRecord]:
     return sorted((each for _, each in found), key=lambda each: each.at)
 
 
-def last_records(store: Store, subjects: Iterable[str]) -> dict[str, AuditRecord]:
-    """Return the last record of those of these limits and schedules that have one, however old."""
+def overrides_by(store: Store, limits: Iterable[LimitStatus]) -> dict[str, AuditRecord]:
+    """Return, by name, the records of the overrides in force that an operator has set."""
+    current = {limit_subject(limit.name): limit for limit in limits if limit.set}
+    return {current[each.subject].name: each for each in _last(store, current) if each.value == current[each.subject].set}
+
+
+def pauses_by(store: Store, schedules: Iterable[tuple[str, str]]) -> dict[tuple[str, str], AuditRecord]:
+    """Return, by task and name, the last change of these schedules by an operator, if it paused them."""
+    keys = {schedule_subject(*key): key for key in schedules}
+    return {keys[each.subject]: each for each in _last(store, keys) if each.action == "pause"}
+
+
+def _last(store: Store, subjects: Collection[str]) -> list[AuditRecord]:
     rows = _read(store, [HistoryRange(AUDIT_SUBJECTS, at, at) for at in set(map(position_of, subjects))])
-    return {each.subject: each for _, each in decoded(rows, AUDIT_SUBJECTS, AuditRecord)}
+    return [each for _, each in decoded(rows, AUDIT_SUBJECTS, AuditRecord) if each.subject in subjects]
 
 
 def _read(store: Store, ranges: Sequence[HistoryRange]) -> list[HistoryRow]:

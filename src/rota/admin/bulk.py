@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterator
+from collections.abc import Callable, Container, Iterator
 from functools import partial
 from itertools import chain
 
@@ -15,7 +15,7 @@ from rota.admin.redaction import Redactor
 from rota.admin.search import ArgsMatcher, Search, args_contain, search_jobs
 from rota.codec.values import brief
 from rota.errors import ConfigError
-from rota.model import Changed, Edit, JobRow, State, Transition
+from rota.model import FINAL, Changed, Edit, JobRow, State, Transition
 from rota.stores.base import Store
 
 
@@ -46,12 +46,14 @@ def change_matching(
     now: Micros | None = None,
     redactor: Redactor | None = None,
     followers: bool = False,
+    on_change: Callable[[list[Changed]], object] | None = None,
 ) -> BulkStep:
     """Retry, cancel, delete or edit the next 500 matching jobs at most, in one transaction.
 
     Jobs enqueued after `began` (see `count_jobs`) are spared, and so is a job that leaves the search's states during the step.
     The steps go from the newest job to the oldest, so a retried job that fails again is not retried twice. `kept` is
     `app.settings.kept`. With `followers`, a retry also revives the jobs that were cancelled because of these.
+    `on_change` receives the changes that were made.
 
     A retry that meets a job with a sequence or a dependency must go from the oldest job, and a job that gathers must be removed
     before its children. Such a step changes all the remaining jobs, in transactions of 500.
@@ -88,12 +90,14 @@ def change_matching(
     revived: list[Changed] = []
     if followers and transition is Transition.RETRY:
         results, revived = retry_with_followers(store, list(chain.from_iterable(batches)), now, states)
-        revived = [each for each in revived if was_applied(transition, each)]
+        revived = [each for each in revived if was_applied(transition, each, FINAL)]
     elif isinstance(action, Edit):
         results = [each for ids in batches for each in edit(store, due_together(action, began), ids, now, states)]
     else:
         results = [each for ids in batches for each in change(store, transition, ids, kept, now, states)]
-    changed = [each for each in results if was_applied(transition, each) and (not states or each.before in states)]
+    changed = [each for each in results if was_applied(transition, each, states)]
+    if on_change is not None:
+        on_change([*changed, *revived])
     stranded = (
         stranded_by(store, changed, [*changed, *revived] if followers else ()).jobs if transition is Transition.RETRY else 0
     )

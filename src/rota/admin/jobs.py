@@ -18,6 +18,7 @@ from rota.admin.restarts import having_step, retry_from_step
 from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import AFTER, TRANSITIONS, Changed, Edit, Filter, JobRow, RepairProgress, State, Transition
+from rota.model.states import WAITING
 from rota.rules.options import MAX_INT32, check_name
 from rota.rules.restarts import check_from_step
 from rota.stores.base import Store
@@ -261,11 +262,15 @@ def _in_batches(
 
 
 def _applied(transition: Transition, changed: Iterable[Changed], which: Where) -> list[Changed]:
-    return [each for each in changed if was_applied(transition, each) and (not which.states or each.before in which.states)]
+    return [each for each in changed if was_applied(transition, each, which.states)]
 
 
-def was_applied(transition: Transition, changed: Changed) -> bool:
-    """Return whether the transition was applied or, for a running job, requested."""
+def was_applied(transition: Transition, changed: Changed, only: Collection[State] = ()) -> bool:
+    """Return whether the transition was applied or, for a running job, requested. `only` is that of the change."""
+    if only and changed.before not in only:
+        return False
+    if transition is Transition.RETRY and changed.before in WAITING:  # it gets its attempts back, and may keep its state
+        return changed.refusal is None
     if transition is Transition.EDIT:
         return changed.before in TRANSITIONS[Transition.EDIT]
     return changed.after != changed.before or (transition is Transition.CANCEL and changed.before is State.RUNNING)

@@ -35,6 +35,7 @@ _MODULES = {
     "stats": "rota.cli.commands.stats:stats",
     "check": "rota.cli.commands.check:check",
     "metrics": "rota.cli.commands.metrics:metrics",
+    "audit": "rota.cli.commands.audit:audit",
     "purge": "rota.cli.commands.purge:purge",
     "migrate": "rota.cli.commands.migrate:migrate",
     "move": "rota.cli.commands.move:move",

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import logging
 from collections import Counter
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
@@ -19,7 +19,9 @@ from rota._utils.clock import Micros, machine_now
 from rota._utils.ids import is_id
 from rota._utils.version import __version__
 from rota.admin import Count, UnfinishedCount, finished_counts, unfinished_counts
+from rota.admin.audit import record
 from rota.admin.failures import MAX_FAILURES, FailingJobs, Failures, read_failures, read_retrying
+from rota.admin.jobs import BATCH_SIZE
 from rota.admin.queues import task_pauses
 from rota.admin.redaction import Redactor
 from rota.app import Rota
@@ -27,6 +29,7 @@ from rota.codec.text import clean, one_line
 from rota.dashboard import charts, formats
 from rota.dashboard.access import Access
 from rota.dashboard.urls import local_url, relative_root
+from rota.errors import StoreError
 from rota.model import JobRow, PauseRow, WorkerRow
 from rota.model.queries import FailedJob
 from rota.rules.health import FAILING_RATE
@@ -216,7 +219,39 @@ class Page:
         response.set_cookie(_FLASH_COOKIE, value, max_age=30, httponly=True, samesite="Strict")
         return response
 
-    def audit(self, action: str, description: str) -> None:
+    def audit(
+        self,
+        action: str,
+        description: str,
+        *,
+        ids: Sequence[str] = (),
+        subject: str = "",
+        value: str | None = None,
+        continues: Micros | None = None,
+    ) -> Micros | None:
+        """Add a change to the audit log, and return its time. See `rota.admin.audit.record`."""
+        user = (self.access and self.access.user) or f"an operator at {self.request.remote_addr or 'an unknown address'}"
+        unnamed = [id for id in ids if id not in description] if len(ids) <= BATCH_SIZE else []
+        self._log(action, f"{description}: {', '.join(unnamed)}" if unnamed else description)
+        try:
+            now = self.app.now()
+            return record(
+                self.store,
+                user,
+                "dashboard",
+                action,
+                description,
+                now,
+                ids=ids,
+                subject=subject,
+                value=value,
+                continues=continues,
+            )
+        except StoreError as error:
+            log.warning("the change was made, but is missing from the audit log: %s", error)
+            return None
+
+    def _log(self, action: str, description: str) -> None:
         """Log an action with its user. If logging is not configured, write it to the server's error stream."""
         user = None if self.access is None else self.access.user
         who = f"user {user!r}" if user else "an unnamed operator"

@@ -5,8 +5,10 @@ from __future__ import annotations
 import click
 
 from rota._utils.clock import Micros
+from rota.admin.audit import limit_subject, overrides_by
 from rota.admin.records import limit_record
 from rota.app import Rota
+from rota.cli.audit import audit
 from rota.cli.loader.options import app_or_url_options, current_time, open_existing_app
 from rota.cli.output.console import echo, styled
 from rota.cli.output.humanize import elapsed
@@ -50,8 +52,13 @@ def limits(ctx: click.Context, max_rows: int, as_json: bool) -> None:
         return
     app = open_existing_app(ctx)
     statuses = app.limits()
+    setters = overrides_by(app.store, statuses[:max_rows])
     if as_json:
-        write_json({"limits": [limit_record(limit) for limit in statuses[:max_rows]], "more": max(0, len(statuses) - max_rows)})
+        records = [
+            limit_record(limit) | {"set_by": setters[limit.name].user if limit.name in setters else None}
+            for limit in statuses[:max_rows]
+        ]
+        write_json({"limits": records, "more": max(0, len(statuses) - max_rows)})
         return
     if not statuses:
         echo("no limits")
@@ -60,6 +67,8 @@ def limits(ctx: click.Context, max_rows: int, as_json: bool) -> None:
     write_table(COLUMNS, [limit_cells(limit, now) for limit in statuses[:max_rows]])
     if screen_width() is None:
         return
+    for record in setters.values():
+        echo(styled(f"{record.user} {record.description} {elapsed(record.at, now)} ago", dim=True))
     if any(limit.size is None for limit in statuses[:max_rows]):
         echo(styled("? is defined in task code: pass --app to see it", dim=True))
     if len(statuses) > max_rows:
@@ -85,7 +94,9 @@ def set_(ctx: click.Context, name: str, size: str) -> None:
     """
     app = open_existing_app(ctx)
     app.set_limit(name, size)
-    echo(f"{name} is {_limit_field(app, name, 'set')} until it is cleared{_declared_note(app, name)}")
+    override = _limit_field(app, name, "set")
+    audit(app, "override", f"set limit {name!r} to {size!r}", subject=limit_subject(name), value=override)
+    echo(f"{name} is {override} until it is cleared{_declared_note(app, name)}")
 
 
 @limits.command("clear", short_help="Remove a limit's override.")
@@ -103,6 +114,8 @@ def clear(ctx: click.Context, name: str) -> None:
     app = open_existing_app(ctx)
     override = _limit_field(app, name, "set")
     app.set_limit(name, None)
+    if override:
+        audit(app, "override", f"cleared the override of limit {name!r}", subject=limit_subject(name))
     declared = _limit_field(app, name, "declared")
     note = f": the code declares {declared}" if declared else ""
     echo(f"{name} was {override} and is cleared{note}" if override else f"{name} has no override{note}")

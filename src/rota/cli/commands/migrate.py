@@ -10,6 +10,7 @@ import click
 
 from rota.admin.records import migrations_record
 from rota.app import Rota
+from rota.cli.audit import audit
 from rota.cli.loader.options import app_or_url_options, has_tables, open_app
 from rota.cli.output.console import echo
 from rota.cli.output.humanize import plural
@@ -79,8 +80,10 @@ def migrate(ctx: click.Context, plan: bool, check: bool, as_json: bool, sql: boo
     elif plan:
         _plan(app, as_json)
     else:
-        for name in app.migrate():
+        for name in (ran := app.migrate()):
             echo(f"ran {name}")
+        if ran:
+            audit(app, "migrate", f"ran the migrations up to {ran[-1]}")
         echo(_describe_current(app))
 
 

@@ -10,6 +10,8 @@ import click
 from rota.admin import transfer
 from rota.admin.records import Record, iso_timestamp
 from rota.admin.transfer import Stage, TransferResult
+from rota.app import Rota
+from rota.cli.audit import audit
 from rota.cli.output.console import echo
 from rota.cli.output.humanize import format_state_counts, plural
 from rota.cli.output.json import write_json
@@ -59,6 +61,9 @@ def move(ctx: click.Context, source: str, target: str | None, dry_run: bool, reo
         return
     with _progress() as on_stage, _resume_hint(on_stage) as report:
         result = transfer.move(source, target, report)
+    if result.loaded and not result.differences:  # the source is read-only now
+        with Rota(target) as app:
+            audit(app, "move", f"moved {plural(result.total)} here from {result.source}", jobs=result.total)
     if as_json:
         write_json(_record(result))
     else:

@@ -9,6 +9,7 @@ import click
 from rota.admin import jobs
 from rota.admin.jobs import BATCH_SIZE
 from rota.app import Rota
+from rota.cli.audit import audit
 from rota.cli.loader.options import app_or_url_options, open_existing_app
 from rota.cli.output.console import echo
 from rota.cli.output.humanize import format_state_counts, plural
@@ -67,6 +68,8 @@ def purge(
         ctx.exit(1)
     if not dry_run and total:
         counts = app.purge(**keep)
+        total = sum(counts.values())
+        audit(app, "purge", f"purged {plural(total)} ({format_state_counts(counts)})", jobs=total)
     elif not dry_run:
         _prune_limit_partitions(app)
     _print_result(counts, dry_run, as_json)

@@ -75,7 +75,7 @@ def pause(ctx: click.Context, name: str, seconds: float | None, until: datetime 
     app = open_existing_app(ctx)
     known = sorted({queue.name for queue in app.queues()} | {task.queue for task in app.store.declarations()})
     app.pause(name, until if until is not None else seconds, current_user() if by is None else by)
-    audit(f"paused queue {name!r}")
+    audit(app, "pause", f"paused queue {name!r}", user=by)
     paused = _find_queue(app, name)
     if name not in known:
         others = ", ".join(known) or "none"
@@ -104,7 +104,7 @@ def resume(ctx: click.Context, name: str, as_json: bool) -> None:
     """
     app = open_existing_app(ctx)
     if was_paused := app.resume(name):
-        audit(f"resumed queue {name!r}")
+        audit(app, "resume", f"resumed queue {name!r}")
     queue = _find_queue(app, name)
     if as_json:
         write_json(queue_record(queue))

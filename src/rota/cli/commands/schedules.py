@@ -9,10 +9,12 @@ from typing import Any, TypeVar
 import click
 
 from rota._utils.clock import Micros
-from rota.admin.records import job_record, schedule_record
+from rota.admin.audit import pauses_by, schedule_subject
+from rota.admin.records import iso_timestamp, job_record, schedule_record
 from rota.admin.schedules import Schedule, listed_stored, local_time, run_states, timing_text, timing_warning
 from rota.app import Rota
 from rota.app.schedules import ScheduleEdit
+from rota.cli.audit import audit
 from rota.cli.commands.send import as_declared, parse_call
 from rota.cli.loader.options import app_or_url_options, current_time, open_app, open_existing_app
 from rota.cli.output.console import echo
@@ -188,7 +190,9 @@ def pause(ctx: click.Context, task: str, name: str, as_json: bool) -> None:
     Examples:
       rota schedules pause shop.tasks.report
     """
-    changed = open_existing_app(ctx).pause_schedule(task, name)
+    app = open_existing_app(ctx)
+    if changed := app.pause_schedule(task, name):
+        _audit(app, "pause", "paused", task, name)
     _report(ctx, task, name, changed, "is paused" if changed else "was already paused", as_json)
 
 
@@ -201,7 +205,9 @@ def resume(ctx: click.Context, task: str, name: str, as_json: bool) -> None:
     Examples:
       rota schedules resume shop.tasks.report
     """
-    changed = open_existing_app(ctx).resume_schedule(task, name)
+    app = open_existing_app(ctx)
+    if changed := app.resume_schedule(task, name):
+        _audit(app, "resume", "resumed", task, name)
     _report(ctx, task, name, changed, "is resumed" if changed else "was not paused", as_json)
 
 
@@ -224,6 +230,7 @@ def delete(ctx: click.Context, task: str, name: str, removed: bool, as_json: boo
     ).apply():
         _find(app, task, name)
         raise ConfigError(f"schedule {name!r} of {task} is from code: if the code no longer has it, pass --removed")
+    _audit(app, "delete", "deleted", task, name)
     _report(ctx, task, name, True, "is deleted", as_json)
 
 
@@ -249,6 +256,10 @@ def run(ctx: click.Context, task: str, name: str | None, as_json: bool) -> None:
     job = app.run_schedule(task, name)
     if job.existed:
         echo(f"rota: an unfinished job of {task} has the schedule's unique key, so none was added", err=True)
+    else:
+        audit(
+            app, "run", f"ran {f'schedule {name!r}' if name else 'the schedule'} of task {task!r} as job {job.id}", ids=[job.id]
+        )
     if _wants_json(ctx, as_json):
         write_json(job_record(job.row) | {"existed": job.existed})
     else:
@@ -277,7 +288,12 @@ def _save(ctx: click.Context, /, *, new: bool, task: str, name: str, dry_run: bo
         _show(ctx, app, listed_stored(stored, current_time(app)), as_json)
     else:
         change.apply()
+        _audit(app, "add" if new else "edit", "added" if new else "edited", task, name)
         _show(ctx, app, _find(app, task, name), as_json)
+
+
+def _audit(app: Rota, action: str, verb: str, task: str, name: str) -> None:
+    audit(app, action, f"{verb} schedule {name!r} of task {task!r}", subject=schedule_subject(task, name))
 
 
 def _find(app: Rota, task: str, name: str) -> Schedule:
@@ -294,11 +310,15 @@ def _show(ctx: click.Context, app: Rota, schedule: Schedule, as_json: bool) -> N
     states = run_states(app.store, [schedule])
     if warning := timing_warning(schedule):
         echo(f"rota: {warning}", err=True)
+    key = schedule.task, schedule.name
+    pause = pauses_by(app.store, [key]).get(key) if schedule.status == "paused" else None
     if _wants_json(ctx, as_json):
-        write_json(schedule_record(schedule, states))
+        write_json(schedule_record(schedule, states) | {"paused_by": pause and pause.user})
         return
     source = "stored" if schedule.stored else "declared in code"
     echo(f"schedule {schedule.name} of {schedule.task}: {timing_text(schedule)}; {schedule.status}, {source}")
+    if pause is not None:
+        echo(f"paused by {pause.user} at {iso_timestamp(pause.at)}")
     if (job := schedule.job) is not None:
         echo(f"arguments {job.args}, queue {job.queue}, priority {job.priority}" + (f", key {job.key}" if job.key else ""))
     if schedule.inherited:

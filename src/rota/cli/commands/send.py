@@ -11,6 +11,7 @@ from rota.admin.arguments import loads
 from rota.admin.records import job_record
 from rota.app import Rota
 from rota.cli.audit import audit
+from rota.cli.commands.jobs.wait import exit_with_outcome
 from rota.cli.loader.options import app_or_url_options, open_app
 from rota.cli.output.console import echo
 from rota.cli.output.json import write_json
@@ -44,6 +45,7 @@ from rota.tasks.job import Job
 @click.option("--fair", metavar="KEY", help="Fairness key, such as a tenant's id. Keys with due jobs take turns.")
 @click.option("--timeout", type=duration, help="Maximum duration of an attempt. Default: the task's.")
 @click.option("--max-attempts", type=click.IntRange(min=1), help="Maximum attempts, including the first. Default: the task's.")
+@click.option("--wait", is_flag=True, help="Wait for the job, and exit with status 0 only if it succeeds.")
 @click.option("--json", "as_json", is_flag=True, help="Print the job as JSON.")
 @app_or_url_options
 @click.pass_context
@@ -54,6 +56,7 @@ def send(
     args: tuple[str, ...],
     json_args: str | None,
     kwargs: str | None,
+    wait: bool,
     as_json: bool,
     **options: Any,
 ) -> None:
@@ -68,6 +71,7 @@ def send(
       rota send --app shop.tasks:app shop.tasks.send_receipt 42
       rota send --url sqlite:///jobs.db shop.tasks.greet Ada --delay 90s
       rota send shop.tasks.build --kwargs '{"tenant": 7}' --queue reports --key tenant:7
+      rota send shop.tasks.migrate --wait
       rota send shop.tasks.move -- -5
     """
     positional, named = parse_call(args, json_args, kwargs)
@@ -77,14 +81,16 @@ def send(
         raise click.UsageError("a job in memory:// would be lost when this command exits: use a persistent store")
     job = _enqueue(app, name, as_declared(app, name, args, positional), named, options)
     if not job.existed or options["replace"]:
-        audit(f"{'replaced' if job.existed else 'enqueued'} job {job.id} of task {name!r}")
+        audit(app, "enqueue", f"{'replaced' if job.existed else 'enqueued'} job {job.id} of task {name!r}", ids=[job.id])
     if job.existed:
         effect = "it was replaced" if options["replace"] else "none was added"
         echo(f"rota: an unfinished job of {name} has the key {options['key']!r}, so {effect}", err=True)
-    if as_json:
-        write_json(job_record(job.row) | {"existed": job.existed})
-    else:
+    if not as_json:
         echo(job.id)
+    if wait:
+        exit_with_outcome(ctx, job, None, {"existed": job.existed} if as_json else None)
+    elif as_json:
+        write_json(job_record(job.row) | {"existed": job.existed})
 
 
 def parse_call(args: tuple[str, ...], json_args: str | None, kwargs: str | None) -> tuple[list[Any], dict[str, Any]]:

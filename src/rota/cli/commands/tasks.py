@@ -79,7 +79,7 @@ def pause(ctx: click.Context, name: str, seconds: float | None, by: str | None) 
     """
     app = open_existing_app(ctx)
     app.pause_task(name, seconds, current_user() if by is None else by)
-    audit(f"paused task {name!r}")
+    audit(app, "pause", f"paused task {name!r}", user=by)
     if name not in (known := _unfinished(app)):
         echo(f"rota: no job, worker or app names task {name!r}{did_you_mean(name, known)}", err=True)
     if warning := pause_warning(app.workers(), name):
@@ -98,8 +98,9 @@ def resume(ctx: click.Context, name: str) -> None:
     Examples:
       rota tasks resume shop.tasks.charge
     """
-    if was_paused := open_existing_app(ctx).resume_task(name):
-        audit(f"resumed task {name!r}")
+    app = open_existing_app(ctx)
+    if was_paused := app.resume_task(name):
+        audit(app, "resume", f"resumed task {name!r}")
     echo(f"{name} is resumed" if was_paused else f"{name} was not paused")
 
 

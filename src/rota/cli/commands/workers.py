@@ -7,6 +7,7 @@ from collections.abc import Sequence
 import click
 
 from rota._utils.clock import Micros
+from rota._utils.usage import format_size
 from rota.admin.records import decode_payload, job_record, worker_record
 from rota.cli.loader.options import app_or_url_options, current_time, open_existing_app
 from rota.cli.output.console import echo, styled
@@ -14,9 +15,11 @@ from rota.cli.output.humanize import elapsed, plural, short_id
 from rota.cli.output.json import write_json
 from rota.cli.output.tables import Cell, Column, name_column, write_table
 from rota.model import Filter, JobRow, State, WorkerRow
+from rota.model.history import Usage
 from rota.rules.options import MAX_INT32
 from rota.rules.prefetch import is_starting
 from rota.stores.previews import previews
+from rota.stores.shared.usage import usage_of
 
 COLUMNS = (
     name_column("worker"),
@@ -28,6 +31,8 @@ COLUMNS = (
     Column("since", right=True),
     Column("lease", right=True),
     Column("version", drop=1),
+    Column("memory", right=True, drop=3),
+    Column("cpu", right=True, drop=2),
 )
 _JOBS = (
     Column("job"),
@@ -45,7 +50,7 @@ _JOBS = (
 @app_or_url_options
 @click.pass_context
 def workers(ctx: click.Context, limit: int, as_json: bool) -> None:
-    """List workers with their host, queues, concurrency (slots), remaining lease and current jobs.
+    """List workers with their host, queues, concurrency (slots), memory, CPU use, remaining lease and current jobs.
 
     A worker can have more jobs than slots, because it prefetches.
 
@@ -57,14 +62,21 @@ def workers(ctx: click.Context, limit: int, as_json: bool) -> None:
     app = open_existing_app(ctx)
     known = app.workers()
     running = previews(app.store).find(Filter((State.RUNNING,)), min(limit, MAX_INT32))
+    usage = usage_of(app.store, known)
     if as_json:
-        write_json({"workers": [_record(worker, running) for worker in known], "more": len(running) == limit})
+        write_json(
+            {"workers": [_record(worker, running, usage.get(worker.id)) for worker in known], "more": len(running) == limit}
+        )
         return
     if not known:
         echo("no workers are running")
         return
     now = current_time(app)
-    write_table(COLUMNS, [worker_cells(worker, now) | {"jobs": jobs_cell(_job_count(worker, running))} for worker in known])
+    rows = [
+        worker_cells(worker, now) | {"jobs": jobs_cell(_job_count(worker, running))} | _usage_cells(usage.get(worker.id))
+        for worker in known
+    ]
+    write_table(COLUMNS, rows)
     if running:
         echo()
         names = {worker.id: worker.name for worker in known}
@@ -108,8 +120,15 @@ def _job_count(worker: WorkerRow, running: Sequence[JobRow]) -> int:
     return sum(1 for job in running if job.worker == worker.claims_as)
 
 
-def _record(worker: WorkerRow, running: Sequence[JobRow]) -> dict[str, object]:
-    return worker_record(worker) | {"jobs": [job_record(job) for job in running if job.worker == worker.id]}
+def _usage_cells(usage: Usage | None) -> dict[str, Cell | str]:
+    if usage is None:
+        return {"memory": "-", "cpu": "-"}
+    return {"memory": format_size(usage.memory) if usage.memory else "-", "cpu": f"{usage.cpu:.0%}"}
+
+
+def _record(worker: WorkerRow, running: Sequence[JobRow], usage: Usage | None) -> dict[str, object]:
+    jobs = [job_record(job) for job in running if job.worker == worker.id]
+    return worker_record(worker) | {"memory": usage and usage.memory, "cpu": usage and usage.cpu, "jobs": jobs}
 
 
 def _job_cells(job: JobRow, names: dict[str, str], now: Micros) -> dict[str, Cell | str]:

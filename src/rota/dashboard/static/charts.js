@@ -15,14 +15,15 @@ const charts = (() => {
   }
 
   function clock(seconds, options) {
-    return new Date(seconds * 1000).toLocaleString(undefined, options);
+    return zone.format(new Date(seconds * 1000), options);
   }
 
   function showTooltip(plot, tooltip, spec) {
     const { idx, left } = plot.cursor;
     tooltip.hidden = idx === null || left < 0;
     if (tooltip.hidden) return;
-    tooltip.replaceChildren(clock(plot.data[0][idx], { dateStyle: "medium", timeStyle: "short" }));
+    const at = plot.data[0][idx];
+    tooltip.replaceChildren(`${clock(at, { dateStyle: "medium", timeStyle: "short" })} ${zone.name(new Date(at * 1000))}`);
     spec.series.forEach((series, index) => {
       const row = tooltip.appendChild(document.createElement("div"));
       row.appendChild(document.createElement("span")).className = `dot ${series.tone}`;
@@ -67,6 +68,7 @@ const charts = (() => {
       height: element.clientHeight,
       padding: [8, 14, 0, 0],
       legend: { show: false },
+      ...(zone.utc && { tzDate: (seconds) => uPlot.tzDate(new Date(seconds * 1000), "UTC") }),
       cursor: { y: false, drag: { x: false, y: false }, sync: { key: "page" } },
       scales: { y: { range: (_, min, max) => [0, max ? max * 1.1 : 1] } },
       series: [{}, ...spec.series.map((series, index) => line(element, series, index))],

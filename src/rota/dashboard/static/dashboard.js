@@ -6,12 +6,14 @@ const byId = (id) => document.getElementById(id);
 
 function localizeTimes(root) {
   for (const time of all("time", root)) {
-    const local = new Date(time.dateTime).toLocaleString(undefined, { dateStyle: "medium", timeStyle: "medium" });
+    const date = new Date(time.dateTime);
+    const local = `${zone.format(date, { dateStyle: "medium", timeStyle: "medium" })} ${zone.name(date)}`;
     if ("absolute" in time.dataset) time.textContent = local;
     else time.title = local;
   }
+  for (const label of all("[data-zone]", root)) label.textContent = zone.name(new Date());
   // The server reads and writes these fields in UTC.
-  for (const input of all("input[type=datetime-local][value]", root)) {
+  for (const input of zone.utc ? [] : all("input[type=datetime-local][value]", root)) {
     const date = new Date(`${input.getAttribute("value")}Z`);
     if (!isNaN(date)) input.setAttribute("value", new Date(date - date.getTimezoneOffset() * 60000).toISOString().slice(0, 16));
   }
@@ -19,7 +21,7 @@ function localizeTimes(root) {
 
 document.addEventListener("formdata", ({ target: form, formData }) => {
   for (const input of all("input[type=datetime-local]", form)) {
-    if (input.value) formData.set(input.name, new Date(input.value).toISOString().slice(0, 16));
+    if (input.value && !zone.utc) formData.set(input.name, new Date(input.value).toISOString().slice(0, 16));
   }
   if (form.method !== "get") return;
   for (const [name, value] of [...formData]) if (value === "") formData.delete(name);
@@ -157,6 +159,11 @@ byId("theme").addEventListener("click", () => {
   root.dataset.theme = dark ? "light" : "dark";
   preferences.set("theme", root.dataset.theme);
   charts.repaint();
+});
+
+byId("zone").addEventListener("click", () => {
+  preferences.set("zone", zone.utc ? "local" : "utc");
+  location.reload();
 });
 
 byId("dismiss")?.addEventListener("click", () => byId("flash").replaceChildren());

@@ -1,4 +1,4 @@
-// Applies the saved theme before the first paint.
+// The saved preferences. The theme is applied before the first paint.
 "use strict";
 
 const preferences = {
@@ -8,6 +8,16 @@ const preferences = {
   },
   set(name, value) {
     try { localStorage.setItem(`rota-${name}`, value); } catch { /* see above */ }
+  },
+};
+
+const zone = {
+  utc: preferences.get("zone") === "utc",
+  format(date, options) { return date.toLocaleString(undefined, { ...options, timeZone: this.utc ? "UTC" : undefined }); },
+  // The zone's name cannot be combined with a `timeStyle`.
+  name(date) {
+    const format = new Intl.DateTimeFormat(undefined, { timeZoneName: "short", timeZone: this.utc ? "UTC" : undefined });
+    return format.formatToParts(date).find((part) => part.type === "timeZoneName").value;
   },
 };
 

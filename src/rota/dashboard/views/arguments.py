@@ -38,7 +38,7 @@ def new(page: Page) -> Response:
         else:
             if job.existed:
                 return page.redirect(f"jobs/{job.id}", "Nothing was enqueued: this job has the unique key.", succeeded=False)
-            page.audit("enqueue", f"enqueued job {job.id} of task {task.name!r}")
+            page.audit("enqueue", f"enqueued job {job.id} of task {task.name!r}", ids=[job.id])
             return page.redirect(f"jobs/{job.id}", f"Enqueued {task.name}.")
     return page.render(
         "arguments.html", live=False, status=400 if problem else 200, problem=problem, fields=fields, task=task, job=None
@@ -67,7 +67,11 @@ def edit(page: Page) -> Response:
         else:
             names = [field.name for field in fields if texts.get(field.name, field.text) != field.text]
             also = f" with {plural(len(revived), 'follower')}" if revived else ""
-            page.audit("edit", f"edited the arguments {names!r} of job {job.id} and retried it{also}")
+            page.audit(
+                "edit",
+                f"edited the arguments {names!r} of job {job.id} and retried it{also}",
+                ids=[job.id, *(each.id for each in revived)],
+            )
             stranded = stranded_by(page.store, [changed], revived)
             advice = f" {stranded.advice}." if stranded.jobs else ""
             return page.redirect(f"jobs/{job.id}", f"Saved the arguments and retried the job{also}.{advice}")

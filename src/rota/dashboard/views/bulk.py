@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from itertools import groupby
 from typing import Any
 
-from msgspec.structs import asdict, replace
+from msgspec.structs import replace
 from werkzeug.datastructures import MultiDict
 from werkzeug.exceptions import Forbidden
 from werkzeug.wrappers import Response
@@ -18,6 +18,7 @@ from rota._utils.clock import Micros, monotonic
 from rota._utils.ids import is_id
 from rota.admin import MatchCount, Search, change_matching, count_jobs, search_jobs
 from rota.admin import jobs as admin_jobs
+from rota.admin.audit import describe_change, describe_filters
 from rota.admin.effects import effects_of
 from rota.admin.followers import Stranded, retry_with_followers, stranded_by
 from rota.codec.values import brief
@@ -27,7 +28,7 @@ from rota.dashboard.page import Page
 from rota.dashboard.urls import local_url
 from rota.dashboard.views.jobs import ACTIONS, PAGE_SIZE, SEARCH_SECONDS
 from rota.errors import ConfigError
-from rota.model import TRANSITIONS, UNFINISHED, Changed, Edit, State, Transition
+from rota.model import FINAL, TRANSITIONS, UNFINISHED, Changed, Edit, State, Transition
 from rota.stores.previews import previews
 
 STEP_SECONDS = 0.5
@@ -130,18 +131,17 @@ def _change_selected(page: Page, action: Transition, edit: Edit | None) -> Respo
             group = list(alike)
             if action is Transition.RETRY and "followers" in values:
                 results, more = retry_with_followers(page.store, group, now, only)
-                revived += [each for each in more if admin_jobs.was_applied(action, each)]
+                revived += [each for each in more if admin_jobs.was_applied(action, each, FINAL)]
             elif edit is None:
                 results = admin_jobs.change(page.store, action, group, page.app.settings.kept, now, only)
             else:
                 results = admin_jobs.edit(page.store, edit, group, now, only)
             refusals.update(each.refusal for each in results if each.refusal)
-            changed += [each for each in results if admin_jobs.was_applied(action, each) and (not only or each.before in only)]
+            changed += [each for each in results if admin_jobs.was_applied(action, each, only)]
     finally:
         if changed:
-            page.audit(
-                action, f"{_describe(action, edit, len(changed), len(revived))}: {', '.join(each.id for each in changed)}"
-            )
+            description = describe_change(action, edit, len(changed), len(revived))
+            page.audit(action, description, ids=[each.id for each in (*changed, *revived)])
     message = _summary(action, len(changed), len(ids), len(revived)) + "".join(f" Refused: {why}." for why in sorted(refusals))
     if running := sum(action is Transition.CANCEL and each.after is State.RUNNING for each in changed):
         message += f" {plural(running)} will stop when the task function notices."
@@ -155,14 +155,13 @@ def _change_selected(page: Page, action: Transition, edit: Edit | None) -> Respo
 def _retry_with_followers(page: Page) -> Response:
     ids, only = _ids(page.request.form), (State.FAILED, State.CANCELLED)
     given, revived = (
-        [each for each in results if admin_jobs.was_applied(Transition.RETRY, each)]
+        [each for each in results if admin_jobs.was_applied(Transition.RETRY, each, only)]
         for results in retry_with_followers(page.store, ids, page.app.now(), only)
     )
     followers = plural(len(revived), "follower")
     if given or revived:
-        page.audit(
-            Transition.RETRY, f"retried {plural(len(given))} with {followers}: {', '.join([each.id for each in given] or ids)}"
-        )
+        description = describe_change(Transition.RETRY, None, len(given), len(revived))
+        page.audit(Transition.RETRY, description, ids=[each.id for each in (*given, *revived)])
     message = f"Retried {plural(len(ids))} and {followers}."
     if len(given) < len(ids):
         message = _summary(Transition.RETRY, len(given), len(ids)) + (f" Retried {followers}." if revived else "")
@@ -174,8 +173,11 @@ def _change_matching(page: Page, action: Transition, edit: Edit | None) -> Respo
     values = page.request.form
     filters, began, before = forms.filters_of(values), _began(values), forms.cursor(values)
     search, deadline = _narrowed(forms.search_of(filters), action), monotonic() + STEP_SECONDS
-    matched = changed = revived = 0
-    stranded = forms.integer(values, "stranded") or 0
+    matched, changed, revived, stranded = (
+        forms.integer(values, name) or 0 for name in ("matched", "changed", "revived", "stranded")
+    )
+    recorded = forms.integer(values, "recorded")
+    done: list[Changed] = []
     try:
         while True:
             step = change_matching(
@@ -188,17 +190,16 @@ def _change_matching(page: Page, action: Transition, edit: Edit | None) -> Respo
                 redactor=page.site.redactor,
                 followers="followers" in values,
                 now=page.app.now(),
+                on_change=done.extend,
             )
             matched, changed, before = matched + step.matched, changed + step.changed, step.before
             stranded, revived = stranded + step.stranded, revived + step.followers
             if before is None or monotonic() >= deadline:
                 break
     finally:
-        if changed:
-            page.audit(action, f"{_describe(action, edit, changed, revived)} matching {filters!r}")
-    matched += forms.integer(values, "matched") or 0
-    changed += forms.integer(values, "changed") or 0
-    revived += forms.integer(values, "revived") or 0
+        if done:
+            description = describe_change(action, edit, changed, revived) + describe_filters(filters)
+            recorded = page.audit(action, description, ids=[each.id for each in done], continues=recorded)
     if before is None:
         message = _summary(action, changed, matched, revived) + _advice(Stranded(stranded))
         return page.redirect(_back(values), message, succeeded=0 < matched == changed)
@@ -216,7 +217,8 @@ def _change_matching(page: Page, action: Transition, edit: Edit | None) -> Respo
         total=forms.integer(values, "total"),
         fields=filters
         | carried
-        | {"before": before, "matched": matched, "changed": changed, "stranded": stranded, "revived": revived},
+        | {"before": before, "matched": matched, "changed": changed, "stranded": stranded, "revived": revived}
+        | ({} if recorded is None else {"recorded": recorded}),
         back=_back(values),
     )
 
@@ -264,11 +266,6 @@ def _back(values: Mapping[str, str]) -> str:
     if values.get("from") == "task-failures":
         return local_url("failures", queue=values.get("queue"), task=values.get("task"))
     return local_url("jobs", **forms.filters_of(values))
-
-
-def _describe(action: Transition, edit: Edit | None, jobs: int, followers: int) -> str:
-    changes = "" if edit is None else f" to { {name: value for name, value in asdict(edit).items() if value is not None}!r}"
-    return f"{_PAST[action].lower()} {plural(jobs)}{_and_followers(followers)}{changes}"
 
 
 def _and_followers(followers: int) -> str:

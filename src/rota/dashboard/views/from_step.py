@@ -56,6 +56,6 @@ def _apply(page: Page, plan: RetryPlan, *, followers: bool) -> Response:
     if not was_applied(Transition.RETRY, changed):
         raise MoveRefused("the job was not retried, because an unfinished job has its unique key: cancel that one first")
     what = f"from the step {plan.step!r}" + (f", with {plural(len(revived), 'follower')}" if revived else "")
-    page.audit("retry", f"retried job {job.id} {what}")
+    page.audit("retry", f"retried job {job.id} {what}", ids=[job.id])
     stranded = stranded_by(page.store, [changed], revived)
     return page.redirect(f"jobs/{job.id}", f"Retried the job {what}.{f' {stranded.advice}.' if stranded.jobs else ''}")

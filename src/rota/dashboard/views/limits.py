@@ -8,6 +8,7 @@ from itertools import groupby
 from werkzeug.wrappers import Response
 
 from rota.admin import limit_jobs
+from rota.admin.audit import limit_subject, overrides_by
 from rota.dashboard import forms
 from rota.dashboard.page import Page
 from rota.errors import ConfigError, NotSupported
@@ -31,6 +32,7 @@ def index(page: Page, problem: str | None = None) -> Response:
     return page.render(
         "limits.html",
         limits=limits,
+        setters=overrides_by(page.store, [partitions[0] for partitions in limits]),
         most=_MAX_PARTITIONS,
         name=name,
         key=key,
@@ -49,5 +51,6 @@ def override(page: Page) -> Response:
     except ConfigError as error:
         return index(page, str(error))
     done = f"cleared the override of limit {name!r}" if size is None else f"set limit {name!r} to {size!r}"
-    page.audit("override", done)
+    stored = next((limit.set for limit in page.app.limits() if limit.name == name), None)
+    page.audit("override", done, subject=limit_subject(name), value=stored)
     return page.redirect("limits", f"{done[0].upper()}{done[1:]}.")

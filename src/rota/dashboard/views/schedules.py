@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 
 import msgspec
 from werkzeug.wrappers import Response
 
 from rota._utils.clock import SECOND
+from rota.admin.audit import AuditRecord, pauses_by, schedule_subject
 from rota.admin.schedules import Schedule, listed_stored, local_time, run_states, timing_warning
 from rota.app.schedules import ScheduleEdit
 from rota.codec.typed_json import check_typed, is_too_deep
@@ -27,7 +28,12 @@ def index(page: Page) -> Response:
     found = page.app.schedules(search=values.get("q", "").strip(), after=after, limit=_PAGE_SIZE + 1)
     listed = found[:_PAGE_SIZE]
     return page.render(
-        "schedules.html", schedules=listed, states=run_states(page.store, listed), after=after, more=len(found) > _PAGE_SIZE
+        "schedules.html",
+        schedules=listed,
+        states=run_states(page.store, listed),
+        pauses=_pauses(page, listed),
+        after=after,
+        more=len(found) > _PAGE_SIZE,
     )
 
 
@@ -35,7 +41,14 @@ def show(page: Page) -> Response:
     if (schedule := _find(page, page.request.args)) is None:
         return _missing(page)
     states, warning = run_states(page.store, [schedule]), timing_warning(schedule)
-    return page.render("schedule.html", schedule=schedule, states=states, warning=warning, local_time=local_time)
+    return page.render(
+        "schedule.html",
+        schedule=schedule,
+        states=states,
+        pauses=_pauses(page, [schedule]),
+        warning=warning,
+        local_time=local_time,
+    )
 
 
 def form(page: Page) -> Response:
@@ -79,13 +92,15 @@ def save(page: Page) -> Response:
 
 def pause(page: Page) -> Response:
     task, name = page.request.form["task"], page.request.form["name"]
-    page.app.pause_schedule(task, name)
+    if not page.app.pause_schedule(task, name):
+        return _unchanged(page, task, name, "was already paused")
     return _done(page, "pause", "paused", task, name)
 
 
 def resume(page: Page) -> Response:
     task, name = page.request.form["task"], page.request.form["name"]
-    page.app.resume_schedule(task, name)
+    if not page.app.resume_schedule(task, name):
+        return _unchanged(page, task, name, "was not paused")
     return _done(page, "resume", "resumed", task, name)
 
 
@@ -101,7 +116,7 @@ def run(page: Page) -> Response:
     job = page.app.run_schedule(task, name)
     if job.existed:
         return page.redirect(f"jobs/{job.id}", "Nothing was enqueued: this job has the schedule's unique key.", succeeded=False)
-    page.audit("run", f"ran schedule {name!r} of task {task!r} as job {job.id}")
+    page.audit("run", f"ran schedule {name!r} of task {task!r} as job {job.id}", ids=[job.id])
     return page.redirect(f"jobs/{job.id}", f"Enqueued {task}.")
 
 
@@ -113,9 +128,17 @@ def _missing(page: Page) -> Response:
     return page.error(404, "No such schedule", "It was deleted, or it is declared in code and cannot be edited here.")
 
 
+def _unchanged(page: Page, task: str, name: str, why: str) -> Response:
+    return page.redirect(local_url("schedules/show", task=task, name=name), f"Schedule {name!r} {why}.", succeeded=False)
+
+
+def _pauses(page: Page, schedules: Iterable[Schedule]) -> dict[tuple[str, str], AuditRecord]:
+    return pauses_by(page.store, [(each.task, each.name) for each in schedules if each.status == "paused"])
+
+
 def _done(page: Page, action: str, verb: str, task: str, name: str, target: str | None = None) -> Response:
     text = f"{verb} schedule {name!r} of task {task!r}"
-    page.audit(action, text)
+    page.audit(action, text, subject=schedule_subject(task, name))
     return page.redirect(target or local_url("schedules/show", task=task, name=name), f"{text[0].upper()}{text[1:]}.")
 
 

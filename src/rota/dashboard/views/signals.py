@@ -31,7 +31,9 @@ def send(page: Page) -> Response:
     target = f"jobs/{job.id}"
     if not sent:
         return page.redirect(target, "Nothing was sent: another signal came first, or the wait timed out.", succeeded=False)
-    page.audit("signal", f"sent the signal {name!r} to job {job.id}{', overriding its type' if check.mismatch else ''}")
+    page.audit(
+        "signal", f"sent the signal {name!r} to job {job.id}{', overriding its type' if check.mismatch else ''}", ids=[job.id]
+    )
     if check.warning:
         return page.redirect(target, f"Sent, but {check.warning}{'' if check.warning[-1] in '?…' else '.'}", succeeded=False)
     return page.redirect(target, f"Sent the signal {name!r}.{' Retry the job to deliver it.' if job.state.final else ''}")

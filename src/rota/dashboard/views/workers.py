@@ -8,9 +8,11 @@ from typing import Any
 
 from werkzeug.wrappers import Response
 
+from rota._utils.usage import format_size
 from rota.dashboard import forms
 from rota.dashboard.page import Page
 from rota.model import State, WorkerRow
+from rota.stores.shared.usage import usage_of
 
 
 def index(page: Page) -> Response:
@@ -18,10 +20,13 @@ def index(page: Page) -> Response:
     for count in page.store.unfinished() if page.workers else ():
         if count.state is State.RUNNING:
             claimed[count.worker] += count.jobs
+    usage = usage_of(page.store, page.live_workers)
     orders: dict[str, Callable[[WorkerRow], Any]] = {
         "name": lambda worker: worker.name,
         "jobs": lambda worker: claimed[worker.id],
+        "memory": lambda worker: (worker.id in usage and usage[worker.id].memory) or 0,
+        "cpu": lambda worker: usage[worker.id].cpu if worker.id in usage else 0,
         "started": lambda worker: worker.started_at,
     }
     workers, order = forms.sorted_rows(page.request.args, page.workers, orders, "name")
-    return page.render("workers.html", workers=workers, order=order, claimed=claimed)
+    return page.render("workers.html", workers=workers, order=order, claimed=claimed, usage=usage, size=format_size)

@@ -10,11 +10,13 @@ from dataclasses import dataclass
 import click
 
 from rota.admin import jobs
+from rota.admin.audit import describe_filters
 from rota.admin.counts import all_counts
 from rota.admin.followers import stranded_by
 from rota.admin.jobs import BATCH_SIZE, Step, Where
 from rota.admin.records import changed_record
 from rota.app import Rota
+from rota.cli.audit import audit_jobs
 from rota.cli.loader.options import current_time
 from rota.cli.output.console import echo
 from rota.cli.output.humanize import format_state_counts, plural
@@ -45,6 +47,11 @@ class Change:
     """Whether a retry drops the jobs' steps."""
     from_step: str | None = None
     """The first step that a retry by id drops."""
+
+    @property
+    def manner(self) -> str:
+        """The end of the change's description in the audit log."""
+        return " from scratch" if self.fresh else "" if self.from_step is None else f" from step {self.from_step!r}"
 
     def apply_to_ids(self, app: Rota, ids: Sequence[str], only: Sequence[State] = ()) -> list[Changed]:
         if self.edit is not None:
@@ -100,6 +107,9 @@ def bulk_change(app: Rota, change: Change, where: Where, options: BulkOptions) -
         elif steps:
             echo(f"{_summary(change.transition, steps, total)}; resume with --before {steps[-1].last}", err=True)
         raise
+    finally:
+        changed = [each for step in steps for each in step.changed]
+        audit_jobs(app, change.transition, change.edit, changed, how=change.manner + matching(where))
     if options.as_json:
         _print_json(steps, None)
     elif not total:
@@ -107,7 +117,13 @@ def bulk_change(app: Rota, change: Change, where: Where, options: BulkOptions) -
     else:
         _report(change.transition, steps, total)
     if change.transition is Transition.RETRY:
-        report_stranded(app, [each for step in steps for each in step.changed], as_json=options.as_json)
+        report_stranded(app, changed, as_json=options.as_json)
+
+
+def matching(where: Where, query: str | None = None) -> str:
+    """Describe a filter for the audit log."""
+    filters = {"state": ",".join(where.states), "queue": where.queue, "task": where.task, "key": where.key}
+    return describe_filters(filters | {"q": query})
 
 
 def report_stranded(app: Rota, retried: Sequence[Changed], revived: Sequence[Changed] = (), *, as_json: bool) -> None:

@@ -18,7 +18,7 @@ from rota.admin.redaction import Redactor
 from rota.admin.search import Search
 from rota.admin.waits import steps_of
 from rota.app import Rota
-from rota.cli.audit import audit
+from rota.cli.audit import audit, audit_jobs
 from rota.cli.commands.jobs.bulk import PAST_TENSE, BulkOptions, Change, bulk_change, report_stranded
 from rota.cli.commands.jobs.filters import filter_options, filter_options_with, given_filters, resolve_id
 from rota.cli.commands.jobs.followers import print_dry_run, retry_matching
@@ -137,7 +137,8 @@ def _retry_one(
         change_by_ids(ctx, app, Change(Transition.RETRY, from_step=from_step), [job.id], dry_run, as_json, followers)
         return
     changed, revived = retry_edited(app.store, job, args, app.now(), followers=followers, fresh=fresh, from_step=from_step)
-    audit(f"edited the arguments {list(values)!r} of job {job.id} and retried it")
+    description = f"edited the arguments {list(values)!r} of job {job.id} and retried it"
+    audit(app, "edit", description, ids=[each.id for each in (changed, *revived)])
     _report(ctx, app, Transition.RETRY, [changed], revived, as_json)
 
 
@@ -298,6 +299,7 @@ def change_by_ids(
         given, revived = retry_with_followers(app.store, ids, app.now(), fresh=change.fresh, from_step=change.from_step)
     else:
         given, revived = change.apply_to_ids(app, ids), []
+    audit_jobs(app, change.transition, change.edit, given, revived, change.manner)
     _report(ctx, app, change.transition, given, revived, as_json)
 
 

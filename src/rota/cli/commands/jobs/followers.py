@@ -8,11 +8,12 @@ from rota.admin.followers import cancelled_followers, find_stranded, retry_with_
 from rota.admin.jobs import Where, was_applied
 from rota.admin.records import changed_record
 from rota.app import Rota
-from rota.cli.commands.jobs.bulk import FRESH, BulkOptions, confirm, matching_jobs, report_stranded
+from rota.cli.audit import audit_jobs
+from rota.cli.commands.jobs.bulk import FRESH, BulkOptions, Change, confirm, matching, matching_jobs, report_stranded
 from rota.cli.output.console import echo
 from rota.cli.output.humanize import plural
 from rota.cli.output.json import write_json
-from rota.model import TRANSITIONS, State, Transition
+from rota.model import FINAL, TRANSITIONS, State, Transition
 
 
 def retry_matching(app: Rota, where: Where, options: BulkOptions, *, fresh: bool, stranded: bool) -> None:
@@ -25,10 +26,10 @@ def retry_matching(app: Rota, where: Where, options: BulkOptions, *, fresh: bool
     if jobs and not options.yes:
         followers = len(cancelled_followers(app.store, list(jobs))[1])
         confirm(f"Retry {plural(len(jobs))} and {plural(followers, 'follower')} in {app.store.url}{FRESH if fresh else ''}?")
-    given, revived = (
-        [each for each in results if was_applied(Transition.RETRY, each)]
-        for results in retry_with_followers(app.store, list(jobs), app.now(), where.states, fresh=fresh)
-    )
+    given, revived = retry_with_followers(app.store, list(jobs), app.now(), where.states, fresh=fresh)
+    given = [each for each in given if was_applied(Transition.RETRY, each, where.states)]
+    revived = [each for each in revived if was_applied(Transition.RETRY, each, FINAL)]
+    audit_jobs(app, Transition.RETRY, None, given, revived, Change(Transition.RETRY, fresh=fresh).manner + matching(where))
     if options.as_json:
         write_json({"changed": [changed_record(each) for each in (*given, *revived)], "next": None})
     elif not jobs:

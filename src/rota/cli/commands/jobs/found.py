@@ -10,14 +10,15 @@ from rota.admin.records import changed_record
 from rota.admin.redaction import Redactor
 from rota.admin.search import Search, all_matches
 from rota.app import Rota
-from rota.cli.commands.jobs.bulk import FRESH, PAST_TENSE, BulkOptions, Change, confirm, print_counts, report_stranded
+from rota.cli.audit import audit_jobs
+from rota.cli.commands.jobs.bulk import FRESH, PAST_TENSE, BulkOptions, Change, confirm, matching, print_counts, report_stranded
 from rota.cli.commands.jobs.followers import print_dry_run
 from rota.cli.loader.options import current_time
 from rota.cli.output.console import echo
 from rota.cli.output.humanize import plural
 from rota.cli.output.json import write_json
 from rota.codec.text import one_line
-from rota.model import Changed, State, Transition
+from rota.model import FINAL, Changed, State, Transition
 from rota.stores.previews import previews
 
 _SHOWN = 5
@@ -44,8 +45,9 @@ def change_found(app: Rota, change: Change, search: Search, options: BulkOptions
         results, revived = retry_with_followers(app.store, [job.id for job in jobs], app.now(), only, fresh=change.fresh)
     else:
         results = [each for ids in in_order(transition, jobs) for each in change.apply_to_ids(app, ids, only)]
-    changed = [each for each in results if each.before in only and was_applied(transition, each)]
-    revived = [each for each in revived if was_applied(transition, each)]
+    changed = [each for each in results if was_applied(transition, each, only)]
+    revived = [each for each in revived if was_applied(transition, each, FINAL)]
+    audit_jobs(app, transition, change.edit, changed, revived, change.manner + matching(search.filter, search.query))
     if options.as_json:
         write_json({"changed": [changed_record(each) for each in (*changed, *revived)], "next": None})
     elif not jobs:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import click
 
 from rota.admin.signals import check_signal
+from rota.cli.audit import audit
 from rota.cli.commands.jobs.filters import resolve_id
 from rota.cli.loader.options import app_or_url_options, open_existing_app
 from rota.cli.output.console import echo
@@ -55,6 +56,9 @@ def signal(ctx: click.Context, id: str, name: str, value: str, force: bool, keep
     else:
         sent = app.signal(id, name, raw, keep=keep)
         problem = "another signal came first, or the wait timed out"
+    if sent:
+        overridden = ", overriding its type" if check.mismatch else ""
+        audit(app, "signal", f"sent the signal {name!r} to job {id}{overridden}", ids=[id])
     if as_json:
         found = {"expects": check.expected and str(check.expected), "mismatch": check.mismatch, "warning": check.warning}
         write_json({"id": id, "name": name, "sent": sent} | found)
