@@ -115,3 +115,14 @@ def in_steps(ledger: str, crashes: int = 0) -> None:
         current_job().step(f"turn {n}", note, ledger, "start")
         if crashes and starts(ledger) > before:
             os._exit(1)
+
+
+def ask_supplier() -> None:
+    time.sleep(60)
+
+
+@app.task(isolated=True, timeout=8, max_attempts=1)
+def hangs_with_ballast() -> int:
+    ballast = b"x" * 400_000_000
+    ask_supplier()
+    return len(ballast)

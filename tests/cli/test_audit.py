@@ -1,0 +1,86 @@
+"""Commands record who changed what, report what they did, and exit with a job's outcome."""
+
+from __future__ import annotations
+
+import pytest
+
+from rota import Rota
+from rota._utils.clock import SECOND
+from rota.admin import audit
+from rota.stores.shared.history import roll_up_pending
+from support.workers import working
+
+
+@pytest.fixture(autouse=True)
+def ada(monkeypatch):
+    monkeypatch.setenv("ROTA_USER", "ada")
+
+
+def described(app, **which):
+    return [(each.user, each.description, each.jobs) for each in app.audit_log(**which)]
+
+
+@pytest.mark.all_stores
+def test_a_bulk_change_is_one_record_that_only_its_jobs_show(shop, call):
+    jobs = shop.bill.enqueue_many([(order,) for order in range(600)])
+    call("jobs", "cancel", "--queue", "bills", "--status", "queued", "--yes")
+    call("jobs", "delete", jobs[0].id)
+    cancelled = ("ada", "cancelled 600 jobs matching state=queued and queue=bills", 600)
+    assert described(shop.app) == described(shop.app, job=jobs[0].id) == [("ada", "deleted 1 job", 1), cancelled]
+    assert [each["action"] for each in call.json("jobs", "show", jobs[-1].id)["changes"]] == ["cancel"]
+    assert described(shop.app, job=shop.waiting.id) == []
+    first = call.json("audit", "--limit", "1")
+    second = call.json("audit", "--before", str(first["next"]))
+    assert ([each["jobs"] for each in first["changes"] + second["changes"]], second["next"]) == ([1, 600], None)
+
+
+def test_what_changes_nothing_leaves_no_record_and_a_search_is_not_recorded(shop, call):
+    call("jobs", "cancel", shop.greeted.id, status=1)
+    call("jobs", "delete", "--status", "failed", "--dry-run")
+    call("limits", "clear", "nothing")
+    call("jobs", "retry", "--search", "order=1", "--yes")
+    assert described(shop.app) == [("ada", "retried 1 job matching state=failed and a search", 1)]
+
+
+def test_an_override_names_its_operator_until_code_replaces_it(shop, call):
+    call("limits", "set", "partner", "5/s")
+    assert [each["set_by"] for each in call.json("limits")["limits"]] == ["ada"]
+    with Rota(shop.app.url) as other:
+        other.set_limit("partner", "9/s")
+    assert [each["set_by"] for each in call.json("limits")["limits"]] == [None]
+
+
+def test_records_of_one_instant_are_all_kept_for_thirty_days(shop):
+    day, id = 86_400 * SECOND, shop.app.send("t").id
+    for user in ("ada", "bo"):
+        audit.record(shop.app.store, user, "dashboard", "retry", "retried 1 job", 100 * day, ids=[id])
+    assert [each.user for each in audit.records(shop.app.store, 5, None, 129 * day)] == ["bo", "ada"]
+    roll_up_pending(shop.app.store, None, 131 * day)
+    assert audit.records_of_job(shop.app.store, id) == audit.records(shop.app.store, 5, None, 101 * day) == []
+
+
+@pytest.mark.parametrize("how", [("--failing",), ("--failing", "--followers"), ("--status", "queued")])
+def test_a_retry_counts_the_jobs_that_were_already_queued(url, call, how):
+    with Rota(url) as app:
+        task = app.task(name="t", retry=0)(lambda: 1 / 0)
+        jobs = task.enqueue_many([()] * 3)
+        for _ in jobs:
+            app.run_one()
+        app.pause_task("t")
+        assert "retried 3 of 3 jobs" in call("jobs", "retry", *how, "--yes")
+        assert [job.refresh().attempt for job in jobs] == [0] * 3
+
+
+def test_waiting_exits_with_the_outcome(shop, call):
+    call("jobs", "wait", shop.greeted.id)
+    assert "order 1 was refunded" in call.result("jobs", "wait", shop.refused[0].id).stderr
+    assert call.json("jobs", "wait", shop.later.id, "--timeout", "0.01", status=124)["status"] == "scheduled"
+    with working(shop.app):
+        assert call.json("send", "shop.greet", "Bo", "--wait")["result"] == "hello, Bo!"
+        call("send", "shop.bill", "7", "--wait", status=1)
+
+
+@pytest.mark.all_stores
+def test_a_short_id_finds_an_old_job(shop, call):
+    shop.bill.enqueue_many([(order,) for order in range(2_100)])
+    assert call.json("jobs", "show", f"[{shop.greeted.id[-8:]}]")["id"] == shop.greeted.id

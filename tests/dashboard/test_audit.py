@@ -1,0 +1,33 @@
+"""The dashboard names who changed a job, a limit or a schedule."""
+
+from __future__ import annotations
+
+from dashboard.shop import client_of, post, submit, text
+from rota.dashboard import Access
+from rota.dashboard.views import bulk
+
+
+def test_a_bulk_change_over_several_requests_is_one_record(memory, monkeypatch):
+    monkeypatch.setattr(bulk, "STEP_SECONDS", 0)
+    jobs = memory.task(name="t")(lambda: None).enqueue_many([()] * 1_100)
+    client = client_of(memory, Access("operator", "<b>ada</b>"))
+    page = submit(client, client.get("/jobs/change?action=cancel&scope=all&task=t"))
+    while "so far" in text(page):
+        page = submit(client, page)
+    [record] = memory.audit_log()
+    assert (record.source, record.jobs, record.description) == ("dashboard", 1_100, "cancelled 1,100 jobs matching task=t")
+    for path in ("/audit", f"/jobs/{jobs[0].id}", f"/jobs/{jobs[-1].id}"):
+        assert "<b>" not in client.get(path).text
+        assert "cancelled 1,100 jobs" in text(client.get(path))
+
+
+def test_a_deleted_job_a_limit_and_a_schedule_name_their_operator(memory):
+    task = memory.task(name="t", concurrency=2)(lambda: None)
+    job = task.enqueue()
+    task.save_schedule("0 0 * * *")
+    client = client_of(memory)
+    post(client, "/jobs/change", {"action": "delete", "id": job.id})
+    assert "was deleted by ada" in text(client.get(f"/jobs/{job.id}"))
+    assert "by ada" in text(post(client, "/limits/override", {"name": "concurrency of t", "size": "5"}))
+    assert "Paused by ada" in text(post(client, "/schedules/pause", {"task": "t", "name": "default"}))
+    assert "by ada" not in text(post(client, "/schedules/resume", {"task": "t", "name": "default"}))

@@ -1,0 +1,95 @@
+"""A running job shows where it is, on request and in the traceback of its timeout."""
+
+import asyncio
+import threading
+
+import pytest
+
+from rota import MoveRefused, Rota
+from rota.stores.shared.usage import usage_of
+from worker import isolated_tasks
+from support.workers import eventually, working
+
+released = threading.Event()
+
+
+def ask_supplier():
+    password = "hunter" + "2"
+    released.wait(30)
+    return password
+
+
+async def await_supplier():
+    await asyncio.sleep(30)
+
+
+def in_thread():
+    ask_supplier()
+
+
+async def in_child_task():
+    await asyncio.gather(await_supplier())
+
+
+async def in_executor():
+    await asyncio.to_thread(ask_supplier)
+
+
+@pytest.fixture(autouse=True)
+def held():
+    released.clear()
+    yield
+    released.set()
+
+
+@pytest.mark.all_stores
+def test_each_job_shows_its_own_stack_without_variables(store_url, monkeypatch):
+    monkeypatch.setattr("rota.worker.stack_requests._MIN_AGE", 0)
+    monkeypatch.setattr("rota.worker.stack_requests._INTERVAL", 0)
+    monkeypatch.setattr("rota.admin.stacks._TURN", 0)
+    with Rota(store_url) as app:
+        jobs = [app.task(function).enqueue() for function in (in_thread, in_child_task, in_executor)]
+        with pytest.raises(MoveRefused, match="is queued"):
+            jobs[0].stack()
+        with working(app):
+            eventually(lambda: all(job.refresh().status == "running" for job in jobs))
+            for job, innermost in zip(jobs, ("ask_supplier", "await_supplier", "ask_supplier"), strict=True):
+                stack = eventually(lambda job=job, innermost=innermost: f"in {innermost}" in (text := job.stack(30)) and text)
+                assert stack.splitlines()[0].endswith(f"in {job.task.rpartition('.')[2]}")
+                assert "hunter2" not in stack
+            jobs[1].cancel()
+            released.set()
+            jobs[1].wait(30)
+
+
+def test_a_coroutine_that_blocks_its_loop_shows_the_blocking_call(app):
+    @app.task(timeout=0.2, max_attempts=1)
+    async def blocking():
+        threading.Timer(1, released.set).start()
+        ask_supplier()
+        await asyncio.sleep(30)
+
+    with working(app):
+        [attempt] = blocking.enqueue().wait(30).attempts()
+    assert "in ask_supplier" in attempt.failure.trace
+
+
+@pytest.mark.parametrize(("function", "innermost"), [(in_thread, "ask_supplier"), (in_child_task, "await_supplier")])
+def test_a_timeouts_traceback_is_the_stack_at_that_moment(app, function, innermost):
+    with working(app):
+        [attempt] = app.task(timeout=0.2, max_attempts=1)(function).enqueue().wait(30).attempts()
+        released.set()
+    assert f"in {innermost}" in attempt.failure.trace
+    assert attempt.failure.trace.endswith("TimeoutError: timed out after 0.2 s")
+
+
+@pytest.mark.slow
+def test_an_isolated_job_shows_its_stack_and_its_memory_counts_as_the_workers(isolated, monkeypatch):
+    monkeypatch.setattr("rota.worker.history.FLUSH_INTERVAL", 0.1)
+    with working(isolated):
+        [before] = eventually(lambda: usage_of(isolated.store, isolated.workers())).values()
+        job = isolated_tasks.hangs_with_ballast.enqueue()
+        eventually(lambda: job.refresh().status == "running")
+        eventually(lambda: "in ask_supplier" in job.stack(30))
+        eventually(lambda: usage_of(isolated.store, isolated.workers())[before.worker].memory > before.memory + 200_000_000)
+        assert "in ask_supplier" in job.wait(30).attempts()[0].failure.trace
