@@ -125,3 +125,38 @@ tests:
         exp_alerts:
           - exp_labels: {job: rota, severity: critical}
             exp_annotations: {summary: "A worker cannot store the outcomes of its jobs: run `rota check` for the error."}
+
+  - name: stuck queues and hung jobs have alerts of their own
+    interval: 1m
+    input_series:
+      - {series: 'rota_problems{job="rota",trouble="stuck-queue"}', values: 1x20}
+      - {series: 'rota_problems{job="rota",trouble="ignored-cancel"}', values: 1x20}
+      - {series: 'rota_problems{job="rota",trouble="long-running"}', values: 1 0x20}
+    alert_rule_test:
+      - {alertname: RotaHealthCheck, eval_time: 15m}
+      - alertname: RotaQueueStuck
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {job: rota, severity: critical}
+            exp_annotations: {summary: "A queue has due jobs and workers, but does not move: run `rota check --jobs` for the cause."}
+      - alertname: RotaJobHung
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {job: rota, trouble: ignored-cancel, severity: warning}
+            exp_annotations: {summary: "A job does not end (ignored-cancel): run `rota check --jobs`, then `rota jobs stack ID`."}
+
+  - name: a long wait behind a limit fires only if the backlog does not shrink
+    interval: 1m
+    input_series:
+      - {series: 'rota_queue_wait_seconds{job="rota",queue="drains"}', values: 0+60x20}
+      - {series: 'rota_jobs{job="rota",queue="drains",state="held"}', values: 900-10x20}
+      - {series: 'rota_jobs{job="rota",queue="drains",state="queued"}', values: 0x20}
+      - {series: 'rota_queue_wait_seconds{job="rota",queue="grows"}', values: 0+60x20}
+      - {series: 'rota_jobs{job="rota",queue="grows",state="held"}', values: 900+10x20}
+      - {series: 'rota_jobs{job="rota",queue="grows",state="queued"}', values: 0x20}
+    alert_rule_test:
+      - alertname: RotaQueueWaitHigh
+        eval_time: 17m
+        exp_alerts:
+          - exp_labels: {job: rota, queue: grows, severity: warning}
+            exp_annotations: {summary: A job in queue grows has waited for more than 10 minutes.}

@@ -2,18 +2,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 
-from rota._utils.clock import Micros
+from rota._utils.clock import SECOND, Micros
+from rota.admin.counts import unfinished_counts
+from rota.admin.hangs import MAX_RUNNING
 from rota.admin.limits import list_limits
 from rota.admin.queues import active_pauses, task_pauses
 from rota.admin.stalls import stalled_workers
 from rota.admin.waits import wait_of
 from rota.errors import ArgumentsError
-from rota.model import Count, Filter, JobRow, State, WorkerRow
+from rota.model import Count, Filter, JobRow, PauseRow, State, WorkerRow
 from rota.rules.explain import Explanation, explain
+from rota.rules.hangs import TaskTraits
 from rota.rules.limit_status import LimitStatus
+from rota.rules.occupancy import Occupancy, able_workers, occupancy
 from rota.rules.stalls import Stall
 from rota.stores.base import Store
 from rota.stores.fallback import extended
@@ -22,10 +26,14 @@ from rota.tasks.limits import LimitRegistry
 
 _MAX_SCANNED = 1_000
 """The most jobs of one queue or task that an explanation scans."""
+_PASSED_OVER_AFTER: Micros = 10 * SECOND
+"""How long a job must have waited beside a free slot before other queues are named as the cause."""
 
 
-def explanation(store: Store, registry: LimitRegistry | None, job: JobRow, now: Micros | None) -> Explanation:
-    """Explain the job's state, using a few reads."""
+def explanation(
+    store: Store, registry: LimitRegistry | None, job: JobRow, now: Micros | None, tasks: Mapping[str, TaskTraits] | None = None
+) -> Explanation:
+    """Explain the job's state, using a few reads. `tasks` are the app's, by name."""
     store = previews(store)
     current = store.vitals().now if now is None else now
     lock = extended(store).sealed()
@@ -40,7 +48,23 @@ def explanation(store: Store, registry: LimitRegistry | None, job: JobRow, now: 
     locked = job.key is not None and job.state is not State.RUNNING and bool(extended(store).locked_jobs(job.id))
     workers = store.workers()
     stalls = [] if lock is not None or locked or job.blocked else _stalls(store, job, workers, current)
-    return explain(job, current, workers, partition, holders, ahead, pause, lock, locked, wait_of(store, job, current), stalls)
+    needs_slot = job.state is State.QUEUED and not (lock or pause or locked or stalls or partition)
+    load = _occupancy(store, job, workers, pauses, current) if needs_slot else None
+    wait, task = wait_of(store, job, current), (tasks or {}).get(job.task)
+    return explain(job, current, workers, partition, holders, ahead, pause, lock, locked, wait, stalls, load, task)
+
+
+def _occupancy(
+    store: Store, job: JobRow, workers: Sequence[WorkerRow], pauses: Sequence[PauseRow], now: Micros
+) -> Occupancy | None:
+    """Return the load of the workers that could run a queued job, unless one of them is about to claim it."""
+    if not (able := able_workers(job.queue, job.task, workers, now)):
+        return None
+    running = store.find(Filter((State.RUNNING,)), MAX_RUNNING)
+    if now - job.due < _PASSED_OVER_AFTER and not Occupancy(job.queue, able, running).full:
+        return None
+    paused = {pause.queue for pause in pauses if pause.until is None or pause.until > now}
+    return occupancy(job.queue, job.due, able, running, unfinished_counts(store, now), paused)
 
 
 def _stalls(store: Store, job: JobRow, workers: Sequence[WorkerRow], now: Micros) -> list[Stall]:

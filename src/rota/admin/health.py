@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Container, Sequence
+from collections.abc import Collection, Container, Mapping, Sequence
 from itertools import islice
 
 from msgspec import Struct
@@ -14,11 +14,13 @@ from rota.admin import history
 from rota.admin.counts import all_counts, unfinished_counts
 from rota.admin.failures import FailingJobs, read_failures, read_retrying
 from rota.admin.followers import find_stranded
+from rota.admin.hangs import find_hangs
 from rota.admin.schedules import due_stored, stored_samples
 from rota.admin.stalls import stalled_workers
 from rota.model import Count, Filter, JobRow, State, StoreWarning, WorkerRow
 from rota.model.queries import FailedJob
 from rota.rules import health as rules
+from rota.rules.hangs import TaskTraits
 from rota.rules.health import Problem, ProblemKind, due_counts, expired_workers, problems, since_resume
 from rota.stores.base import Feature, Store, supports
 from rota.stores.fallback import extended
@@ -121,15 +123,20 @@ def check_jobs(
     ignore: Container[str] = (),
     counts: Sequence[Count] | None = None,
     failing: FailingJobs | None = None,
+    tasks: Mapping[str, TaskTraits] | None = None,
 ) -> list[Problem]:
-    """Return the failing tasks, growing backlogs, stuck sequences and stranded followers. Every read is bounded."""
+    """Return the problems of the kinds in `JOB_PROBLEMS`. Every read is bounded. `tasks` are the app's, for their timeouts."""
     current = store.vitals().now if now is None else now
+    counts = unfinished_counts(store, now) if counts is None else counts
     failing = failing or read_failures(store, read_retrying(store))
     retrying, has_history = failing.retrying or [], supports(store, Feature.HISTORY)
     recent = history.summaries(store, "task", rules.RECENT / SECOND, None, None, now) if has_history else []
     found = rules.failing_tasks(failing.failed, retrying, {each.name: each.activity for each in recent}, current)
+    found += find_hangs(store, counts, tasks or {}, current)
     if has_history:
-        found += _backlogs(store, unfinished_counts(store, now) if counts is None else counts, current)
+        # More workers or wider limits, the advice for a growing backlog, may not help a stuck queue.
+        stuck = {each.queue for each in found if each.trouble is ProblemKind.STUCK_QUEUE and each.name not in ignore}
+        found += _backlogs(store, [count for count in counts if count.queue not in stuck], current)
     found += map(rules.stuck_sequence, [*_sequence_heads(store, retrying), *_sequence_heads(store, failing.failed[::-1])])
     found += rules.stranded_followers(stranded_jobs(store))
     return [problem for problem in found if problem.name not in ignore]

@@ -37,8 +37,30 @@ groups:
         annotations:
           summary: Queue {{ $labels.queue }} has work, but no live worker serves it.
 
+      - alert: RotaQueueStuck
+        expr: max by (job) (rota_problems{trouble="stuck-queue"}) > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "A queue has due jobs and workers, but does not move: run `rota check --jobs` for the cause."
+
+      - alert: RotaJobHung
+        expr: max by (job, trouble) (rota_problems{trouble=~"long-running|ignored-cancel"}) > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A job does not end ({{ $labels.trouble }}): run `rota check --jobs`, then `rota jobs stack ID`."
+
       - alert: RotaQueueWaitHigh
-        expr: max by (job, queue) (rota_queue_wait_seconds) > 600
+        # A backlog that drains as its limit allows is left out.
+        expr: |
+          max by (job, queue) (rota_queue_wait_seconds) > 600
+          unless (
+            max by (job, queue) (delta(rota_jobs{state="held"}[10m])) < 0
+            and max by (job, queue) (rota_jobs{state="held"}) > max by (job, queue) (rota_jobs{state="queued"})
+          )
         for: 5m
         labels:
           severity: warning
@@ -88,7 +110,7 @@ groups:
           summary: A scheduled run of {{ $labels.task }} is more than 5 minutes late.
 
       - alert: RotaHealthCheck
-        expr: max by (job, trouble) (rota_problems{trouble!~"outcomes|unserved-queue|schedule"}) > 0
+        expr: max by (job, trouble) (rota_problems{trouble!~"outcomes|unserved-queue|schedule|stuck-queue|long-running|ignored-cancel"}) > 0
         for: 10m
         labels:
           severity: warning

@@ -14,7 +14,7 @@ from rota.admin import Activity, Histogram
 from rota.metrics.load import Load, queue_loads, task_loads
 from rota.metrics.snapshot import Snapshot
 from rota.model import UNFINISHED, State
-from rota.rules.health import JOB_PROBLEMS, NAMES, ProblemKind
+from rota.rules.health import HANGS, JOB_PROBLEMS, NAMES, ProblemKind
 
 Labels = TypeVar("Labels", bound=tuple[str, ...])
 
@@ -84,7 +84,7 @@ def _deployment(snapshot: Snapshot) -> Iterator[Metric]:
     next_runs = {(row.task, row.name): row.next_at / SECOND for row in snapshot.schedules}
     yield _gauge("rota_schedule_next_timestamp_seconds", "When the next run is due.", ["task", "schedule"], next_runs)
     found = Counter(problem.name for problem in snapshot.problems)
-    problems = {(name,): found[name] for name in NAMES if name not in (*_NEED_THRESHOLDS, *JOB_PROBLEMS)}
+    problems = {(name,): found[name] for name in NAMES if name in HANGS or name not in (*_NEED_THRESHOLDS, *JOB_PROBLEMS)}
     yield _gauge("rota_problems", "Problems that the health check reports.", ["trouble"], problems)
 
 

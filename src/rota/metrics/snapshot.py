@@ -1,4 +1,4 @@
-"""Reads what one scrape reports from the store. It reads no finished job."""
+"""Reads what one scrape reports from the store. Its cost does not grow with the number of finished jobs."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from msgspec import Struct
 from rota._utils.clock import Micros
 from rota.admin import Total, health
 from rota.admin.counts import unfinished_counts
+from rota.admin.hangs import find_hangs
 from rota.admin.queues import active_pauses, task_pauses
 from rota.app import Rota
 from rota.model import ScheduleRow, WorkerRow
@@ -66,7 +67,8 @@ def read_snapshot(app: Rota) -> Snapshot:
         schedules=[row for row in schedules if not row.paused],
         due_schedules=_due_schedules(app, schedules, now),
         held_by_limit=_held_by_limit(app),
-        problems=health.check(store, None, app.now(), declared=entries, counts=counts),
+        problems=health.check(store, None, app.now(), declared=entries, counts=counts)
+        + find_hangs(store, counts, app.tasks, now),
         totals=app.history_totals() if supports(store, Feature.HISTORY) else None,
     )
 

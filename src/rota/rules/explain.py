@@ -8,12 +8,15 @@ from typing import assert_never
 
 from msgspec import Struct
 
-from rota._utils.clock import SECOND, Micros, to_datetime
+from rota._utils.clock import Micros
 from rota.model import JobRow, PauseRow, State, TransferLock, WorkerRow
 from rota.model.jobs import EXPIRED
 from rota.rules.dependencies import first_cause
+from rota.rules.hangs import TaskTraits, timeout_of
 from rota.rules.limit_status import LimitStatus
+from rota.rules.occupancy import Occupancy, able_workers, occupancy_sentences
 from rota.rules.pauses import describe_pause, resume_command
+from rota.rules.phrases import format_duration, format_jobs, format_runtime, format_time
 from rota.rules.prefetch import is_starting
 from rota.rules.stalls import Stall
 from rota.rules.waits import Wait, wait_sentences
@@ -70,18 +73,23 @@ def explain(
     locked: bool = False,
     wait: Wait | None = None,
     stalls: Sequence[Stall] = (),
+    load: Occupancy | None = None,
+    task: TaskTraits | None = None,
 ) -> Explanation:
     """Explain a job's state.
 
     `room` is the full limit partition that holds the job or would hold it, `pause` is its queue's pause, and `seal` is the
     store's transfer lock. Under a transfer lock, the explanation suggests no action that the store would refuse. `locked`
     means that an open transaction has locked the job, `wait` is what a scheduled job waits for, and `stalls` are the
-    stalled workers that could run it.
+    stalled workers that could run it. `load` is that of the workers that could run a queued job, and `task` is the job's task
+    if its code is known.
     """
     if seal is None:
         text = [
             *_dependencies(job, wait),
             *_sentences(job, now, workers, room, holders, ahead, pause, locked or _all_stalled(job, now, workers, stalls)),
+            *([] if load is None else occupancy_sentences(load, now)),
+            *_what_ends_it(job, now, workers, task),
             _stalled(stalls),
             _LOCKED if locked else "",
             _debounce(job),
@@ -183,35 +191,33 @@ def _locked_sentences(
 
 def _due(job: JobRow, now: Micros) -> str:
     if job.blocked:
-        return f"It starts at {_format_time(job.earliest)} at the earliest." if job.earliest > now else ""
+        return f"It starts at {format_time(job.earliest)} at the earliest." if job.earliest > now else ""
     if job.due > now and job.listening:
-        return f"It waits until {_format_time(job.due)} at the latest, for another {_format_duration(job.due - now)}."
+        return f"It waits until {format_time(job.due)} at the latest, for another {format_duration(job.due - now)}."
     if job.due > now:
-        return f"It is due at {_format_time(job.due)}, in {_format_duration(job.due - now)}."
-    return (
-        f"It became due {_format_duration(now - job.due)} ago, at {_format_time(job.due)}: the next worker to poll queues it."
-    )
+        return f"It is due at {format_time(job.due)}, in {format_duration(job.due - now)}."
+    return f"It became due {format_duration(now - job.due)} ago, at {format_time(job.due)}: the next worker to poll queues it."
 
 
 def _waiting(job: JobRow, now: Micros) -> str:
-    return f"It has been due for {_format_duration(max(0, now - job.due))}, since {_format_time(job.due)}."
+    return f"It has been due for {format_duration(max(0, now - job.due))}, since {format_time(job.due)}."
 
 
 def _expiry(job: JobRow, now: Micros) -> str:
     if job.expires_at is None or job.state is State.RUNNING:
         return ""
-    at = _format_time(job.expires_at)
+    at = format_time(job.expires_at)
     if job.expires_at <= now:
-        return f"It expired {_format_duration(now - job.expires_at)} ago, at {at}: the next worker to poll cancels it."
+        return f"It expired {format_duration(now - job.expires_at)} ago, at {at}: the next worker to poll cancels it."
     if job.expires_at <= job.earliest:
         return f"It expires at {at}, before it is due, so it will not run."
-    return f"It expires at {at}, in {_format_duration(job.expires_at - now)}, unless it has started."
+    return f"It expires at {at}, in {format_duration(job.expires_at - now)}, unless it has started."
 
 
 def _debounce(job: JobRow) -> str:
     if job.replaced is None or job.key is None:  # a job that has been claimed no longer has its key
         return ""
-    cap = "" if job.max_due is None else f", until {_format_time(job.max_due)} at the latest"
+    cap = "" if job.max_due is None else f", until {format_time(job.max_due)} at the latest"
     return f"It is debounced: each call with its key replaces its arguments and can postpone it{cap} (so far: {job.replaced})."
 
 
@@ -233,10 +239,10 @@ def _paused(pause: PauseRow, now: Micros) -> str:
 def _describe_pause(pause: PauseRow, now: Micros) -> str:
     who = f" by {pause.by}" if pause.by else ""
     what = describe_pause(pause.queue)
-    text = f"{what[0].upper()}{what[1:]} has been paused{who} for {_format_duration(max(0, now - pause.at))}"
+    text = f"{what[0].upper()}{what[1:]} has been paused{who} for {format_duration(max(0, now - pause.at))}"
     if pause.until is None:
         return text
-    return f"{text}, until {_format_time(pause.until)}, for another {_format_duration(max(0, pause.until - now))}"
+    return f"{text}, until {format_time(pause.until)}, for another {format_duration(max(0, pause.until - now))}"
 
 
 def _position(ahead: int | None) -> str:
@@ -244,7 +250,7 @@ def _position(ahead: int | None) -> str:
         return "It is waiting for a free worker slot, with many other jobs in its queue."
     if ahead == 0:
         return "It is next in its queue, waiting for a free worker slot."
-    return f"It is waiting for a free worker slot behind {_format_jobs(ahead)} with a higher priority or an earlier due time."
+    return f"It is waiting for a free worker slot behind {format_jobs(ahead)} with a higher priority or an earlier due time."
 
 
 def _turn(ahead: int | None) -> str:
@@ -252,16 +258,14 @@ def _turn(ahead: int | None) -> str:
     if ahead is None:
         return f"{text}, which has many jobs."
     return (
-        f"{text}: it is behind {_format_jobs(ahead)} with that key or a higher priority."
+        f"{text}: it is behind {format_jobs(ahead)} with that key or a higher priority."
         if ahead
         else f"{text}: it is that key's next job."
     )
 
 
 def _all_stalled(job: JobRow, now: Micros, workers: Sequence[WorkerRow], stalls: Sequence[Stall]) -> bool:
-    able = {
-        worker.id for worker in workers if worker.lease_until > now and worker.serves(job.queue) and job.task in worker.tasks
-    }
+    able = {worker.id for worker in able_workers(job.queue, job.task, workers, now)}
     return bool(stalls) and able <= {stall.worker.id for stall in stalls}
 
 
@@ -292,12 +296,12 @@ def _limit_sentences(job: JobRow, now: Micros, limit: LimitStatus | None, holder
         return ["A limit holds it."]
     name = f"Limit {limit.name!r}" + (f" is full for key {limit.key}" if limit.key else " is full")
     was_full = f"Limit {limit.name!r} was full" + (f" for key {limit.key}" if limit.key else "")
-    others = f"It holds {_format_jobs(limit.held)}." if limit.held > (job.state is State.HELD) else ""
+    others = f"It holds {format_jobs(limit.held)}." if limit.held > (job.state is State.HELD) else ""
     another = "another" if limit.left is None else "at least another"
     until = (
         ""
         if limit.opens_at is None
-        else f"until {_format_time(limit.opens_at)}, for {another} {_format_duration(limit.opens_at - now)}"
+        else f"until {format_time(limit.opens_at)}, for {another} {format_duration(limit.opens_at - now)}"
     )
     if limit.closed_until is not None:
         return [f"{name} {until or 'now'}: a job hit an external limit and requested a cooldown.", others]
@@ -326,19 +330,47 @@ def _join_names(names: Sequence[str]) -> str:
 
 
 def _running(job: JobRow, now: Micros, workers: Sequence[WorkerRow]) -> str:
-    since = "" if job.claimed_at is None else f" for {_format_duration(max(0, now - job.claimed_at))}"
+    since = "" if job.claimed_at is None else f" for {format_duration(max(0, now - job.claimed_at))}"
     status = "is starting" if is_starting(job, now) else f"has been running{since}"
     worker = _worker_of(job, workers)
     text = f"It {status} on {_describe_worker(job, worker)}, attempt {job.attempt} of {job.max_attempts}."
     if worker is None or worker.lease_until > now:
         return text
-    late = _format_duration(now - worker.lease_until)
+    late = format_duration(now - worker.lease_until)
     return f"{text} That worker's lease expired {late} ago: any other worker will rescue the job."
+
+
+def _what_ends_it(job: JobRow, now: Micros, workers: Sequence[WorkerRow], task: TaskTraits | None) -> list[str]:
+    """Explain what ends a cancelled job that is still running on a live worker."""
+    worker = _worker_of(job, workers)
+    if job.state is not State.RUNNING or not job.cancelling or worker is None or worker.lease_until <= now:
+        return []
+    if task is not None and task.isolated:
+        return ["The task is isolated, so its worker kills its process within seconds. If it runs on, restart that worker."]
+    if task is None:
+        how = (
+            "An async task ends at its next await, and one with isolated=True is killed. "
+            "Any other runs until it returns or checks should_stop, or until its timeout if it has one."
+        )
+    elif task.is_coroutine:
+        how = "It gets CancelledError at its next await. It runs on if it catches that error or blocks the event loop."
+    else:
+        how = "A thread cannot be stopped, so it runs until the task returns or checks should_stop."
+    if (timeout := timeout_of(job, task)) is not None and job.claimed_at is not None:
+        limit = f"Its timeout of {format_duration(timeout)} ends the attempt at {format_time(job.claimed_at + timeout)}."
+    else:
+        limit = "" if task is None else "It has no timeout."
+    return [
+        f"{how} {limit}".rstrip(),
+        f"To end it now, restart worker {worker.name}: the job is cancelled after the shutdown timeout.",
+        "" if task is None else "With isolated=True on the task, a cancellation would kill it.",
+        f"See where it is with rota jobs stack {job.id}.",
+    ]
 
 
 def _orphaned(job: JobRow, now: Micros, workers: Sequence[WorkerRow]) -> str:
     """Describe a running job in a locked store. Its worker's lease has expired, or the store could not have been locked."""
-    since = "" if job.claimed_at is None else f"{_format_duration(max(0, now - job.claimed_at))} ago "
+    since = "" if job.claimed_at is None else f"{format_duration(max(0, now - job.claimed_at))} ago "
     began = (
         f"It began {since}on {_describe_worker(job, _worker_of(job, workers))}, attempt {job.attempt} of {job.max_attempts}."
     )
@@ -357,39 +389,11 @@ def _finished(job: JobRow, now: Micros) -> str:
     when = (
         ""
         if job.finished_at is None
-        else f" {_format_duration(max(0, now - job.finished_at))} ago, at {_format_time(job.finished_at)}"
+        else f" {format_duration(max(0, now - job.finished_at))} ago, at {format_time(job.finished_at)}"
     )
     started = not (job.state is State.CANCELLED and job.reason == EXPIRED)
     attempt = f", on attempt {job.attempt} of {job.max_attempts}" if job.attempt and started else ""
-    ran = "" if job.took is None or not started else f", after {_format_runtime(job.took)}"
+    ran = "" if job.took is None or not started else f", after {format_runtime(job.took)}"
     reason = "" if job.reason is None else f"{', but' if job.state is State.SUCCEEDED else ':'} {job.reason}"
     verb = "was cancelled" if job.state is State.CANCELLED else str(job.state)
     return f"It {verb}{when}{attempt}{ran}{reason}."
-
-
-def _format_time(micros: Micros) -> str:
-    return to_datetime(micros).isoformat(sep=" ", timespec="seconds")
-
-
-def _format_duration(micros: Micros) -> str:
-    """
-    >>> _format_duration(4_200_000), _format_duration(61_000_000), _format_duration(7_300_000_000)
-    ('4.2 s', '61 s', '2 h 2 min')
-    """
-    seconds = micros / SECOND
-    if seconds < 120:
-        return f"{seconds:.1f} s" if seconds < 10 else f"{seconds:.0f} s"
-    minutes = round(seconds / 60)
-    if minutes < 120:
-        return f"{minutes} min"
-    if minutes < 48 * 60:
-        return f"{minutes // 60} h {minutes % 60} min"
-    return f"{minutes // 1440} days {minutes % 1440 // 60} h"
-
-
-def _format_runtime(micros: Micros) -> str:
-    return f"{micros / 1000:.3g} ms" if micros < SECOND else f"{micros / SECOND:.3g} s"
-
-
-def _format_jobs(number: int) -> str:
-    return "1 job" if number == 1 else f"{number} jobs"

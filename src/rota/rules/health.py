@@ -90,9 +90,17 @@ class ProblemKind(StrEnum):
     """A sequence stands still behind a job that failed."""
     STRANDED = "stranded"
     """Followers are still cancelled, although the job that cancelled them has been retried."""
+    STUCK_QUEUE = "stuck-queue"
+    """A queue has due jobs and live workers, but has not moved for five minutes."""
+    LONG_RUNNING = "long-running"
+    """A job has run far longer than its task usually does."""
+    IGNORED_CANCEL = "ignored-cancel"
+    """A job was cancelled, but is still running."""
 
 
-JOB_PROBLEMS = (ProblemKind.FAILING, ProblemKind.BACKLOG, ProblemKind.SEQUENCE, ProblemKind.STRANDED)
+HANGS = (ProblemKind.STUCK_QUEUE, ProblemKind.LONG_RUNNING, ProblemKind.IGNORED_CANCEL)
+"""The kinds that `rota.rules.hangs` finds."""
+JOB_PROBLEMS = (ProblemKind.FAILING, ProblemKind.BACKLOG, ProblemKind.SEQUENCE, ProblemKind.STRANDED, *HANGS)
 """The kinds that concern the work itself rather than the deployment."""
 
 

@@ -24,7 +24,9 @@ from rota.rules.health import NAMES
 )
 @click.option("--max-pause", type=duration, help="Report queues paused for longer than this, such as 1d. Default: no limit.")
 @click.option(
-    "--jobs", is_flag=True, help="Also report failing tasks, growing backlogs, stuck sequences and stranded followers."
+    "--jobs",
+    is_flag=True,
+    help="Also report failing tasks, hung jobs, stuck queues and sequences, growing backlogs and stranded followers.",
 )
 @click.option(
     "--ignore",

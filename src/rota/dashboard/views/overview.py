@@ -8,10 +8,12 @@ from rota.admin import Problem, health
 from rota.admin.arguments import can_enqueue
 from rota.dashboard.charts import PERIODS, history_charts, period_of
 from rota.dashboard.page import Page
-from rota.dashboard.views.queues import queue_rows
+from rota.dashboard.views.queues import queue_rows, task_backlogs
+from rota.rules.health import HANGS
 
 _MAX_QUEUES = 8
 _MAX_GROUPS = 5
+_MAX_TASKS = 20
 _MAX_ALIKE = 5
 """The most problems of one kind that are listed."""
 
@@ -20,7 +22,7 @@ def show(page: Page) -> Response:
     values, site, app = page.request.args, page.site, page.app
     period, queue, task = period_of(values), values.get("queue") or None, values.get("task") or None
     declared = () if app.schedule_registry is None else app.schedule_registry.entries
-    problems = health.check_jobs(page.store, app.now(), site.ignore, page.counts, page.failing)
+    problems = health.check_jobs(page.store, app.now(), site.ignore, page.counts, page.failing, app.tasks)
     problems += health.check(page.store, site.max_wait, app.now(), site.max_pause, declared, site.ignore, counts=page.counts)
     pairs = {
         (count.queue, count.task) for count in page.all_counts if queue in (None, count.queue) and task in (None, count.task)
@@ -32,11 +34,15 @@ def show(page: Page) -> Response:
         problems.sort(key=lambda problem: problem.task is not None and problem.task not in page.declared_tasks)
     series = app.history(PERIODS[period], queue=queue, task=task) if page.has_history else None
     queues = [] if task else [row for row in queue_rows(page) if queue in (None, row.name)]
+    backlogs = task_backlogs(page, queue) if queue and not task else []
     return page.render(
         "overview.html",
         period=period,
         scope={"queue": queue, "task": task},
         problems=_first_of_each_kind(problems),
+        hangs=HANGS,
+        backlogs=backlogs[:_MAX_TASKS],
+        all_backlogs=len(backlogs),
         can_enqueue=task in app.tasks and can_enqueue(app.tasks[task]),
         all_problems=len(problems),
         states=page.totals(queue, task),

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Callable
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Literal
 
@@ -11,12 +11,17 @@ from werkzeug.wrappers import Response
 
 from rota._utils.clock import SECOND, Micros
 from rota.admin import Summary, UnfinishedCount
+from rota.admin.hangs import usual_activity
+from rota.admin.limits import list_limits
 from rota.admin.queues import active_pauses
 from rota.dashboard import forms
 from rota.dashboard.formats import duration
 from rota.dashboard.page import Page
 from rota.model import NEVER, Backlog, PauseRow, State
+from rota.rules.forecasts import time_to_admit
 from rota.rules.health import due_counts, since_resume
+from rota.rules.limit_status import LimitStatus
+from rota.stores.base import Feature, supports
 from rota.stores.fallback import extended
 from rota.stores.shared.resumes import resume_times
 
@@ -29,12 +34,18 @@ _MAX_TRENDS = 10
 
 
 @dataclass
-class QueueRow:
+class BacklogRow:
+    """The unfinished jobs of a queue, or of a task in a queue."""
+
     name: str
     states: Counter[State]
     waiting: int
     """The jobs that are due: queued, held, or scheduled and overdue."""
     waiting_since: Micros | None
+
+
+@dataclass
+class QueueRow(BacklogRow):
     pause: PauseRow | None
     workers: int
     per_minute: float
@@ -42,6 +53,8 @@ class QueueRow:
     failing: int
     """The jobs that have failed or wait for a retry."""
     empty_in: Micros | Literal["growing"] | None = None
+    limited: bool = False
+    """Whether a limit decides `empty_in`."""
 
 
 _ORDERS: dict[str, Callable[[QueueRow], Any]] = {
@@ -99,24 +112,16 @@ def queue_rows(page: Page) -> list[QueueRow]:
             failing[finished.queue] += finished.jobs
     names = {*counts, *failing, *pauses, *recent, *(task.options.queue for task in page.app.tasks.values())}
     names.update(name for worker in page.workers for name in worker.queues or ())
-    rows = []
-    for name in sorted(names):
-        states: Counter[State] = Counter()
-        for count in counts[name]:
-            states[count.state] += count.jobs
-        due = since_resume(due_counts(counts[name], page.now), resumed)
-        rows.append(
-            QueueRow(
-                name,
-                states,
-                waiting=states[State.QUEUED] + states[State.HELD] + sum(count.overdue for count in counts[name]),
-                waiting_since=min((count.oldest for count in due), default=None),
-                pause=pauses.get(name),
-                workers=sum(worker.serves(name) for worker in page.live_workers),
-                per_minute=_finished_per_minute(recent[name], page.now) if name in recent else 0,
-                failing=failing[name],
-            )
+    rows = [
+        QueueRow(
+            **vars(_backlog_row(name, counts[name], resumed, page.now)),
+            pause=pauses.get(name),
+            workers=sum(worker.serves(name) for worker in page.live_workers),
+            per_minute=_finished_per_minute(recent[name], page.now) if name in recent else 0,
+            failing=failing[name],
         )
+        for name in sorted(names)
+    ]
     draining = [row for row in rows if row.waiting and row.per_minute and row.workers and not row.pause]
     for rank, row in enumerate(sorted(draining, key=lambda row: -row.waiting)):
         row.empty_in = forecast(row.waiting, row.per_minute, [], page.now)
@@ -124,7 +129,66 @@ def queue_rows(page: Page) -> list[QueueRow]:
             points = page.app.history(_WINDOW, queue=row.name).points
             samples = [(point.at, point.depth.waiting) for point in points if point.depth is not None]
             row.empty_in = forecast(row.waiting, row.per_minute, samples, page.now)
+    _apply_limits(page, [row for row in rows if row.waiting and row.workers and not row.pause], counts)
     return rows
+
+
+def task_backlogs(page: Page, queue: str) -> list[BacklogRow]:
+    """Return the tasks that have unfinished jobs in a queue, those with the most due jobs first."""
+    counts: defaultdict[str, list[UnfinishedCount]] = defaultdict(list)
+    for count in page.counts:
+        if count.queue == queue:
+            counts[count.task].append(count)
+    resumed = resume_times(page.store, page.store.pauses(), page.now) if counts else {}
+    rows = [_backlog_row(task, own, resumed, page.now) for task, own in counts.items()]
+    return sorted(rows, key=lambda row: (-row.waiting, -row.states.total(), row.name))
+
+
+def _backlog_row(name: str, counts: Sequence[UnfinishedCount], resumed: Mapping[str, Micros], now: Micros) -> BacklogRow:
+    states: Counter[State] = Counter()
+    for count in counts:
+        states[count.state] += count.jobs
+    waiting = states[State.QUEUED] + states[State.HELD] + sum(count.overdue for count in counts)
+    since = min((count.oldest for count in since_resume(due_counts(counts, now), resumed)), default=None)
+    return BacklogRow(name, states, waiting, since)
+
+
+def _apply_limits(page: Page, rows: Sequence[QueueRow], counts: Mapping[str, Sequence[UnfinishedCount]]) -> None:
+    """Raise each forecast to the time that the queue's limits need. Its recent rate may come from a burst or other tasks."""
+    limited = {name for name, task in page.app.tasks.items() if task.limits}
+    rows = [
+        row
+        for row in rows
+        if row.empty_in != "growing" and (row.states[State.HELD] or any(count.task in limited for count in counts[row.name]))
+    ]
+    if not rows or not supports(page.store, Feature.LIMIT_STATUS):
+        return
+    fullest: dict[str, LimitStatus] = {}
+    for partition in list_limits(page.store, page.app.limit_registry, page.now):
+        fullest.setdefault(partition.name, partition)
+    declared = {} if page.app.limit_registry is None else page.app.limit_registry.declared()
+    run_times = {task: activity.run.mean for task, activity in usual_activity(page.store).items()}
+    recent = {each.name: each for each in page.app.history_by("task", _WINDOW)} if page.has_history else {}
+    for row in rows:
+        due = [count for count in counts[row.name] if count.state in (State.QUEUED, State.HELD)]
+        times: list[Micros | None] = []
+        for limit in fullest.values():
+            if own := [count for count in due if count.task in limit.tasks]:
+                jobs = sum(count.jobs for count in own)
+                if declared[limit.name].key is not None:  # only held jobs are counted by key
+                    jobs = min(jobs, limit.held)
+                run_time = run_times.get(max(own, key=lambda count: count.jobs).task)
+                if (time := time_to_admit(limit, jobs, run_time, page.now)) is not None or limit.held:
+                    times.append(time)
+        for count in due:
+            if count.state is State.HELD and count.task not in limited:  # without its code, only its own rate is known
+                rate = _finished_per_minute(recent[count.task], page.now) if count.task in recent else 0
+                times.append(round(count.jobs / rate * _MINUTE) if rate else None)
+        needed = max((time for time in times if time is not None), default=0)
+        if None in times:
+            row.empty_in = None
+        elif needed > (row.empty_in if isinstance(row.empty_in, int) else 0):
+            row.empty_in, row.limited = needed, True
 
 
 def forecast(waiting: int, per_minute: float, depths: list[tuple[Micros, int]], now: Micros) -> Micros | Literal["growing"]:

@@ -1,0 +1,155 @@
+"""Finds hung jobs and stuck queues from the counts, the running jobs and the history."""
+
+from __future__ import annotations
+
+from collections.abc import Container, Mapping, Sequence
+from functools import cached_property
+from itertools import islice
+
+from rota._utils.clock import SECOND, Micros
+from rota.admin import history
+from rota.admin.audit import records_of_job
+from rota.codec.previews import Cut
+from rota.model import Activity, Count, Filter, JobRow, State, Transition, WorkerRow
+from rota.rules import hangs as rules
+from rota.rules.hangs import GRACE, STUCK_AFTER, TaskTraits, run_time
+from rota.rules.health import Problem, is_paused, since_resume
+from rota.rules.history import OTHER
+from rota.rules.occupancy import able_workers, occupancy
+from rota.stores.base import Feature, Store, supports
+from rota.stores.fallback import extended, implements
+from rota.stores.previews import previews, whole_call
+from rota.stores.shared.resumes import resume_times
+
+MAX_RUNNING = 5_000
+"""The most running jobs that are read."""
+_MAX_EXAMINED = 20
+"""The most jobs, and the most queues, that get reads of their own."""
+_MAX_SCANNED = 1_000
+"""The most ids that are scanned for a queue's oldest job."""
+
+
+def find_hangs(store: Store, counts: Sequence[Count], tasks: Mapping[str, TaskTraits], now: Micros) -> list[Problem]:
+    """Return the jobs that ignore their cancellation or run too long, and the queues that do not move.
+
+    Reads nothing unless a running or waiting job has been due for a minute. Without `tasks`, their timeouts are unknown.
+    """
+    if not any(count.state in (State.RUNNING, State.QUEUED, State.HELD) and now - count.oldest >= GRACE for count in counts):
+        return []
+    return _Search(previews(store), counts, tasks, now).problems()
+
+
+def usual_activity(store: Store) -> dict[str, Activity]:
+    """Return each task's total in all queues, or nothing if the store keeps no history."""
+    parts: dict[str, list[Activity]] = {}
+    for total in history.totals(store) if supports(store, Feature.HISTORY) else ():
+        parts.setdefault(total.task, []).append(total.activity)
+    return {task: Activity.merge(each) for task, each in parts.items()}
+
+
+class _Search:
+    """One search. Each cached property reads the store at most once, and only if a cheaper read leaves a suspect."""
+
+    def __init__(self, store: Store, counts: Sequence[Count], tasks: Mapping[str, TaskTraits], now: Micros) -> None:
+        self._store, self._counts, self._tasks, self._now = store, counts, tasks, now
+
+    def problems(self) -> list[Problem]:
+        now = self._now
+        old = [job for job in self._running if run_time(job, now) >= GRACE]
+        cancelling = [job for job in old if job.cancelling][:_MAX_EXAMINED]
+        cancelled_at = {job.id: self._cancelled_at(job) for job in cancelling}
+        ignoring = [job for job in cancelling if rules.ignores_cancel(job, cancelled_at[job.id], now)]
+        overlong = [job for job in old if job not in ignoring and self._is_overlong(job)]
+        # A job's own timeout is at the end of its context, which a preview may lack.
+        cut = {job.id: job for job in islice((job for job in overlong if isinstance(job.context, Cut)), _MAX_EXAMINED)}
+        overlong = [job for job in overlong if job.id not in cut or self._is_overlong(whole_call(self._store, job))]
+        return [
+            *self._stuck_queues({job.id for job in (*ignoring, *overlong)}),
+            *rules.ignored_cancels(ignoring, cancelled_at, now),
+            *rules.overlong_jobs(overlong, self._tasks, self._usual if overlong else {}, now),
+        ]
+
+    @cached_property
+    def _workers(self) -> list[WorkerRow]:
+        return [worker for worker in self._store.workers() if worker.lease_until > self._now]
+
+    @cached_property
+    def _running(self) -> list[JobRow]:
+        """The jobs of live workers, the longest running first. Those of a dead worker are a problem of its lease."""
+        live = {worker.claims_as for worker in self._workers}
+        if not live or not any(count.state is State.RUNNING for count in self._counts):
+            return []
+        jobs = self._store.find(Filter((State.RUNNING,)), MAX_RUNNING)
+        return sorted((job for job in jobs if job.worker in live), key=lambda job: (job.claimed_at or self._now, job.id))
+
+    @cached_property
+    def _usual(self) -> dict[str, Micros | None]:
+        return {task: rules.usual_run_time(activity) for task, activity in usual_activity(self._store).items()}
+
+    def _is_overlong(self, job: JobRow) -> bool:
+        return rules.is_overlong(job, self._tasks.get(job.task), self._usual.get(job.task), self._now)
+
+    def _cancelled_at(self, job: JobRow) -> Micros | None:
+        """Return when an operator first cancelled the running attempt."""
+        times = (each.at for each in records_of_job(self._store, job.id) if each.action == Transition.CANCEL)
+        return next((at for at in times if at >= (job.claimed_at or 0)), None)
+
+    def _stuck_queues(self, hung: Container[str]) -> list[Problem]:
+        store, now = self._store, self._now
+        if not self._workers or not rules.long_waiting(self._counts, (), now):
+            return []
+        pauses = store.pauses()
+        paused = {pause.queue for pause in pauses if pause.until is None or pause.until > now}
+        counts = since_resume(self._counts, resume_times(store, pauses, now))
+        settled = [worker for worker in self._workers if now - worker.started_at >= GRACE]
+        # Jobs that no worker can run are reported as an unserved queue or an unknown task.
+        late = [each for each in rules.long_waiting(counts, paused, now) if able_workers(each.queue, each.task, settled, now)]
+        if not late:
+            return []
+        moving = {job.queue for job in self._running if self._is_at_work(job) and job.id not in hung}
+        # A queue that only waits for its limits is stuck only behind a hung job.
+        late = [each for each in late if each.queue not in moving and (each.state is State.QUEUED or hung)]
+        moved = self._moved_queues() if late else ()
+        first: dict[str, Count] = {}
+        for count in sorted(late, key=lambda count: count.state is State.HELD):
+            if count.queue not in moved:
+                first.setdefault(count.queue, count)
+        found = []
+        for queue, count in islice(first.items(), _MAX_EXAMINED):
+            if (job := self._oldest_job(count)) is None:
+                continue
+            due = (each for each in counts if each.queue == queue and each.state in (State.QUEUED, State.HELD))
+            waiting = [each for each in due if not is_paused(each, paused)]
+            if job.held_by is None:
+                workers = able_workers(queue, job.task, self._workers, now)
+                load = occupancy(queue, job.due, workers, self._running, self._counts, paused)
+                found.append(rules.starved_queue(job, waiting, load, now))
+            elif (holders := self._holders(*job.held_by)) and all(id in hung for id in holders):
+                found.append(rules.blocked_queue(job, waiting, job.held_by[0], holders[0], now))
+        return found
+
+    def _is_at_work(self, job: JobRow) -> bool:
+        return rules.is_at_work(job, None, self._now) or rules.is_at_work(job, self._usual.get(job.task), self._now)
+
+    def _moved_queues(self) -> set[str]:
+        """Return the queues in which an attempt has ended recently. If the history cannot show that, finished jobs do."""
+        store, now = self._store, self._now
+        recent = (
+            history.summaries(store, "queue", STUCK_AFTER / SECOND, None, None, now) if supports(store, Feature.HISTORY) else []
+        )
+        moved = {each.name for each in recent if rules.has_moved(each.activity)}
+        if not moved or OTHER in moved:
+            moved.update(row.queue for row in store.flow(STUCK_AFTER, now) if row.worker is not None)
+        return moved
+
+    def _oldest_job(self, count: Count) -> JobRow | None:
+        """Return the oldest of these jobs if a short scan finds it, or else the newest."""
+        which = Filter((count.state,), queue=count.queue, task=count.task)
+        scan = extended(self._store).scan_from(which, None, oldest_first=True) if implements(self._store, "scan_from") else ()
+        ids = list(islice((id for id, matches in islice(scan, _MAX_SCANNED) if matches), 1))
+        jobs = self._store.get(ids) if ids else self._store.find(which, 1)
+        return next((job for job in jobs if job.state is count.state), None)
+
+    def _holders(self, name: str, key: str) -> list[str]:
+        known = implements(self._store, "permit_holders")
+        return extended(self._store).permit_holders(name, key, MAX_RUNNING) if known else []
