@@ -44,6 +44,7 @@ from rota.model import State, Transition, Waiting
 from rota.model.control import Abandon, Retry, Snooze
 from rota.rules.cron import Cron
 from rota.rules.intervals import Every
+from rota.rules.job_logs import LogLine
 from rota.rules.limits import Limit
 from rota.tasks.current_job import CurrentJob, current_job
 from rota.tasks.events import Event, EventKind
@@ -77,6 +78,7 @@ __all__ = [
     "Kind",
     "LeaseLost",
     "Limit",
+    "LogLine",
     "Move",
     "MoveRefused",
     "NamedTask",

@@ -43,6 +43,7 @@ from rota.model.signal_waits import SignalWait
 from rota.rules import schedule_changes
 from rota.rules.explain import Explanation
 from rota.rules.health import Problem, ignored_names
+from rota.rules.job_logs import LogMode, check_mode
 from rota.rules.limit_status import LimitStatus
 from rota.rules.limits import ConcurrencyOption, Declared, RateOption
 from rota.rules.options import (
@@ -106,6 +107,7 @@ class Rota:
     - `eager`: run each job in the caller when it is enqueued, without a store.
     - `context`: context variables to propagate from the code that enqueues a job to the task function.
     - `history`: whether this app's workers record outcomes, run times, wait times and queue depth; see `history()`.
+    - `job_logs`: keep what each attempt logs and prints, for `Job.logs` and the dashboard: `"all"`, `"failed"` or `"off"`.
 
     >>> app = Rota("memory://")
     >>> @app.task
@@ -140,6 +142,7 @@ class Rota:
         eager: bool = False,
         context: Sequence[ContextVar[Any]] = (),
         history: bool = True,
+        job_logs: LogMode = "off",
         **store_options: Any,
     ) -> None:
         url = _url(url)
@@ -147,7 +150,7 @@ class Rota:
             raise ConfigError(f"clock={safe_repr(clock)}: pass a function that returns an aware datetime")
         check_flag("eager", eager)
         check_flag("history", history)
-        self.settings = settings(keep_succeeded, keep_failed, keep_cancelled, max_payload, history)
+        self.settings = settings(keep_succeeded, keep_failed, keep_cancelled, max_payload, history, job_logs)
         self.max_payload = max_payload
         self.clock = clock
         self.eager = eager
@@ -189,6 +192,7 @@ class Rota:
         soft_timeout: float | timedelta | str | None = None,
         fair: Callable[..., object] | None = None,
         strict_steps: bool = False,
+        job_logs: LogMode | None = None,
     ) -> TaskDecorator: ...
     @hint_keywords("declaration")
     def task(
@@ -211,6 +215,7 @@ class Rota:
         soft_timeout: float | timedelta | str | None = None,
         fair: Callable[..., object] | None = None,
         strict_steps: bool = False,
+        job_logs: LogMode | None = None,
     ) -> Any:
         """Declare a function as a task, with `@app.task` or `@app.task(queue="mail")`.
 
@@ -230,6 +235,7 @@ class Rota:
           spaced unless a `Limit` has a `burst`.
         - `fair`: a function of the job's arguments that returns its tenant. Tenants with due jobs take turns.
         - `strict_steps`: fail a job that skips saved steps when it runs again, instead of recording a warning.
+        - `job_logs`: which attempts keep their log: `"all"`, `"failed"` or `"off"`. The default is the app's setting.
 
         Raises `ConfigError` for an invalid option or a duplicate name.
         """
@@ -254,6 +260,7 @@ class Rota:
         check_flag("keep_result", keep_result)
         check_flag("isolated", isolated)
         check_flag("strict_steps", strict_steps)
+        check_mode(job_logs)
 
         def declare(function: Callable[..., Any]) -> Task[..., Any, Any]:
             check_function(function)
@@ -276,6 +283,7 @@ class Rota:
                 soft_timeout=soft_limit,
                 fair=None if fair is None else FairKey(task_name, function, fair),
                 strict_steps=strict_steps,
+                job_logs=job_logs,
             )
             self._register(task)
             return task

@@ -26,6 +26,7 @@ from rota.errors import ArgumentsError, ConfigError, JobNotFound, NotSupported, 
 from rota.execution.eager import run_eagerly
 from rota.execution.eager_workflows import EagerWorkflows
 from rota.model import AttemptRow, Changed, Completion, Edit, Inserted, JobRow, Link, NewJob, State, Transition, Waiting
+from rota.model.logs import LogRow
 from rota.rules.explain import Explanation
 from rota.rules.options import Options
 from rota.rules.schedules import Timing, timing_of
@@ -233,6 +234,9 @@ class Client:
         if (together := Together.of(self)) is not None and (collected := next(filter(together.collected, known), None)):
             raise JobNotFound(f"job {collected} is not stored until its app.together() block ends: read it after the block")
         return self.app.store.get(known) if known else []
+
+    def logs_of(self, id: str) -> list[LogRow]:
+        return extended(self.app.store).logs(id)
 
     def attempts_of(self, id: str) -> list[AttemptRow]:
         return self.app.store.attempts(id) if is_id(id) else []

@@ -50,7 +50,7 @@ from rota.tasks.current_job import attempt_of
 log = logging.getLogger("rota")
 _celerys_log = logging.getLogger("celery.worker.strategy")
 
-LIMITS = ("concurrency", "rate")
+OPTIONS = ("concurrency", "rate", "job_logs")
 """The options of `Rota.task` that a Celery task's `rota` attribute may hold."""
 NOT_LOADED = 213
 """The exit status of a pool process that could not load the application."""
@@ -97,8 +97,9 @@ class Runner:
 
         run.__qualname__ = "run"  # not a closure that an isolated process would miss: it declares the tasks too
         options = {name: _guarded(value) for name, value in (getattr(task, "rota", None) or {}).items()}
-        if unknown := options.keys() - LIMITS:
-            raise ConfigError(f"task {task.name} has rota={{{min(unknown)!r}: …}}: the options are {' and '.join(LIMITS)}")
+        if unknown := options.keys() - OPTIONS:
+            raise ConfigError(f"task {task.name} has rota={{{min(unknown)!r}: …}}: the options are {', '.join(OPTIONS)}")
+        options.setdefault("job_logs", settings_of(self._celery.conf.broker_transport_options).job_logs)
         if (per_second := rate(task.rate_limit)) and not self._celery.conf.worker_disable_rate_limits:
             options.setdefault("rate", task.rate_limit if _is_plain(task.rate_limit) else f"{round(per_second * 86400) or 1}/d")
         options |= {"retry": partial(_redelivery, task)} if task.acks_late else {"at_most_once": True}

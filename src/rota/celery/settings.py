@@ -9,6 +9,7 @@ from typing import Any, Literal
 import msgspec
 
 from rota import ConfigError, Rota
+from rota.rules.job_logs import LogMode
 from rota.rules.settings import MAX_PAYLOAD
 
 PREFIX = "rota+"
@@ -23,6 +24,8 @@ class Settings(msgspec.Struct, frozen=True):
     app: str | None = None
     """The import path of a Rota app whose tasks share the worker."""
     max_payload: int = MAX_PAYLOAD
+    job_logs: LogMode | None = None
+    """The default for Celery's tasks."""
 
 
 def settings_of(options: Mapping[str, Any] | None) -> Settings:

@@ -25,6 +25,7 @@ from rota.celery.runner import Runner
 from rota.celery.shutdown import Shutdown
 from rota.celery.values import values_at
 from rota.execution import fork_server
+from rota.execution.log_capture import capturing_prints
 from rota.worker import Worker
 from rota.worker.liveness import NullLiveness
 
@@ -62,6 +63,8 @@ def run(controller: Any) -> None:
         stack.callback((reporter := Reporter(celery, url, controller.hostname, queues)).stop)
         stack.enter_context(bootsteps.running(controller, lambda: shutdown.is_cold))
         worker.liveness = joined = _Joined(url, reporter)
+        if worker._keeps_logs:
+            stack.enter_context(capturing_prints())
         worker.start()
         stack.callback(worker.wait)
         stack.callback(shutdown.end)

@@ -37,6 +37,7 @@ class RotaTask(Task):  # type: ignore[misc]
     soft_timeout: Any = UNSET
     fair: Any = UNSET
     strict_steps: Any = UNSET
+    job_logs: Any = UNSET
 
     def using(
         self,

@@ -28,6 +28,7 @@ from rota.errors import ConfigError, LeaseLost, StoreUnavailable
 from rota.execution.awaitables import check_awaited
 from rota.execution.before_hooks import acall_wrapped, call_wrapped
 from rota.execution.inputs import filled_arguments
+from rota.execution.log_capture import AttemptLog
 from rota.execution.stacks import stack_of
 from rota.execution.steps import Steps
 from rota.model import SUCCEEDED, Again, Cancelled, Claimed, Completion, Failed, Failure, Link, Outcome, Permits, Succeeded
@@ -108,6 +109,7 @@ class Attempt:
         "flow",
         "interrupted",
         "job",
+        "log",
         "permits",
         "phase",
         "progress",
@@ -153,6 +155,8 @@ class Attempt:
         self.stop_noticed = False
         """Whether the task function saw the stop request."""
         self.progress: str | None = None
+        self.log: AttemptLog | None = None
+        """What the task function has logged and printed, if its task keeps that."""
         self.spent: dict[str, int] | None = None
         """The units that the task function reported, by limit name."""
         self.stack: tuple[float, str] | None = None
@@ -289,6 +293,8 @@ class Attempt:
             return False
         if self.started_at is None:
             self.started_at = self.task.client.app.now() or machine_now()
+        if (mode := self.task.log_mode) != "off" and self.log is None:
+            self.log = AttemptLog(mode)
         return True
 
     def stop_clock(self) -> None:
@@ -366,6 +372,8 @@ class Attempt:
                 self.spent = value
             case "stack":
                 self.stack = monotonic(), value
+            case "line" if self.log is not None:
+                self.log.append(*value)
             case "finishing":
                 self.finishing = True
             case "result":

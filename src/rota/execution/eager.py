@@ -30,6 +30,7 @@ from rota.model import (
     Transition,
     Waiting,
 )
+from rota.model.logs import LogRow
 from rota.rules.explain import Explanation, explain
 from rota.stores.base.waiter import Waiter
 from rota.tasks.events import Event, ended
@@ -62,6 +63,9 @@ class EagerJobClient:
 
     def attempts_of(self, id: str) -> list[AttemptRow]:
         return self._attempts
+
+    def logs_of(self, id: str) -> list[LogRow]:
+        return []
 
     def change(
         self, move: Transition, ids: Sequence[str], *, fresh: bool = False, from_step: str | None = None

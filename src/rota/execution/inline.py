@@ -6,7 +6,7 @@ import os
 import socket
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from dataclasses import dataclass
 from typing import Any
 
@@ -24,6 +24,8 @@ from rota.execution.history import FLUSH_INTERVAL, HistoryRecorder
 from rota.execution.hook_relay import HookRelay
 from rota.execution.isolated import Child
 from rota.execution.limit_changes import PermitBackfill, requeue_held
+from rota.execution.log_capture import capturing_prints
+from rota.execution.log_saver import LogSaver, uses_logs
 from rota.execution.rescuer import Rescuer
 from rota.model import (
     Again,
@@ -153,6 +155,8 @@ def _recording(config: InlineConfig) -> Iterator[HistoryRecorder | None]:
 def _registered_worker(config: InlineConfig) -> Iterator[str]:
     """Register a worker in the store for the duration of the block, and yield its id."""
     starts.check_store(config.store, config.tasks.values())
+    if uses_logs(config.tasks.values()):
+        extended(config.store, needs="save_logs")
     if config.limits is not None:
         config.limits.check_store(config.store)
         PermitBackfill(config.store, config.limits, config.clocks.due).begin()
@@ -186,6 +190,8 @@ def _run_next(config: InlineConfig, worker: str, after: AfterHooks, history: His
     charges = config.limits.charges(job, attempt.spent) if config.limits is not None and attempt.spent else ()
     keep = is_retained(final, config.kept)
     end = Completion(job.id, job.claim, final, attempt.took, keep, permits, cooldowns, cooldown, charges)
+    if attempt.log is not None:
+        LogSaver(store, config.kept).save_ended([(attempt, final)])
     if attempt.finishing:
         end, recorded = _reconcile_completion(config, worker, attempt, end)
     else:
@@ -246,8 +252,9 @@ def _run_job(config: InlineConfig, worker: str, job: Claimed) -> tuple[Attempt, 
         attempt.start_clock(timed=False)
     try:
         run, declared = config.perform or perform_inline, task.client.app.propagator
-        # As in a worker, a propagated variable comes only from the job.
-        outcome = run(attempt) if declared is None else copy_without(declared).run(run, attempt)
+        with nullcontext() if task.log_mode == "off" else capturing_prints():
+            # As in a worker, a propagated variable comes only from the job.
+            outcome = run(attempt) if declared is None else copy_without(declared).run(run, attempt)
     except KeyboardInterrupt:
         outcome = INTERRUPTED
     attempt.stop_clock()

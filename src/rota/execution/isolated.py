@@ -252,7 +252,7 @@ class Child:
         assert self._pipe is not None
         while (end := _reason_to_kill(attempt, start_deadline)) is None:
             if self._check_ready():
-                setting = (source_of(attempt.task), attempt.worker, LogSettings.current())
+                setting = (source_of(attempt.task), attempt.worker, LogSettings.current(), attempt.task.log_mode)
                 request: JobRequest = (_as_of_now(attempt), None if setting == self._setting else setting)
                 self._ready = False
                 self._jobs += 1

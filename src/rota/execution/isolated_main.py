@@ -11,6 +11,7 @@ from contextlib import ExitStack, suppress
 from types import FrameType
 from typing import TYPE_CHECKING, Any
 
+from rota._utils.clock import Micros
 from rota._utils.contexts import inherited, mutable
 from rota._utils.fork import exit_forked_child
 from rota._utils.loops import caller_loop
@@ -20,10 +21,12 @@ from rota.codec.remote_errors import describe_error
 from rota.execution import task_loader
 from rota.execution.attempt import SHUTDOWN, Attempt, perform
 from rota.execution.coroutines import perform_on_loop
+from rota.execution.log_capture import AttemptLog, capturing_prints
 from rota.execution.log_relay import Forwarder, LogSettings
 from rota.execution.process_tree import lead_tree
 from rota.execution.task_loader import TaskSource, load_hooks, load_task
 from rota.model import Claimed, Succeeded
+from rota.rules.job_logs import LogMode
 from rota.tasks.runtime import Runtime
 from rota.tasks.task import Task
 
@@ -34,8 +37,8 @@ SendMessage = Callable[[str, str, object], None]
 """Sends a message to the worker: its kind, the job's id and a payload."""
 
 
-Setting = tuple[TaskSource, str, LogSettings]
-"""What a process needs to run a job: the task's source, the worker's id and its log settings."""
+Setting = tuple[TaskSource, str, LogSettings, LogMode]
+"""What a process needs to run a job: the task's source, the worker's id, its log settings and the task's `job_logs`."""
 JobRequest = tuple[Claimed, Setting | None]
 """A job, and its setting unless that is the previous job's."""
 
@@ -89,6 +92,23 @@ class _ForwardingAttempt(Attempt):
     def count_as_first(self) -> None:
         super().count_as_first()
         self._send("first", self.job.id, None)
+
+
+class _ForwardingLog(AttemptLog):
+    """A log that sends each line to the worker at once, because the process may be killed at any time."""
+
+    __slots__ = ("_job", "_process", "_send")
+
+    def __init__(self, mode: LogMode, job: str, send: SendMessage) -> None:
+        super().__init__(mode)
+        self._job = job
+        self._send = send
+        self._process = os.getpid()
+
+    def append(self, at: Micros, level: str, logger: str, text: str) -> None:
+        if os.getpid() == self._process:  # a process that the task forked must not write to the pipe
+            with suppress(OSError):  # the worker is gone
+                self._send("line", self._job, (at, level, logger, text))
 
 
 def serve(pipe: Connection[Any, Any], start_method: str | None, preload: Sequence[TaskSource] = (), index: int = 0) -> None:
@@ -162,7 +182,7 @@ def _perform(
     import multiprocessing
 
     global _running
-    source, worker, log_settings = setting
+    source, worker, log_settings, log_mode = setting
     stack = ExitStack()
     try:
         task = load_task(source)
@@ -183,10 +203,15 @@ def _perform(
     send("started", job.id, None)
     pid = os.getpid()
     attempt = _running = _ForwardingAttempt(job, task, worker, send, pipe)
+    if log_mode != "off":
+        attempt.log = _ForwardingLog(log_mode, job.id, send)
+        stack.enter_context(capturing_prints())
     outcome = context.run(perform_on_loop, attempt, timed=False) if task.is_coroutine else context.run(perform, attempt)
     _running = None
     if os.getpid() != pid:
         exit_forked_child(job.task, job.id, isinstance(outcome, Succeeded))
+    if attempt.log is not None:
+        attempt.log.flush()
     if attempt.wrapped:
         send("wrapped", job.id, None)
     if attempt.raised is not None:

@@ -11,6 +11,7 @@ from typing import Any
 from msgspec import Struct
 
 from rota._utils.log_records import all_loggers, enable_own_loggers, extra_of, loggers_above
+from rota.execution.log_capture import foreign_call_handlers
 from rota.tasks.current_job import CurrentJob, enter
 
 process_setup: Callable[[], object] | None = None
@@ -91,7 +92,7 @@ class Forwarder(logging.Handler):
         fields |= {"msg": record.getMessage(), "exc_text": trace}
         logger = logging.getLogger(record.name)
         handled = [each.name for each in loggers_above(logger) if any(map(self._is_apps, each.handlers))]
-        original = getattr(logging.Logger.callHandlers, "__globals__", None) is vars(logging)
+        original = getattr(foreign_call_handlers(), "__globals__", None) is vars(logging)
         return RecordData(fields, bool(logger.filters), handled, not original)
 
     def _is_apps(self, handler: logging.Handler) -> bool:

@@ -10,6 +10,7 @@ from msgspec import Struct
 from rota._utils.clock import Micros, to_datetime
 from rota.model.jobs import AttemptRow, JobRow
 from rota.model.limits import Permits
+from rota.model.logs import LogRow
 from rota.model.starts import Start
 from rota.model.states import State
 from rota.model.workflows import KeptOutcome, Link
@@ -84,6 +85,8 @@ class ExportedJob(Struct, frozen=True):
     """The kept outcomes of the parents of its links, in the order of their ids."""
     start: Start | None = None
     """The recorded start of its running attempt, or an earlier one that keeps the unfinished job from starting again."""
+    logs: Sequence[LogRow] = ()
+    """The logs of its runs, oldest first."""
 
 
 class TransferLock(Struct, frozen=True):

@@ -12,6 +12,7 @@ from rota._utils.clock import SECOND, Micros, to_duration
 from rota._utils.text import safe_repr
 from rota.errors import ConfigError
 from rota.model import FINAL, State
+from rota.rules.job_logs import LogMode, check_mode
 
 DAY = 86_400.0
 SHORTEST_LEASE: Micros = SECOND // 2
@@ -27,6 +28,7 @@ class Settings(Struct, frozen=True):
     """The final states whose jobs are not deleted immediately."""
     history: bool = True
     """Whether workers record history."""
+    job_logs: LogMode = "off"
 
 
 def settings(
@@ -35,13 +37,14 @@ def settings(
     keep_cancelled: float | timedelta | str | None,
     max_payload: int,
     history: bool = True,
+    job_logs: LogMode = "off",
 ) -> Settings:
     """Validate the settings. Raises `ConfigError`, naming the invalid setting."""
     if isinstance(max_payload, bool) or not isinstance(max_payload, int) or max_payload < 2:
         raise ConfigError(f"max_payload={safe_repr(max_payload)}: pass a number of bytes, for example {MAX_PAYLOAD}")
     given = {State.SUCCEEDED: keep_succeeded, State.FAILED: keep_failed, State.CANCELLED: keep_cancelled}
     keep = {state: to_duration(age, f"keep_{state}") for state, age in given.items() if age is not None}
-    return Settings(keep, frozenset(state for state in FINAL if keep.get(state) != 0), history)
+    return Settings(keep, frozenset(state for state in FINAL if keep.get(state) != 0), history, check_mode(job_logs) or "off")
 
 
 def ages(keep: Mapping[str, float | timedelta | str | None]) -> dict[State, Micros]:

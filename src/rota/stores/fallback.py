@@ -36,6 +36,8 @@ _EMPTY: dict[str, type] = {
     **dict.fromkeys(("schedule_keys", "stored_schedules", "last_items", "backlogs", "signal_waits"), list),
     **dict.fromkeys(("kept_outcome", "halted_job", "full_disk", "sealed", "require", "retire"), type(None)),
     "early_signal_bytes": type(None),
+    "logs": list,
+    "sweep_logs": int,
     "waiting": dict,
     "waiter": Waiter,
 }
@@ -54,6 +56,7 @@ _REFUSALS = {
     "retry_from": "the store {url} does not support a retry with `from_step`: retry without it, or enqueue the job again",
     "set_arguments": "the store {url} cannot change the arguments of a job: enqueue a new job instead",
     "scan_from": "the store {url} cannot list the oldest jobs first: list the newest first",
+    "save_logs": "the store {url} cannot keep the logs of jobs: omit `job_logs`, or use SQLite, Postgres or Redis",
     "save_step": "the store {url} does not support steps and dependencies: use SQLite, Postgres or Redis",
 }
 

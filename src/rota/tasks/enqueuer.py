@@ -10,6 +10,7 @@ from rota.codec import Signature
 from rota.model import Changed, Completion, JobRow, Link, NewJob, Transition
 from rota.rules.options import Options
 from rota.rules.schedules import Timing
+from rota.rules.settings import Settings
 from rota.stores.base import SignalStore, WorkflowStore
 from rota.stores.lazy import LazyStore
 from rota.tasks.hooks import AnyHook, Hooks, When
@@ -32,6 +33,8 @@ class TaskApp(Protocol):
 
     def now(self) -> Micros | None: ...
 
+    @property
+    def settings(self) -> Settings: ...
     @property
     def lazy_store(self) -> LazyStore: ...
     @property

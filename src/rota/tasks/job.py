@@ -14,9 +14,11 @@ from rota._utils.celery_hints import hint_attributes
 from rota._utils.clock import SECOND, monotonic, to_datetime, to_duration
 from rota._utils.ids import is_id
 from rota.codec.values import brief, describe_type
-from rota.errors import JobFailed, JobNotFound, MoveRefused, ResultNotKept, WaitTimeout
+from rota.errors import ConfigError, JobFailed, JobNotFound, MoveRefused, ResultNotKept, WaitTimeout
 from rota.model import TRANSITIONS, AttemptRow, Changed, Edit, JobRow, Progress, State, Transition, Waiting
+from rota.model.logs import LogRow
 from rota.rules.explain import Explanation
+from rota.rules.job_logs import LogLine, lines_of
 from rota.rules.options import UserConnection, check_flag, edit_of
 from rota.rules.restarts import check_from_step
 from rota.stores.base import WorkflowStore
@@ -38,6 +40,7 @@ class JobClient(Protocol):
 
     def rows(self, ids: Sequence[str], *, committed: bool = False) -> list[JobRow]: ...
     def attempts_of(self, id: str) -> list[AttemptRow]: ...
+    def logs_of(self, id: str) -> list[LogRow]: ...
     def change(
         self, move: Transition, ids: Sequence[str], *, fresh: bool = False, from_step: str | None = None
     ) -> list[Changed]: ...
@@ -235,6 +238,30 @@ class Job(Generic[R_co]):
     async def aattempts(self) -> list[AttemptRow]:
         return await self._client.in_thread(self.attempts)
 
+    def logs(self, attempt: int | None = None) -> list[LogLine]:
+        """Return what the job has logged and printed, oldest first, or only the lines of one attempt.
+
+        Its app or task needs `job_logs`. A running job's lines are up to three seconds behind. Raises `JobNotFound`.
+
+        >>> from rota import Rota
+        >>> app = Rota("memory://", job_logs="all")
+        >>> @app.task
+        ... def greet(name: str) -> None:
+        ...     print("hello,", name)
+        >>> job = greet.enqueue("Ada")
+        >>> _ = app.drain()
+        hello, Ada
+        >>> [(line.attempt, line.logger, line.text) for line in job.logs()]
+        [(1, 'stdout', 'hello, Ada')]
+        >>> app.close()
+        """
+        if attempt is not None and (type(attempt) is not int or attempt < 1):
+            raise ConfigError(f"attempt={brief(attempt)}: pass the number of an attempt, from 1")
+        return lines_of(row for row in self._client.logs_of(self.refresh().id) if attempt in (None, row.attempt))
+
+    async def alogs(self, attempt: int | None = None) -> list[LogLine]:
+        return await self._client.in_thread(lambda: self.logs(attempt))
+
     def steps(self) -> list[Step]:
         """Return the job's saved steps, oldest first. Raises `JobNotFound`."""
         return read_steps(self._client.link_store(), self.refresh().id)
@@ -431,7 +458,7 @@ class Job(Generic[R_co]):
         )
 
     def delete(self) -> None:
-        """Delete the job and its attempts from the store. Raises `MoveRefused` if it is running."""
+        """Delete the job, its attempts and its logs from the store. Raises `MoveRefused` if it is running."""
         changed = self._change(Transition.DELETE)
         if changed.after is not None:
             raise MoveRefused(_refusal_message("deleted", changed))

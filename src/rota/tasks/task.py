@@ -20,6 +20,7 @@ from rota.errors import ArgumentsError, ConfigError
 from rota.model import NewJob, TaskRow
 from rota.rules.cron import Cron
 from rota.rules.intervals import Every
+from rota.rules.job_logs import LogMode
 from rota.rules.limits import Declared
 from rota.rules.options import Options, Parents, UserConnection, apply, explicit_options, new_job
 from rota.rules.retry import RetryPolicy
@@ -271,6 +272,7 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
         soft_timeout: Micros | None = None,
         fair: FairKey | None = None,
         strict_steps: bool = False,
+        job_logs: LogMode | None = None,
     ) -> None:
         super().__init__(self, options)
         self._client = desk
@@ -290,6 +292,7 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
         self.isolated = isolated
         self.at_most_once = at_most_once
         self.strict_steps = strict_steps
+        self.job_logs: LogMode | None = job_logs
         self.is_coroutine = is_coroutine
         self.limits = limits
         self.fair = fair
@@ -326,6 +329,11 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
     @client.setter
     def client(self, client: Enqueuer) -> None:
         self._client = client
+
+    @property
+    def log_mode(self) -> LogMode:
+        """Which attempts keep their log: the task's `job_logs`, or else its app's."""
+        return self.job_logs or self._client.app.settings.job_logs
 
     def _completed(self, job: NewJob, args: tuple[Any, ...], kwargs: dict[str, Any]) -> NewJob:
         """Add what the task derives from a call."""

@@ -7,7 +7,7 @@ import math
 import signal
 import threading
 from collections.abc import Sequence
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack, nullcontext, suppress
 from datetime import timedelta
 from types import FrameType
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
@@ -25,6 +25,8 @@ from rota.errors import ConfigError, NotSupported, ResourceError, SchemaMismatch
 from rota.execution.attempt import Attempt
 from rota.execution.host import host_of
 from rota.execution.isolated_pool import ChildPool
+from rota.execution.log_capture import capturing_prints
+from rota.execution.log_saver import uses_logs
 from rota.execution.rescuer import Rescuer
 from rota.execution.starts import check_store
 from rota.model import Rotation, WorkerRow
@@ -32,7 +34,7 @@ from rota.rules.options import MAX_INT32
 from rota.rules.queue_choice import QueuesOption, choose_queues
 from rota.rules.settings import check_lease
 from rota.stores.base import Store
-from rota.stores.fallback import implements
+from rota.stores.fallback import extended, implements
 from rota.tasks.app_protocol import App
 from rota.tasks.current_job import running_job
 from rota.tasks.environment import Environment
@@ -140,6 +142,10 @@ class Worker(Generic[AppT]):
         if any(task.at_most_once for task in app.tasks.values()):
             with app.lazy_store.borrow() as store:
                 check_store(store, app.tasks.values())
+        self._keeps_logs = uses_logs(app.tasks.values())
+        if self._keeps_logs:
+            with app.lazy_store.borrow() as store:
+                extended(store, needs="save_logs")
         self._threads = Threads(self._slots, self._start)
         self._coroutines: Coroutines | None = None  # created on demand, to avoid importing asyncio
         self._coroutines_lock = threading.Lock()
@@ -185,11 +191,12 @@ class Worker(Generic[AppT]):
         """
         previous = {number: install_handler(number, self._on_signal) for number in stop_signals()}
         try:
-            self.start()
-            while not self._ended.is_set():
-                self._main_wakeup.wait(min(_SIGNAL_CHECK_INTERVAL, self.liveness.every))
-                self._handle_signals()
-                self.liveness.alive()
+            with capturing_prints() if self._keeps_logs else nullcontext():
+                self.start()
+                while not self._ended.is_set():
+                    self._main_wakeup.wait(min(_SIGNAL_CHECK_INTERVAL, self.liveness.every))
+                    self._handle_signals()
+                    self.liveness.alive()
         finally:
             for number, handler in previous.items():
                 signal.signal(number, handler)
@@ -408,6 +415,8 @@ class Worker(Generic[AppT]):
             dispatcher.history.worker = lambda: self._registration.row
             self._history = HistoryFlusher(dispatcher.history)
             self._history.start()
+        if self._keeps_logs:
+            dispatcher.job_logs.start()
         log_startup(self.app, store, self._registration.row, self._choice.weights)
         self._scheduler = Scheduler(self.app, store, self._registration, self._poll, dispatcher.fail)
         promoter.on_schedule = self._scheduler.expect
@@ -425,6 +434,8 @@ class Worker(Generic[AppT]):
         bounded(*(thread.stop for thread in (self._scheduler, self._pruner, self._heartbeat) if thread is not None))
         if (outcomes := self._outcomes) is not None and self._heartbeat is not None and self._heartbeat.connected:
             bounded(lambda: outcomes.close(failed=self.trouble is not None))
+        if self._keeps_logs and self._dispatcher is not None:
+            bounded(self._dispatcher.job_logs.stop)
         if self._history is not None:
             bounded(self._history.stop)
         self._slots.starts.close()

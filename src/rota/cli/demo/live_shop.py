@@ -31,7 +31,8 @@ def open_shop() -> Iterator[Rota]:
         stack.callback(log.setLevel, log.level)
         log.setLevel(logging.CRITICAL)  # the shop's jobs fail on purpose
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="rota-demo-")))
-        app = stack.enter_context(Rota(f"sqlite:///{folder / 'shop.db'}", keep_succeeded=3_600, keep_failed=86_400))
+        url = f"sqlite:///{folder / 'shop.db'}"
+        app = stack.enter_context(Rota(url, keep_succeeded=3_600, keep_failed=86_400, job_logs="all"))
         declare_tasks(app)
         write_sample_history(app)
         _enqueue_backlog(app)
@@ -48,9 +49,13 @@ def open_shop() -> Iterator[Rota]:
 
 
 def declare_tasks(app: Rota) -> None:
+    log = logging.Logger("shop", logging.INFO)  # noqa: LOG001  # outside the hierarchy, so that only the jobs' logs get its lines
+    log.addHandler(logging.NullHandler())
+
     @app.task(name="shop.send_receipt", queue="mail")
     def send_receipt(order: int, to: str) -> None:
         _work(0.08)
+        log.info("sent the receipt for order %d to %s", order, to)
 
     @app.task(name="shop.send_newsletter", queue="newsletters")
     def send_newsletter(to: str) -> None:
@@ -58,8 +63,10 @@ def declare_tasks(app: Rota) -> None:
 
     @app.task(name="shop.charge_card", queue="payments", max_attempts=3, retry=[2, 10], keep_result=True)
     def charge_card(order: int, cents: int, payment: dict[str, str]) -> dict[str, Any]:
+        log.info("charging %.2f for order %d with %s", cents / 100, order, payment)
         _work(0.3)
         if order % 200 == 0:
+            log.warning("the provider replied 402: insufficient funds")
             raise Abandon(f"the card for order {order} was declined")
         if _random.random() < 0.05:
             raise TimeoutError("the payment provider did not respond within 5 s")
@@ -67,12 +74,14 @@ def declare_tasks(app: Rota) -> None:
 
     @app.task(name="shop.make_thumbnail", queue="photos", max_attempts=1)
     async def make_thumbnail(photo: str, width: int) -> None:
+        log.info("scaling %s to %d pixels", photo, width)
         await asyncio.sleep(_random.uniform(0.2, 1.2))
         if not photo.endswith(".jpg"):
             raise ValueError(f"{photo} is not a JPEG image")
 
     @app.task(name="shop.notify_partner", queue="payments", max_attempts=3, retry=[0.5, 1], rate=Limit("2/s", name="partner"))
     def notify_partner(order: int) -> None:
+        log.info("POST https://partner.example.com/orders/%d", order)
         _work(0.15)
         if order % 500 == 0:
             raise ConnectionError(f"the partner returned 503 for order {order}")
@@ -86,6 +95,7 @@ def declare_tasks(app: Rota) -> None:
             if job.should_stop:
                 return
             job.progress(page, pages, "pages")
+            log.info("rendering page %d of %d for %s", page + 1, pages, tenant)
             time.sleep(0.25)
         job.progress(pages, pages, "pages")
 

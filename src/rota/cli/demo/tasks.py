@@ -10,7 +10,7 @@ import time
 from rota import Abandon, Rota, current_job
 from rota.cli.demo.effects import recorded
 
-app = Rota()  # the store is set by ROTA_URL
+app = Rota(job_logs="all")  # the store is set by ROTA_URL
 
 
 @app.task(name="demo.send_mail", queue="demo-mail")

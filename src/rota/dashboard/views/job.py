@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from itertools import groupby
+from operator import attrgetter
+
 from werkzeug.utils import redirect
 from werkzeug.wrappers import Response
 
@@ -10,6 +13,7 @@ from rota.admin.arguments import can_edit
 from rota.admin.audit import records_of_job
 from rota.admin.explain import explanation
 from rota.admin.graph import graph_of
+from rota.admin.logs import shown_log
 from rota.admin.search import is_retrying
 from rota.admin.stacks import fetch_stack, last_stack
 from rota.admin.waits import MAX_WARNINGS, marks_of, steps_of
@@ -45,6 +49,8 @@ def show(page: Page, id: str) -> Response:
     if isinstance(context, dict):
         context.pop(SCHEDULE_NAME, None)
         context.pop(POSITIONAL_NAME, None)
+    logs = {run: list(lines) for run, lines in groupby(shown_log(page.store, id, page.site.redactor), attrgetter("run"))}
+    task = page.app.tasks.get(job.task)
     return page.render(
         "job.html",
         job=job,
@@ -56,6 +62,8 @@ def show(page: Page, id: str) -> Response:
         explanation=explained,
         attempts=attempts,
         omitted=omitted,
+        logs=logs,
+        log_mode=None if task is None else task.log_mode,
         changes=records_of_job(page.store, id),
         stack=last_stack(page.store, job),
         progress=progress_of(job),

@@ -33,6 +33,7 @@ from rota.model import (
     StoredSchedule,
     Waiting,
 )
+from rota.model.logs import LogRow
 from rota.model.queries import FailedJob, UnfinishedCount
 from rota.model.signal_waits import SignalWait
 from rota.model.workflows import Restart
@@ -416,6 +417,25 @@ class ExtendedStore(Store, HistoryStore, SignalStore, Protocol):
 
     def last_attempts(self, id: str, limit: int) -> tuple[list[AttemptRow], int]:
         """Return a job's last `limit` unsuccessful attempts, oldest first, and the number of earlier ones."""
+        ...
+
+    def save_logs(self, worker: str, logs: Sequence[LogRow]) -> None:
+        """Add or replace the logs of runs. Empty data deletes one. Like a claim, this need not survive a crash of the store.
+
+        A log is ignored unless its job is running, or has finished, under this claim of this worker. A job keeps its last
+        `MAX_RUNS` logs. They are deleted and pruned with it, and `dump` and `load` transfer `ExportedJob.logs`.
+        """
+        ...
+
+    def logs(self, job: str) -> list[LogRow]:
+        """Return the logs of a job's runs, oldest first."""
+        ...
+
+    def sweep_logs(self, limit: int) -> int:
+        """Examine about `limit` logs, and delete those whose job an earlier release has deleted. The next call goes on there.
+
+        Returns the number of such jobs.
+        """
         ...
 
     def key_values(self) -> KeyValues:

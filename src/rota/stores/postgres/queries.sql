@@ -300,6 +300,8 @@ with done as (
     delete from rota_jobs where {current_claims} returning id, claim
 ), deleted_attempts as (
     delete from rota_attempts where job = any(array(select id from done where claim > 1))
+), deleted_logs as (
+    delete from rota_logs where job = any(array(select id from done))
 ), ended_links as (
     update rota_links set stage = 'ended', outcome = null where parent = any(array(select id from done)) and stage || '' = 'new'
 )
@@ -968,7 +970,7 @@ select (extract(epoch from pg_postmaster_start_time()) * 1000000)::bigint,
 -- fragment: job_size
 500 + octet_length(args) + coalesce(octet_length(progress), 0) + coalesce(octet_length(context), 0) + coalesce((
     select sum(200 + coalesce(octet_length(error_message), 0) + coalesce(octet_length(error_trace), 0)) from rota_attempts where job = id
-), 0)::bigint
+), 0)::bigint + coalesce((select sum(octet_length(data)) from rota_logs where job = id), 0)::bigint
 
 -- name: dump_ids
 -- The next job ids, with each job's approximate size in bytes.

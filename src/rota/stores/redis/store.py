@@ -61,6 +61,7 @@ from rota.model import (
     Waiting,
     WorkerRow,
 )
+from rota.model.logs import LogRow
 from rota.model.queries import FailedJob, UnfinishedCount
 from rota.model.signal_waits import SignalWait
 from rota.model.workflows import Restart
@@ -73,6 +74,7 @@ from rota.stores.base.extended import DETAIL_LENGTH, LockedJob
 from rota.stores.base.gates import Gate
 from rota.stores.base.waiter import Waiter
 from rota.stores.redis import acl, health, limit_state, reads, records, search, stats, transfer, transitions, workflows
+from rota.stores.redis import logs as redis_logs
 from rota.stores.redis import migrate as redis_migrate
 from rota.stores.redis import schedules as redis_schedules
 from rota.stores.redis.backlogs import backlogs
@@ -145,6 +147,7 @@ class RedisStore:
         self._admitter: Admitter | None = None
         self._repair = Repair(client)
         self._maintain_by = 0.0
+        self._sweep_cursor = "0"
         self._migrates = migrates
         self._waiters = Waiters(lambda: RedisWatch(self._ready()))
         self._opened = Once()
@@ -479,6 +482,16 @@ class RedisStore:
             last, total = [*last, *found][-limit:], total + len(found)
             if len(found) < limit:
                 return [records.attempt(packed) for packed in last], total - len(last)
+
+    def save_logs(self, worker: str, logs: Sequence[LogRow]) -> None:
+        redis_logs.save(self._ready(), worker, logs)
+
+    def logs(self, job: str) -> list[LogRow]:
+        return redis_logs.read(self._ready(), job)
+
+    def sweep_logs(self, limit: int) -> int:
+        self._sweep_cursor, swept = redis_logs.sweep(self._ready(), self._sweep_cursor, limit)
+        return swept
 
     def add_links(self, worker: str, job: str, claim: int, links: Sequence[Link], *, durable: bool) -> bool:
         return workflows.add_links(self._ready(), worker, job, claim, links)

@@ -10,7 +10,7 @@ from rota._utils.clock import Micros
 from rota.errors import StoreError
 from rota.model import AttemptRow, ExportedJob, Start, TaskRow, TransferLock
 from rota.rules.dependencies import parent_ids, uses_signals
-from rota.stores.redis import records, workflows
+from rota.stores.redis import logs, records, workflows
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client
 from rota.stores.redis.records import JobReply
 from rota.stores.shared import transfer_lock
@@ -19,7 +19,7 @@ _MAX_REPLY_BYTES = 8 * 1024 * 1024
 """Maximum bytes of jobs exported per call. A single larger job is still exported."""
 
 _present = msgpack.Decoder(str | None).decode
-_dumped = msgpack.Decoder(tuple[str | None, list[tuple[JobReply, list[records.Attempt]]]]).decode
+_dumped = msgpack.Decoder(tuple[str | None, list[tuple[JobReply, list[records.Attempt], list[logs.StoredLog]]]]).decode
 _loaded = msgpack.Decoder(int | str | None).decode
 
 
@@ -47,7 +47,7 @@ def dump(client: Client, after: str | None, limit: int) -> list[ExportedJob]:
     while True:
         start, dumped = _dumped(client.run("dump", start, min(limit, MAX_PER_SCRIPT), _MAX_REPLY_BYTES))
         if dumped or start is None:
-            return [_exported(client, reply, attempts) for reply, attempts in dumped]
+            return [_exported(client, *each) for each in dumped]
 
 
 def load(client: Client, id: str, jobs: Sequence[ExportedJob], now: Micros | None) -> int:
@@ -70,7 +70,9 @@ def declarations(client: Client) -> list[TaskRow]:
     return records.tasks(client.run("declarations", None))
 
 
-def _exported(client: Client, reply: JobReply, attempts: Sequence[records.Attempt]) -> ExportedJob:
+def _exported(
+    client: Client, reply: JobReply, attempts: Sequence[records.Attempt], stored: list[logs.StoredLog]
+) -> ExportedJob:
     job = records.row(reply)
     permits = tuple(sorted((name, key) for name, key in reply.fields.permits or reply.permits or ()))
     looks = 0 if job.state.final else reply.fields.looks or 0
@@ -79,11 +81,12 @@ def _exported(client: Client, reply: JobReply, attempts: Sequence[records.Attemp
     kept = workflows.kept_outcomes(client, parent_ids(links))
     claim = reply.fields.start_claim
     start = None if claim is None else Start(job.id, claim, bool(reply.fields.at_most_once))
-    return ExportedJob(job, tuple(map(records.attempt_row, attempts)), looks, permits, links, ticket, kept, start)
+    own_logs = tuple(logs.rows(job.id, stored))
+    return ExportedJob(job, tuple(map(records.attempt_row, attempts)), looks, permits, links, ticket, kept, start, own_logs)
 
 
 def _encode_job(exported: ExportedJob) -> tuple[object, ...]:
-    """Return [id, fields, attempts, links, ticket, kept, uses signals], with the field order of `scripts/prelude/base.lua`."""
+    """Return [id, fields, attempts, links, ticket, kept, uses signals, logs]. `scripts/prelude/base.lua` orders the fields."""
     job, start = exported.job, exported.start
     return (
         records.compact_id(job.id),
@@ -101,6 +104,7 @@ def _encode_job(exported: ExportedJob) -> tuple[object, ...]:
         exported.ticket,
         [(records.compact_id(each.id), each.task, each.state, each.result, each.reason) for each in exported.kept],
         uses_signals(exported),
+        [(log.claim, log.attempt, log.data) for log in exported.logs],
     )
 
 

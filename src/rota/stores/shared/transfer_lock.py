@@ -24,6 +24,7 @@ TABLES = (
     "rota_schedules",
     "rota_stored_schedules",
     "rota_metrics",
+    "rota_logs",
 )
 """The locked tables: all except the migrations table and the permit counters, which only change with a claim."""
 _LOCKED_PREFIX, _PERMANENT_PREFIX = "SEALED: ", "SEALED FOR GOOD: "

@@ -314,10 +314,6 @@ delete from rota_jobs where id in :ids
 -- Delete these finished jobs.
 delete from rota_history where id in :ids
 
--- name: delete_attempts
--- Delete these jobs' attempt records.
-delete from rota_attempts where job in :ids
-
 -- name: prunable
 -- How many jobs in a final state finished more than `age` ago.
 select count(*) - (select count(*) from rota_history where {is_halted} and :state = 'failed' and finished_at + 0 < :now - :age)

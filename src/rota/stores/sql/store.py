@@ -62,6 +62,7 @@ from rota.model import (
     Waiting,
     WorkerRow,
 )
+from rota.model.logs import MAX_RUNS, LogRow
 from rota.model.queries import MAX_ERROR_LENGTH, FailedJob, UnfinishedCount
 from rota.model.signal_waits import SignalWait
 from rota.model.workflows import Restart
@@ -108,6 +109,7 @@ class SqlStore:
         self._key_values: KeyValues | None = None
         self._last_kept = ""
         """Where the next search for unused kept outcomes begins."""
+        self._last_swept = _MIN_ID
         self._pruned_until: dict[State, Micros] = {}
         self._waiters = Waiters(database.watch)
         self.url = database.url
@@ -378,6 +380,27 @@ class SqlStore:
     def last_attempts(self, id: str, limit: int) -> tuple[list[AttemptRow], int]:
         found = self._database.read("last_attempts", {"ids": [id], "limit": limit})
         return [rows.attempt(row[:-1]) for row in reversed(found)], found[0][-1] - len(found) if found else 0
+
+    def save_logs(self, worker: str, logs: Sequence[LogRow]) -> None:
+        calls: list[Call] = [
+            ("discard_log", {"worker": worker, "job_id": log.job, "number": log.claim}) for log in logs if not log.data
+        ]
+        if saved := [log for log in logs if log.data]:
+            calls.append(("save_logs", {"worker": worker, "entries": rows.as_json(saved)}))
+        if many := [log.job for log in saved if log.claim > MAX_RUNS]:
+            calls.append(("trim_logs", {"ids": many, "limit": MAX_RUNS}))
+        if calls:
+            self._database.send(calls, durable=False)
+
+    def logs(self, job: str) -> list[LogRow]:
+        return [LogRow(*row) for row in self._database.read("logs", {"ids": [job]})]
+
+    def sweep_logs(self, limit: int) -> int:
+        page = self._database.read("logged_jobs", {"before": self._last_swept, "limit": limit})
+        self._last_swept = page[-1][0] if len(page) == limit else _MIN_ID
+        if gone := sorted({job for job, is_gone in page if is_gone}):
+            self._database.send([("delete_logs", {"ids": gone})], durable=False)
+        return len(gone)
 
     def counts(self) -> list[Count]:
         return [rows.count(row) for row in self._database.read("counts", {})]

@@ -8,6 +8,7 @@ from msgspec.structs import astuple
 
 from rota._utils.clock import Micros
 from rota.model import FINAL, AttemptRow, ExportedJob, Failure, LimitState, Link, Permits, Start, State
+from rota.model.logs import LogRow
 from rota.rules.dependencies import parent_ids, uncounted, uses_signals
 from rota.stores.base.dialect import Params, Row
 from rota.stores.base.gates import AT_MOST_ONCE, EXPIRY, FAIR_SHARE, SIGNALS, WORKFLOWS
@@ -48,6 +49,9 @@ def dump(read: Read, after: str | None, limit: int) -> list[ExportedJob]:
     kept = {row[0]: kept_outcome(row) for row in read("kept_outcomes", {"ids": parents})} if parents else {}
     tickets = {row[0]: row[1] for row in read("dump_tickets", {"ids": ids})}
     starts = {id: Start(id, claim, bool(once)) for id, claim, once in read("dump_starts", {"ids": ids})}
+    logs: dict[str, list[LogRow]] = {}
+    for row in read("logs", {"ids": ids}):
+        logs.setdefault(row[0], []).append(LogRow(*row))
     exported_jobs = [
         ExportedJob(
             job,
@@ -58,6 +62,7 @@ def dump(read: Read, after: str | None, limit: int) -> list[ExportedJob]:
             tickets.get(job.id),
             tuple(kept[id] for id in parent_ids(links.get(job.id, ())) if id in kept),
             starts.get(job.id),
+            tuple(logs.get(job.id, ())),
         )
         for job, looks in jobs
     ]
@@ -78,6 +83,8 @@ def load(run: Run, jobs: Sequence[ExportedJob], now: Micros | None) -> int:
     ):
         if parts:
             run(query, {"jobs": as_json(parts)})
+    if logs := [log for exported in new.values() for log in exported.logs]:
+        run("load_logs", {"entries": as_json(logs)})
     _restore_partitions(run, unfinished, now)
     for start in (exported.start for exported in unfinished if exported.start is not None):
         run("load_start", {"ids": [start.id], "number": start.claim, "at_most_once": start.at_most_once})

@@ -167,6 +167,7 @@ where exists (select 1 from rota_links where stage in ('new', 'ended', 'abandone
   and +stage = 'new'
   and parent in (select j.id from {current_claims});
 delete from rota_attempts where job in (select j.id from {current_claims} and j.claim > 1);
+delete from rota_logs where exists (select 1 from rota_logs) and job in (select j.id from {current_claims});
 delete from rota_jobs where rowid in (select j.rowid from {current_claims})
 
 -- fragment: record_attempt
@@ -548,7 +549,7 @@ pragma database_list
 -- fragment: job_size
 500 + length(args) + coalesce(length(progress), 0) + coalesce(length(context), 0) + coalesce((
     select sum(200 + coalesce(length(error_message), 0) + coalesce(length(error_trace), 0)) from rota_attempts where job = id
-), 0)
+), 0) + coalesce((select sum(length(data)) from rota_logs where job = id), 0)
 
 -- name: dump_ids
 -- The next job ids, with each job's approximate size in characters.

@@ -46,6 +46,7 @@ from rota.testing.contract.limit_permits import LimitPermits
 from rota.testing.contract.limit_races import LimitRaces
 from rota.testing.contract.limit_sizes import LimitSizes
 from rota.testing.contract.limit_table import LimitTable
+from rota.testing.contract.logs import JobLogs
 from rota.testing.contract.many_queues import ManyQueues
 from rota.testing.contract.outcomes import Outcomes
 from rota.testing.contract.pausing import Pausing
@@ -87,6 +88,7 @@ class StoreContract(
     DependencyEnds,
     CurrentOutcomes,
     JobSteps,
+    JobLogs,
     Sequences,
     HaltingSequences,
     Signals,

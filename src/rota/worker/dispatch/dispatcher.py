@@ -33,6 +33,7 @@ from rota.worker.dispatch.reconciler import Reconciler
 from rota.worker.dispatch.timeouts import Timeouts
 from rota.worker.dispatch.transactional import TransactionalCompletions
 from rota.worker.hooks import HookThread
+from rota.worker.job_logs import JobLogs
 from rota.worker.liveness import Liveness
 from rota.worker.registration import Registration
 from rota.worker.shutdown import Shutdown, release_jobs
@@ -82,6 +83,7 @@ class Dispatcher:
         self._timeouts = Timeouts(slots)
         self.hooks = HookThread(app, store, self.notify)
         self.history = HistoryRecorder.of(store, app.settings.history, app.now, resends=True)
+        self.job_logs = JobLogs(store, slots, app.settings.kept)
         self._completer = Completer(app, store, self.hooks, self.history)
         self._transactional = TransactionalCompletions(app, store, self._completer)
         self._shutdown = Shutdown(slots)
@@ -310,9 +312,12 @@ class Dispatcher:
         for ended in self._slots.take_outcomes():
             attempt, outcome = ended
             if attempt.finishing:
+                self.job_logs.save_ended([ended])
                 self._transactional.add(attempt, outcome)
             else:
                 self._completer.add(ended)
+        for outcomes in self._completer.pending.values():
+            self.job_logs.save_ended(outcomes)
         worker = self._registration.id
         for previous in [id for id in self._completer.pending if id != worker]:  # claimed under a lease that has been lost
             self._completer.write_singly(previous)

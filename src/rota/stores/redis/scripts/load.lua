@@ -1,6 +1,6 @@
 -- flags: allocates-memory, skips-transfer-lock
 -- Import jobs from another store, all or none: [now, lock_id, jobs], where a job is [id, fields, attempts, links, ticket, kept,
--- uses_signals]. Existing ids are left unchanged.
+-- uses_signals, logs]. Existing ids are left unchanged.
 -- Returns the number of new jobs; or the id of an unfinished job that holds a needed unique key; or nil if the
 -- store does not have this lock.
 
@@ -40,7 +40,7 @@ end
 
 local added = 0
 for _, each in ipairs(jobs) do
-  local id, job, attempts, links, ticket, kept, uses_signals = unpack(each, 1, 7)
+  local id, job, attempts, links, ticket, kept, uses_signals, logs = unpack(each, 1, 8)
   if fresh[id] then
     fresh[id] = nil
     if job[EXPIRES] then require_version(EXPIRY_VERSION) end
@@ -51,6 +51,8 @@ for _, each in ipairs(jobs) do
     if not FINAL[job[STATE]] then acquire_key(id, job) end
     if job[KEY] then add(KEY_INDEX, 0, key_member(job[KEY], id)) end
     for _, attempt in ipairs(attempts) do call('RPUSH', attempts_key(id), record(unpack(attempt, 1, 9))) end
+    for _, log in ipairs(logs) do call('HSET', logs_key(id), log[1], record(unpack(log))) end
+    if #logs > 0 then call('SADD', LOGGED, id) end
     if job[LINKED] or job[SEQUENCE] then load_links(id, job, links, ticket, kept) end
     add(ALL, 0, id)
     if job[STATE] == 'running' and call('HEXISTS', WORKERS, job[WORKER]) == 0 then

@@ -5,7 +5,7 @@
 local state, age, limit, offset = unpack(input, 2, 5)
 local key = finished_key(state)
 local ids = call('ZRANGEBYSCORE', key, '-inf', exclusive_bound(now - age), 'LIMIT', offset, limit)
-local deleted, plain_keys, halted = 0, {}, {}
+local deleted, plain_ids, plain_keys, halted = 0, {}, {}, {}
 fetch(ids)
 local followers_keys = {}
 for number, id in ipairs(ids) do followers_keys[number] = followers_key(id) end
@@ -21,7 +21,7 @@ for _, id in ipairs(ids) do
       keep_outcome(id, job[TASK], state, job[RESULT], job[REASON])
       count(job, -1)
       remove(ALL, id)
-      plain_keys[#plain_keys + 1] = job_key(id)
+      plain_ids[#plain_ids + 1], plain_keys[#plain_keys + 1] = id, job_key(id)
     else
       unindex_job(id, job)
       delete_job(id, job)
@@ -30,6 +30,10 @@ for _, id in ipairs(ids) do
   end
 end
 if #plain_keys > 0 then call('DEL', unpack(plain_keys)) end
+if #plain_ids > 0 and call('EXISTS', LOGGED) == 1 and call('SREM', LOGGED, unpack(plain_ids)) > 0 then
+  for number, id in ipairs(plain_ids) do plain_keys[number] = logs_key(id) end
+  call('DEL', unpack(plain_keys))
+end
 if #ids > 0 then call('ZREMRANGEBYRANK', key, offset, offset + #ids - 1) end
 for _, each in ipairs(halted) do call('ZADD', key, unpack(each)) end
 return done(record(deleted, #ids == limit, #halted))

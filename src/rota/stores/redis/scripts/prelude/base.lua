@@ -96,6 +96,12 @@ local function texts_key(id) return base .. ':texts:' .. id end
 
 local function attempts_key(id) return base .. ':attempts:' .. id end
 
+-- A hash of a job's logs by claim, each [claim, attempt, data].
+local function logs_key(id) return base .. ':logs:' .. id end
+
+-- The jobs that have logs. Earlier releases delete a job without its logs, which are found here.
+local LOGGED = base .. ':logged'
+
 local function running_key(worker) return base .. ':running:' .. worker end
 
 local function finished_key(state) return base .. ':finished:' .. state end

@@ -166,7 +166,8 @@ local function drop_key(id, job)
   end
 end
 
--- Delete an unindexed job with its texts, attempts and links. An unfinished job ends with this outcome, by default cancelled.
+-- Delete an unindexed job with its texts, attempts, logs and links. An unfinished job ends with this outcome, by default
+-- cancelled.
 local function delete_job(id, job, outcome, result, reason)
   if not FINAL[job[STATE]] then end_workflow(id, job, outcome or 'cancelled', result, outcome and reason or 'deleted') end
   if is_halted(job) then end_halt(id, job) end
@@ -179,7 +180,7 @@ local function delete_job(id, job, outcome, result, reason)
   drop_key(id, job)
   remove(ALL, id)
   job_cache[id], unsaved[id] = false, nil
-  call('DEL', job_key(id), texts_key(id), attempts_key(id))
+  if call('DEL', job_key(id), texts_key(id), attempts_key(id), logs_key(id)) > 1 then call('SREM', LOGGED, id) end
 end
 
 -- Clean up an id whose job key was deleted, and mark the store for repair.

@@ -1,0 +1,89 @@
+"""Writes the logs of attempts to the store. A log that cannot be written never affects its job."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Collection, Iterable, Iterator
+from typing import Any
+
+from rota.codec import message_of
+from rota.execution.attempt import Attempt
+from rota.model import Outcome, State
+from rota.model.logs import LogRow
+from rota.rules.job_logs import encode_entries, keeps_log
+from rota.rules.outcomes import is_retained
+from rota.stores.base import Store
+from rota.stores.fallback import extended
+from rota.tasks.task import Task
+
+log = logging.getLogger("rota")
+
+_BATCH_CHARACTERS = 1_000_000
+"""A request ends with the log that brings it to this size."""
+
+_Change = tuple[Attempt, LogRow]
+
+
+def uses_logs(tasks: Collection[Task[..., Any, Any]]) -> bool:
+    return any(task.log_mode != "off" for task in tasks)
+
+
+class LogSaver:
+    """Saves logs in batches. One thread may use it at a time."""
+
+    def __init__(self, store: Store, kept: frozenset[State]) -> None:
+        self._store = store
+        self._kept = kept
+        self._failing = False
+
+    def save_running(self, attempts: Iterable[Attempt]) -> None:
+        """Save the logs that have changed, unless their attempts have ended."""
+        self._save([_snapshot(each) for each in attempts if each.log is not None and each.log.changed and each.ended is None])
+
+    def save_ended(self, outcomes: Iterable[tuple[Attempt, Outcome]]) -> None:
+        """Save or discard the logs of attempts, before their outcomes are written. Another call repeats what has failed."""
+        changes = []
+        for attempt, outcome in outcomes:
+            if (own := attempt.log) is None:
+                continue
+            if keeps_log(own.mode, outcome) and is_retained(outcome, self._kept):
+                own.flush()
+                if own.changed:
+                    changes.append(_snapshot(attempt))
+            elif own.stored:
+                changes.append((attempt, LogRow(attempt.job.id, attempt.job.claim, attempt.job.attempt, "")))
+        self._save(changes)
+
+    def _save(self, changes: list[_Change]) -> None:
+        try:
+            for worker, rows in _batches(changes):
+                extended(self._store).save_logs(worker, rows)
+                self._failing = False
+        except Exception as error:  # noqa: BLE001  # the outcomes matter more
+            for attempt, _ in changes:
+                assert attempt.log is not None
+                attempt.log.changed = True
+            if not self._failing:
+                log.warning("the logs of jobs cannot be saved, and may be lost: %s", message_of(error))
+            self._failing = True
+
+
+def _snapshot(attempt: Attempt) -> _Change:
+    own, job = attempt.log, attempt.job
+    assert own is not None
+    own.changed, own.stored = False, True  # first, so that a line that is added meanwhile is saved next time
+    return attempt, LogRow(job.id, job.claim, job.attempt, encode_entries(own.entries()))
+
+
+def _batches(changes: list[_Change]) -> Iterator[tuple[str, list[LogRow]]]:
+    """Yield the rows in requests of bounded size, each with the worker id under which its jobs were claimed."""
+    rows: list[LogRow] = []
+    worker, size = "", 0
+    for attempt, row in changes:
+        if rows and (attempt.worker != worker or size >= _BATCH_CHARACTERS):
+            yield worker, rows
+            rows, size = [], 0
+        worker, size = attempt.worker, size + len(row.data)
+        rows.append(row)
+    if rows:
+        yield worker, rows

@@ -1,0 +1,76 @@
+"""Which runs of a job keep their log, and how its lines are stored and read."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from datetime import datetime
+from typing import Literal, get_args
+
+import msgspec
+
+from rota._utils.clock import Micros, to_datetime
+from rota._utils.text import safe_repr
+from rota.errors import ConfigError
+from rota.model import Outcome, Snoozed, Succeeded
+from rota.model.logs import LogRow
+
+LogMode = Literal["all", "failed", "off"]
+Entry = tuple[int, Micros, str, str, str]
+"""A stored line: its number in the run, time, level, logger and text."""
+
+HEAD_BYTES, TAIL_BYTES = 16_000, 48_000
+"""A run keeps this much of the beginning and of the end of its log."""
+LINE_BYTES = 4_000
+CUT = "…"
+"""Ends a line that was longer than `LINE_BYTES`."""
+
+_encode = msgspec.json.Encoder().encode
+_decode = msgspec.json.Decoder(list[Entry]).decode
+
+
+class LogLine(msgspec.Struct, frozen=True):
+    """A log record or printed line of a job, as returned by `Job.logs`."""
+
+    time: datetime
+    level: str
+    """The level's name. A printed line has `INFO`."""
+    logger: str
+    """The logger's name, or `stdout` or `stderr` for a printed line."""
+    text: str
+    """The message, with its traceback if it has one."""
+    attempt: int
+    run: int
+    """Counts every start of the job. Unlike `attempt`, it grows after a snooze and is not reset by a manual retry."""
+    number: int
+    """The line's position in its run, from 1. A note about omitted lines has that of the last of them."""
+
+
+def check_mode(mode: LogMode | None) -> LogMode | None:
+    """Validate the option `job_logs`. Raises `ConfigError`."""
+    if mode is not None and mode not in get_args(LogMode):
+        raise ConfigError(f"job_logs={safe_repr(mode)}: pass 'all', 'failed' or 'off'")
+    return mode
+
+
+def keeps_log(mode: LogMode, outcome: Outcome) -> bool:
+    """Return whether a run that ended with this outcome keeps its log."""
+    return mode == "all" or not isinstance(outcome, Succeeded | Snoozed)
+
+
+def encode_entries(entries: list[Entry]) -> str:
+    return _encode(entries).decode() if entries else ""
+
+
+def lines_of(rows: Iterable[LogRow], after: tuple[int, int] = (0, 0)) -> list[LogLine]:
+    """Decode the lines that follow `after`, a run and a line's number. A note stands in for those that were omitted."""
+    lines = []
+    for row in rows:
+        last = after[1] if row.claim == after[0] else 0
+        for number, at, level, logger, text in _decode(row.data) if row.claim >= after[0] else ():
+            if (omitted := number - last - 1) > 0:
+                note = f"{omitted:,} {'line' if omitted == 1 else 'lines'} omitted"
+                lines.append(LogLine(to_datetime(at), "WARNING", "rota", note, row.attempt, row.claim, number - 1))
+            if number > last:
+                lines.append(LogLine(to_datetime(at), level, logger, text, row.attempt, row.claim, number))
+                last = number
+    return lines

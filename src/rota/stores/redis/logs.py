@@ -1,0 +1,37 @@
+"""The logs of jobs in Redis."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+
+from msgspec import msgpack
+
+from rota.model.logs import MAX_RUNS, LogRow
+from rota.stores.redis.client import Client, batched
+from rota.stores.redis.records import compact_id
+
+StoredLog = tuple[int, int, str]
+"""The claim, attempt and data."""
+
+_stored = msgpack.Decoder(StoredLog).decode
+_swept = msgpack.Decoder(tuple[str, int]).decode
+
+
+def save(client: Client, worker: str, logs: Sequence[LogRow]) -> None:
+    for batch in batched(logs):
+        client.run("save_logs", worker, [(compact_id(log.job), log.claim, log.attempt, log.data) for log in batch], MAX_RUNS)
+
+
+def read(client: Client, job: str) -> list[LogRow]:
+    found = client.send(b"HVALS", client.key(f"logs:{compact_id(job)}"))
+    assert isinstance(found, list)
+    return rows(job, map(_stored, found))
+
+
+def rows(job: str, stored: Iterable[StoredLog]) -> list[LogRow]:
+    return [LogRow(job, *each) for each in sorted(stored)]
+
+
+def sweep(client: Client, cursor: str, limit: int) -> tuple[str, int]:
+    """Return where the next sweep begins, and how many jobs lost their logs."""
+    return _swept(client.run("sweep_logs", cursor, limit))

@@ -1,0 +1,65 @@
+"""Saves the logs of a worker's jobs: on a timer while they run, and just before their outcomes."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Sequence
+from itertools import count
+
+from rota._utils.clock import SECOND
+from rota.execution.attempt import Attempt
+from rota.execution.log_saver import LogSaver
+from rota.model import Outcome, State
+from rota.stores.base import Store
+from rota.stores.fallback import extended
+from rota.worker import primitives
+from rota.worker.slots import Slots
+
+log = logging.getLogger("rota")
+
+SAVE_INTERVAL = 2.0
+"""Seconds between saves of running jobs' logs. A job that has run for less than half of that is left to its end."""
+_SAVES_PER_SWEEP = 5
+_SWEEP_SIZE = 1_000
+_STOP_TIMEOUT = 3.0
+"""Seconds that a stop waits for the current save."""
+
+
+class JobLogs:
+    """The thread that saves the logs of running jobs. It also deletes those that earlier releases leave behind."""
+
+    def __init__(self, store: Store, slots: Slots, kept: frozenset[State]) -> None:
+        self._store = store
+        self._slots = slots
+        self._saver = LogSaver(store, kept)
+        self._saving = primitives.lock()
+        """Keeps an earlier state of a log from overwriting its last."""
+        self._stopping = primitives.event()
+        self._thread = primitives.thread("rota-job-logs", self._serve)
+
+    def start(self) -> None:
+        self._thread.start()
+
+    def stop(self) -> None:
+        self._stopping.set()
+        if self._thread.is_alive():
+            self._thread.join(_STOP_TIMEOUT)
+
+    def save_ended(self, outcomes: Sequence[tuple[Attempt, Outcome]]) -> None:
+        """Called by the dispatcher, so that whoever sees an outcome can read the whole log."""
+        if logged := [ended for ended in outcomes if ended[0].log is not None]:
+            with self._saving:
+                self._saver.save_ended(logged)
+
+    def _serve(self) -> None:
+        for saves in count(1):
+            if self._stopping.wait(SAVE_INTERVAL):
+                return
+            with self._saving:
+                running = list(self._slots.in_flight)
+                self._saver.save_running(each for each in running if each.took >= SAVE_INTERVAL * SECOND / 2)
+            if saves % _SAVES_PER_SWEEP == 0:
+                try:
+                    extended(self._store).sweep_logs(_SWEEP_SIZE)
+                except Exception as error:  # noqa: BLE001  # the heartbeat reports a failing store
+                    log.debug("the logs of deleted jobs could not be swept: %s", error)

@@ -1,0 +1,157 @@
+"""Each job's own log: what is captured, when it is saved, and how it is shown."""
+
+import json
+import logging
+import sys
+from contextlib import closing
+from sqlite3 import connect
+
+import pytest
+from click.testing import CliRunner
+
+from dashboard.shop import client_of
+from rota import Blueprint, ConfigError, NotSupported, Rota, StoreError, current_job
+from rota.cli.commands.jobs.logs import logs
+from rota.worker import Worker
+from support.workers import eventually, working
+from worker import logging_tasks
+
+log = logging.getLogger("shop")
+
+
+@pytest.fixture
+def app(store_url):
+    with Rota(store_url, job_logs="all") as app:
+        yield app
+
+
+def texts(job, attempt=None):
+    return [line.text for line in job.logs(attempt)]
+
+
+def command(app, *arguments):
+    result = CliRunner().invoke(logs, [*arguments, "--url", app.url], catch_exceptions=False)
+    assert result.exit_code == 0, result.output
+    return result.stdout
+
+
+@pytest.mark.all_stores
+def test_interleaved_jobs_keep_only_their_own_lines(store_url, capsys, caplog):
+    logging_tasks.app.url, stdout = store_url, sys.stdout
+    with logging_tasks.app as app:
+        jobs = [(logging_tasks.in_thread, logging_tasks.on_loop)[n % 2].enqueue(n) for n in range(98)]
+        jobs += [logging_tasks.in_process.enqueue(98), logging_tasks.in_process.enqueue(99, crash=True)]
+        assert Worker(app, burst=True).run() == 0
+        assert [texts(job) for job in jobs] == [[f"first {n}", f"last {n}"] for n in range(100)]
+    assert (caplog.text.count("first "), capsys.readouterr().out.count("last"), sys.stdout) == (100, 98, stdout)
+
+
+def test_a_running_job_is_followed_to_its_end(app, go, monkeypatch):
+    monkeypatch.setattr("rota.worker.job_logs.SAVE_INTERVAL", 0.02)
+    monkeypatch.setattr("rota.cli.commands.jobs.logs._POLL_INTERVAL", 0.01)
+
+    def slow():
+        log.warning("waiting")
+        print("an embedded worker leaves stdout alone")
+        go.wait()
+        log.warning("done")
+
+    kept, discarded = app.task(name="kept")(slow).enqueue(), app.task(name="other", job_logs="failed")(slow).enqueue()
+    with working(app):
+        eventually(lambda: texts(kept) == texts(discarded) == ["waiting"])
+        assert "waiting" in client_of(app).get(f"/jobs/{kept.id}").text.partition('id="current"')[2]
+        read = type(app.store).logs
+        monkeypatch.setattr(type(app.store), "logs", lambda *arguments: (read(*arguments), go.set())[0])
+        followed = command(app, kept.id, "--follow", "--json")
+        assert [json.loads(line)["text"] for line in followed.splitlines() if line.startswith("{")] == ["waiting", "done"]
+        assert texts(discarded.wait()) == []
+
+
+def test_a_task_overrides_the_app_that_includes_it(app):
+    def flaky():
+        print("attempt", current_job().attempt)
+        assert current_job().attempt == 2
+
+    tasks = Blueprint()
+    declared = [tasks.task(name=str(mode), job_logs=mode, retry=0)(flaky) for mode in (None, "failed", "off")]
+    app.include(tasks)
+    jobs = [task.enqueue() for task in declared]
+    app.drain()
+    assert [texts(job) for job in jobs] == [["attempt 1", "attempt 2"], ["attempt 1"], []]
+    assert texts(jobs[0], attempt=2) == ["attempt 2"]
+    assert command(app, jobs[0].id[-8:], "--attempt", "2").count("stdout: attempt") == 1
+    assert "job_logs=" in client_of(app).get(f"/jobs/{jobs[2].id}").text
+    with pytest.raises(ConfigError, match="job_logs=True: pass 'all'"):
+        app.task(job_logs=True)
+
+
+def test_an_endless_printer_keeps_its_beginning_and_end(app):
+    @app.task
+    def chatter():
+        print("é" * 100_000)
+        for n in range(2, 5_001):
+            print(n)
+
+    job = chatter.enqueue()
+    app.drain()
+    first, *rest = texts(job)
+    [note] = [text for text in rest if not text.isdigit()]
+    assert (first, rest[0], rest[-1], note) == ("é" * 2_000 + "…", "2", "5000", f"{5_000 - len(rest):,} lines omitted")
+    assert len(app.store.logs(job.id)[0].data) < 70_000
+
+
+def test_a_record_is_kept_once_and_as_its_handlers_leave_it(app, monkeypatch):
+    @app.task
+    def report():
+        handler = logging.StreamHandler(sys.stdout)
+        handler.addFilter(lambda record: setattr(record, "msg", record.msg.replace("4111", "****")) or True)
+        monkeypatch.setattr(log, "handlers", [handler])
+        monkeypatch.setattr(log, "propagate", False)
+        log.error("card 4111\0", exc_info=KeyError("cause"))
+        log.error("%d", "not a number")
+
+    job = report.enqueue()
+    app.drain()
+    assert texts(job) == ["card ****\\x00\nKeyError: 'cause'", "cannot format log record (TypeError): '%d'"]
+
+
+def test_a_log_is_shown_as_text_and_without_secret_arguments(app):
+    @app.task
+    def login(user, password, options):
+        print("<b>\x1b[2J", user, repr(password), options)
+        print("x" * 3_992, password)
+
+    job = login.enqueue("ada", "hunter2\\hunter2", {"api_key": ["k-123456"], "cvv": 737})
+    app.drain()
+    page = client_of(app).get(f"/jobs/{job.id}").text
+    assert "&lt;b&gt;\\x1b[2J ada &#39;[redacted]&#39;" in page
+    for shown in (page, command(app, job.id), command(app, job.id, "--json")):
+        assert [text for text in ("hunter", "k-123456", " 737}", "\x1b") if text in shown] == []
+
+
+def test_a_job_succeeds_although_its_log_cannot_be_saved(app, monkeypatch, caplog):
+    def full(*_):
+        raise StoreError("out of memory")
+
+    monkeypatch.setattr(type(app.store), "save_logs", full)
+    with working(app):
+        assert app.task(name="greet")(lambda: log.warning("hello")).enqueue().wait().status == "succeeded"
+    assert "the logs of jobs cannot be saved, and may be lost: out of memory" in caplog.text
+    monkeypatch.delattr(type(app.store), "save_logs")
+    for start in (app.drain, lambda: Worker(app)):
+        with pytest.raises(NotSupported, match="omit `job_logs`"):
+            start()
+
+
+def test_a_worker_sweeps_the_logs_that_an_earlier_release_left(tmp_path, monkeypatch):
+    app = Rota(f"sqlite:///{tmp_path / 'jobs.db'}", job_logs="all")
+    monkeypatch.setattr("rota.worker.job_logs.SAVE_INTERVAL", 0.005)
+    monkeypatch.setattr("rota.worker.job_logs._SWEEP_SIZE", 1)
+    greet = app.task(name="greet")(lambda: print("hello"))
+    kept, gone = greet.enqueue(), greet.enqueue()
+    app.drain()
+    with closing(connect(tmp_path / "jobs.db")) as database, database:
+        database.execute("delete from rota_history where id = ?", [gone.id])
+    with app, working(app):
+        eventually(lambda: not app.store.logs(gone.id))
+        assert texts(kept) == ["hello"]
