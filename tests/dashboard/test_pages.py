@@ -28,11 +28,11 @@ pytestmark = pytest.mark.all_stores
 def test_every_page_works_empty_and_full_on_every_store(app: Rota) -> None:
     client = client_of(app)
     hints = ("No jobs yet", "No queues", "No tasks", "No jobs", "No failed jobs", "No workers", "No limits", "No schedules")
-    for path, hint in zip(PAGES, hints, strict=True):
+    for path, hint in zip(PAGES, (*hints, "No changes"), strict=True):
         assert hint in text(client.get(path))
     shop = fill(app)
     facts = ("Waiting 4 1 held", "reports", "charge", "10 jobs", "ValueError", "1 live worker", "exports", "0 3 1 1 *")
-    for path, fact in zip(PAGES, facts, strict=True):
+    for path, fact in zip(PAGES, (*facts, "Audit log"), strict=True):
         assert fact in text(client.get(path))
     for job in shop.jobs:
         assert f"{job.refresh().task} {job.status.capitalize()} {job.id}" in text(client.get(f"/jobs/{job.id}"))

@@ -166,7 +166,7 @@ def test_there_is_nothing_to_find_or_change(app: Rota) -> None:
 
 def test_progress_is_in_the_row(app: Rota) -> None:
     job = app.task(name="t")(lambda: current_job().progress(1, 2)).enqueue()
-    assert job.row.progress == '{"done":1,"total":2,"note":""}'
+    assert job.row.progress.startswith('{"done":1,"total":2,"note":"","at":')
 
 
 def test_a_job_takes_its_time(app: Rota, clock: Clock) -> None:

@@ -83,7 +83,8 @@ def _python(text: str) -> Iterator[Edit]:
         return starts[first] + len(before.decode()), starts[last] + len(through.decode())
 
     def forced(node: ast.expr, *values: bool) -> Iterator[Edit]:
-        return ((*span(node), str(value), _WHEN[value]) for value in values)
+        unchanged = bool(node.value) if isinstance(node, ast.Constant) else None
+        return ((*span(node), str(value), _WHEN[value]) for value in values if value is not unchanged)
 
     def edits(node: ast.AST) -> Iterator[Edit]:
         match node:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+from unittest.mock import ANY
 
 import pytest
 
@@ -60,7 +61,7 @@ def test_progress_is_in_the_row_afterwards(app: Rota, fails: bool) -> None:
 
     job = work.enqueue()
     app.drain()
-    assert json.loads(job.row.progress or "") == {"done": 2, "total": 10, "note": "packing"}
+    assert json.loads(job.row.progress or "") == {"done": 2, "total": 10, "note": "packing", "at": ANY}
 
 
 def test_no_note_makes_a_job_fail(app: Rota) -> None:

@@ -7,8 +7,8 @@ import pytest
 
 from rota import MoveRefused, Rota
 from rota.stores.shared.usage import usage_of
-from worker import isolated_tasks
 from support.workers import eventually, working
+from worker import isolated_tasks
 
 released = threading.Event()
 

@@ -55,7 +55,7 @@ def job_record(row: JobRow) -> Record:
         "took": to_seconds(row.took),
         "reason": row.reason,
         "result": decode_payload(row.result),
-        "progress": decode_payload(row.progress),
+        "progress": _progress_record(decode_payload(row.progress)),
         "worker": row.worker,
         "cancelling": row.cancelling,
         "held_by": None if row.held_by is None else {"limit": row.held_by[0], "key": _partition_key(row.held_by[1])},
@@ -226,7 +226,8 @@ def problems_record(problems: Sequence[Problem]) -> Record:
     return {
         "ok": not problems,
         "problems": [
-            {"kind": each.trouble.value, "name": each.name, "text": each.text, "jobs": each.jobs} for each in problems
+            {"kind": each.trouble.value, "name": each.name, "text": each.text, "jobs": each.jobs, "job": each.job}
+            for each in problems
         ],
     }
 
@@ -269,6 +270,11 @@ def split_arguments(text: str) -> tuple[Any, Any]:
     if not isinstance(payload, dict):
         return [payload], {}
     return payload.pop("*", []), payload
+
+
+def _progress_record(progress: Any) -> Any:
+    """Leave out the time of the report, which is by the worker's clock."""
+    return {name: value for name, value in progress.items() if name != "at"} if isinstance(progress, dict) else progress
 
 
 def audit_record(record: AuditRecord) -> dict[str, Any]:

@@ -706,7 +706,7 @@ class Rota:
         - due jobs that have waited longer than `max_wait`, except in paused queues
         - queues that have been paused for longer than `max_pause`
         - overdue schedules that this app declares and, while no worker is alive, any overdue or new schedule
-        - with `jobs`: failing tasks, growing backlogs, sequences that stand still and followers that were left cancelled
+        - with `jobs`: failing tasks, hung jobs, stuck queues and sequences, growing backlogs and stranded followers
 
         `ignore` omits problems by their `name`, for example `ignore=["fsync"]`. An unknown name raises `ConfigError`.
         """
@@ -715,7 +715,9 @@ class Rota:
         pause_limit = None if max_pause is None else to_duration(max_pause, "max_pause")
         declared = () if self.schedule_registry is None else self.schedule_registry.entries
         found = health.check(self.store, wait_limit, self.now(), pause_limit, declared, ignored)
-        return found + health.check_jobs(self.store, self.now(), ignored) if check_flag("jobs", jobs) else found
+        if check_flag("jobs", jobs):
+            found += health.check_jobs(self.store, self.now(), ignored, tasks=self.tasks)
+        return found
 
     acheck = async_variant(check)
 

@@ -338,7 +338,7 @@ class Client:
         rows = self.rows([id])
         if not rows:
             raise not_found(id)
-        return explanation(self.app.store, self.app.limit_registry, rows[0], self.app.now())
+        return explanation(self.app.store, self.app.limit_registry, rows[0], self.app.now(), self.app.tasks)
 
     def _handles(self, inserted: list[Inserted]) -> list[Job[Any]]:
         return [Job(self, each.id, None, each.existed) for each in inserted]

@@ -9,11 +9,11 @@ from typing import Any, Protocol, runtime_checkable
 import msgspec
 from msgspec import UNSET
 
-from rota._utils.clock import Micros, to_datetime
+from rota._utils.clock import Micros, machine_now, to_datetime
 from rota._utils.threads import in_new_thread
 from rota.codec import clean
 from rota.errors import LeaseLost
-from rota.model import Claimed, Progress
+from rota.model import Claimed
 from rota.rules.limits import is_units
 from rota.rules.options import MAX_INT32
 from rota.stores.base import WorkflowStore
@@ -167,7 +167,8 @@ class CurrentJob(StepMethods):
         for number in (done, *(() if total is None else (total,))):
             if isinstance(number, bool) or not isinstance(number, int | float) or not abs(number) <= _MAX_PROGRESS:
                 raise ValueError(f"progress({done!r}, {total!r}): done and total must be finite numbers")
-        self._attempt.report_progress(msgspec.json.encode(Progress(done, total, clean(note, _MAX_NOTE_LENGTH))).decode())
+        report = {"done": done, "total": total, "note": clean(note, _MAX_NOTE_LENGTH), "at": machine_now()}
+        self._attempt.report_progress(msgspec.json.encode(report).decode())
 
     def steps(self) -> list[Step]:
         """Return the job's saved steps, oldest first. A hook may call this too."""
