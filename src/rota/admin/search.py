@@ -14,12 +14,13 @@ from rota.admin.counts import all_counts, finished_counts, unfinished_counts
 from rota.admin.followers import find_stranded
 from rota.admin.jobs import where
 from rota.admin.redaction import Redactor
+from rota.admin.signal_waits import awaits, check_signal_name, read_waits
 from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import FINAL, Count, Filter, JobRow, State
 from rota.model.states import WAITING
 from rota.rules.options import check_flag, check_name
-from rota.rules.search import matches, parse_query
+from rota.rules.search import Hidden, matches, parse_query
 from rota.stores.base import Feature, Store, supports
 from rota.stores.fallback import extended, implements
 from rota.stores.previews import whole_call
@@ -72,6 +73,12 @@ class Search(Struct, frozen=True):
     """Only jobs whose last attempt failed: failed jobs, and those that wait for a retry."""
     stranded: bool = False
     """Only jobs that were cancelled because of a parent which has been retried since."""
+    awaiting_signal: bool = False
+    """Only jobs that wait for a signal."""
+    signal: str | None = None
+    """Only jobs that wait for the signal of this name."""
+    fair: str | None = None
+    """The exact fairness key. A redacted key never matches."""
 
     def __post_init__(self) -> None:
         where(self.states, self.queue, self.task, self.key)
@@ -80,11 +87,13 @@ class Search(Struct, frozen=True):
         for name in ("since", "until"):
             if (value := getattr(self, name)) is not None and (isinstance(value, bool) or not isinstance(value, int)):
                 raise ConfigError(f"{name}={brief(value)}: pass a time in microseconds since the epoch")
-        for name in ("error", "error_type", "text", "query"):
+        for name in ("error", "error_type", "text", "query", "fair"):
             if (value := getattr(self, name)) is not None and not isinstance(value, str):
                 raise ConfigError(f"{name}={brief(value)}: pass a string")
         check_flag("failing", self.failing)
         check_flag("stranded", self.stranded)
+        check_flag("awaiting_signal", self.awaiting_signal)
+        check_signal_name(self.signal)
         parse_query(self.query or "")
         if self.since is not None and self.until is not None and self.since > self.until:
             raise ConfigError("the time range ends before it begins: pass a `since` that is earlier than `until`")
@@ -93,7 +102,15 @@ class Search(Struct, frozen=True):
     def filter(self) -> Filter:
         """The part of the search that `Store.find` can test."""
         implied = (*WAITING, State.FAILED) if self.failing else (State.CANCELLED,) if self.stranded else ()
-        return Filter(where(self.states).states or implied, self.queue, self.task, self.key, self.worker)
+        states = where(self.states).states or implied
+        if self.by_signal and (not states or State.SCHEDULED in states):  # so a change spares a job whose signal has just come
+            states = (State.SCHEDULED,)
+        return Filter(states, self.queue, self.task, self.key, self.worker)
+
+    @property
+    def by_signal(self) -> bool:
+        """Whether only jobs that wait for a signal match."""
+        return self.awaiting_signal or self.signal is not None
 
 
 class SearchPage(Struct, frozen=True):
@@ -261,6 +278,7 @@ class _Scan:
         self.scanned = self._text = 0
         self.before = before
         self._loaded: dict[str, JobRow] = {}
+        self._awaiting = None if self._named else _awaiting(store, search)
         self._candidates = self._examine(before)
         self._last_read: str | None = None
 
@@ -305,9 +323,15 @@ class _Scan:
         return examined, wanted, True
 
     def _examine(self, before: str | None) -> Iterator[tuple[str, bool]]:
-        if self._named:
+        if self._search.fair is not None and isinstance(self._redactor.fair_key(self._search.fair), Hidden):
+            return
+        if self._named or self._awaiting is not None:
             self._loaded = {row.id: row for row in self._named if self._filter.key in (None, row.key)}
-            ids = [id for id in self._loaded if before is None or (id > before if self._oldest_first else id < before)]
+            ids = [
+                id
+                for id in self._awaiting or self._loaded
+                if before is None or (id > before if self._oldest_first else id < before)
+            ]
             yield from ((id, True) for id in sorted(ids, reverse=not self._oldest_first))
             return
         if self._oldest_first or (self._search.failing and implements(self._store, "scan_from")):
@@ -338,9 +362,14 @@ class _Scan:
             if _has_group(row, self._filter)
             and search.worker in (None, row.worker)
             and search.key in (None, row.key)
+            and search.fair in (None, row.fair)
             and (search.since is None or row.created_at >= search.since)
             and (search.until is None or row.created_at < search.until)
         ]
+        if self._awaiting is not None:
+            rows = [row for row in rows if row.state is State.SCHEDULED and row.listening]
+        elif search.by_signal:
+            rows = [row for row in rows if awaits(self._store, row, search.signal)]
         by_error = bool(search.error) or search.error_type is not None
         with_reason = [row.id for row in rows if row.reason is not None] if by_error or search.failing or search.query else []
         types = extended(self._store).error_types(with_reason) if with_reason else {}
@@ -383,6 +412,13 @@ class _Scan:
 def is_retrying(job: JobRow, error_type: str | None) -> bool:
     """Return whether a job waits for a retry. `error_type` is that of its last attempt."""
     return job.state in WAITING and job.attempt > 0 and bool(error_type)
+
+
+def _awaiting(store: Store, search: Search) -> set[str] | None:
+    """Return the jobs that wait for the signal of a search, if it has one and a bounded read finds them all."""
+    if not search.by_signal or not implements(store, "signal_waits") or (read := read_waits(store)).cut_off:
+        return None
+    return {wait.job for wait in read.where(search.queue, search.task, search.signal).waits}
 
 
 def _counts(store: Store, states: Sequence[State]) -> Sequence[Count]:

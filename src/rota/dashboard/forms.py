@@ -31,14 +31,18 @@ FILTERS = {
     "until": "Enqueued before",
     "key": "Unique key",
     "worker": "Worker",
+    "signal": "Signal",
+    "fair": "Fairness key",
 }
 """The parameters of a job search, with their labels."""
 
+AWAITING_SIGNAL = "awaiting-signal"
 STATES: dict[str, tuple[State, ...]] = {state.value: (state,) for state in State} | {
     "waiting": (State.QUEUED, State.HELD),
     "retrying": WAITING,
     "failing": (*WAITING, State.FAILED),
     "stranded": (State.CANCELLED,),
+    AWAITING_SIGNAL: (State.SCHEDULED,),
 }
 
 
@@ -51,6 +55,8 @@ def filters_of(values: Mapping[str, str]) -> dict[str, str]:
         filters["state"] = filters["state"].strip().lower()
         with suppress(ValueError):
             filters["state"] = State(filters["state"]).value
+    elif "signal" in filters:
+        filters = {"state": AWAITING_SIGNAL} | filters
     return filters
 
 
@@ -71,6 +77,9 @@ def search_of(filters: Mapping[str, str]) -> Search:
         query=filters.get("q"),
         failing=state in ("retrying", "failing"),
         stranded=state == "stranded",
+        awaiting_signal=state == AWAITING_SIGNAL,
+        signal=filters.get("signal"),
+        fair=filters.get("fair"),
     )
 
 

@@ -4,6 +4,23 @@ from __future__ import annotations
 
 from msgspec import Struct
 
+from rota._utils.clock import Micros
+
 
 class SignalWait(Struct, frozen=True):
+    """A scheduled job's wait for a signal that has not come. A job that waits for several signals has one for each."""
+
     job: str
+    """The job's id."""
+    task: str
+    queue: str
+    signal: str
+    """The name that the job passed to `receive`."""
+    since: Micros
+    """When the job's last run ended. Whatever makes the job run again, such as another signal, restarts the wait."""
+    due: Micros | None
+    """When the job runs again without the signal, normally at its timeout. `None` if it waits forever."""
+
+
+class PartialWaits(list[SignalWait]):
+    """The waits among some of the scheduled jobs. A higher limit makes the store examine more."""

@@ -11,6 +11,7 @@ from rota._utils.clock import monotonic
 from rota._utils.ids import is_id
 from rota.admin import Search, SearchPage, search_jobs
 from rota.admin.search import is_retrying
+from rota.admin.signal_waits import Waits, read_waits
 from rota.dashboard import forms
 from rota.dashboard.graph import progress_of
 from rota.dashboard.page import Page
@@ -23,6 +24,7 @@ PAGE_SIZE = 50
 SEARCH_SECONDS = 0.12
 """How long a request that continues a search or a count keeps starting new steps."""
 ACTIONS = (Transition.RETRY, Transition.EDIT, Transition.CANCEL, Transition.DELETE)
+_SUMMED = {"state", "queue", "task", "signal"}
 
 
 def index(page: Page) -> Response:
@@ -39,6 +41,9 @@ def index(page: Page) -> Response:
     totals, states = page.totals(search.queue, search.task), search.filter.states or tuple(State)
     totals["waiting"] = totals[State.QUEUED] + totals[State.HELD]
     totals["failing"] = totals["retrying"] + totals[State.FAILED]
+    waits = read_waits(page.store).where(search.queue, search.task) if totals[State.SCHEDULED] else Waits()
+    awaiting = waits.by_job()
+    totals[forms.AWAITING_SIGNAL] = len(awaiting)
     found, oldest_first = SearchPage([], 0, None), values.get("order") == "asc"
     if problem is None and any(totals[state] for state in states):  # otherwise the search could only use up its budget
         found = _search(page, search, before, oldest_first)
@@ -55,6 +60,10 @@ def index(page: Page) -> Response:
         labels=forms.FILTERS,
         found=found,
         retrying={job.id for job in found.jobs if is_retrying(job, types.get(job.id))},
+        awaiting=awaiting,
+        more_awaiting=waits.cut_off,
+        # The summary knows only the queue, the task and the signal.
+        signals=waits.where(signal=search.signal).summary() if search.by_signal and filters.keys() <= _SUMMED else None,
         searchable=sum(count.jobs for count in page.all_counts if count.state in states),
         is_first_page=before is None if "scanned" not in values else "first" in values,
         oldest_first=oldest_first,

@@ -5,12 +5,13 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from itertools import islice
+from operator import attrgetter
 
 from msgspec import msgpack
 
 from rota._utils.clock import Micros
-from rota.model import Count, ExportedJob, KeptOutcome, Link, NewJob, State, Waiting
-from rota.model.signal_waits import SignalWait
+from rota.model import NEVER, Count, ExportedJob, KeptOutcome, Link, NewJob, State, Waiting
+from rota.model.signal_waits import PartialWaits, SignalWait
 from rota.rules.dependencies import KEEPS_SIGNALS, signal_refused, uncounted
 from rota.rules.steps import STREAM, split_name
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
@@ -31,6 +32,10 @@ _KEPT_PER_SCRIPT = 100
 
 _kept = msgpack.Decoder(list[tuple[str, tuple[str, State, str | None, str | None]]]).decode
 _unsettled = msgpack.Decoder(tuple[bool, list[tuple[str, str, str, Micros, int]]]).decode
+_waits = msgpack.Decoder(list[tuple[str, str, str, str, Micros, Micros | None]] | None).decode
+_index_page = msgpack.Decoder(tuple[list[str], str | None]).decode
+_MAX_EXAMINED = 10 * MAX_PER_SCRIPT
+"""The scheduled jobs with a due time, and again those without, among which waits are looked for unless the limit is higher."""
 
 
 def links(
@@ -229,4 +234,30 @@ def _read_links(client: Client, job: str, places: Iterable[tuple[str, int]], ste
 
 
 def signal_waits(client: Client, limit: int) -> list[SignalWait]:
-    raise NotImplementedError
+    """`ExtendedStore.signal_waits`. No index has the jobs that listen, so this examines scheduled jobs, up to a bound."""
+    if _waits(client.run("signal_waits", [])) is None:
+        return []
+    ids, complete = _scheduled_ids(client, max(limit, _MAX_EXAMINED))
+    waits = [
+        SignalWait(canonical_id(id), task, queue, split_name(name)[0], since, due)
+        for batch in batched(dict.fromkeys(ids))
+        for id, task, queue, name, since, due in _waits(client.run("signal_waits", batch)) or ()
+    ]
+    waits.sort(key=attrgetter("since", "job", "signal"))
+    return waits[:limit] if complete else PartialWaits(waits[:limit])
+
+
+def _scheduled_ids(client: Client, most: int) -> tuple[list[str], bool]:
+    """Return about `most` jobs that are due first, as many more of those without a due time, and whether that is all."""
+    ids: list[str] = []
+    score, last, complete = None, None, True
+    for bound in (most, 2 * most):
+        if score is not None and float(score) < NEVER:
+            score, last, complete = str(NEVER), "", False  # no job has this id, so the page starts at the score
+        while len(ids) < bound:
+            page, score = _index_page(client.run("index_page", "scheduled", score, last, MAX_PER_SCRIPT))
+            ids += page
+            if len(page) < MAX_PER_SCRIPT:
+                return ids, complete
+            last = page[-1]
+    return ids, False

@@ -16,6 +16,9 @@ from rota.stores.sql.gate import require_steps
 from rota.stores.sql.rows import as_json
 from rota.stores.sql.workflows import claim_params
 
+_FIRST_COUNTED, _MAX_COUNTED = 1_000, 1_000_000
+"""The first and the last bound up to which scheduled jobs and links are counted, to find out which are fewer."""
+
 
 def signal_steps(
     job: str, name: str, value: str, now: Micros | None, *, may_lock: bool, gate: bool = True, keep: bool = False
@@ -73,4 +76,12 @@ def add_links_call(job: str, links: Sequence[Link]) -> Call:
 
 
 def waits_steps(limit: int) -> Steps[list[SignalWait]]:
-    raise NotImplementedError
+    """`ExtendedStore.signal_waits`. No index has the jobs that listen, so it reads the fewer of scheduled jobs and links."""
+    jobs = links = counted = 0
+    while jobs == links == counted < _MAX_COUNTED:
+        counted = 10 * counted or _FIRST_COUNTED
+        [(jobs, links)] = yield "wait_sources", {"limit": counted}
+    if not (jobs and links):
+        return []
+    rows = yield "waits_by_links" if links < jobs else "waits_by_jobs", {"signal": stored_name("", SIGNAL), "limit": limit}
+    return [SignalWait(id, task, queue, split_name(name)[0], since, due) for id, task, queue, name, since, due in rows]

@@ -7,9 +7,11 @@ import pytest
 from rota._utils.ids import new_id
 from rota.errors import JobNotFound, MoveRefused
 from rota.model import Again, Claimed, Failed, Link, Outcome, Snoozed, State, Succeeded, Transition
+from rota.model.signal_waits import SignalWait
 from rota.rules.steps import ERROR, GATHER, SIGNAL, STREAM, stored_name
 from rota.stores.base import ExtendedStore, Store
 from rota.stores.base.extended import DETAIL_LENGTH, PREVIEW_LENGTH
+from rota.stores.base.gates import SIGNALS
 from rota.stores.fallback import extended
 from rota.testing.contract.helpers import (
     BROKEN,
@@ -21,6 +23,7 @@ from rota.testing.contract.helpers import (
     having,
     join,
     new,
+    put,
     queued,
     row,
     running,
@@ -54,6 +57,32 @@ def stored(store: ExtendedStore, id: str, name: str) -> list[tuple[int, str | No
 
 
 class Signals:
+    @pytest.mark.parametrize("others", [0, 20], ids=["alone", "among scheduled jobs"])
+    def test_signal_waits_are_those_of_listening_jobs_longest_first(self, store: Store, others: int) -> None:
+        store = having(store, "signal", "signal_waits")
+        assert store.signal_waits(10) == []
+        store.require(SIGNALS)
+        worker, other = join(store), stored_name("other", SIGNAL)
+        timed, forever, asleep, cancelled, _running = (waiting_for_ok(store, worker) for _ in range(5))
+        for job, name in ((timed, other), (forever, other), (forever, stored_name("parts", GATHER))):
+            assert store.save_step(worker, job.id, job.claim, name, "{}", now=NOW)
+        assert time_out(store, worker, timed)
+        finish(store, worker, forever, LISTENS[1], now=NOW + 1)
+        finish(store, worker, timed, LISTENS[0], now=NOW + 2)
+        finish(store, worker, asleep, Snoozed(MINUTE))
+        finish(store, worker, cancelled, LISTENS[1])
+        change(store, Transition.CANCEL, cancelled.id)
+        put(store, *(new(delay=MINUTE) for _ in range(others)))
+        waits = [
+            SignalWait(forever.id, forever.task, forever.queue, "ok", NOW + 1, None),
+            SignalWait(forever.id, forever.task, forever.queue, "other", NOW + 1, None),
+            SignalWait(timed.id, timed.task, timed.queue, "other", NOW + 2, NOW + 2 + MINUTE),
+        ]
+        assert (store.signal_waits(10), store.signal_waits(1)) == (waits, waits[:1])
+        assert store.signal(forever.id, OK, "1", NOW)
+        settle(store)
+        assert store.signal_waits(10) == waits[2:]
+
     def test_early_signals_are_measured_until_the_job_asks_for_them(self, store: Store) -> None:
         store = having(store, "signal", "early_signal_bytes")
         worker, other = join(store), stored_name("other", SIGNAL)

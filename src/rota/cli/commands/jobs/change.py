@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from datetime import datetime
+from functools import partial
+from itertools import islice
 from typing import Any
 
 import click
@@ -15,12 +17,19 @@ from rota.admin.followers import cancelled_again, retry_with_followers
 from rota.admin.jobs import where
 from rota.admin.records import changed_record
 from rota.admin.redaction import Redactor
-from rota.admin.search import Search
+from rota.admin.search import Search, all_matches
 from rota.admin.waits import steps_of
 from rota.app import Rota
 from rota.cli.audit import audit, audit_jobs
 from rota.cli.commands.jobs.bulk import PAST_TENSE, BulkOptions, Change, bulk_change, report_stranded
-from rota.cli.commands.jobs.filters import filter_options, filter_options_with, given_filters, resolve_id
+from rota.cli.commands.jobs.filters import (
+    filter_options,
+    filter_options_with,
+    given_filters,
+    needs_search,
+    resolve_id,
+    search_of,
+)
 from rota.cli.commands.jobs.followers import print_dry_run, retry_matching
 from rota.cli.commands.jobs.found import change_found
 from rota.cli.commands.jobs.from_step import confirm_from_step, preview_from_step
@@ -162,6 +171,7 @@ def cancel(ctx: click.Context, **options: Any) -> None:
     Examples:
       rota jobs cancel 0198c0de-0000-7000-8000-000000000000
       rota jobs cancel --status scheduled --task shop.tasks.remind
+      rota jobs cancel --signal approval
     """
     _change(ctx, Change(Transition.CANCEL), **options)
 
@@ -246,29 +256,21 @@ def _change(
         change_by_ids(ctx, app, change, [resolve_id(app, id) for id in ids], dry_run, as_json, followers)
         return
     failing = [state for state in (*WAITING, State.FAILED) if filters["failing"] and state in TRANSITIONS[change.transition]]
-    matching = where(
-        filters["status"] or failing or _DEFAULT_STATES[change.transition], filters["queue"], filters["task"], filters["key"]
-    )
-    _check_not_paged(ctx, app, filters | {"status": matching.states})
+    awaiting = [State.SCHEDULED] if filters["awaiting_signal"] or filters["signal"] else []
+    states = filters["status"] or failing or awaiting or _DEFAULT_STATES[change.transition]
+    matching = where(states, filters["queue"], filters["task"], filters["key"])
+    filters["status"] = matching.states
+    _check_not_paged(ctx, app, search_of(filters))
     options = BulkOptions(yes, dry_run, before and resolve_id(app, before), as_json)
-    if filters["search"] or failing:
-        search = Search(
-            matching.states,
-            matching.queue,
-            matching.task,
-            matching.key,
-            query=filters["search"],
-            failing=bool(failing),
-            stranded=stranded,
-        )
-        change_found(app, change, search, options, followers=followers or stranded)
+    if needs_search(filters):
+        change_found(app, change, search_of(filters, stranded=stranded), options, followers=followers or stranded)
     elif followers or stranded:
         retry_matching(app, matching, options, fresh=change.fresh, stranded=stranded)
     else:
         bulk_change(app, change, matching, options)
 
 
-def _check_not_paged(ctx: click.Context, app: Rota, filters: dict[str, Any]) -> None:
+def _check_not_paged(ctx: click.Context, app: Rota, search: Search) -> None:
     """Refuse `rota jobs --limit 5 delete` if it would change more jobs than that listing shows."""
     if (parent := ctx.parent) is None:
         return
@@ -277,8 +279,9 @@ def _check_not_paged(ctx: click.Context, app: Rota, filters: dict[str, Any]) -> 
         return
     page = parent.params
     before = page["before"] and resolve_id(app, page["before"])
-    listed = len(app.jobs(**filters, limit=page["limit"], before=before, oldest_first=page["oldest_first"]))
-    if len(app.jobs(**filters, limit=listed + 1)) > listed:
+    matches = partial(all_matches, previews(app.store), search, now=app.now(), redactor=Redactor(app.tasks))
+    listed = len(list(islice(matches(before=before, oldest_first=page["oldest_first"]), page["limit"])))
+    if len(list(islice(matches(), listed + 1))) > listed:
         raise click.UsageError(
             f"--{paging[0]} before `{ctx.info_name}` only pages a listing, and more jobs match: "
             "pass the ids of the jobs to change, or omit it to change all"

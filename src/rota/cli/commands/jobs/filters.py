@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from itertools import chain
 from typing import Any, TypeVar
 
 import click
 
+from rota.admin.search import Search
 from rota.app import Rota
 from rota.cli.params import comma_separated
 from rota.errors import ConfigError, JobNotFound
@@ -21,10 +22,17 @@ _SUFFIX_SEARCH_LIMIT = 2_000
 """Number of most recent jobs that are searched for an id suffix before all others are."""
 _ID_LENGTH = 36
 """Length of a full job id."""
+_NO_FILTERS: dict[str, Any] = {
+    "status": (),
+    **dict.fromkeys(("queue", "task", "key", "search", "signal", "fair")),
+    **dict.fromkeys(("failing", "awaiting_signal"), False),
+}
+_SEARCHED = ("search", "failing", "awaiting_signal", "signal", "fair")
+"""The filters that `Store.find` cannot test."""
 
 
 def filter_options(command: F) -> F:
-    """Add `--status`, `--queue`, `--task`, `--key`, `--search` and `--failing`."""
+    """Add `--status`, `--queue` and the other filters."""
     return filter_options_with("--queue")(command)
 
 
@@ -46,6 +54,9 @@ def filter_options_with(queue: str) -> Callable[[F], F]:
                 click.option("--key", help="Only jobs with this unique key."),
                 click.option("--search", metavar="TEXT", help="Only jobs that match words, name=value, an id or a log line."),
                 click.option("--failing", is_flag=True, help="Only jobs that have failed or wait for a retry."),
+                click.option("--awaiting-signal", is_flag=True, help="Only jobs that wait for a signal."),
+                click.option("--signal", metavar="NAME", help="Only jobs that wait for the signal of this name."),
+                click.option("--fair", metavar="KEY", help="Only jobs with this fairness key."),
             ]
         ):
             command = option(command)
@@ -73,15 +84,25 @@ def given_filters(ctx: click.Context) -> dict[str, Any]:
         if (search := each.params.get("search")) is not None and not search.strip():  # it must not select every job
             raise click.UsageError("--search is empty: pass the text to search for")
         for option in each.command.params:
-            if option.name in ("queue", "task", "key") and each.params[option.name] == "":
+            if option.name in ("queue", "task", "key", "signal", "fair") and each.params[option.name] == "":
                 raise click.UsageError(f"{option.opts[0]} is empty, which would select every job: pass a value, or omit it")
     own = _filters_of(ctx)
     inherited = {} if ctx.parent is None else _filters_of(ctx.parent)
-    return {"status": (), "queue": None, "task": None, "key": None, "search": None, "failing": False} | inherited | own
+    return _NO_FILTERS | inherited | own
 
 
 def _filters_of(ctx: click.Context) -> dict[str, Any]:
-    return {name: ctx.params[name] for name in ("status", "queue", "task", "key", "search", "failing") if ctx.params.get(name)}
+    return {name: ctx.params[name] for name in _NO_FILTERS if ctx.params.get(name)}
+
+
+def needs_search(filters: Mapping[str, Any]) -> bool:
+    """Return whether the filters select by more than state, queue, task and unique key."""
+    return any(filters[name] not in (None, False) for name in _SEARCHED)
+
+
+def search_of(filters: Mapping[str, Any], *, stranded: bool = False) -> Search:
+    alike = {name: filters[name] for name in _NO_FILTERS if name not in ("status", "search")}
+    return Search(filters["status"], query=filters["search"], stranded=stranded, **alike)
 
 
 def resolve_id(app: Rota, id: str) -> str:

@@ -1,10 +1,11 @@
-"""`rota jobs` and `rota jobs show`: list jobs, or show one in detail."""
+"""`rota jobs`, `rota jobs signals` and `rota jobs show`: list jobs, sum their waits for signals, or show one in detail."""
 
 from __future__ import annotations
 
 import json
 from collections.abc import Mapping
 from itertools import islice
+from typing import Any
 
 import click
 from msgspec.structs import replace
@@ -23,12 +24,13 @@ from rota.admin.records import (
     waiting_record,
 )
 from rota.admin.redaction import REDACTED, TOO_DEEP, Redactor
-from rota.admin.search import Search, all_matches
+from rota.admin.search import all_matches
+from rota.admin.signal_waits import WaitGroup, all_waits, read_waits
 from rota.admin.waits import MAX_WARNINGS, Marks, marks_of, parents_of, steps_of
 from rota.app import Rota
 from rota.cli.commands.jobs import change
 from rota.cli.commands.jobs.explain import explain
-from rota.cli.commands.jobs.filters import filter_options, resolve_id
+from rota.cli.commands.jobs.filters import filter_options, given_filters, needs_search, resolve_id, search_of
 from rota.cli.commands.jobs.logs import logs
 from rota.cli.commands.jobs.signal import signal
 from rota.cli.commands.jobs.stack import stack
@@ -44,6 +46,7 @@ from rota.codec.previews import Cut
 from rota.codec.text import clean
 from rota.codec.text import show as preview
 from rota.model import AttemptRow, JobRow, Link, State, Waiting
+from rota.model.signal_waits import SignalWait
 from rota.rules.prefetch import is_starting
 from rota.stores.previews import cut_job, previews
 from rota.stores.shared.worker_names import worker_labels
@@ -57,6 +60,14 @@ _COLUMNS = (
     Column("attempt", drop=2, right=True),
     Column("when"),
     Column("what", flexible=True, drop=1),
+)
+_SIGNAL_COLUMNS = (
+    name_column("signal"),
+    name_column("task"),
+    Column("jobs", right=True),
+    Column("longest wait", right=True),
+    Column("its job"),
+    Column("times out", drop=1),
 )
 _MAX_PARENTS = 10
 _MAX_VALUE_LENGTH = 4_000
@@ -77,19 +88,7 @@ _MAX_READ = 200_000
 @click.option("--json", "as_json", is_flag=True, help="Print JSON.")
 @app_or_url_options
 @click.pass_context
-def jobs(
-    ctx: click.Context,
-    status: tuple[str, ...],
-    queue: str | None,
-    task: str | None,
-    key: str | None,
-    search: str | None,
-    failing: bool,
-    oldest_first: bool,
-    limit: int,
-    before: str | None,
-    as_json: bool,
-) -> None:
+def jobs(ctx: click.Context, oldest_first: bool, limit: int, before: str | None, as_json: bool, **filters: Any) -> None:
     """List jobs, newest first. Use a subcommand to inspect or change them.
 
     \b
@@ -97,6 +96,7 @@ def jobs(
       rota jobs --url sqlite:///jobs.db
       rota jobs --status failed --queue mail --limit 20
       rota jobs --search order_id=4711
+      rota jobs --signal approval --oldest-first
       rota jobs --status failed --json | jq -r '.jobs[].id'
       rota jobs show 0198c0de-0000-7000-8000-000000000000
       rota jobs retry --status failed --queue mail
@@ -105,10 +105,10 @@ def jobs(
         return
     app = open_existing_app(ctx)
     store, before = app.store if as_json else previews(app.store), before and resolve_id(app, before)
-    which = where(status, queue, task, key)
+    which = where(filters["status"], filters["queue"], filters["task"], filters["key"])
     rows = find(store, which, limit, before, {each.options.queue for each in app.tasks.values()})
-    if search is not None or failing or oldest_first:
-        wanted, redactor = Search(which.states, queue, task, key, query=search, failing=failing), Redactor(app.tasks)
+    if needs_search(filters) or oldest_first:
+        wanted, redactor = search_of(filters), Redactor(app.tasks)
         found = all_matches(store, wanted, before=before, now=app.now(), redactor=redactor, oldest_first=oldest_first)
         rows = list(islice(found, limit))
     next_id = rows[-1].id if len(rows) == limit else None
@@ -116,7 +116,7 @@ def jobs(
         write_json({"jobs": [job_record(row) for row in rows], "next": next_id})
         return
     if not rows:
-        echo("no matching jobs" if any((status, queue, task, key, search, failing, before)) else "no jobs")
+        echo("no matching jobs" if any((*filters.values(), before)) else "no jobs")
         return
     _print_table(app, rows)
     if next_id is not None and screen_width() is not None:
@@ -125,7 +125,8 @@ def jobs(
 
 def _print_table(app: Rota, rows: list[JobRow]) -> None:
     now, redactor = current_time(app), Redactor(app.tasks)
-    write_table(_COLUMNS, [_cells(_redacted(row, redactor), now) for row in rows])
+    waits = read_waits(app.store).by_job() if any(row.listening for row in rows) else {}
+    write_table(_COLUMNS, [_cells(_redacted(row, redactor), now, waits.get(row.id, [])) for row in rows])
 
 
 def _redacted(row: JobRow, redactor: Redactor) -> JobRow:
@@ -145,7 +146,8 @@ def _masked(stored: str, redacted: object) -> str:
     return text if isinstance(stored, Cut) or REDACTED in text or TOO_DEEP in text else stored
 
 
-def _cells(row: JobRow, now: Micros) -> dict[str, Cell | str]:
+def _cells(row: JobRow, now: Micros, waits: list[SignalWait]) -> dict[str, Cell | str]:
+    awaited = waits and f"has waited {elapsed(waits[0].since, now)} for {', '.join(repr(wait.signal) for wait in waits)}: "
     return {
         "id": short_id(row.id),
         "status": Cell("cancelling" if row.cancelling else row.state, COLOURS[row.state]),
@@ -153,7 +155,7 @@ def _cells(row: JobRow, now: Micros) -> dict[str, Cell | str]:
         "queue": row.queue,
         "attempt": f"{row.attempt}/{row.max_attempts}",
         "when": job_timing(row, now),
-        "what": _details(row),
+        "what": (awaited or "") + _details(row),
     }
 
 
@@ -162,6 +164,55 @@ def _details(row: JobRow) -> str:
     if row.held_by is not None and row.state is State.HELD:
         return f"by {' '.join(part for part in row.held_by if part)}"
     return row.reason or preview(readable_payload(row.args), 200)
+
+
+@jobs.command("signals", short_help="Sum the jobs that wait for a signal.")
+@click.option("--queue", help="Only jobs on this queue.")
+@click.option("--task", help="Only jobs of this task (full name).")
+@click.option("--signal", metavar="NAME", help="Only the signal of this name.")
+@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+@app_or_url_options
+@click.pass_context
+def signals(ctx: click.Context, as_json: bool, **_: Any) -> None:
+    """Count the jobs that wait for a signal, by signal and task, the longest wait first.
+
+    List the jobs with `rota jobs --signal NAME`, and send one its signal with `rota jobs signal`.
+
+    \b
+    Examples:
+      rota jobs signals
+      rota jobs signals --task shop.tasks.publish --json
+    """
+    filters = given_filters(ctx)
+    chosen = {name: filters.pop(name) for name in ("queue", "task", "signal")}
+    if others := [name for name, value in filters.items() if value and name != "awaiting_signal"]:
+        raise click.UsageError(f"--{others[0]} does not apply to `signals`: filter by --queue, --task or --signal")
+    app = open_existing_app(ctx)
+    summary, now = all_waits(app.store).where(**chosen).summary(), current_time(app)
+    if as_json:
+        write_json({"signals": [_group_record(group) for group in summary.groups], "total": summary.jobs})
+    elif summary.groups:
+        write_table(_SIGNAL_COLUMNS, [_group_cells(group, now) for group in summary.groups])
+    else:
+        echo("no matching job waits for a signal" if any(chosen.values()) else "no job waits for a signal")
+
+
+def _group_record(group: WaitGroup) -> dict[str, object]:
+    wait = group.oldest
+    oldest = {"id": wait.job, "signal": wait.signal, "since": iso_timestamp(wait.since), "run_at": iso_timestamp(wait.due)}
+    return {"signal": group.signal, "task": group.task, "jobs": group.jobs, "oldest": oldest}
+
+
+def _group_cells(group: WaitGroup, now: Micros) -> dict[str, Cell | str]:
+    wait = group.oldest
+    return {
+        "signal": group.signal or f"others, such as {wait.signal}",
+        "task": group.task,
+        "jobs": f"{group.jobs:,}",
+        "longest wait": elapsed(wait.since, now),
+        "its job": short_id(wait.job),
+        "times out": "never" if wait.due is None else f"in {elapsed(now, wait.due)}",
+    }
 
 
 @jobs.command("show", short_help="Show one job in detail.")

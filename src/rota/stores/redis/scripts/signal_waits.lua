@@ -1,0 +1,24 @@
+-- flags: read-only
+-- Return the waits of these jobs for signals that have not come: [now, ids]. Each is [id, task, queue, stored name, since, due].
+-- The reply is nil if no job of this store has ever waited for a signal.
+
+if (tonumber(call('HGET', VERSION, 'needs')) or 1) < SIGNALS_VERSION then return done(NIL) end
+
+local ids, ending, reply = input[2], SIGNAL .. '\0order', {}
+fetch_intact(ids)
+for _, id in ipairs(ids) do
+  local packed = job_cache[id]
+  local job = packed and packed:byte() == 0xdc and packed:byte(3) >= LISTENING and load(id) -- most jobs have fewer fields
+  if job and job[LISTENING] and job[STATE] == 'scheduled' then
+    local last = call('LRANGE', attempts_key(id), -1, -1)[1]
+    local since = last and cmsgpack.unpack(last)[4] or job[CREATED]
+    local function has(name, n) return call('HEXISTS', links_key(id), link_field(name, n)) == 1 end
+    for _, field in ipairs(call('HKEYS', link_counts_key(id))) do
+      local name = field:sub(-#ending) == ending and link_name(field)
+      if name and has(name, 0) and not has(name, 1) then
+        reply[#reply + 1] = record(id, job[TASK], job[QUEUE], name, since, job[DUE] < NEVER and job[DUE] or nil)
+      end
+    end
+  end
+end
+return done(list(reply))
