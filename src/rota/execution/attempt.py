@@ -297,6 +297,10 @@ class Attempt:
             self.log = AttemptLog(mode)
         return True
 
+    def use_log(self, own: AttemptLog) -> None:
+        """Collect the task function's lines in this log, whatever the task says. Call it before `begin`."""
+        self.log = own
+
     def stop_clock(self) -> None:
         """Record that the task function ended or was abandoned, so later work is not timed. Only the first call counts."""
         if self.ended is None:

@@ -204,7 +204,7 @@ def _perform(
     pid = os.getpid()
     attempt = _running = _ForwardingAttempt(job, task, worker, send, pipe)
     if log_mode != "off":
-        attempt.log = _ForwardingLog(log_mode, job.id, send)
+        attempt.use_log(_ForwardingLog(log_mode, job.id, send))
         stack.enter_context(capturing_prints())
     outcome = context.run(perform_on_loop, attempt, timed=False) if task.is_coroutine else context.run(perform, attempt)
     _running = None

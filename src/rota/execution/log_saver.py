@@ -40,8 +40,8 @@ class LogSaver:
         """Save the logs that have changed, unless their attempts have ended."""
         self._save([_snapshot(each) for each in attempts if each.log is not None and each.log.changed and each.ended is None])
 
-    def save_ended(self, outcomes: Iterable[tuple[Attempt, Outcome]]) -> None:
-        """Save or discard the logs of attempts, before their outcomes are written. Another call repeats what has failed."""
+    def save_ended(self, outcomes: Iterable[tuple[Attempt, Outcome]]) -> bool:
+        """Save or discard logs before their outcomes are written, and return whether any changed. A new call retries."""
         changes = []
         for attempt, outcome in outcomes:
             if (own := attempt.log) is None:
@@ -53,6 +53,7 @@ class LogSaver:
             elif own.stored:
                 changes.append((attempt, LogRow(attempt.job.id, attempt.job.claim, attempt.job.attempt, "")))
         self._save(changes)
+        return bool(changes)
 
     def _save(self, changes: list[_Change]) -> None:
         try:

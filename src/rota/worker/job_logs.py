@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import logging
+import math
 from collections.abc import Sequence
 from itertools import count
 
-from rota._utils.clock import SECOND
+from rota._utils.clock import SECOND, monotonic
 from rota.execution.attempt import Attempt
 from rota.execution.log_saver import LogSaver
 from rota.model import Outcome, State
@@ -34,6 +35,8 @@ class JobLogs:
         self._saver = LogSaver(store, kept)
         self._saving = primitives.lock()
         """Keeps an earlier state of a log from overwriting its last."""
+        self.saved_at = -math.inf
+        """When the dispatcher last wrote logs, from `monotonic`."""
         self._stopping = primitives.event()
         self._thread = primitives.thread("rota-job-logs", self._serve)
 
@@ -49,7 +52,8 @@ class JobLogs:
         """Called by the dispatcher, so that whoever sees an outcome can read the whole log."""
         if logged := [ended for ended in outcomes if ended[0].log is not None]:
             with self._saving:
-                self._saver.save_ended(logged)
+                if self._saver.save_ended(logged):
+                    self.saved_at = monotonic()
 
     def _serve(self) -> None:
         for saves in count(1):

@@ -142,7 +142,7 @@ class Worker(Generic[AppT]):
         if any(task.at_most_once for task in app.tasks.values()):
             with app.lazy_store.borrow() as store:
                 check_store(store, app.tasks.values())
-        self._keeps_logs = uses_logs(app.tasks.values())
+        self._keeps_logs = app.settings.job_logs != "off" or uses_logs(app.tasks.values())
         if self._keeps_logs:
             with app.lazy_store.borrow() as store:
                 extended(store, needs="save_logs")

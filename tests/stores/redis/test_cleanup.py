@@ -18,6 +18,7 @@ from rota.model import (
     TaskRow,
     Transition,
 )
+from rota.model.logs import LogRow
 from rota.stores.base import Store
 from rota.testing.contract.helpers import (
     LEASE,
@@ -119,3 +120,17 @@ def test_a_thousand_succeeded_jobs_are_pruned_with_a_few_commands(
     store.leave(worker, now=NOW)
     assert (everything(store), store.counts()) == ([], [])
     assert left(keys) <= LASTING
+
+
+def test_logs_leave_no_keys_even_if_an_earlier_release_deletes_their_job(store, keys: Redis) -> None:
+    worker = join(store)
+    jobs = pruned, deleted, discarded, orphaned = [running(store, worker) for _ in range(4)]
+    store.save_logs(worker, [LogRow(job.id, 1, 1, "[]") for job in jobs])
+    store.save_logs(worker, [LogRow(discarded.id, 1, 1, "")])
+    for job in (pruned, deleted):
+        finish(store, worker, job, Succeeded())
+    change(store, Transition.DELETE, deleted.id)
+    store.prune({State.SUCCEEDED: 0}, 10, NOW + MINUTE)
+    assert keys.scard(*keys.keys("*:logged")) == 1
+    keys.delete(*keys.keys(f"*:job:{orphaned.id.replace('-', '')}"))
+    assert (store.sweep_logs(100), keys.keys("*:log*")) == (1, [])

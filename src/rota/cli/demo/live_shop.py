@@ -49,7 +49,7 @@ def open_shop() -> Iterator[Rota]:
 
 
 def declare_tasks(app: Rota) -> None:
-    log = logging.Logger("shop", logging.INFO)  # noqa: LOG001  # outside the hierarchy, so that only the jobs' logs get its lines
+    log = logging.Logger("shop", logging.INFO)  # outside the hierarchy, so that only the jobs' logs get its lines
     log.addHandler(logging.NullHandler())
 
     @app.task(name="shop.send_receipt", queue="mail")

@@ -8,4 +8,4 @@ from json_each(:entries)
 -- name: delete_attempts
 -- Delete these jobs' attempt records and logs.
 delete from rota_attempts where job in :ids;
-delete from rota_logs where exists (select 1 from rota_logs) and job in :ids
+delete from rota_logs where job in :ids

@@ -167,7 +167,7 @@ where exists (select 1 from rota_links where stage in ('new', 'ended', 'abandone
   and +stage = 'new'
   and parent in (select j.id from {current_claims});
 delete from rota_attempts where job in (select j.id from {current_claims} and j.claim > 1);
-delete from rota_logs where exists (select 1 from rota_logs) and job in (select j.id from {current_claims});
+delete from rota_logs where (select max(rowid) from rota_logs) is not null and job in (select j.id from {current_claims});
 delete from rota_jobs where rowid in (select j.rowid from {current_claims})
 
 -- fragment: record_attempt

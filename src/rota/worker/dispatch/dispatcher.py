@@ -291,10 +291,17 @@ class Dispatcher:
 
     def _may_post(self, channel: WorkerChannel) -> bool:
         if not self._requests:
-            return True
+            return not self._collects_logs()
         return (
             not self._reconciler.needed and len(self._requests) < channel.ahead and self._slots.ended >= self._slots.wake_after
         )
+
+    def _collects_logs(self) -> bool:
+        """Return whether to wait for more outcomes while the slots are busy, because each batch of logs costs a round trip."""
+        slots = self._slots
+        if not (0 < slots.ended < slots.wake_after and slots.waiting and monotonic() < self.job_logs.saved_at + _BATCH_DELAY):
+            return False
+        return not (self._completer.pending or self._shutdown.begun or self._fetcher.should_claim())
 
     def _has_work(self) -> bool:
         """Return whether another round trip is already due."""
