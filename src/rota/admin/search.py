@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
+from functools import cache
 from itertools import islice
 
 import msgspec
@@ -14,7 +15,7 @@ from rota.admin.counts import all_counts, finished_counts, unfinished_counts
 from rota.admin.followers import find_stranded
 from rota.admin.jobs import where
 from rota.admin.redaction import Redactor
-from rota.admin.signal_waits import awaits, check_signal_name, read_waits
+from rota.admin.signal_waits import Waits, all_waits, awaits, check_signal_name, read_waits
 from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import FINAL, Count, Filter, JobRow, State
@@ -229,8 +230,9 @@ def all_matches(
     oldest_first: bool = False,
 ) -> Iterator[JobRow]:
     """Yield every matching job. The store is read in bounded steps as the iterator advances."""
+    read = cache(lambda: all_waits(store))  # cheaper than examining every job, and needed only once
     while True:
-        scan = _Scan(store, search, before, args_contain, now, redactor, oldest_first)
+        scan = _Scan(store, search, before, args_contain, now, redactor, oldest_first, read)
         yield from scan.matches(first_batch=_BATCH)
         if (before := scan.before) is None:
             return
@@ -254,6 +256,7 @@ class _Scan:
         now: Micros | None,
         redactor: Redactor | None,
         oldest_first: bool = False,
+        waits: Callable[[], Waits] | None = None,
     ) -> None:
         if before is not None and not is_id(before):
             raise ConfigError(f"before={brief(before)}: pass the `before` of the previous page")
@@ -278,7 +281,7 @@ class _Scan:
         self.scanned = self._text = 0
         self.before = before
         self._loaded: dict[str, JobRow] = {}
-        self._awaiting = None if self._named else _awaiting(store, search)
+        self._awaiting = None if self._named else _awaiting(store, search, waits or (lambda: read_waits(store)))
         self._candidates = self._examine(before)
         self._last_read: str | None = None
 
@@ -414,9 +417,9 @@ def is_retrying(job: JobRow, error_type: str | None) -> bool:
     return job.state in WAITING and job.attempt > 0 and bool(error_type)
 
 
-def _awaiting(store: Store, search: Search) -> set[str] | None:
-    """Return the jobs that wait for the signal of a search, if it has one and a bounded read finds them all."""
-    if not search.by_signal or not implements(store, "signal_waits") or (read := read_waits(store)).cut_off:
+def _awaiting(store: Store, search: Search, waits: Callable[[], Waits]) -> set[str] | None:
+    """Return the jobs that wait for the signal of a search, if it has one and one read of the waits finds them all."""
+    if not search.by_signal or not implements(store, "signal_waits") or (read := waits()).cut_off:
         return None
     return {wait.job for wait in read.where(search.queue, search.task, search.signal).waits}
 

@@ -88,7 +88,7 @@ _MAX_READ = 200_000
 @click.option("--json", "as_json", is_flag=True, help="Print JSON.")
 @app_or_url_options
 @click.pass_context
-def jobs(ctx: click.Context, oldest_first: bool, limit: int, before: str | None, as_json: bool, **filters: Any) -> None:
+def jobs(ctx: click.Context, /, oldest_first: bool, limit: int, before: str | None, as_json: bool, **filters: Any) -> None:
     """List jobs, newest first. Use a subcommand to inspect or change them.
 
     \b
@@ -173,7 +173,7 @@ def _details(row: JobRow) -> str:
 @click.option("--json", "as_json", is_flag=True, help="Print JSON.")
 @app_or_url_options
 @click.pass_context
-def signals(ctx: click.Context, as_json: bool, **_: Any) -> None:
+def signals(ctx: click.Context, /, as_json: bool, **_: Any) -> None:
     """Count the jobs that wait for a signal, by signal and task, the longest wait first.
 
     List the jobs with `rota jobs --signal NAME`, and send one its signal with `rota jobs signal`.
