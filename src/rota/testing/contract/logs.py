@@ -33,7 +33,8 @@ class JobLogs:
 
     def test_a_job_keeps_its_last_logs_however_many_runs_were_silent(self, store: Store) -> None:
         store = having(store, "save_logs")
-        job, saved = running(store, worker := join(store)), []
+        job = running(store, worker := join(store))
+        saved: list[LogRow] = []
         while len(saved) <= MAX_RUNS:
             if job.claim != 3:
                 saved.append(_log(job))
