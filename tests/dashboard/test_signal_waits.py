@@ -90,11 +90,10 @@ def test_a_summary_has_few_names(office, clock, monkeypatch):
     monkeypatch.setattr("rota.admin.signal_waits.MAX_NAMES", 1)
     waiting(office, clock, "reply 1", "ok", "ok", "reply 2", "reply 3")
 
-    def groups(**options):
-        return [(each.signal, each.jobs, each.oldest.signal) for each in summarize(office.store, **options).groups]
+    def groups():
+        return [(each.signal, each.jobs, each.oldest.signal) for each in summarize(office.store).groups]
 
     assert groups() == [(None, 3, "reply 1"), ("ok", 2, "ok")]
-    assert groups(mask_ids=True) == [("reply *", 3, "reply 1"), (None, 2, "ok")]
     assert "Other signals, such as reply 1 ask 3 5 h" in text(client_of(office).get("/jobs?state=awaiting-signal"))
     with pytest.raises(ConfigError, match="limit=0"):
         office.signal_waits(limit=0)
@@ -127,3 +126,11 @@ def test_a_fairness_key_links_to_its_jobs_unless_it_is_redacted(app):
     assert listed(hiding.get("/jobs", query_string={"fair": "a&b"})) == []
     assert "cancelled 1 of 1" in run(app, "cancel", "--fair", "a&b", "--yes")
     assert "a&b" not in app.audit_log()[0].description
+
+
+def test_the_overview_and_the_metrics_count_the_waits(memory) -> None:
+    memory.task(name="order")(lambda: current_job().receive("approval")).enqueue_many([()] * 2)
+    memory.drain()
+    client = client_of(memory)
+    assert "2 awaiting a signal" in text(client.get("/"))
+    assert 'rota_signal_waiting_jobs{signal="approval",task="order"} 2.0' in client.get("/metrics").text

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections import Counter, defaultdict
 from collections.abc import Sequence
 
@@ -23,8 +22,6 @@ MAX_WAITS = 10_000
 """The most waits that a bounded read returns."""
 MAX_NAMES = 10
 """The most signals of one task that a summary names."""
-
-_ID = re.compile(r"[0-9a-fA-F]{8}(?:-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}|[^\W_]+")
 
 
 class WaitGroup(Struct, frozen=True):
@@ -70,9 +67,9 @@ class Waits(Struct, frozen=True):
             found[wait.job].append(wait)
         return dict(found)
 
-    def summary(self, *, mask_ids: bool = False) -> WaitSummary:
+    def summary(self) -> WaitSummary:
         """See `summarize`."""
-        keys = [(wait.task, _masked(wait.signal) if mask_ids else wait.signal) for wait in self.waits]
+        keys = [(wait.task, wait.signal) for wait in self.waits]
         named: defaultdict[str, set[str]] = defaultdict(set)
         for (task, signal), _ in Counter(keys).most_common():  # among equals, the longest wait is first
             if len(named[task]) < MAX_NAMES:
@@ -84,18 +81,17 @@ class Waits(Struct, frozen=True):
         return WaitSummary(groups, len({wait.job for wait in self.waits}), self.cut_off)
 
 
-def summarize(store: Store, *, mask_ids: bool = False) -> WaitSummary:
+def summarize(store: Store) -> WaitSummary:
     """Return the number of waiting jobs and the longest wait, by task and signal, from one bounded read.
 
-    A task's ten most awaited signals have a group each, and the rest share one. `mask_ids` first replaces each UUID and each
-    word that has a digit with `*`, so that a metric does not get a new series for each `reply 4711`.
+    A task's ten most awaited signals have a group each, and the rest share one.
 
     >>> from rota import Rota
     >>> with Rota("memory://") as app:
     ...     summarize(app.store)
     WaitSummary(groups=[], jobs=0, cut_off=False)
     """
-    return read_waits(store).summary(mask_ids=mask_ids)
+    return read_waits(store).summary()
 
 
 def longest(store: Store, signal: str | None, limit: int) -> list[SignalWait]:
@@ -134,12 +130,3 @@ def check_signal_name(signal: object) -> None:
     """Raise `ConfigError` unless this is `None` or can select a signal."""
     if signal is not None and not (isinstance(signal, str) and signal):
         raise ConfigError(f"signal={brief(signal)}: pass the name that the task passes to receive")
-
-
-def _masked(signal: str) -> str:
-    """Replace what looks like an id.
-
-    >>> _masked("reply 12"), _masked("sign-off_4f2a"), _masked("ok:0198c0de-abcd-7000-8000-00000000abcd")
-    ('reply *', 'sign-off_*', 'ok:*')
-    """
-    return _ID.sub(lambda word: "*" if any(map(str.isdigit, word[0])) else word[0], signal)

@@ -15,6 +15,7 @@ from rota.metrics.load import Load, queue_loads, task_loads
 from rota.metrics.snapshot import Snapshot
 from rota.model import UNFINISHED, State
 from rota.rules.health import HANGS, JOB_PROBLEMS, NAMES, ProblemKind
+from rota.rules.history import OTHER
 
 Labels = TypeVar("Labels", bound=tuple[str, ...])
 
@@ -33,6 +34,7 @@ def families(snapshot: Snapshot | None) -> Iterator[Metric]:
         tasks = task_loads(snapshot)
         yield from _queues(snapshot)
         yield from _tasks(tasks)
+        yield from _signals(snapshot)
         yield from _deployment(snapshot)
         if snapshot.totals is not None:
             # Known series start at zero: rate() misses the first increase of a series that starts above it.
@@ -72,6 +74,16 @@ def _tasks(loads: Mapping[tuple[str, str], Load]) -> Iterator[Metric]:
     yield _gauge("rota_task_running_jobs", "Running jobs.", _TASK_LABELS, running)
     waits = {pair: load.wait / SECOND for pair, load in loads.items()}
     yield _gauge("rota_task_wait_seconds", "How long the oldest due job has waited; 0 while paused.", _TASK_LABELS, waits)
+
+
+def _signals(snapshot: Snapshot) -> Iterator[Metric]:
+    groups, labels = {(group.task, group.signal or OTHER): group for group in snapshot.signals.groups}, ("task", "signal")
+    jobs = {pair: group.jobs for pair, group in groups.items()}
+    yield _gauge("rota_signal_waiting_jobs", "Jobs that wait for a signal.", labels, jobs)
+    waits = {pair: max(0, snapshot.now - group.oldest.since) / SECOND for pair, group in groups.items()}
+    yield _gauge("rota_signal_wait_seconds", "The longest wait for a signal.", labels, waits)
+    meaning = "Whether more jobs may wait for signals than one scrape reads."
+    yield GaugeMetricFamily("rota_signal_waits_incomplete", meaning, float(snapshot.signals.cut_off))
 
 
 def _deployment(snapshot: Snapshot) -> Iterator[Metric]:

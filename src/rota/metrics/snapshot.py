@@ -12,8 +12,9 @@ from rota.admin import Total, health
 from rota.admin.counts import unfinished_counts
 from rota.admin.hangs import find_hangs
 from rota.admin.queues import active_pauses, task_pauses
+from rota.admin.signal_waits import Waits, WaitSummary, summarize
 from rota.app import Rota
-from rota.model import ScheduleRow, WorkerRow
+from rota.model import ScheduleRow, State, WorkerRow
 from rota.model.queries import UnfinishedCount
 from rota.rules.health import Problem
 from rota.rules.schedules import overdue
@@ -42,6 +43,7 @@ class Snapshot(Struct, frozen=True, kw_only=True):
     """By queue, the number of schedules that need a worker now."""
     held_by_limit: Counter[str] | None
     """`None` if the store has no limits."""
+    signals: WaitSummary
     problems: list[Problem]
     totals: list[Total] | None
     """`None` if the store keeps no history."""
@@ -67,6 +69,7 @@ def read_snapshot(app: Rota) -> Snapshot:
         schedules=[row for row in schedules if not row.paused],
         due_schedules=_due_schedules(app, schedules, now),
         held_by_limit=_held_by_limit(app),
+        signals=summarize(store) if any(count.state is State.SCHEDULED for count in counts) else Waits().summary(),
         problems=health.check(store, None, app.now(), declared=entries, counts=counts)
         + find_hangs(store, counts, app.tasks, now),
         totals=app.history_totals() if supports(store, Feature.HISTORY) else None,

@@ -6,6 +6,7 @@ from werkzeug.wrappers import Response
 
 from rota.admin import Problem, health
 from rota.admin.arguments import can_enqueue
+from rota.admin.signal_waits import Waits, read_waits
 from rota.dashboard.charts import PERIODS, history_charts, period_of
 from rota.dashboard.page import Page
 from rota.dashboard.views.queues import queue_rows, task_backlogs
@@ -41,6 +42,7 @@ def show(page: Page) -> Response:
         scope={"queue": queue, "task": task},
         problems=_first_of_each_kind(problems),
         hangs=HANGS,
+        signals=(read_waits(page.store) if any(count.state == "scheduled" for count in page.counts) else Waits()).summary(),
         backlogs=backlogs[:_MAX_TASKS],
         all_backlogs=len(backlogs),
         can_enqueue=task in app.tasks and can_enqueue(app.tasks[task]),
