@@ -2,7 +2,9 @@
 
 import asyncio
 import logging
+import pickle
 import signal
+import sys
 import time
 from contextvars import ContextVar
 
@@ -10,6 +12,7 @@ import pytest
 
 from rota import ConfigError, Rota, SoftTimeout, current_job
 from rota._utils.alarm import raising_after
+from rota.execution.isolated_main import _Sender
 from support.workers import working
 
 app = Rota("memory://")
@@ -57,6 +60,34 @@ def test_a_log_handler_cannot_swallow_an_alarm():
     with pytest.raises(KeyError), raising_after(0.02, KeyError):
         logger.error("line")
         time.sleep(30)
+
+
+def test_an_alarm_that_arrives_in_a_log_handler_is_raised_when_the_handler_returns():
+    class Slow(logging.Handler):
+        def emit(self, record):
+            time.sleep(0.05)
+
+    logger = logging.Logger("slow")
+    logger.addHandler(Slow())
+    with pytest.raises(KeyError), raising_after(0.02, KeyError):
+        for _ in range(100):
+            logger.error("line")
+    assert sys.getprofile() is None
+
+
+def test_a_signal_handler_that_logs_does_not_interleave_two_messages():
+    written = []
+
+    class Pipe:
+        def send_bytes(self, data):
+            if not written:
+                written.append("half of the first")
+                sender.send("second", "", None)
+            written.append(pickle.loads(data)[0])
+
+    sender = _Sender(Pipe())
+    sender.send("first", "", None)
+    assert written == ["half of the first", "first", "second"]
 
 
 async def coroutine() -> None: ...

@@ -129,6 +129,20 @@ def test_a_log_is_shown_as_text_and_without_secret_arguments(app):
         assert [text for text in ("hunter", "k-123456", " 737}", "\x1b") if text in shown] == []
 
 
+def test_a_log_hides_secret_bytes_and_all_lines_of_a_job_whose_secrets_are_unknown(app):
+    @app.task
+    def sign(secret: bytes):
+        print(secret, secret.decode())
+
+    @app.task
+    def summarized(secret_envelope):
+        print("hunter2")
+
+    jobs = [sign.enqueue(b"hunter2"), summarized.enqueue('{"body": "gAQ="}')]
+    app.drain()
+    assert [("hunter2" in texts(job)[0], "hunter2" in command(app, job.id)) for job in jobs] == [(True, False)] * 2
+
+
 def test_a_job_succeeds_although_its_log_cannot_be_saved(app, monkeypatch, caplog):
     def full(*_):
         raise StoreError("out of memory")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import signal
+import sys
 import threading
 import traceback
 from collections.abc import Callable, Iterator
@@ -11,7 +12,9 @@ from types import FrameType
 
 AVAILABLE = hasattr(signal, "pthread_kill")
 _REPEAT = 0.02
-"""Seconds between signals until one arrives where the exception can be raised."""
+"""Seconds between signals until the exception has been raised."""
+_FRAGILE = {("logging", "handle"), ("multiprocessing.connection", "_send_bytes"), ("rota.execution.isolated_main", "send")}
+"""The modules and functions in which a log handler would swallow the exception, or it would leave half a message in a pipe."""
 
 
 @contextmanager
@@ -25,14 +28,33 @@ def raising_after(seconds: float, error: Callable[[], BaseException]) -> Iterato
         return
     target, over = threading.get_ident(), threading.Event()
     due = armed = False
+    fragile: FrameType | None = None
 
     def on_signal(number: int, frame: FrameType | None) -> None:
-        nonlocal armed
-        if due and armed and not _is_fragile(frame):
-            armed = False
-            raise error()
+        nonlocal fragile
         if not due and callable(previous):
             previous(number, frame)
+        if not (due and armed) or frame is None or frame.f_globals.get("__name__") in (__name__, "contextlib"):
+            return  # the block is being entered or left, and the signal is repeated
+        if (fragile := _fragile_call(frame)) is None:
+            interrupt()
+        # A task that logs in a loop lets the alarm's thread run only while it writes, so every signal would arrive there.
+        if sys.getprofile() is None:
+            sys.setprofile(on_call_event)
+
+    def on_call_event(frame: FrameType, event: str, _argument: object) -> None:
+        if frame is fragile and event == "return":
+            interrupt()
+
+    def interrupt() -> None:
+        disarm()
+        raise error()
+
+    def disarm() -> None:
+        nonlocal armed, fragile
+        armed, fragile = False, None
+        if sys.getprofile() is on_call_event:
+            sys.setprofile(None)
 
     def ring() -> None:
         nonlocal due
@@ -48,16 +70,16 @@ def raising_after(seconds: float, error: Callable[[], BaseException]) -> Iterato
         thread.start()
         yield
     finally:
-        armed = False
+        disarm()
         over.set()
         if thread.ident is not None:
             thread.join()
         signal.signal(signal.SIGUSR1, signal.SIG_DFL if previous is None else previous)
 
 
-def _is_fragile(frame: FrameType | None) -> bool:
-    """Return whether a log handler would swallow the exception here, or it would leave half a message in a pipe."""
-    if frame is None or frame.f_globals.get("__name__") in (__name__, "contextlib"):  # the block is being entered or left
-        return True
-    places = ((each.f_globals.get("__name__"), each.f_code.co_name) for each, _ in traceback.walk_stack(frame))
-    return any(place in (("logging", "handle"), ("multiprocessing.connection", "_send_bytes")) for place in places)
+def _fragile_call(frame: FrameType) -> FrameType | None:
+    """Return the outermost call that the exception must not interrupt."""
+    calls = [
+        each for each, _ in traceback.walk_stack(frame) if (each.f_globals.get("__name__"), each.f_code.co_name) in _FRAGILE
+    ]
+    return calls[-1] if calls else None

@@ -123,7 +123,7 @@ class _Search:
             if job.held_by is None:
                 workers = able_workers(queue, job.task, self._workers, now)
                 load = occupancy(queue, job.due, workers, self._running, self._counts, paused)
-                found.append(rules.starved_queue(job, waiting, load, now))
+                found.append(rules.starved_queue(job, waiting, load, hung, now))
             elif (holders := self._holders(*job.held_by)) and all(id in hung for id in holders):
                 found.append(rules.blocked_queue(job, waiting, job.held_by[0], holders[0], now))
         return found

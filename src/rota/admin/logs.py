@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import base64
 import json
 import re
 from collections.abc import Iterator
@@ -10,7 +11,7 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from rota.admin.redaction import REDACTED, Redactor
+from rota.admin.redaction import CELERY_ENVELOPE, REDACTED, Redactor
 from rota.codec.pending import readable_payload
 from rota.codec.text import escape
 from rota.rules.job_logs import CUT, LINE_BYTES, LogLine, lines_of
@@ -29,6 +30,8 @@ def shown_log(store: Store, id: str, redactor: Redactor, after: tuple[int, int] 
     if not lines or not (found := store.get([id])):
         return []
     job = found[0]
+    if _has_opaque_arguments(job.args):
+        return _blanked(lines)
     values = [(readable_payload(job.args), redactor.arguments(job)), (job.result, redactor.result(job))]
     values += [(job.context, redactor.payload(job.context))] if job.context else []
     steps = extended(store).preview_reader().steps(id)
@@ -38,6 +41,17 @@ def shown_log(store: Store, id: str, redactor: Redactor, after: tuple[int, int] 
         with suppress(ValueError, RecursionError):
             secrets.update(form for value in _hidden(json.loads(text or "null"), shown) for form in _spellings(value))
     return _without(lines, secrets) if secrets else lines
+
+
+def _has_opaque_arguments(args: str) -> bool:
+    """Return whether this is a Celery job whose page shows only a summary of its arguments. Its secrets are then unknown."""
+    with suppress(ValueError, TypeError, KeyError, RecursionError):
+        return CELERY_ENVELOPE in args and "body" in json.loads(json.loads(args)[CELERY_ENVELOPE])
+    return False
+
+
+def _blanked(lines: list[LogLine]) -> list[LogLine]:
+    return [replace(line, text=str(REDACTED)) for line in lines]
 
 
 def _hidden(value: Any, shown: Any) -> Iterator[str]:
@@ -54,14 +68,19 @@ def _hidden(value: Any, shown: Any) -> Iterator[str]:
 
 
 def _spellings(secret: str) -> set[str]:
-    """Return how a secret appears in a log: as it is, line by line, and inside a `repr` or JSON."""
+    """Return how a secret appears in a log: as it is, line by line, inside a `repr` or JSON, and decoded from base64."""
     forms = {secret, *secret.splitlines(), repr(secret)[1:-1], json.dumps(secret)[1:-1]}
+    forms.add(repr(f'"{secret}')[2:-1])  # inside a text with both kinds of quotes
+    with suppress(ValueError):
+        data = base64.b64decode(secret, validate=True)
+        if len(data) >= _SHORT:
+            forms |= {repr(data)[2:-1], data.decode(errors="replace")}
     return {escape(form[:LINE_BYTES]) for form in forms if form.strip()}
 
 
 def _without(lines: list[LogLine], secrets: set[str]) -> list[LogLine]:
     if len(secrets) > _MAX_SECRETS:
-        return [replace(line, text=str(REDACTED)) for line in lines]
+        return _blanked(lines)
     whole = "\n".join(line.text for line in lines)
     present = sorted((each for each in secrets if each[:_SHORT] in whole), key=len, reverse=True)
     if not present:

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import math
 import os
+import pickle
 import signal
 import threading
+from collections import deque
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack, suppress
 from types import FrameType
@@ -111,13 +113,35 @@ class _ForwardingLog(AttemptLog):
                 self._send("line", self._job, (at, level, logger, text))
 
 
+class _Sender:
+    """Writes whole messages to the pipe, from any thread, and from a signal handler that interrupts a write."""
+
+    def __init__(self, pipe: Connection[Any, Any]) -> None:
+        self._pipe = pipe
+        self._lock = threading.RLock()
+        self._unsent: deque[bytes] = deque()
+        self._writing = False
+
+    def send(self, kind: str, job: str, payload: object) -> None:
+        data = pickle.dumps((kind, job, payload))  # outside the lock: pickling may run finalizers that log
+        with self._lock:
+            self._unsent.append(data)
+            if self._writing:
+                return
+            try:
+                self._writing = True
+                while self._unsent:
+                    self._pipe.send_bytes(self._unsent.popleft())
+            finally:
+                self._writing = False
+
+
 def serve(pipe: Connection[Any, Any], start_method: str | None, preload: Sequence[TaskSource] = (), index: int = 0) -> None:
     """Load the `preload` tasks, then run jobs until the worker sends `None`.
 
     `start_method` is the worker's default for `multiprocessing`.
     """
     import multiprocessing
-    import pickle
 
     for number in {signal.SIGINT, signal.SIGTERM, TERMINATE}:
         install_handler(number, _ignore_signal)
@@ -125,13 +149,7 @@ def serve(pipe: Connection[Any, Any], start_method: str | None, preload: Sequenc
     task_loader.process_index = index
     multiprocessing.current_process().daemon = False  # a daemon may not have children
     multiprocessing.set_start_method(None, force=True)  # the app may set it on import, which works only once
-    send_lock = threading.Lock()  # several threads of a task may report progress at once
-
-    def send(kind: str, job: str, payload: object) -> None:
-        data = pickle.dumps((kind, job, payload))  # outside the lock: pickling may run finalizers that log
-        with send_lock:
-            pipe.send_bytes(data)
-
+    send = _Sender(pipe).send
     forwarder = Forwarder(lambda job, data: send("log", job, data))
     threading.Thread(target=_send_stacks, args=(send,), name="rota-stacks", daemon=True).start()
     for source in preload:

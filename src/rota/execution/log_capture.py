@@ -6,6 +6,7 @@ resort, be removed by `dictConfig`, and miss loggers that do not propagate, such
 
 from __future__ import annotations
 
+import io
 import logging
 import sys
 import threading
@@ -156,6 +157,7 @@ def _text_of(record: logging.LogRecord) -> str:
     return f"{text}\n{record.stack_info}" if record.stack_info else text
 
 
+@io.TextIOBase.register
 class _Tee:
     """Stands in for `sys.stdout` or `sys.stderr`, and copies what a job writes to its log."""
 
@@ -176,6 +178,13 @@ class _Tee:
     def writelines(self, lines: Iterable[str]) -> None:
         for line in lines:
             self.write(line)
+
+    def __enter__(self) -> _Tee:
+        self._stream.__enter__()
+        return self
+
+    def __exit__(self, *error: object) -> None:
+        self._stream.__exit__(*error)
 
     def __getattr__(self, name: str) -> Any:
         return getattr(object.__getattribute__(self, "_stream"), name)

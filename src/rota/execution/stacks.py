@@ -31,7 +31,7 @@ def stack_of(job: str, flow: object) -> str | None:
     parts = [format_stack(frames)]
     for calls in threads.values():
         for at, frame in enumerate(calls):
-            if job_in_executor(frame) == job:
+            if job_in_executor(frame) == job and calls[at + 1 :]:
                 parts.append(f"In a thread that it started:\n{format_stack(calls[at + 1 :])}")
     return "\n".join(parts)
 

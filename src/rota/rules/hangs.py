@@ -141,9 +141,11 @@ def has_moved(activity: Activity) -> bool:
     return activity.attempts > activity.released + activity.lost
 
 
-def starved_queue(job: JobRow, waiting: Sequence[Count], load: Occupancy, now: Micros) -> Problem:
-    """Report the queue of a job that gets no slot."""
-    if load.full:
+def starved_queue(job: JobRow, waiting: Sequence[Count], load: Occupancy, hung: Container[str], now: Micros) -> Problem:
+    """Report the queue of a job that gets no slot. `hung` has the ids of the jobs that do not end."""
+    if load.full and load.running and all(each.id in hung for each in load.running):
+        cause = f"every slot is taken by jobs that do not end; see where one is with rota jobs stack {load.running[0].id}"
+    elif load.full:
         cause = f"every slot is taken, by {occupants(load)}; {remedy(load)}"
     elif load.other_queues:
         cause = f"its workers take the older jobs of queue {load.other_queues[0]!r} first; {remedy(load)}"

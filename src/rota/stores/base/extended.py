@@ -400,7 +400,10 @@ class ExtendedStore(Store, HistoryStore, SignalStore, Protocol):
         ...
 
     def signal_waits(self, limit: int) -> list[SignalWait]:
-        """Return up to `limit` waits of scheduled jobs for signals that have not come, the longest first."""
+        """Return up to `limit` waits of scheduled jobs for signals that have not come, the longest first.
+
+        A store that examines only some scheduled jobs returns `PartialWaits`, and examines at least `limit` of them.
+        """
         ...
 
     def early_signal_bytes(self, job: str, name: str) -> int | None:

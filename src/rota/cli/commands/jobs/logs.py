@@ -67,11 +67,11 @@ def _read(app: Rota, id: str, follow: bool) -> Iterator[LogLine]:
 
 def _print(lines: Iterator[LogLine]) -> bool:
     """Print the lines under a heading for each run, and return whether there were any."""
-    run = None
+    run = attempt = None
     for line in lines:
         if line.run != run:
-            run = line.run
-            echo(styled(f"attempt {line.attempt}", bold=True))
+            echo(styled(f"attempt {line.attempt}{', continued' if line.attempt == attempt else ''}", bold=True))
+            run, attempt = line.run, line.attempt
         first, *rest = line.text.splitlines() or [""]
         level = styled(f"{line.level:<7}", fg=_COLOURS.get(line.level))
         echo(styled(line.time.isoformat(timespec="milliseconds"), dim=True), " ", level, f" {line.logger}: {first}")

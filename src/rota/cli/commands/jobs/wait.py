@@ -13,7 +13,7 @@ from rota.cli.loader.options import app_or_url_options, open_existing_app
 from rota.cli.output.console import echo
 from rota.cli.output.json import write_json
 from rota.cli.params import duration
-from rota.errors import WaitTimeout
+from rota.errors import JobNotFound, WaitTimeout
 from rota.model import State
 from rota.tasks.job import Job
 
@@ -48,6 +48,11 @@ def exit_with_outcome(ctx: click.Context, job: Job[Any], timeout: float | None, 
         job.wait(timeout)
     except WaitTimeout:
         job.refresh()
+    except JobNotFound as error:
+        raise JobNotFound(
+            f"job {job.id} is gone, so its outcome is unknown: it was deleted, or its app does not retain it. "
+            "To wait for jobs, set keep_succeeded and keep_failed above zero"
+        ) from error
     if json_fields is not None:
         write_json(job_record(job.row) | dict(json_fields))
     elif not job.status.final:
