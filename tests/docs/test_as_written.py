@@ -102,11 +102,13 @@ def test_the_documented_commands_are_those_that_are_sent_to_redis() -> None:
     scripts = "".join(path.read_text("utf-8") for path in folder.rglob("*.lua"))
     code = "".join(path.read_text("utf-8") for path in folder.glob("*.py"))
     sent = {
-        *re.findall(r"(?:call|call_batched)\('([A-Z]+)'", scripts),
+        *re.findall(r"(?:call|call_batched)\('?([A-Z]+)[',]", scripts),
+        *re.findall(r"else b\"([A-Z]+)\"", code),
         *re.findall(r"['\"]([HSZ]SCAN)['\"]", scripts + code),
         *re.findall(r"(?:send|command|bulk_strings|_request)\(b\"([A-Z]+)\"", code),
     }
-    beneath = {"SCRIPT": "script|load", "CONFIG": ""}  # of the one a part, and of the other nothing that is needed
+    beneath = {"SCRIPT": "script|load", "PUBSUB": "pubsub|numsub", "CONFIG": ""}  # CONFIG is not needed
+    beneath |= dict.fromkeys(("CLUSTER", "SPUBLISH", "SSUBSCRIBE"), "")  # the section on clusters lists these
     from_the_driver = {"auth", "select", "client|setname", "ping"}
     expected = {beneath.get(word, word.lower()) for word in sent} - {""} | from_the_driver
     assert set(re.findall(r"\+(\S+)", _redis_rights()[1])) == expected

@@ -1,11 +1,19 @@
 """Every store keeps the contract. The fixture `store` brings them one by one."""
 
 from collections.abc import Iterator
+from uuid import uuid4
 
 import pytest
 
 from rota.testing.contract import StoreContract
 from support.postgres_servers import PostgresServer
+from support.redis_cluster import RedisCluster, clustered
+
+
+@pytest.fixture(scope="module")
+def redis_cluster() -> Iterator[RedisCluster]:
+    with clustered() as cluster:
+        yield cluster
 
 
 class TestStores(StoreContract):
@@ -30,3 +38,14 @@ class TestAwkwardPostgres(StoreContract):
     def store_url(self, awkward_postgres_server: PostgresServer) -> Iterator[str]:
         with awkward_postgres_server.tables() as url:
             yield url
+
+
+@pytest.mark.slow
+class TestRedisCluster(StoreContract):
+    """The contract on a cluster of three primaries with replicas, in a random slot for each test."""
+
+    @pytest.fixture
+    def store_url(self, redis_cluster: RedisCluster) -> Iterator[str]:
+        prefix = uuid4().hex
+        yield redis_cluster.url(prefix=prefix)
+        redis_cluster.forget(prefix)

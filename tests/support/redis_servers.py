@@ -53,7 +53,8 @@ class RedisServer:
     needs the `password`, if there is one; `users` are others, each with the rules that `ACL SETUSER` knows. Settings are the
     server's, with `_` for `-`. One that is made from another server, which listens on a port, is its replica, and lets in whom
     that does. One with
-    `cluster_enabled="yes"` is a cluster by itself and has all the slots. Its directory is removed by `close`.
+    `cluster_enabled="yes"` is a cluster by itself and has all the slots, unless it `joins_cluster`. One with a `peer` has a
+    certificate from the same authority. Its directory is removed by `close`.
     """
 
     def __init__(
@@ -64,6 +65,8 @@ class RedisServer:
         users: Mapping[str, str] | None = None,
         primary: RedisServer | None = None,
         certified: tuple[str, ...] = (HOST, "localhost"),
+        joins_cluster: bool = False,
+        peer: RedisServer | None = None,
         **settings: str | int,
     ) -> None:
         if primary is not None:
@@ -83,9 +86,10 @@ class RedisServer:
         self.socket = self.directory / "socket"
         self.authority = self.directory / "authority.pem"
         """The certificate that vouches for the server's, where there is TLS."""
-        self._trust = None if listen != "tls" else primary._trust if primary is not None else trustme.CA()
+        peer = peer or primary
+        self._trust = None if listen != "tls" else peer._trust if peer is not None else trustme.CA()
         wanted = SETTINGS | self._addresses() | {name.replace("_", "-"): str(value) for name, value in settings.items()}
-        self._clustered = wanted.get("cluster-enabled") == "yes"
+        self._clustered = wanted.get("cluster-enabled") == "yes" and not joins_cluster
         self._settings = self.directory / "conf"
         lines = [" ".join((name, value or '""')) for name, value in wanted.items()]
         lines += [f"user {name} {rules}" for name, rules in ({ADMIN: "on nopass ~* &* +@all"} | self.users).items()]

@@ -100,7 +100,9 @@ CONTRACT = "stores/test_contract.py"
 CONTRACT_IN_MEMORY = ("lifetime", "races", "limit_races", "wakeups")
 """The contract's modules in which `memory://` differs from a SQLite file."""
 STOCK_SAMPLE = 8
-"""Without `--full`, one contract test in this many also runs on each of the `STOCK_FIXTURES`."""
+"""Without `--full`, one contract test in this many also runs on each of the `STOCK_FIXTURES`, and on a Redis Cluster."""
+CONTRACT_ON_CLUSTER = ("channels", "wakeups")
+"""The contract's modules that always run on the cluster, where notifications use other commands."""
 
 STOCK_FIXTURES = frozenset({"stock_postgres_server", "awkward_postgres_server"})
 FETCHING_FIXTURES = STOCK_FIXTURES | {"driven"}
@@ -142,7 +144,10 @@ def pytest_runtest_protocol(item: pytest.Item) -> Iterator[None]:
 
 def _is_repetition(item: pytest.Item, path: str) -> bool:
     """Return whether the case repeats its test on a store that the test did not ask for."""
-    if path == CONTRACT and STOCK_FIXTURES.intersection(item.fixturenames):
+    on_cluster = path == CONTRACT and "redis_cluster" in item.fixturenames
+    if on_cluster and item.function.__module__.rpartition(".")[2] in CONTRACT_ON_CLUSTER:
+        return False
+    if on_cluster or (path == CONTRACT and STOCK_FIXTURES.intersection(item.fixturenames)):
         return crc32(item.name.encode()) % STOCK_SAMPLE != 0
     if not item.get_closest_marker("other_store"):
         return False

@@ -25,7 +25,7 @@ _BUILT_IN = {
     **{
         f"{name}{suffix}": "rota.stores.redis.store:open_redis"
         for name in ("redis", "rediss", "valkey", "valkeys")
-        for suffix in ("", "+sentinel")
+        for suffix in ("", "+sentinel", "+cluster")
     },
 }
 

@@ -71,6 +71,21 @@ def address(**fields: object) -> Address:
             )
             for name, tls in (("valkey", None), ("valkeys", {}))
         ),
+        *(
+            (
+                f"{name}+cluster://me:S3cr3t@one,[::1]:7000?prefix=shop",
+                address(
+                    shown=f"{name}+cluster://me@one,[::1]:7000?prefix=shop",
+                    hosts=(("one", 6379), ("::1", 7000)),
+                    username="me",
+                    password=SECRET,
+                    tls=tls,
+                    prefix="shop",
+                    cluster=True,
+                ),
+            )
+            for name, tls in (("redis", None), ("rediss", {}), ("valkey", None), ("valkeys", {}))
+        ),
         (
             "rediss+sentinel://one/jobs",
             address(
@@ -98,6 +113,9 @@ def test_a_url_means_what_it_reports(url: str, meant: Address) -> None:
         (f"redis://me:12?{SECRET}@db", "cannot be parsed"),
         (f"redis://me:12?a@{SECRET}=1@db", "cannot be parsed"),
         (f"redis+sentinel://me:pa@{SECRET}@one,two/jobs", "cannot be parsed"),
+        (f"redis+cluster://me:pa@{SECRET}@one,two", "cannot be parsed"),
+        (f"redis+cluster://one,password={SECRET}", "cannot be parsed"),
+        ("redis://one:7000,two:7000", r"cannot be parsed: .* redis\+cluster://"),
         ("redis://db:0", "cannot be parsed"),
         ("redis://db:65536", "cannot be parsed"),
         ("redis://db#x", "cannot be parsed"),

@@ -28,6 +28,11 @@ def check(client: Client) -> None:
         for arity, names in enumerate(_COMMANDS_BY_ARITY)
         for name in names.split()
     }
+    if client.connections.cluster is not None:
+        del probes["publish"], probes["subscribe"]
+        probes["spublish"] = command(b"SPUBLISH", key, b"")
+        probes["ssubscribe"] = command(b"SSUBSCRIBE", key)
+        probes["pubsub|shardnumsub"] = command(b"PUBSUB", b"SHARDNUMSUB", key)
     with client.connections.borrow() as connection:
         try:
             connection.request(command(b"MULTI"))

@@ -14,6 +14,7 @@ from rota._utils.wakeup import Wakeup
 from rota.model import Claimed, ClaimRequest, Completion, FinishResult, Permits, Released
 from rota.stores.redis import records
 from rota.stores.redis.client import Client
+from rota.stores.redis.connection import MESSAGES
 from rota.stores.redis.script_loader import command, load_command, script
 
 _OFFER_REFRESH = 4.0
@@ -83,7 +84,7 @@ class RedisChannel:
             self._subscriber = client.connections.connect()
             with client.connections.errors:
                 self._requests.request(load_command(script("finish_and_claim")))
-                self._subscriber.request(command(b"SUBSCRIBE", client.key("ring")))
+                self._subscriber.request(command(client.subscribe, client.key("ring")))
         except BaseException:
             self.close()
             raise
@@ -171,8 +172,8 @@ class RedisChannel:
 
     def _subscribe(self, worker: str) -> None:
         """Subscribe to the worker's own channel and wait for the reply, so that no job goes only to a replaced connection."""
-        self._subscriber.send(command(b"SUBSCRIBE", self._client.key(f"ring:{worker}")))
-        while self._read_notification() != b"subscribe":
+        self._subscriber.send(command(self._client.subscribe, self._client.key(f"ring:{worker}")))
+        while self._read_notification() in MESSAGES:
             pass
         self._subscribed_worker = worker
 
@@ -197,7 +198,9 @@ class RedisChannel:
     def _read_notification(self) -> object:
         """Read one message or reply from the subscriber, and return its kind."""
         kind, channel, message = records.pubsub_message(self._subscriber.read())
-        if kind == b"message":
+        if kind == b"sunsubscribe":
+            raise self._client.subscription_ended()
+        if kind in MESSAGES:
             if not isinstance(message, bytes) or not message:
                 self._notified = True
             else:

@@ -10,8 +10,10 @@ import redis
 from msgspec import msgpack
 
 from rota._utils.clock import Micros
+from rota.errors import StoreUnavailable
+from rota.stores.redis.connection import Connection
 from rota.stores.redis.pool import Connections
-from rota.stores.redis.script_loader import command, evalsha_prefix, load_command, script
+from rota.stores.redis.script_loader import bulk_strings, command, evalsha_prefix, load_command, script
 
 T = TypeVar("T")
 
@@ -29,6 +31,11 @@ class Client:
         self.prefix = prefix
         self.base = b"{%b}" % prefix.encode()
         """The start of every key. The braces are a hash tag, which keeps all keys on one cluster node."""
+        sharded = connections.cluster is not None
+        self.subscribe = b"SSUBSCRIBE" if sharded else b"SUBSCRIBE"
+        self.unsubscribe = b"SUNSUBSCRIBE" if sharded else b"UNSUBSCRIBE"
+        self._mode = bulk_strings(b"sharded") if sharded else b""
+        """The encoded last argument of every script, if it has one."""
         self._call_prefixes: dict[str, bytes] = {}
         """The encoded start of the EVALSHA command, by script name."""
 
@@ -41,27 +48,33 @@ class Client:
         The script's input is `now` followed by `values`. `packed` is passed unchanged as a second argument.
         """
         payload = self.encode_call(name, *values, now=now, packed=packed)
-        with self.connections.borrow() as connection:
+
+        def evaluate(connection: Connection) -> object:
             try:
-                reply = connection.request(payload)
+                return connection.request(payload)
             except redis.exceptions.NoScriptError:  # a new server, or its script cache was flushed
                 connection.request(load_command(script(name)))
-                reply = connection.request(payload)
+                return connection.request(payload)
+
+        reply = self.connections.call(evaluate)
         assert isinstance(reply, bytes)
         return reply
 
     def send(self, *arguments: bytes) -> object:
         """Run a plain command and return the reply."""
-        with self.connections.borrow() as connection:
-            return connection.request(command(*arguments))
+        return self.connections.call(lambda connection: connection.request(command(*arguments)))
 
     def encode_call(self, name: str, *values: object, now: Micros | None = None, packed: bytes = b"") -> bytes:
         """Return a script call encoded in the Redis protocol."""
         call_prefix = self._call_prefixes.get(name)
         if call_prefix is None:
-            call_prefix = self._call_prefixes[name] = evalsha_prefix(script(name), self.base, 2)
+            call_prefix = self._call_prefixes[name] = evalsha_prefix(script(name), self.base, 3 if self._mode else 2)
         encoded = _encode((now, *values))
-        return b"%b$%d\r\n%b\r\n$%d\r\n%b\r\n" % (call_prefix, len(encoded), encoded, len(packed), packed)
+        return b"%b$%d\r\n%b\r\n$%d\r\n%b\r\n%b" % (call_prefix, len(encoded), encoded, len(packed), packed, self._mode)
+
+    def subscription_ended(self) -> StoreUnavailable:
+        """Return the error for a subscription that a cluster node ended. The subscriber must connect again."""
+        return StoreUnavailable(f"the jobs have moved to another node of the cluster at {self.connections.location}")
 
     def key(self, name: str) -> bytes:
         return b"%b:%b" % (self.base, name.encode())

@@ -10,8 +10,11 @@ import redis
 from redis.connection import AbstractConnection
 
 from rota.errors import ConfigError
+from rota.stores.redis.url import Node
 from rota.stores.shared.deadline import Deadline
 
+MESSAGES = (b"message", b"smessage")
+"""The kinds of pub/sub reply that carry a published message."""
 _PING = b"*1\r\n$4\r\nPING\r\n"
 
 
@@ -125,6 +128,12 @@ class Connection:
         sock = self._connection._sock
         return -1 if sock is None else int(sock.fileno())
 
+    @property
+    def node(self) -> Node:
+        """The address that a TCP connection was opened to."""
+        assert isinstance(self._connection, redis.Connection)
+        return self._connection.host, self._connection.port
+
     def close(self) -> None:
         self._connection.disconnect()  # type: ignore[no-untyped-call]
         # The driver's connection is a reference cycle, so its 64 kB read buffer would stay until a full garbage collection.
@@ -146,7 +155,7 @@ class Connection:
             reply = self._read()
         except redis.ResponseError:  # a refusal, for example by an ACL, also shows that the connection works
             reply = None
-        if _is_message(reply):
+        if isinstance(reply, list) and len(reply) == 3:  # a message, or a node ended a subscription with its slot
             self._messages.append(reply)
         else:
             self._pinged = False
@@ -194,4 +203,4 @@ def _check_driver(connection: AbstractConnection) -> None:
 
 def _is_message(reply: object) -> bool:
     """Return whether this is a published message, which is not the reply to any command."""
-    return isinstance(reply, list) and len(reply) == 3 and reply[0] == b"message"
+    return isinstance(reply, list) and len(reply) == 3 and reply[0] in MESSAGES

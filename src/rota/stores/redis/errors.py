@@ -65,8 +65,8 @@ _KNOWN = (
     ),
     _known_error(
         r"\b(?:MOVED|ASK) \d+ (?P<node>\S+)",
-        "the cluster node at {location} does not hold the jobs and redirects to {node} ({detail}): point the URL at "
-        "that node, which holds all keys of the prefix",
+        "the cluster node at {location} does not hold the jobs and redirects to {node} ({detail}): write "
+        "redis+cluster:// in the URL, or rediss+cluster:// for TLS, to follow the jobs to any node",
     ),
     _known_error(
         r"\bCROSSSLOT\b",
@@ -151,6 +151,37 @@ _KNOWN = (
 )
 """In order of precedence: the first match wins."""
 
+_KNOWN_ON_CLUSTER = (
+    _known_error(
+        r"^(ASK|TRYAGAIN)\b",
+        "the slot of the jobs is migrating between nodes of the cluster at {location} ({detail}): wait until it has moved, "
+        "or finish an interrupted migration with `valkey-cli --cluster fix`",
+    ),
+    _known_error(
+        r"^MOVED \d+ (?P<node>\S+)",
+        "the jobs have moved to the node {node} of the cluster at {location} ({detail}): if this lasts, check that the "
+        "nodes agree with `valkey-cli --cluster check`",
+    ),
+    _known_error(
+        r"cluster support disabled",
+        "the server at {location} is not a cluster node ({detail}): remove +cluster from the URL",
+        transient=False,
+    ),
+    _known_error(
+        r"\bUNSHARDED\b",
+        "the cluster at {location} is older than Redis 7 ({detail}): upgrade it, or remove +cluster from the URL and name "
+        "the node that holds the jobs",
+        transient=False,
+    ),
+    _known_error(
+        r"no permissions to run the 'cluster",
+        "this user lacks permissions in Redis at {location} ({detail}): grant it +cluster|slots on every node",
+        transient=False,
+    ),
+    *_KNOWN,
+)
+"""The same for a `+cluster` URL."""
+
 
 _CLIENT_REPR = re.compile(r"<redis\.client\.Redis\(.*?host=([^,]*),port=(\d+).*?\)>\)>\)>")
 """The driver's repr of a Sentinel client, which includes all its settings."""
@@ -175,12 +206,12 @@ def _redacted(error: Exception) -> str:
     return _CLIENT_REPR.sub(r"\1:\2", " ".join(str(error).partition(_ECHOED_ARGUMENTS)[0].split()))
 
 
-def translate(error: Exception, location: str) -> StoreError:
+def translate(error: Exception, location: str, cluster: bool = False) -> StoreError:
     """Return the Rota error for a driver error, with a one-line message."""
     detail = _redacted(error) or type(error).__name__
     if locked := parse_error(detail):
         return locked
-    for each in _KNOWN:
+    for each in _KNOWN_ON_CLUSTER if cluster else _KNOWN:
         if found := each.pattern.search(f"{_code(error)}{detail}"):
             message = each.template.format(location=location, detail=detail, **found.groupdict())
             if not each.transient:
@@ -214,6 +245,11 @@ _CODES: tuple[tuple[type[Exception], str], ...] = (
     (redis.exceptions.ClusterDownError, "CLUSTERDOWN"),
     (redis.exceptions.ClusterCrossSlotError, "CROSSSLOT"),
 )
+
+
+def error_code(error: BaseException | None) -> str:
+    """Return the first word of a server's error reply, such as `MOVED`, whichever of them the driver has classes for."""
+    return f"{_code(error)}{error}".partition(" ")[0] if isinstance(error, redis.ResponseError) else ""
 
 
 def _code(error: Exception) -> str:

@@ -16,10 +16,10 @@ _MEMORY_WARNING = 0.9
 
 
 def report(client: Client) -> StoreHealth:
+    jobs = client.send(b"ZCARD", client.key("all"))  # first, since only a command with a key is redirected to the right node
     time = client.send(b"TIME")
     assert isinstance(time, list)
     info = _info(client)
-    jobs = client.send(b"ZCARD", client.key("all"))
     facts: dict[str, str | int | float] = {
         "store": "redis",
         "server": _server(info),
@@ -29,6 +29,8 @@ def report(client: Client) -> StoreHealth:
         "most_memory_bytes": int(info.get("maxmemory", 0)),
         "layout": migrate.NEEDS,  # later versions only add to it, without a migration
     }
+    if (cluster := client.connections.cluster) is not None:
+        facts.update(client.connections.call(cluster.facts))
     now = int(time[0]) * 1_000_000 + int(time[1])
     lock = transfer.current_lock(client)
     lost = repair.warning(client, now)

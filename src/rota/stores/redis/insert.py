@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable, Sequence
+from collections.abc import Callable, Container, Iterable, Sequence
 from itertools import chain
 
 import redis
@@ -14,6 +14,7 @@ from rota.model import Inserted, NewJob
 from rota.rules.dependencies import unknown_parent
 from rota.stores.redis import records
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
+from rota.stores.redis.connection import Connection
 from rota.stores.redis.script_loader import command, load_command, script
 from rota.stores.shared.batches import chunked
 from rota.stores.shared.collisions import IdCollision, check_repeats
@@ -77,8 +78,12 @@ def _insert_many(client: Client, chunks: Iterable[Sequence[NewJob]], now: Micros
                     f"a large batch of jobs cannot be buffered in a temporary file ({error}), so nothing was enqueued: set "
                     "TMPDIR to a writable directory with free space, or enqueue smaller batches"
                 ) from error
-        spool.seek(0)
-        found = transaction(client, "insert", map(spool.read, sizes), SECONDS_PER_JOB * (len(seen) + links))
+
+        def calls() -> Iterable[bytes]:
+            spool.seek(0)
+            return map(spool.read, sizes)
+
+        found = transaction(client, "insert", calls, SECONDS_PER_JOB * (len(seen) + links))
     for reply in found:  # another process may have taken an id since the check
         _check(reply, f"up to {MAX_PER_SCRIPT} jobs of this batch were not enqueued, and the others were")
     return [inserted for chunk, reply in zip(ids, found, strict=True) for inserted in _results(chunk, reply)]
@@ -103,13 +108,14 @@ def _any_taken(client: Client, ids: Sequence[str]) -> bool:
     return bool(client.send(b"EXISTS", *[prefix + records.compact_id(id).encode() for id in ids]))
 
 
-def transaction(client: Client, name: str, calls: Iterable[bytes], extra_timeout: float) -> list[bytes]:
-    """Run these calls of the named script in one MULTI/EXEC transaction."""
-    with client.connections.borrow() as connection:
+def transaction(client: Client, name: str, calls: Callable[[], Iterable[bytes]], extra_timeout: float) -> list[bytes]:
+    """Run these calls of the named script in one MULTI/EXEC transaction. `calls` is called again after a redirect."""
+
+    def execute(connection: Connection) -> list[bytes]:
         connection.request(load_command(script(name)))
         connection.request(command(b"MULTI"))
         try:
-            for call in calls:
+            for call in calls():
                 connection.request(call)
         except BaseException:
             connection.close()  # discards the queued commands
@@ -120,6 +126,8 @@ def transaction(client: Client, name: str, calls: Iterable[bytes], extra_timeout
             if isinstance(reply, redis.ResponseError):
                 raise reply
         return found
+
+    return client.connections.call(execute)
 
 
 def _check(reply: bytes, outcome: str = "nothing was enqueued") -> None:

@@ -5,9 +5,11 @@ from __future__ import annotations
 import math
 import re
 from collections.abc import Iterator, Sequence
+from contextlib import closing
 from typing import Any
 
 from rota.stores.redis.client import Client
+from rota.stores.redis.script_loader import command
 
 
 class RedisKeyValues:
@@ -33,19 +35,28 @@ class RedisKeyValues:
         self._send(b"EXPIRE", self._key(key), b"%d" % math.ceil(keep))
 
     def dump(self) -> Iterator[tuple[str, bytes, float | None]]:
-        prefix, cursor = self._key(""), b"0"
+        prefix = self._key("")
         pattern = re.sub(rb"[][*?\\]", rb"\\\g<0>", prefix) + b"*"
-        while True:
-            cursor, keys = self._send(b"SCAN", cursor, b"MATCH", pattern, b"COUNT", b"1000")
-            for key in keys:
-                left = int(self._send(b"PTTL", key))
-                if (value := self._send(b"GET", key)) is not None:
-                    yield key.removeprefix(prefix).decode(), value, None if left == -1 else max(left, 1) / 1000
-            if cursor == b"0":
-                return
+        for key in self._scan(pattern):
+            left = int(self._send(b"PTTL", key))
+            if (value := self._send(b"GET", key)) is not None:
+                yield key.removeprefix(prefix).decode(), value, None if left == -1 else max(left, 1) / 1000
 
-    def _send(self, *command: bytes) -> Any:
-        return self._client.send(*command)
+    def _scan(self, pattern: bytes) -> Iterator[bytes]:
+        """Yield the matching keys. A cursor is valid only on one node, so this raises if the store moves meanwhile."""
+        connections, cursor = self._client.connections, b"0"
+        with closing(connections.connect()) as connection, connections.errors:
+            while True:
+                reply: Any = connection.request(command(b"SCAN", cursor, b"MATCH", pattern, b"COUNT", b"1000"))
+                if connections.cluster is not None:
+                    connections.cluster.confirm(connection)
+                cursor, keys = reply
+                yield from keys
+                if cursor == b"0":
+                    return
+
+    def _send(self, *arguments: bytes) -> Any:
+        return self._client.send(*arguments)
 
     def _key(self, key: str) -> bytes:
         return self._client.key(f"celery:{key}")

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import socket
-from collections.abc import Mapping
+import time
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from functools import cache
-from typing import Any
+from typing import Any, TypeVar
 
 import redis
 from msgspec import Struct
@@ -15,13 +16,21 @@ from redis.connection import AbstractConnection
 from redis.retry import Retry
 from redis.sentinel import Sentinel
 
-from rota.errors import StoreError
+from rota._utils.clock import monotonic
+from rota.errors import StoreError, StoreUnavailable
+from rota.stores.redis.cluster import Cluster
 from rota.stores.redis.connection import Connection
-from rota.stores.redis.errors import redact, translate
-from rota.stores.redis.url import Address
+from rota.stores.redis.errors import error_code, redact, translate
+from rota.stores.redis.url import Address, Node
 from rota.stores.shared.errors import ErrorTranslator
 from rota.stores.shared.lifecycle import at_exit
 from rota.stores.shared.pool import ConnectionPool
+
+T = TypeVar("T")
+
+_REDIRECTS = ("MOVED", "ASK", "TRYAGAIN")
+"""The errors with which a cluster node rejects a command, before running it, because its slot has moved or is moving."""
+_MIN_REDIRECT_DELAY, _MAX_REDIRECT_DELAY = 0.005, 0.2
 
 _TCP_OPTIONS = {"TCP_KEEPIDLE": 30, "TCP_KEEPINTVL": 10, "TCP_KEEPCNT": 3, "TCP_USER_TIMEOUT": 30_000}
 """TCP options that detect a network that silently drops packets in 30 to 60 seconds instead of hours."""
@@ -37,7 +46,8 @@ class Timeouts(Struct, frozen=True):
 class Connections:
     """Pools connections and reuses the most recent first. Translates driver errors into Rota errors."""
 
-    def __init__(self, address: Address, timeouts: Timeouts, max_size: int) -> None:
+    def __init__(self, address: Address, timeouts: Timeouts, max_size: int, cluster: Cluster | None = None) -> None:
+        self.cluster = cluster
         self._address = address
         self._waits = timeouts
         self._max_size = max_size
@@ -50,25 +60,39 @@ class Connections:
         at_exit(self)
 
     def clone(self) -> Connections:
-        return Connections(self._address, self._waits, self._max_size)
+        return Connections(self._address, self._waits, self._max_size, self.cluster)
 
     def borrow(self) -> PooledConnection:
         """Borrow a connection for one exchange: `with connections.borrow() as connection`. Translates driver errors."""
         return PooledConnection(self)
 
+    def call(self, exchange: Callable[[Connection], T]) -> T:
+        """Run an exchange on a borrowed connection. On a cluster, repeat it while its slot moves, up to the reply timeout.
+
+        `ASK` is never followed: a script declares only the base key, so the target would run it on part of the store.
+        """
+        deadline, delay = None, _MIN_REDIRECT_DELAY
+        while True:
+            try:
+                with PooledConnection(self) as connection:
+                    return exchange(connection)
+            except StoreUnavailable as error:
+                if self.cluster is None or error_code(error.__cause__) not in _REDIRECTS:
+                    raise
+                deadline = deadline or monotonic() + self._waits.reply
+                if monotonic() + delay > deadline:
+                    raise
+            time.sleep(delay)
+            delay = min(2 * delay, _MAX_REDIRECT_DELAY)
+
     def connect(self) -> Connection:
         """Open a new connection outside the pool. The caller must close it."""
         with self.errors:
-            name = self._name
-            try:
-                return Connection(self._build(name), self._waits.reply, self.location)
-            except redis.ResponseError as error:
-                if name is None or str(error).startswith(("DENIED", "BUSY")):  # these are replies to any command
-                    raise
-            # ACLs, proxies and hosted servers each refuse the name in other words. Any other cause fails again here.
-            connection = Connection(self._build(None), self._waits.reply, self.location)
-            self._name = None
-            return connection
+            if self.cluster is not None:
+                return self.cluster.connect(self._open)
+            if self._address.path:
+                return self._open(None)
+            return self._open(self._primary() if self._address.sentinel else self._address.hosts[0])
 
     def close(self) -> None:
         """Close idle connections now, and borrowed ones when they are released."""
@@ -78,12 +102,12 @@ class Connections:
     close_idle = close
 
     def translate_error(self, error: redis.RedisError) -> StoreError:
-        if isinstance(error, redis.exceptions.ReadOnlyError | redis.exceptions.MovedError):
-            self.close()  # the primary has changed, and only a new connection can reach it
+        if error_code(error) in ("READONLY", "MOVED", "CLUSTERDOWN"):
+            self.close()  # another node may be the primary now, and only a new connection can reach it
         elif isinstance(error, redis.TimeoutError):
             self.close()  # the idle connections have probably gone silent too
         redact(error)
-        return translate(error, self.location)
+        return translate(error, self.location, self.cluster is not None)
 
     def acquire(self) -> tuple[Connection, int]:
         """Return a connection and the pool generation to pass to `release`."""
@@ -108,7 +132,20 @@ class Connections:
             connection.close()
             self._pool.discard()
 
-    def _build(self, name: str | None) -> AbstractConnection:
+    def _open(self, node: Node | None) -> Connection:
+        """Connect to this node, or without one to the Unix socket."""
+        name = self._name
+        try:
+            return Connection(self._build(node, name), self._waits.reply, self.location)
+        except redis.ResponseError as error:
+            if name is None or str(error).startswith(("DENIED", "BUSY")):  # these are replies to any command
+                raise
+        # ACLs, proxies and hosted servers each refuse the name in other words. Any other cause fails again here.
+        connection = Connection(self._build(node, None), self._waits.reply, self.location)
+        self._name = None
+        return connection
+
+    def _build(self, node: Node | None, name: str | None) -> AbstractConnection:
         address, timeouts = self._address, self._waits
         settings: dict[str, Any] = {
             "db": address.db,
@@ -120,7 +157,7 @@ class Connections:
             "protocol": 2,
             "client_name": name,
         }
-        if address.path:
+        if node is None:
             settings.pop("socket_connect_timeout")
             return redis.UnixDomainSocketConnection(path=address.path, **settings)  # type: ignore[no-untyped-call, abstract]
         settings |= {"socket_keepalive": True, "socket_keepalive_options": _keepalive()}
@@ -128,10 +165,10 @@ class Connections:
         if address.tls is not None:
             kind = redis.SSLConnection
             settings |= _tls(address.tls)
-        host, port = self._primary() if address.sentinel else address.hosts[0]
+        host, port = node
         return kind(host=host, port=port, **settings)  # type: ignore[call-arg]  # both classes take a host and a port
 
-    def _primary(self) -> tuple[str, int]:
+    def _primary(self) -> Node:
         """Ask the Sentinels for the address of the current primary."""
         address, timeouts = self._address, self._waits
         assert address.sentinel is not None

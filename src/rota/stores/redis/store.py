@@ -80,6 +80,7 @@ from rota.stores.redis import schedules as redis_schedules
 from rota.stores.redis.backlogs import backlogs
 from rota.stores.redis.channel import RedisChannel, finish_arguments, finish_result
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
+from rota.stores.redis.cluster import Cluster
 from rota.stores.redis.insert import insert
 from rota.stores.redis.key_values import RedisKeyValues
 from rota.stores.redis.limit_claims import Admitter
@@ -117,6 +118,7 @@ def open_redis(
 
     `valkey://` is a synonym. `rediss://` and `valkeys://` use TLS, `unix:///path/to/socket?db=0` uses a Unix socket, and
     `redis+sentinel://host:26379,host:26379/service/0` (or `rediss+sentinel://`) finds the primary through Sentinels.
+    `redis+cluster://host:7000,host:7000` (or `rediss+cluster://`) follows the store through a cluster, given any of its nodes.
 
     Every key starts with `prefix` in braces. It can also be set in the URL and defaults to "rota". With `migrate=False`, an
     uninitialized store is an error. `max_size` limits the pooled connections; clones and worker channels open their own.
@@ -133,7 +135,8 @@ def open_redis(
             f"prefix={name!r} is invalid: remove the braces, which mark a cluster hash tag and which Rota adds itself"
         )
     timeouts = Timeouts(seconds("connect_timeout", connect_timeout, least=0.001), seconds("timeout", timeout, least=0.001))
-    return RedisStore(address.shown, Client(Connections(address, timeouts, max_size), name), migrate)
+    cluster = Cluster(address, name) if address.cluster else None
+    return RedisStore(address.shown, Client(Connections(address, timeouts, max_size, cluster), name), migrate)
 
 
 class RedisStore:

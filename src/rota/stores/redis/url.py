@@ -15,7 +15,7 @@ from rota.errors import ConfigError
 from rota.stores.shared.passwords import Password, current_password
 
 _URL_PATTERN = re.compile(
-    r"(?P<scheme>(?:redis|valkey)s?(?:\+sentinel)?|unix)://"
+    r"(?P<scheme>(?:redis|valkey)s?(?:\+sentinel|\+cluster)?|unix)://"
     r"(?:(?P<user>[^:@/?]*)(?::(?P<password>[^@/?]*))?@)?(?P<where>[^/?#]*)(?P<path>/[^?#]*)?(?:\?(?P<query>[^#]*))?",
     re.DOTALL | re.IGNORECASE,
 )
@@ -31,6 +31,10 @@ _KEYWORDS = ("migrate", "max_size", "connect_timeout", "timeout")
 """Store options that are keyword arguments of `Rota`, not URL parameters."""
 
 
+Node = tuple[str, int]
+"""A host and a port."""
+
+
 class Sentinel(Struct, frozen=True):
     """The service name and credentials for Sentinel discovery."""
 
@@ -44,8 +48,8 @@ class Address(Struct, frozen=True):
 
     shown: str
     """The URL without its passwords."""
-    hosts: tuple[tuple[str, int], ...]
-    """The server or the Sentinels; empty for a Unix socket."""
+    hosts: tuple[Node, ...]
+    """The server, the Sentinels or the seeds of a cluster; empty for a Unix socket."""
     path: str
     """The Unix socket's path; empty for TCP."""
     db: int
@@ -56,6 +60,7 @@ class Address(Struct, frozen=True):
     sentinel: Sentinel | None
     prefix: str | None
     password_function: Password | None = None
+    cluster: bool = False
 
     def current_password(self) -> str | None:
         """Return the password for a new connection."""
@@ -64,8 +69,13 @@ class Address(Struct, frozen=True):
     @property
     def location(self) -> str:
         """The server's address, for messages."""
-        where = self.path or ",".join(f"[{host}]:{port}" if ":" in host else f"{host}:{port}" for host, port in self.hosts)
+        where = self.path or ",".join(map(show_node, self.hosts))
         return f"{where}/{self.sentinel.service}/{self.db}" if self.sentinel else f"{where}/{self.db}"
+
+
+def show_node(node: Node) -> str:
+    host, port = node
+    return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
 
 
 def read_url(url: str) -> Address:
@@ -84,7 +94,8 @@ def read_url(url: str) -> Address:
         raise ConfigError(f"{', '.join(tls)}: TLS settings need a TLS connection; write rediss:// in the URL")
     user = None if found["user"] is None else unquote(found["user"]) or None
     password = None if found["password"] is None else unquote(found["password"])
-    hosts: tuple[tuple[str, int], ...] = ()
+    hosts: tuple[Node, ...] = ()
+    cluster = scheme.endswith("+cluster")
     sentinel, socket, db = None, "", query.get("db")
     if scheme == "unix":
         socket = unquote(where + path)
@@ -100,7 +111,7 @@ def read_url(url: str) -> Address:
         sentinel = Sentinel(unquote(service), query.get("sentinel_username"), query.get("sentinel_password"))
         db = db or rest or None
     else:
-        hosts = (_host(where, _PORT),)
+        hosts = tuple(_host(each, _PORT) for each in (where.split(",") if cluster else [where]))
         db = db or path.removeprefix("/").removesuffix("/") or None
     return Address(
         shown=_shown(found),
@@ -112,6 +123,7 @@ def read_url(url: str) -> Address:
         tls=tls if encrypts else None,
         sentinel=sentinel,
         prefix=query.get("prefix"),
+        cluster=cluster,
     )
 
 
@@ -145,7 +157,7 @@ def _tls(name: str, value: str) -> str | bool:
     return value
 
 
-def _host(text: str, port: int) -> tuple[str, int]:
+def _host(text: str, port: int) -> Node:
     found = re.fullmatch(r"(?P<host>\[[^\]@]+\]|[^:\[\]@]*)(?::(?P<port>[0-9]+))?", text)
     if found is None:
         _raise_malformed()
@@ -175,6 +187,7 @@ def _raise_malformed() -> NoReturn:
     """Raise `ConfigError` without quoting the URL: in a malformed one, any part may be a password."""
     raise ConfigError(
         "the Redis URL cannot be parsed: write redis://user:password@host:6379/0, rediss:// for TLS, "
-        "unix:///path/to/socket, or redis+sentinel://host:26379,host:26379/service/0 (valkey can replace redis); in "
-        "the user and password, write @ as %40, / as %2F, : as %3A, ? as %3F, & as %26 and % as %25"
+        "unix:///path/to/socket, redis+cluster://host:7000,host:7000 or redis+sentinel://host:26379,host:26379/service/0 "
+        "(valkey can replace redis); in the user and password, write @ as %40, / as %2F, : as %3A, ? as %3F, & as %26 and % "
+        "as %25"
     )

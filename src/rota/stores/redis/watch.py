@@ -9,6 +9,7 @@ from msgspec import msgpack
 from rota._utils.wakeup import Wakeup
 from rota.stores.redis import records
 from rota.stores.redis.client import Client, batched
+from rota.stores.redis.connection import MESSAGES
 from rota.stores.redis.script_loader import command
 
 _decode_ids = msgpack.Decoder(list[str]).decode
@@ -26,13 +27,13 @@ class RedisWatch:
     def add(self, ids: Collection[str]) -> Collection[str]:
         new = set(ids) - self._subscribed
         self._subscribed |= new
-        self._request(b"SUBSCRIBE", new)
+        self._request(self._client.subscribe, new)
         replies = [self._client.run("watch", batch) for batch in batched(map(records.compact_id, ids))]
         return [records.canonical_id(id) for reply in replies for id in _decode_ids(reply)]
 
     def remove(self, ids: Collection[str]) -> None:
         self._subscribed.difference_update(ids)
-        self._request(b"UNSUBSCRIBE", ids)
+        self._request(self._client.unsubscribe, ids)
 
     def wait(self, timeout: float, wakeup: Wakeup) -> Collection[str]:
         with self._client.connections.errors:
@@ -53,11 +54,14 @@ class RedisWatch:
             for batch in batched(ids):
                 self._subscriber.send(command(name, *(self._client.key(f"ring:job:{records.compact_id(id)}") for id in batch)))
                 for _ in batch:
-                    while self._read() == b"message":
+                    while self._read() in MESSAGES:
                         pass
 
     def _read(self) -> bytes:
         kind, channel, _ = records.pubsub_message(self._subscriber.read())
-        if kind == b"message":
-            self._finished.append(records.canonical_id(channel.rpartition(b":")[2].decode()))
+        id = records.canonical_id(channel.rpartition(b":")[2].decode())
+        if kind in MESSAGES:
+            self._finished.append(id)
+        elif kind == b"sunsubscribe" and id in self._subscribed:
+            raise self._client.subscription_ended()
         return kind

@@ -101,7 +101,7 @@ def save_step(
             yield client.encode_call("save_step", *step, jobs, offset, compact_id(children[0].id), now=now)
             offset += len(chunk)
 
-    return msgpack.decode(transaction(client, "save_step", calls(), SECONDS_PER_JOB * len(children))[0], type=bool)
+    return msgpack.decode(transaction(client, "save_step", calls, SECONDS_PER_JOB * len(children))[0], type=bool)
 
 
 def signal(client: Client, job: str, name: str, value: str, now: Micros | None, *, keep: bool = False) -> bool:

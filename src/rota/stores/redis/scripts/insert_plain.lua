@@ -39,12 +39,21 @@ local function deliver()
     end
   end
 
+  -- A message also reaches subscribers on other nodes, such as a demoted primary, but its count leaves them out. Such a worker
+  -- would run a job that stays queued. A plain URL does not require the permission for this check.
+  local function listens_here(channel)
+    local subscribers = redis.pcall('PUBSUB', ARGV[3] and 'SHARDNUMSUB' or 'NUMSUB', channel)[2]
+    if subscribers then return subscribers > 0 end
+    return not ARGV[3]
+  end
+
   local found = call('HRANDFIELD', offers, 8, 'WITHVALUES')
   for at = 1, #found, 2 do
     local worker = found[at]
     if offer_applies(cmsgpack.unpack(found[at + 1])) and tonumber(call('ZSCORE', leases, worker) or 0) > now then
       call('HDEL', offers, worker)
-      if call('PUBLISH', channel_prefix .. worker, REPLY_HEAD .. id .. NIL .. packed) > 0 then
+      local channel = channel_prefix .. worker
+      if listens_here(channel) and call(PUBLISH, channel, REPLY_HEAD .. id .. NIL .. packed) > 0 then
         local updated = packed .. '\1' .. pack(worker, now)
         call('SET', job_key(id), updated)
         call('HSET', base .. ':running:' .. worker, id, updated)
@@ -69,5 +78,5 @@ else
   end
 end
 count_one()
-if any_idle then call('PUBLISH', base .. ':ring', '') end
+if any_idle then call(PUBLISH, base .. ':ring', '') end
 return DONE

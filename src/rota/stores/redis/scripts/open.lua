@@ -8,6 +8,9 @@ local version, needs, make = input[2], input[3], input[4]
 local probe = redis.pcall('HRANDFIELD', base .. ':nothing')
 if probe and string.find(probe.err or '', 'nknown') then return redis.error_reply('OLD the HRANDFIELD command is missing') end
 
+-- Redis 7 added both sharded channels and REDIS_VERSION.
+if ARGV[3] and not redis.REDIS_VERSION then return redis.error_reply('UNSHARDED the SPUBLISH command is missing') end
+
 local found = call('HMGET', VERSION, 'version', 'needs')
 if make and not found[1] then call('HSET', VERSION, 'version', version, 'needs', needs) end
 return done(record(tonumber(found[1]) or nil, tonumber(found[2]) or nil))

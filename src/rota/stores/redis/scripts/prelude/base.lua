@@ -4,8 +4,8 @@
 -- A line that starts with `-- stage:` postpones the blocks that only the code after it uses.
 --
 -- KEYS[1] is the base of every key, including the hash tag. ARGV[1] is a MessagePack array: the time (nil for the server's
--- clock), then the script's own arguments. ARGV[2] is data that is already packed. A script ends with `return done(…)`, which
--- flushes the buffered writes.
+-- clock), then the script's own arguments. ARGV[2] is data that is already packed. ARGV[3] is present on a cluster, where
+-- notifications use sharded channels. A script ends with `return done(…)`, which flushes the buffered writes.
 --
 -- Key names, hash fields and stored values are part of the layout and cannot be renamed without a migration.
 
@@ -131,6 +131,8 @@ local EXPIRING = base .. ':expiring'
 local IDLE_WORKERS = base .. ':sleepers'
 
 local WAKEUP_CHANNEL = base .. ':ring'
+
+local PUBLISH = ARGV[3] and 'SPUBLISH' or 'PUBLISH'
 
 local LEASES = base .. ':leases'
 

@@ -25,6 +25,6 @@ local function done(packed)
       if call('EXISTS', priorities) == 0 then call('SREM', base .. ':' .. each.kind, each.name) end
     end
   end
-  if should_notify and call('EXISTS', IDLE_WORKERS) == 1 then call('PUBLISH', WAKEUP_CHANNEL, '') end
+  if should_notify and call('EXISTS', IDLE_WORKERS) == 1 then call(PUBLISH, WAKEUP_CHANNEL, '') end
   return packed
 end

@@ -187,7 +187,7 @@ end
 local succeeded_links = {}
 
 -- Wake the processes that wait for a job or read its streams. They poll if the user may not publish.
-local function publish(id) redis.pcall('PUBLISH', WAKEUP_CHANNEL .. ':job:' .. id, '') end
+local function publish(id) redis.pcall(PUBLISH, WAKEUP_CHANNEL .. ':job:' .. id, '') end
 
 -- Copy a parent's outcome to the links that wait for it. A `result` or `reason` of `true` is stored out of line.
 local function end_links(parent, outcome, result, reason)
