@@ -5,7 +5,7 @@ from __future__ import annotations
 import importlib
 import logging
 from collections import Counter
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from typing import Any
 
@@ -63,7 +63,7 @@ def load_task(source: TaskSource) -> Task[..., Any, Any]:
         importlib.import_module(source.module)  # it may declare the task without binding it to a name, as Django's do
     task = _apps[0].tasks.get(source.name) if _apps else None
     if task is None:
-        task = _find(source.module, source.qualname, source.name)
+        task = _find(source.module, source.qualname, source.name, source.store)
         for module in source.includers:
             with suppress(ImportError, ValueError):  # not a module, as a notebook; the blueprint then stands in for the app
                 importlib.import_module(module)
@@ -75,20 +75,32 @@ def load_task(source: TaskSource) -> Task[..., Any, Any]:
     return task
 
 
-def _find(module: str, qualname: str, name: str) -> Task[..., Any, Any]:
-    """Find the task by its function's qualified name, or else by task name at the top level of the module."""
+def _find(module: str, qualname: str, name: str, store: tuple[str, bytes | None]) -> Task[..., Any, Any]:
+    """Find the task by its function's qualified name, or else by task name at the top level of the module.
+
+    If the function is a task of several apps, prefer that of the worker's store: the job's process redirects that app.
+    """
     imported = importlib.import_module(module)
     found: Any = imported
     for part in qualname.split("."):
         found = getattr(found, part, None)
-    if isinstance(found, Task):  # names are not compared: the main module has another name in this process
-        return found
-    for candidate in vars(imported).values():
-        if isinstance(candidate, Task) and candidate.name == name:
-            return candidate
+    # Names are not compared for the first: the main module has another name in this process.
+    tasks = [found] if isinstance(found, Task) else []
+    tasks += (task for value in list(vars(imported).values()) for task in _tasks_in(value) if task.name == name)
+    if tasks:
+        return next((task for task in tasks if task.client.app.lazy_store.export() == store), tasks[0])
     raise ConfigError(
         f"task {name} is isolated, but its own process finds no such task in module {module}: define it at the top"
     )
+
+
+def _tasks_in(value: Any) -> Iterator[Task[..., Any, Any]]:
+    """Yield the value or its items if they are tasks, and the tasks that stacked decorators have wrapped in them."""
+    for item in value.values() if type(value) is dict else value if type(value) in (list, tuple) else [value]:
+        task = item
+        while isinstance(task, Task):
+            yield task
+            task = task.function
 
 
 def load_hooks(task: Task[..., Any, Any], locations: Sequence[tuple[str, str]]) -> None:
