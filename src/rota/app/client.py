@@ -99,6 +99,8 @@ class Client:
         connection = self._connection_or_scope(connection)
         if (together := Together.of(self)) is not None:
             return together.add(jobs, connection)
+        for scope in Together.around(self, connection):
+            scope.check_store(self)
         return self.insert_now(jobs, connection)
 
     def insert_now(self, jobs: Iterable[NewJob], connection: object) -> list[Job[Any]]:
@@ -123,6 +125,8 @@ class Client:
         connection = self._connection_or_scope(connection)
         if (together := Together.of(self)) is not None:
             return together.add([job], connection)[0]
+        for scope in Together.around(self, connection):
+            await self.in_thread(partial(scope.check_store, self))
         if connection is not None or self.app.eager or job.after or job.sequence is not None:
             # Not batched with other calls: an unknown parent would fail them too, and a locked sequence would delay them.
             return (await self.ainsert_now([job], connection))[0]
@@ -133,6 +137,8 @@ class Client:
         connection = self._connection_or_scope(connection)
         if (together := Together.of(self)) is not None:
             return await self.in_thread(lambda: together.add(jobs, connection))
+        for scope in Together.around(self, connection):
+            await self.in_thread(partial(scope.check_store, self))
         return await self.ainsert_now(jobs, connection, keyed)
 
     async def ainsert_now(self, jobs: Iterable[NewJob], connection: object, may_wait: bool = True) -> list[Job[Any]]:

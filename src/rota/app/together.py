@@ -10,8 +10,11 @@ from typing import Any, Protocol
 
 from rota.errors import ConfigError
 from rota.model import NewJob
+from rota.tasks.app_protocol import App
 from rota.tasks.current_job import running_job
+from rota.tasks.enqueue_hooks import in_enqueue_hook
 from rota.tasks.job import Job, JobClient, adopt
+from rota.tasks.store_boundary import two_stores
 
 _scopes: ContextVar[tuple[Together, ...]] = ContextVar("rota_together", default=())
 
@@ -19,6 +22,9 @@ _scopes: ContextVar[tuple[Together, ...]] = ContextVar("rota_together", default=
 class Inserter(JobClient, Protocol):
     """The client that owns a scope."""
 
+    app: App
+
+    def joined_connection(self, connection: object) -> object: ...
     def insert_now(self, jobs: Iterable[NewJob], connection: object) -> list[Job[Any]]: ...
     async def ainsert_now(self, jobs: Iterable[NewJob], connection: object) -> list[Job[Any]]: ...
 
@@ -70,6 +76,24 @@ class Together:
             if scope._owner is owner and scope._open:
                 return scope
         return None
+
+    @staticmethod
+    def around(client: Inserter, connection: object) -> list[Together]:
+        """Return the open scopes that seem to cover an enqueue by a client that has no scope of its own.
+
+        A hook's enqueue is not the block's, and one in the caller's transaction commits or rolls back with that.
+        """
+        if not (scopes := _scopes.get()) or in_enqueue_hook() or client.joined_connection(connection) is not None:
+            return []
+        return [scope for scope in scopes if scope._open]
+
+    def check_store(self, client: Inserter) -> None:
+        """Raise `ConfigError` if this client enqueues into another store than the scope's. May access both stores."""
+        if names := two_stores(self._owner.app, client.app):
+            raise ConfigError(
+                f"this app.together() block enqueues in the store {names[0]}, so it cannot include a job in the store "
+                f"{names[1]}: enqueue that job outside the block, or inside a together() block of its own app"
+            )
 
     @staticmethod
     @contextmanager

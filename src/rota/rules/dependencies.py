@@ -61,7 +61,7 @@ def unknown_parent(job: str, parent: str) -> JobNotFound:
     """Return the error for an insert that names a parent which the store does not have."""
     return JobNotFound(
         f"job {job} cannot wait for job {parent}, so nothing was enqueued: that job was never enqueued, was deleted or is no "
-        "longer kept; enqueue both inside `app.together()`, or keep finished jobs for longer"
+        "longer kept, or it is in another store; enqueue both inside `app.together()`, or keep finished jobs for longer"
     )
 
 

@@ -37,6 +37,10 @@ class LazyStore:
         self._url = normalize_url(url)
 
     @property
+    def options(self) -> Mapping[str, Any]:
+        return self._options
+
+    @property
     def is_open(self) -> bool:
         return self._store is not None
 

@@ -16,6 +16,7 @@ from rota.rules.limits import Declared
 from rota.rules.options import Options, new_job
 from rota.tasks.enqueuer import Enqueuer
 from rota.tasks.outputs import Output, link_outputs, outputs_in
+from rota.tasks.store_boundary import check_parents
 
 
 def job_with_outputs(
@@ -35,6 +36,7 @@ def job_with_outputs(
         return None
     if options.replace:
         raise ConfigError(f"a debounced job cannot wait for other jobs: omit replace=True, or pass {task} no output")
+    check_parents(client, task, (pair for each in found.values() for pair in zip(each.ids, each.clients, strict=False)))
     for name in {name for output in found.values() for name in output.tasks}:
         if client.keeps_result(name) is False:
             raise ArgumentsError(

@@ -20,6 +20,7 @@ from rota.rules.options import Options
 from rota.tasks.enqueue_hooks import HookedEnqueue
 from rota.tasks.enqueuer import Enqueuer
 from rota.tasks.named_task import NamedTask
+from rota.tasks.store_boundary import two_stores
 from rota.tasks.task import BoundTask
 
 _MAX_FIELDS = 10
@@ -131,6 +132,11 @@ def children_of(task: object, client: Enqueuer) -> Children:
     else:
         raise ConfigError(f"gather got {brief(task)}: pass a task, and its calls as a list of tuples")
     if children.client is not client:
+        if names := two_stores(client.app, children.client.app):
+            raise ConfigError(
+                f"{children.task} belongs to another app, on the store {names[1]}, so a job in the store {names[0]} cannot "
+                "gather it: gather takes a task of the running job's app"
+            )
         raise ConfigError(f"{children.task} belongs to another app: gather takes a task of the running job's app")
     options = children.options
     refused = {"key": options.key, "sequence": options.sequence, "after": options.after, "connection": connection}

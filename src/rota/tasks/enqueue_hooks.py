@@ -21,6 +21,11 @@ _in_hook: ContextVar[bool] = ContextVar("rota_in_enqueue_hook", default=False)
 """Set while a hook runs, so that a hook that enqueues a job does not call itself without end."""
 
 
+def in_enqueue_hook() -> bool:
+    """Return whether an `on_enqueue` hook is running in this context."""
+    return _in_hook.get()
+
+
 class HookedEnqueue:
     """A context manager around one enqueue call. Pass the jobs through `stamp`, and the store's result to `stored`."""
 

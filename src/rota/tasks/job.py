@@ -152,7 +152,7 @@ class Job(Generic[R_co]):
         20
         >>> app.close()
         """
-        return cast(R_co, Output((self.id,), frozenset([self._task or self.task]), many=False))
+        return cast(R_co, Output((self.id,), frozenset([self._task or self.task]), many=False, clients=(self._client,)))
 
     @property
     def waiting(self) -> Waiting | None:

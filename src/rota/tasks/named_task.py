@@ -19,6 +19,7 @@ from rota.rules.schedules import timing_of
 from rota.tasks.calls import job_with_outputs
 from rota.tasks.enqueuer import Enqueuer
 from rota.tasks.job import Job, of_task
+from rota.tasks.store_boundary import checked_after
 from rota.tasks.task import Configurable, check_schedule_options, each_call
 
 
@@ -38,8 +39,8 @@ class NamedTask(Configurable["NamedTask"]):
         return f"<NamedTask {self.name}>"
 
     def _with(self, given: dict[str, Any], connection: UserConnection | None) -> NamedTask:
-        if isinstance(given.get("after"), Iterator):  # the options are applied again at each enqueue
-            given["after"] = list(given["after"])
+        if "after" in given:  # the options are applied again at each enqueue, which an iterator would not survive
+            given["after"] = checked_after(self._client, self.name, given["after"])
         changes = (*self._changes, given)
         reduce(apply, changes, Options())  # validate now, not at enqueue time
         return NamedTask(self._client, self.name, changes, connection)

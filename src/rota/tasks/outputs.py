@@ -18,12 +18,17 @@ _MAX_SEARCH_DEPTH = 8
 class Output(Pending):
     """The future result of one job, or with `many`, the list of the results of several."""
 
-    __slots__ = ("ids", "many", "tasks")
+    __slots__ = ("clients", "ids", "many", "tasks")
 
-    def __init__(self, ids: tuple[str, ...], tasks: frozenset[str], many: bool) -> None:
+    def __init__(self, ids: tuple[str, ...], tasks: frozenset[str], many: bool, clients: tuple[object, ...] = ()) -> None:
         self.ids = ids
         self.tasks = tasks
         self.many = many
+        self.clients = clients
+        """The client that each job came from. A copy has none."""
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return Output, (self.ids, self.tasks, self.many)
 
     def __repr__(self) -> str:
         return f"<outputs of {len(self.ids)} jobs>" if self.many else f"<output of job {self.ids[0]}>"
@@ -60,12 +65,14 @@ def outputs(jobs: Iterable[HasOutput[R]]) -> list[R]:
         raise ArgumentsError(f"outputs({brief(jobs)}): pass a list of jobs, or use job.output for a single one")
     ids: list[str] = []
     tasks: set[str] = set()
+    clients: list[object] = []
     for job in jobs:
         if not isinstance(output := getattr(job, "output", None), Output):
             raise ArgumentsError(f"outputs() got {brief(job)}: pass the jobs that `enqueue` returned")
         ids += output.ids
         tasks |= output.tasks
-    return cast(list[R], Output(tuple(ids), frozenset(tasks), many=True)) if ids else []
+        clients += output.clients
+    return cast(list[R], Output(tuple(ids), frozenset(tasks), many=True, clients=tuple(clients))) if ids else []
 
 
 def outputs_in(args: Sequence[object], kwargs: Mapping[str, object]) -> dict[str | int, Output]:

@@ -37,6 +37,7 @@ from rota.tasks.methods import Method, is_instance_of_owner, is_unbound_method, 
 from rota.tasks.names import named_function
 from rota.tasks.origin import current_origin, is_run_time
 from rota.tasks.soft_timeout import with_soft_timeout
+from rota.tasks.store_boundary import checked_after
 
 log = logging.getLogger("rota")
 
@@ -144,6 +145,8 @@ class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
         """The names of the options that were set explicitly, not inherited from the task's declaration."""
 
     def _with(self, given: dict[str, Any], connection: UserConnection | None) -> BoundTask[P, R]:
+        if "after" in given:
+            given["after"] = checked_after(self._task.client, self._task.name, given["after"])
         return BoundTask(self._task, apply(self._options, given), connection, explicit_options(self._given, given))
 
     def enqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> Job[R]:
