@@ -2,6 +2,18 @@
 rule_files: [alerts.yml]
 evaluation_interval: 1m
 tests:
+  - name: a healthy store does not hide the outage of another
+    interval: 1m
+    input_series:
+      - {series: 'rota_up{job="rota",instance="a",store="orders"}', values: 1x10}
+      - {series: 'rota_up{job="rota",instance="a",store="events"}', values: 0x10}
+    alert_rule_test:
+      - alertname: RotaStoreDown
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {job: rota, store: events, severity: critical}
+            exp_annotations: {summary: "Rota's store cannot be read."}
+
   - name: the store is down only if no exporter can read it
     interval: 1m
     input_series:

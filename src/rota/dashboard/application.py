@@ -18,11 +18,13 @@ from werkzeug.wrappers import Request, Response
 from rota._utils.clock import SECOND, to_duration
 from rota.admin.redaction import Redactor
 from rota.app import Rota
+from rota.app.named_stores import checked_stores
 from rota.dashboard import security
 from rota.dashboard.access import Authorize, access_of
-from rota.dashboard.page import Page, Site, log
-from rota.dashboard.routes import ROUTES
-from rota.dashboard.urls import relative_root
+from rota.dashboard.page import BasePage, Options, Page, Site, StoresPage, log
+from rota.dashboard.routes import ROUTES, STORES_ROUTES
+from rota.dashboard.urls import relative_root, store_path
+from rota.dashboard.views import jobs, metrics, stores
 from rota.errors import ConfigError, JobNotFound, NotSupported, RotaError, StoreError, StoreSealed, StoreUnavailable
 from rota.rules.health import ignored_names
 
@@ -42,6 +44,8 @@ _ERRORS: tuple[tuple[type[RotaError], int, str], ...] = (
 class Dashboard:
     """The web dashboard of an app, as a WSGI application. `asgi` is the same dashboard as an ASGI application.
 
+    - `app`: an app, or a dict of names and apps. With a dict, the first page lists the stores, and each has its pages under
+      `stores/NAME/`. The other options apply to all of them.
     - `authorize`: called with each Werkzeug `Request`. It returns `"viewer"`, `"operator"`, an `Access` that also names the
       user, `None` to deny access, or a `Response` to send instead, such as a redirect to a login page.
     - `allowed_hosts`: the host names under which the dashboard is served, besides `localhost` and IP addresses.
@@ -64,7 +68,7 @@ class Dashboard:
 
     def __init__(
         self,
-        app: Rota,
+        app: Rota | Mapping[str, Rota],
         *,
         authorize: Authorize,
         allowed_hosts: Iterable[str] = (),
@@ -77,7 +81,7 @@ class Dashboard:
         max_pause: float | timedelta | str | None = None,
         ignore: str | Iterable[str] = (),
     ) -> None:
-        if not isinstance(app, Rota):
+        if not isinstance(app, Rota | Mapping):
             raise ConfigError(f"app={app!r}: pass your Rota app, not the web application")
         if not callable(authorize) or inspect.iscoroutinefunction(authorize):
             raise ConfigError(f"authorize={authorize!r}: pass a synchronous function that returns 'viewer', 'operator' or None")
@@ -89,9 +93,9 @@ class Dashboard:
         self._authorize = authorize
         self._hosts = security.host_patterns(allowed_hosts)
         self._origins = security.origins(trusted_origins)
-        self._site = Site(
-            app=app,
-            redactor=Redactor(app.tasks, security.strings("redact", redact)),
+        secret_words = security.strings("redact", redact)
+        self._options = options = Options(
+            stores={} if isinstance(app, Rota) else checked_stores(app),
             title=title,
             links=links or {},
             refresh=interval,
@@ -99,6 +103,11 @@ class Dashboard:
             max_pause=None if max_pause is None else to_duration(max_pause, "max_pause"),
             ignore=ignored_names(ignore),
         )
+        apps = {"": app} if isinstance(app, Rota) else options.stores
+        self._sites = {
+            name: Site(**vars(options), name=name, app=each, redactor=Redactor(each.tasks, secret_words))
+            for name, each in apps.items()
+        }
 
     @cached_property
     def asgi(self) -> Callable[[Any, Any, Any], Awaitable[None]]:
@@ -108,7 +117,7 @@ class Dashboard:
     def __call__(self, environ: WSGIEnvironment, start_response: StartResponse) -> Iterable[bytes]:
         request = Request(environ, populate_request=False)
         request.max_content_length = 100_000
-        page = Page(self._site, request)
+        page = self._page(request)
         try:
             response = self._respond(page)
         except HTTPException as error:
@@ -123,7 +132,15 @@ class Dashboard:
         response.headers.setdefault("Cache-Control", "no-store")
         return response(environ, start_response)
 
-    def _respond(self, page: Page) -> Response:
+    def _page(self, request: Request) -> BasePage:
+        if not self._options.stores:
+            return Page(self._sites[""], request, request.path)
+        name, path = store_path(request.path)
+        return (
+            Page(self._sites[name], request, path) if name in self._sites else StoresPage(self._options, request, self._sites)
+        )
+
+    def _respond(self, page: BasePage) -> Response:
         request = page.request
         # The static files are the package's own, and the pages that deny access need them too.
         if request.path.startswith("/static/") and request.method in ("GET", "HEAD"):
@@ -135,12 +152,20 @@ class Dashboard:
         page.access = access_of(decision)
         if not request.environ.get("PATH_INFO") and request.script_root:
             return redirect(relative_root(request), 303)
-        view, arguments = ROUTES.bind("").match(request.path, request.method)
+        if not page.path:
+            return redirect(page.url(), 303)
+        view, arguments = (ROUTES if isinstance(page, Page) else STORES_ROUTES).bind("").match(page.path, request.method)
         if request.method not in ("GET", "HEAD"):
             security.check_same_origin(request, self._origins)
             if not page.access.can_change:
                 raise Forbidden("Nothing was changed, because viewers have read-only access. Ask for the operator role.")
         try:
+            if isinstance(page, Page) and page.store_name:
+                if view is metrics.scrape:  # one endpoint serves all stores
+                    raise NotFound
+                if view is jobs.index and (elsewhere := stores.find_elsewhere(page)):
+                    return elsewhere
+                stores.require_available(page)
             return cast(Response, view(page, **arguments))
         except RotaError as error:
             status, heading = next((status, heading) for kind, status, heading in _ERRORS if isinstance(error, kind))

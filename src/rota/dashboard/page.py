@@ -28,7 +28,7 @@ from rota.app import Rota
 from rota.codec.text import clean, one_line
 from rota.dashboard import charts, formats
 from rota.dashboard.access import Access
-from rota.dashboard.urls import local_url, relative_root
+from rota.dashboard.urls import local_url, relative_root, store_root
 from rota.errors import StoreError
 from rota.model import JobRow, PauseRow, WorkerRow
 from rota.model.queries import FailedJob
@@ -58,11 +58,11 @@ _TEMPLATES.globals.update(version=__version__, no_value=formats.NO_VALUE, bars=c
 
 
 @dataclass(frozen=True)
-class Site:
+class Options:
     """The validated options of a `Dashboard`."""
 
-    app: Rota
-    redactor: Redactor
+    stores: Mapping[str, Rota]
+    """Empty unless the dashboard was given names."""
     title: str
     links: Mapping[str, str] | Callable[[Request], Mapping[str, str]]
     refresh: float
@@ -71,22 +71,104 @@ class Site:
     ignore: frozenset[str]
 
 
-class Page:
-    """What a view and its template know about the request. Each cached property reads the store at most once."""
+@dataclass(frozen=True)
+class Site(Options):
+    """The options, and the store whose pages they apply to."""
 
-    def __init__(self, site: Site, request: Request) -> None:
+    name: str
+    app: Rota
+    redactor: Redactor
+
+
+class BasePage:
+    """What every page has: its user, its links and its response."""
+
+    store_name = ""
+
+    def __init__(self, site: Options, request: Request, path: str) -> None:
         self.site = site
-        self.app = site.app
         self.request = request
+        self.path = path
+        """The request's path below `root`."""
         self.access: Access | None = None
-
-    @property
-    def store(self) -> Store:
-        return self.app.store
+        self.unsearched: list[str] = []
+        """The stores that were unavailable to a search by id."""
 
     @property
     def can_change(self) -> bool:
         return self.access is not None and self.access.can_change
+
+    @cached_property
+    def top(self) -> str:
+        """The dashboard's root."""
+        return relative_root(self.request)
+
+    @property
+    def root(self) -> str:
+        """The root of this store's pages."""
+        return self.top + store_root(self.store_name) if self.store_name else self.top
+
+    def static(self, file: str, /, **query: object) -> str:
+        return self.top + local_url(f"static/{file}", **query)
+
+    def store_url(self, name: str, path: str = "", /, **query: object) -> str:
+        """Return a link to a page of a named store."""
+        return self.top + store_root(name) + local_url(path, **query)
+
+    def url(self, path: str = "", /, **query: object) -> str:
+        """Return a link to a page of the dashboard."""
+        return self.root + local_url(path, **query)
+
+    def here(self, **changes: object) -> str:
+        """Return a link to this page with some query parameters changed, or removed by `None`."""
+        return self.url(self.path.lstrip("/"), **{**self.request.args.to_dict(), **changes})
+
+    def render(self, template: str, /, *, live: bool = True, status: int = 200, **values: Any) -> Response:
+        """Render a page. If it is `live`, the browser keeps refreshing it."""
+        links = self.site.links if self.access is not None and status != 500 else {}
+        # A background refresh must not use up the message that another tab is about to show.
+        flash = "" if "Rota-Refresh" in self.request.headers else self.request.cookies.get(_FLASH_COOKIE, "")
+        html = _TEMPLATES.get_template(template).render(
+            page=self,
+            url=self.url,
+            live=live,
+            links=links(self.request) if callable(links) else links,
+            flash=unquote(flash[1:]),
+            flash_tone="good" if flash.startswith("+") else "warn",
+            **values,
+        )
+        response = Response(html.encode(errors="backslashreplace"), status, mimetype="text/html")
+        if flash:
+            response.delete_cookie(_FLASH_COOKIE)
+        return response
+
+    def error(self, status: int, heading: str, message: str) -> Response:
+        """Render an error page. While the store is down, the page refreshes until it is back."""
+        recovers = status == 503 and self.request.method == "GET"
+        return self.render("error.html", live=recovers, status=status, code=status, heading=heading, message=message)
+
+
+class StoresPage(BasePage):
+    """A request that concerns all of several stores."""
+
+    def __init__(self, options: Options, request: Request, sites: Mapping[str, Site]) -> None:
+        super().__init__(options, request, request.path)
+        self.sites = sites
+
+
+class Page(BasePage):
+    """What a view and its template know about the request. Each cached property reads the store at most once."""
+
+    site: Site
+
+    def __init__(self, site: Site, request: Request, path: str) -> None:
+        super().__init__(site, request, path)
+        self.app = site.app
+        self.store_name = site.name
+
+    @property
+    def store(self) -> Store:
+        return self.app.store
 
     def require_operator(self) -> None:
         """Refuse a viewer a page whose only purpose is a change."""
@@ -167,18 +249,6 @@ class Page:
     def live_workers(self) -> list[WorkerRow]:
         return [worker for worker in self.workers if worker.lease_until > self.now and not worker.crashed]
 
-    @cached_property
-    def root(self) -> str:
-        return relative_root(self.request)
-
-    def url(self, path: str = "", /, **query: object) -> str:
-        """Return a link to a page of the dashboard."""
-        return self.root + local_url(path, **query)
-
-    def here(self, **changes: object) -> str:
-        """Return a link to this page with some query parameters changed, or removed by `None`."""
-        return self.url(self.request.path.lstrip("/"), **{**self.request.args.to_dict(), **changes})
-
     def worker_name(self, id: str) -> str:
         """Return a worker's name or, once it has exited, the end of its id."""
         return next((worker.name for worker in self.workers if worker.id == id), id[-8:])
@@ -187,30 +257,6 @@ class Page:
         """Return the name and host of each of these workers, including those that have exited."""
         wanted = {id for id in ids if id}
         return {id: id[-8:] for id in wanted} | worker_labels(self.store, wanted, self.workers)
-
-    def render(self, template: str, /, *, live: bool = True, status: int = 200, **values: Any) -> Response:
-        """Render a page. If it is `live`, the browser keeps refreshing it."""
-        links = self.site.links if self.access is not None and status != 500 else {}
-        # A background refresh must not use up the message that another tab is about to show.
-        flash = "" if "Rota-Refresh" in self.request.headers else self.request.cookies.get(_FLASH_COOKIE, "")
-        html = _TEMPLATES.get_template(template).render(
-            page=self,
-            url=self.url,
-            live=live,
-            links=links(self.request) if callable(links) else links,
-            flash=unquote(flash[1:]),
-            flash_tone="good" if flash.startswith("+") else "warn",
-            **values,
-        )
-        response = Response(html.encode(errors="backslashreplace"), status, mimetype="text/html")
-        if flash:
-            response.delete_cookie(_FLASH_COOKIE)
-        return response
-
-    def error(self, status: int, heading: str, message: str) -> Response:
-        """Render an error page. While the store is down, the page refreshes until it is back."""
-        recovers = status == 503 and self.request.method == "GET"
-        return self.render("error.html", live=recovers, status=status, code=status, heading=heading, message=message)
 
     def redirect(self, target: str, message: str, *, succeeded: bool = True) -> Response:
         """Redirect to a URL below the dashboard's root, and show a message there once."""
@@ -256,8 +302,11 @@ class Page:
         user = None if self.access is None else self.access.user
         who = f"user {user!r}" if user else "an unnamed operator"
         address = self.request.remote_addr
+        fields = {"dashboard_user": user, "dashboard_action": action, "dashboard_address": address}
+        if self.store_name:
+            description, fields["dashboard_store"] = f"in store {self.store_name}, {description}", self.store_name
         message = f"{who} at {address or 'an unknown address'}: {description}"
         if log.hasHandlers():
-            log.info("%s", message, extra={"dashboard_user": user, "dashboard_action": action, "dashboard_address": address})
+            log.info("%s", message, extra=fields)
         else:
             self.request.environ["wsgi.errors"].write(f"{formats.utc(machine_now())} {log.name}: {message}\n")

@@ -16,6 +16,7 @@ from rota.dashboard.views import (
     queues,
     schedules,
     signals,
+    stores,
     tasks,
     workers,
 )
@@ -56,3 +57,14 @@ ROUTES = Map(
     ],
     merge_slashes=False,  # its redirects are absolute, and would lose a proxy's prefix
 )
+
+STORES_ROUTES = Map(
+    [
+        Rule("/", endpoint=stores.index, methods=["GET"]),
+        Rule("/jobs", endpoint=stores.search, methods=["GET"]),
+        Rule("/jobs/<id>", endpoint=stores.search, methods=["GET"]),
+        Rule("/metrics", endpoint=metrics.scrape, methods=["GET"]),
+    ],
+    merge_slashes=False,
+)
+"""The pages about all of several stores. Each store has the `ROUTES` below its own root."""

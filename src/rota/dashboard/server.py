@@ -17,6 +17,8 @@ from werkzeug.wrappers import Response
 
 from rota.errors import ConfigError
 
+_THREADS_PER_STORE = 6
+
 
 def standalone(dashboard: WSGIApplication, prefix: str = "") -> WSGIApplication:
     """Add `/healthz`, and accept every path with or without a prefix. Raises `ConfigError` for an invalid prefix.
@@ -39,7 +41,7 @@ def standalone(dashboard: WSGIApplication, prefix: str = "") -> WSGIApplication:
 
 
 @contextmanager
-def serving(dashboard: WSGIApplication, host: str = "127.0.0.1", port: int = 0) -> Iterator[str]:
+def serving(dashboard: WSGIApplication, host: str = "127.0.0.1", port: int = 0, *, stores: int = 1) -> Iterator[str]:
     """Serve the dashboard in background threads, and yield its URL. Raises `ConfigError` if the address is unavailable."""
     try:
         listener = socket.create_server((host, port), family=socket.AF_INET6 if ":" in host else socket.AF_INET)
@@ -52,7 +54,7 @@ def serving(dashboard: WSGIApplication, host: str = "127.0.0.1", port: int = 0) 
         dashboard,
         map=channels,
         sockets=[listener],
-        threads=6,
+        threads=_THREADS_PER_STORE * stores,
         ident="rota",
         clear_untrusted_proxy_headers=False,
         max_request_body_size=1_000_000,

@@ -15,6 +15,23 @@ def relative_root(request: Request) -> str:
     return "../" * (path.count("/") - 1) or "./"
 
 
+def store_root(name: str) -> str:
+    """Return the root of a named store's pages, below the dashboard's."""
+    return f"stores/{name}/"
+
+
+def store_path(path: str) -> tuple[str, str]:
+    """Split a path into the name of a store, if it has one, and the path below that store's root.
+
+    >>> store_path("/stores/orders/jobs"), store_path("/jobs")
+    (('orders', '/jobs'), ('', '/jobs'))
+    """
+    if not path.startswith("/stores/"):
+        return "", path
+    name, slash, rest = path.removeprefix("/stores/").partition("/")
+    return name, slash + rest
+
+
 def local_url(path: str, /, **query: object) -> str:
     """Return a URL without the dashboard's root. Parameters that are `None` or empty are omitted.
 

@@ -1,7 +1,7 @@
 # Prometheus alert rules for Rota. Adjust the thresholds to your workload.
 #
 # Every exporter of a store reports the same values, so the rules take `max` across instances.
-# Give each store its own scrape job: the rules keep the `job` label.
+# The rules keep the `job` and `store` labels. Name your stores with --store, or give each its own scrape job.
 groups:
   - name: rota
     rules:
@@ -14,7 +14,7 @@ groups:
           summary: Prometheus gets no metrics from Rota, so no other Rota alert can fire.
 
       - alert: RotaStoreDown
-        expr: max by (job) (rota_up) == 0
+        expr: max by (job, store) (rota_up) == 0
         for: 2m
         labels:
           severity: critical
@@ -22,7 +22,7 @@ groups:
           summary: Rota's store cannot be read.
 
       - alert: RotaOutcomesNotStored
-        expr: max by (job) (rota_problems{trouble="outcomes"}) > 0
+        expr: max by (job, store) (rota_problems{trouble="outcomes"}) > 0
         for: 2m
         labels:
           severity: critical
@@ -30,7 +30,7 @@ groups:
           summary: "A worker cannot store the outcomes of its jobs: run `rota check` for the error."
 
       - alert: RotaQueueUnserved
-        expr: max by (job, queue) (rota_queue_demand) > 0 and max by (job, queue) (rota_queue_workers) == 0
+        expr: max by (job, store, queue) (rota_queue_demand) > 0 and max by (job, store, queue) (rota_queue_workers) == 0
         for: 5m
         labels:
           severity: critical
@@ -38,7 +38,7 @@ groups:
           summary: Queue {{ $labels.queue }} has work, but no live worker serves it.
 
       - alert: RotaQueueStuck
-        expr: max by (job) (rota_problems{trouble="stuck-queue"}) > 0
+        expr: max by (job, store) (rota_problems{trouble="stuck-queue"}) > 0
         for: 2m
         labels:
           severity: critical
@@ -46,7 +46,7 @@ groups:
           summary: "A queue has due jobs and workers, but does not move: run `rota check --jobs` for the cause."
 
       - alert: RotaJobHung
-        expr: max by (job, trouble) (rota_problems{trouble=~"long-running|ignored-cancel"}) > 0
+        expr: max by (job, store, trouble) (rota_problems{trouble=~"long-running|ignored-cancel"}) > 0
         for: 2m
         labels:
           severity: warning
@@ -56,10 +56,10 @@ groups:
       - alert: RotaQueueWaitHigh
         # A backlog that drains as its limit allows is left out.
         expr: |
-          max by (job, queue) (rota_queue_wait_seconds) > 600
+          max by (job, store, queue) (rota_queue_wait_seconds) > 600
           unless (
-            max by (job, queue) (delta(rota_jobs{state="held"}[10m])) < 0
-            and max by (job, queue) (rota_jobs{state="held"}) > max by (job, queue) (rota_jobs{state="queued"})
+            max by (job, store, queue) (delta(rota_jobs{state="held"}[10m])) < 0
+            and max by (job, store, queue) (rota_jobs{state="held"}) > max by (job, store, queue) (rota_jobs{state="queued"})
           )
         for: 5m
         labels:
@@ -68,7 +68,7 @@ groups:
           summary: A job in queue {{ $labels.queue }} has waited for more than 10 minutes.
 
       - alert: RotaQueuePaused
-        expr: max by (job, queue) (rota_queue_paused) == 1
+        expr: max by (job, store, queue) (rota_queue_paused) == 1
         for: 6h
         labels:
           severity: warning
@@ -77,10 +77,10 @@ groups:
 
       - alert: RotaErrorRateHigh
         expr: |
-          sum by (job, task) (max by (job, queue, task, outcome) (increase(rota_attempts_total{outcome=~"failed|retried|lost"}[10m])))
-            / sum by (job, task) (max by (job, queue, task, outcome) (increase(rota_attempts_total{outcome=~"succeeded|failed|retried|lost"}[10m])))
+          sum by (job, store, task) (max by (job, store, queue, task, outcome) (increase(rota_attempts_total{outcome=~"failed|retried|lost"}[10m])))
+            / sum by (job, store, task) (max by (job, store, queue, task, outcome) (increase(rota_attempts_total{outcome=~"succeeded|failed|retried|lost"}[10m])))
             > 0.05
-          and sum by (job, task) (max by (job, queue, task, outcome) (increase(rota_attempts_total{outcome=~"failed|retried|lost"}[10m]))) >= 5
+          and sum by (job, store, task) (max by (job, store, queue, task, outcome) (increase(rota_attempts_total{outcome=~"failed|retried|lost"}[10m]))) >= 5
         for: 10m
         labels:
           severity: warning
@@ -90,11 +90,11 @@ groups:
       - alert: RotaJobsFailed
         # The second half catches a series that appears with a failure already counted, which increase() misses.
         expr: |
-          max by (job, queue, task) (increase(rota_attempts_total{outcome="failed"}[15m])) > 0
+          max by (job, store, queue, task) (increase(rota_attempts_total{outcome="failed"}[15m])) > 0
           or (
-            max by (job, queue, task) (rota_attempts_total{outcome="failed"}) > 0
-            unless max by (job, queue, task) (rota_attempts_total{outcome="failed"} offset 15m)
-            and on (job) (rota_up offset 15m == 1)
+            max by (job, store, queue, task) (rota_attempts_total{outcome="failed"}) > 0
+            unless max by (job, store, queue, task) (rota_attempts_total{outcome="failed"} offset 15m)
+            and on (job, store) (rota_up offset 15m == 1)
           )
         labels:
           severity: warning
@@ -102,7 +102,7 @@ groups:
           summary: Jobs of {{ $labels.task }} failed permanently.
 
       - alert: RotaScheduleOverdue
-        expr: time() - max by (job, task, schedule) (rota_schedule_next_timestamp_seconds) > 300
+        expr: time() - max by (job, store, task, schedule) (rota_schedule_next_timestamp_seconds) > 300
         for: 1m
         labels:
           severity: warning
@@ -110,7 +110,7 @@ groups:
           summary: A scheduled run of {{ $labels.task }} is more than 5 minutes late.
 
       - alert: RotaHealthCheck
-        expr: max by (job, trouble) (rota_problems{trouble!~"outcomes|unserved-queue|schedule|stuck-queue|long-running|ignored-cancel"}) > 0
+        expr: max by (job, store, trouble) (rota_problems{trouble!~"outcomes|unserved-queue|schedule|stuck-queue|long-running|ignored-cancel"}) > 0
         for: 10m
         labels:
           severity: warning

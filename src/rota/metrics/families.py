@@ -42,6 +42,17 @@ def families(snapshot: Snapshot | None) -> Iterator[Metric]:
             yield from _attempts(idle | {(total.queue, total.task): total.activity for total in snapshot.totals})
 
 
+def families_by_store(snapshots: Mapping[str, Snapshot | None]) -> list[Metric]:
+    """Return every metric once, with the samples of all stores under a `store` label."""
+    merged: dict[str, Metric] = {}
+    for store, snapshot in snapshots.items():
+        for family in families(snapshot):
+            samples = [sample._replace(labels={"store": store, **sample.labels}) for sample in family.samples]
+            family.samples = []
+            merged.setdefault(family.name, family).samples += samples
+    return list(merged.values())
+
+
 def _queues(snapshot: Snapshot) -> Iterator[Metric]:
     loads = queue_loads(snapshot)
     by_state = {(queue, state.value): load.states[state] for queue, load in loads.items() for state in sorted(UNFINISHED)}

@@ -13,7 +13,7 @@ import click
 
 from rota._utils.signals import TERMINATE
 from rota.app import Rota
-from rota.cli.loader.options import app_or_url_options, open_app, require_store, target_arguments
+from rota.cli.loader.options import app_or_url_options, open_app, open_stores, require_store, store_option, target_arguments
 from rota.cli.params import duration
 from rota.codec.text import visible
 from rota.errors import ConfigError, DriverMissing, StoreUnavailable
@@ -39,6 +39,7 @@ PASSWORD_VARIABLE = "ROTA_DASHBOARD_PASSWORD"  # noqa: S105
     help="Hide problems with this name.",
 )
 @click.option("--demo", is_flag=True, help="Show a sample shop, with its own workers and a temporary store.")
+@store_option
 @app_or_url_options
 @click.pass_context
 def dashboard(
@@ -53,6 +54,7 @@ def dashboard(
     max_wait: float | None,
     ignore: tuple[str, ...],
     demo: bool,
+    stores: tuple[str, ...],
 ) -> None:
     """Serve the web dashboard until Ctrl+C. Needs the dashboard extra.
 
@@ -64,6 +66,7 @@ def dashboard(
       rota dashboard --demo
       rota dashboard --app shop.tasks:app
       rota dashboard --url sqlite:///jobs.db --port 9000 --read-only
+      rota dashboard --store orders=shop.tasks:orders --store events=redis://localhost
     """
     from rota.dashboard import Dashboard, Role
     from rota.dashboard.access import PasswordLogin, TokenLogin
@@ -78,17 +81,20 @@ def dashboard(
         raise ConfigError(f"{PASSWORD_VARIABLE} is empty: set a password, or unset it to get a link with a token")
     if demo and target_arguments(ctx):
         raise click.UsageError("--demo has its own app and store: omit --app and --url")
+    if demo and stores:
+        raise click.UsageError("--demo has its own app and store: omit --store")
     role: Role = "viewer" if read_only else "operator"
     login = TokenLogin(role) if password is None else PasswordLogin(password, role)
     logging.getLogger("rota.dashboard").setLevel(logging.INFO)
     signal.signal(TERMINATE, signal.default_int_handler)
     with ExitStack() as stack:
+        app: Rota | dict[str, Rota]
         if demo:
             from rota.cli.demo.live_shop import open_shop
 
             app = stack.enter_context(open_shop())
         else:
-            app = _open(ctx)
+            app = open_stores(ctx, stores) if stores else _open(ctx)
         application = Dashboard(
             app,
             authorize=login,
@@ -98,7 +104,7 @@ def dashboard(
             max_wait=max_wait,
             ignore=ignore,
         )
-        url = stack.enter_context(serving(standalone(application, prefix), host, port))
+        url = stack.enter_context(serving(standalone(application, prefix), host, port, stores=len(stores) or 1))
         url += f"{prefix.strip('/')}/".lstrip("/")
         with suppress(KeyboardInterrupt):
             if isinstance(login, TokenLogin):

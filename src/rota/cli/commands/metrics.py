@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
+import re
 import signal
 import sys
+from collections.abc import Mapping
 from contextlib import suppress
 
 import click
 
 from rota._utils.signals import TERMINATE
 from rota.app import Rota
-from rota.cli.loader.options import app_or_url_options, open_app, open_existing_app
+from rota.cli.loader.options import app_or_url_options, open_app, open_existing_app, open_stores, store_option
 from rota.errors import ConfigError
 from rota.metrics.collector import ExistingStoreCollector, alert_rules, client_library, exposition, registry_of
 
@@ -21,17 +23,20 @@ _LOOPBACK = "127.0.0.1"
 @click.option("--port", type=click.IntRange(0, 65535), metavar="PORT", help="Serve over HTTP on this port; 0 picks a free one.")
 @click.option("--host", metavar="ADDRESS", help=f"Listen on this address, with --port. Default: {_LOOPBACK}.")
 @click.option("--alert-rules", "print_rules", is_flag=True, help="Print the bundled Prometheus alert rules instead.")
+@store_option
 @app_or_url_options
 @click.pass_context
-def metrics(ctx: click.Context, port: int | None, host: str | None, print_rules: bool) -> None:
+def metrics(ctx: click.Context, port: int | None, host: str | None, print_rules: bool, stores: tuple[str, ...]) -> None:
     """Print the deployment's metrics in the Prometheus text format, or serve them with --port.
 
-    Metrics are read from the store, so no worker has to be running. The server has no authentication.
+    Metrics are read from the store, so no worker has to be running. The server has no authentication. With --store, every
+    series has a store label.
 
     \b
     Examples:
       rota metrics --app shop.tasks:app
       rota metrics --url sqlite:///jobs.db --port 9464
+      rota metrics --store orders=shop.tasks:orders --store events=redis://localhost
       rota metrics --alert-rules
     """
     if host is not None and port is None:
@@ -43,14 +48,15 @@ def metrics(ctx: click.Context, port: int | None, host: str | None, print_rules:
     if print_rules:
         click.echo(alert_rules(), nl=False)
     elif port is not None:
-        _serve(open_app(ctx), host or _LOOPBACK, port)  # starts even if the store is down, to report that
+        # It starts even if a store is down, to report that.
+        _serve(open_stores(ctx, stores) if stores else open_app(ctx), host or _LOOPBACK, port)
     else:
-        body, _ = exposition(open_existing_app(ctx))
+        body, _ = exposition(open_stores(ctx, stores) if stores else open_existing_app(ctx))
         click.echo(body, nl=False)
-        ctx.exit(1 if b"\nrota_up 0" in body else 0)
+        ctx.exit(1 if re.search(rb"\nrota_up(\{.*\})? 0", body) else 0)
 
 
-def _serve(app: Rota, host: str, port: int) -> None:
+def _serve(app: Rota | Mapping[str, Rota], host: str, port: int) -> None:
     """Serve until Ctrl+C or SIGTERM."""
     registry = registry_of(ExistingStoreCollector(app))
     try:

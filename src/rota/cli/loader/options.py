@@ -1,10 +1,10 @@
-"""The `--app`, `--app-dir` and `--url` options, and opening the app or store that they name."""
+"""The `--app`, `--app-dir`, `--url` and `--store` options, and opening the apps or stores that they name."""
 
 from __future__ import annotations
 
 import os
 import shlex
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import partial
 from pathlib import Path
 from typing import Any, TypeVar
@@ -17,7 +17,10 @@ from rota._utils.clock import Micros
 from rota._utils.redaction import has_password_setting
 from rota._utils.text import trim
 from rota.app import Rota
+from rota.app.named_stores import NAME_RULE, STORE_NAME
+from rota.cli.loader.errors import AppNotFound
 from rota.cli.loader.find_app import find_app
+from rota.cli.repeats import Repeatable
 from rota.errors import StoreError
 from rota.stores import as_it_is, open_store
 from rota.stores.shared.url import normalize_url
@@ -54,6 +57,12 @@ def app_or_url_options(command: F) -> F:
     """Add `--app`, `--app-dir` and `--url`. Their values are stored in the context for `open_app`."""
     command = _option("--url", "URL", "Store URL, such as sqlite:///jobs.db, instead of --app.  [env: ROTA_URL]")(command)
     return app_options(command)
+
+
+def store_option(command: F) -> F:
+    """Add `--store`. The command receives its values as `stores`, for `open_stores`."""
+    text = "A name and an app or URL, such as orders=shop.tasks:orders, instead of --app. Can be repeated."
+    return click.option("--store", "stores", cls=Repeatable, metavar="NAME=APP|URL", help=text)(command)
 
 
 def load_app(ctx: click.Context) -> Rota:
@@ -98,8 +107,43 @@ def open_app(ctx: click.Context) -> Rota:
         raise click.UsageError(
             "no app or store given: pass --app module:attribute (or ROTA_APP), or --url sqlite:///jobs.db (or ROTA_URL)"
         )
+    return _open_url(ctx, url)
+
+
+def open_stores(ctx: click.Context, values: Sequence[str]) -> dict[str, Rota]:
+    """Return the apps that `--store` names, without accessing their stores. They are closed when the command ends.
+
+    A value with `://` is a URL, which `--app` never accepts. No message quotes a value that may have a password.
+    """
+    target = _target(ctx)
+    if target.app is not None or target.url is not None:
+        raise click.UsageError(
+            "--store cannot be combined with --app or --url: pass each store as --store NAME=APP or NAME=URL"
+        )
+    specs: dict[str, str] = {}
+    for value in values:
+        name, _, spec = trim(value).partition("=")
+        if not STORE_NAME.fullmatch(name) or not spec.strip() or ("://" not in spec and has_password_setting(value)):
+            raise click.UsageError(
+                "--store takes NAME=APP or NAME=URL, such as orders=shop.tasks:orders or events=redis://localhost; "
+                f"a name has {NAME_RULE}"
+            )
+        if name in specs:
+            raise click.UsageError(f"--store {name} is given twice: give each store its own name")
+        specs[name] = trim(spec)
+    return {name: _open_url(ctx, spec) if "://" in spec else _load_named(ctx, name, spec) for name, spec in specs.items()}
+
+
+def _open_url(ctx: click.Context, url: str) -> Rota:
     url = normalize_url(url)
     return _close_on_exit(ctx, Rota(url, **as_it_is(url)))
+
+
+def _load_named(ctx: click.Context, name: str, spec: str) -> Rota:
+    try:
+        return _close_on_exit(ctx, find_app(spec, _app_dir(_target(ctx))))
+    except AppNotFound as error:
+        raise AppNotFound(f"--store {name}: {error.message.removeprefix('--app ')}") from None
 
 
 def target_arguments(ctx: click.Context) -> str:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 
 from werkzeug.utils import redirect
 from werkzeug.wrappers import Response
@@ -36,7 +36,7 @@ def index(page: Page) -> Response:
         search, before, problem = Search(), None, str(error)
         if filters.get("state") not in forms.STATES:  # the form has no field in which to correct it
             filters.pop("state", None)
-    if filters.keys() == {"q"} and is_id(id := filters["q"].strip().lower()) and previews(page.store).get([id]):
+    if (id := searched_id(filters)) and previews(page.store).get([id]):
         return redirect(page.url(f"jobs/{id}"), 303)
     totals, states = page.totals(search.queue, search.task), search.filter.states or tuple(State)
     totals["waiting"] = totals[State.QUEUED] + totals[State.HELD]
@@ -75,6 +75,12 @@ def index(page: Page) -> Response:
         actions=actions_for(states),
         progress_of=progress_of,
     )
+
+
+def searched_id(filters: Mapping[str, str]) -> str | None:
+    """Return the job id, if the search consists of one."""
+    id = filters.get("q", "").strip().lower()
+    return id if filters.keys() == {"q"} and is_id(id) else None
 
 
 def _search(page: Page, search: Search, before: str | None, oldest_first: bool) -> SearchPage:

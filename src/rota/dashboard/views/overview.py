@@ -20,11 +20,9 @@ _MAX_ALIKE = 5
 
 
 def show(page: Page) -> Response:
-    values, site, app = page.request.args, page.site, page.app
+    values, app = page.request.args, page.app
     period, queue, task = period_of(values), values.get("queue") or None, values.get("task") or None
-    declared = () if app.schedule_registry is None else app.schedule_registry.entries
-    problems = health.check_jobs(page.store, app.now(), site.ignore, page.counts, page.failing, app.tasks)
-    problems += health.check(page.store, site.max_wait, app.now(), site.max_pause, declared, site.ignore, counts=page.counts)
+    problems = problems_of(page)
     pairs = {
         (count.queue, count.task) for count in page.all_counts if queue in (None, count.queue) and task in (None, count.task)
     }
@@ -53,6 +51,15 @@ def show(page: Page) -> Response:
         charts=[] if series is None else history_charts(series, page.now, of_task=task is not None),
         queues=sorted(queues, key=lambda row: -row.waiting)[:_MAX_QUEUES],
         all_queues=len(queues),
+    )
+
+
+def problems_of(page: Page) -> list[Problem]:
+    site, app = page.site, page.app
+    declared = () if app.schedule_registry is None else app.schedule_registry.entries
+    problems = health.check_jobs(page.store, app.now(), site.ignore, page.counts, page.failing, app.tasks)
+    return problems + health.check(
+        page.store, site.max_wait, app.now(), site.max_pause, declared, site.ignore, counts=page.counts
     )
 
 
