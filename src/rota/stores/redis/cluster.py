@@ -77,7 +77,8 @@ class Cluster:
             prefix = f"{self._prefix}-{suffix}"
             if (primary := _primary_of(prefix, ranges)) is not None and primary != own:
                 free.setdefault(primary, prefix)
-        return {"primary": show_node(own), "free_prefixes": ", ".join(free.values())}
+        nodes = ", ".join(map(show_node, free))
+        return {"primary": show_node(own), "free_prefixes": ", ".join(free.values()), "free_primaries": nodes}
 
     def _connect_if_owner(self, node: Node, open_node: Callable[[Node], Connection]) -> Connection:
         connection = open_node(node)
