@@ -51,6 +51,13 @@ def test_a_django_project(kind, request, tmp_path):
         run_tests("5.7", "with_django.py", url, tmp_path)
 
 
+def test_a_url_with_several_hosts_is_shown_without_its_password(tmp_path):
+    url = "rota+redis+cluster://me:secret@127.0.0.1:1,127.0.0.1:2"
+    app = f"import celery, rota.celery; app = celery.Celery(broker={url!r}, backend={url!r})"
+    shown = run(tmp_path, environments.python("5.7"), "-c", f"{app}; print(app.connection().as_uri(), app.backend.as_uri())")
+    assert shown.split() == [url.replace(":secret", ""), url.replace(":secret", "").removeprefix("rota+")]
+
+
 def test_the_guide_moves_an_application_over_and_back(request, tmp_path):
     programs, page = environments.python("5.7").parent, GUIDE.read_text("utf-8")
     with serving(listen="tcp") as redis, fresh_url("postgres", request, tmp_path) as url, Rota(url) as store:

@@ -10,6 +10,7 @@ from kombu.utils.encoding import bytes_to_str, ensure_bytes
 
 from rota import StoreUnavailable
 from rota.celery.values import values_at
+from rota.stores import open_store
 from rota.stores.base.key_values import KeyValues
 
 
@@ -23,6 +24,12 @@ class Backend(KeyValueStoreBackend):  # type: ignore[misc]
 
     def __reduce__(self, args: tuple[Any, ...] = (), kwargs: dict[str, Any] | None = None) -> Any:
         return super().__reduce__(args, {**(kwargs or {}), "url": self.url, "expires": self.expires})
+
+    def as_uri(self, include_password: bool = False) -> str:
+        try:
+            return str(super().as_uri(include_password))
+        except ValueError:  # Celery cannot parse several hosts with ports
+            return open_store(self.url).url
 
     def get(self, key: bytes) -> bytes | None:
         return self.mget([key])[0]

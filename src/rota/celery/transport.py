@@ -12,12 +12,14 @@ from celery import current_app
 from kombu import Producer, serialization
 from kombu.transport import virtual
 from kombu.utils.encoding import ensure_bytes
+from kombu.utils.url import maybe_sanitize_url
 
 from rota import NotSupported, StoreUnavailable, __version__
 from rota.celery.control import NO_CONSUMERS, Control
 from rota.celery.message import Message
 from rota.celery.publisher import publish
-from rota.celery.settings import client, settings_of
+from rota.celery.settings import PREFIX, client, settings_of
+from rota.stores import open_store
 
 log = logging.getLogger("rota")
 
@@ -162,6 +164,16 @@ class Transport(virtual.Transport):  # type: ignore[misc]
     def drain_events(self, connection: Any, timeout: float | None = None) -> None:
         """Deliver a reply to a control command. All are there once it is published, so there is nothing to wait for."""
         super().drain_events(connection, timeout=0)
+
+    def as_uri(self, uri: str | None, include_password: bool = False, mask: str = "**") -> str:
+        if not (uri and self.client.uri_prefix):
+            raise NotImplementedError  # kombu's default applies
+        if include_password:
+            return PREFIX + uri
+        try:
+            return str(maybe_sanitize_url(PREFIX + uri))
+        except ValueError:  # Celery cannot parse several hosts with ports
+            return PREFIX + open_store(uri).url
 
     def driver_version(self) -> str:
         return __version__
