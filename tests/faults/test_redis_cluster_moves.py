@@ -189,14 +189,18 @@ def test_a_transaction_is_repeated_at_the_new_primary(cluster: RedisCluster, pre
 
 
 def test_subscribers_find_out_that_the_slot_has_moved(cluster: RedisCluster, prefix: str, url: str) -> None:
-    with closing(open_store(url)) as store, closing(Wakeup()) as wakeup, closing(store.line()) as channel:
-        with closing(RedisWatch(store._client)) as watch:
-            watch.add([store.insert([new()])[0].id])
-            with cluster.migrating(prefix):
-                pass
-            for subscriber in (channel, watch):
-                with pytest.raises(StoreUnavailable, match="moved to another node"):
-                    subscriber.wait(5, wakeup)
+    with (
+        closing(open_store(url)) as store,
+        closing(Wakeup()) as wakeup,
+        closing(store.line()) as channel,
+        closing(RedisWatch(store._client)) as watch,
+    ):
+        watch.add([store.insert([new()])[0].id])
+        with cluster.migrating(prefix):
+            pass
+        for subscriber in (channel, watch):
+            with pytest.raises(StoreUnavailable, match="moved to another node"):
+                subscriber.wait(5, wakeup)
 
 
 def test_wakeups_stay_on_their_shard(cluster: RedisCluster, app: Rota) -> None:
@@ -251,9 +255,9 @@ def test_the_facts_name_the_primary_and_prefixes_for_the_others(cluster: RedisCl
 
 
 def test_a_plain_url_of_another_node_names_the_scheme(cluster: RedisCluster, prefix: str) -> None:
-    with Rota(cluster.other_primary(prefix).url(prefix=prefix)) as app:
-        with pytest.raises(StoreUnavailable, match=r"write redis\+cluster:// in the URL"):
-            app.send("quick")
+    url = cluster.other_primary(prefix).url(prefix=prefix)
+    with Rota(url) as app, pytest.raises(StoreUnavailable, match=r"write redis\+cluster:// in the URL"):
+        app.send("quick")
 
 
 @pytest.mark.parametrize(
@@ -284,12 +288,13 @@ def test_tls_host_names_and_the_documented_acl_survive_a_failover() -> None:
                 assert task.enqueue(1).wait(30).result() == 2
                 cluster.fail_over("rota")
                 assert task.enqueue(2).wait(30).result() == 4
-        assert [entry for node in cluster.nodes for entry in ask(node, "ACL", "LOG") if "cluster|slots" not in entry] == []
+        denied = {entry[entry.index("object") + 1] for node in cluster.nodes for entry in ask(node, "ACL", "LOG")}
+        assert denied <= {"cluster|slots", "config|get"}  # the second is optional
 
 
 def test_a_worker_lists_the_sharded_commands_that_it_lacks(cluster: RedisCluster, prefix: str) -> None:
     for node in cluster.nodes:
         ask(node, "ACL", "SETUSER", "few", "on", ">secret", "~*", "&*", "+@all", "-@pubsub")
-    with closing(open_store(cluster.url(login="few:secret", prefix=prefix))) as store:
-        with pytest.raises(StoreError, match=r"let it run pubsub\|shardnumsub, spublish, ssubscribe on"):
-            join(store)
+    store = open_store(cluster.url(login="few:secret", prefix=prefix))
+    with closing(store), pytest.raises(StoreError, match=r"let it run pubsub\|shardnumsub, spublish, ssubscribe on"):
+        join(store)

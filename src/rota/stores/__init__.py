@@ -29,6 +29,7 @@ _BUILT_IN = {
     },
 }
 
+_POSTGRES_OPTIONS = frozenset({"listen_url", "notify"})
 _TRIAL_TIMEOUT = 1.0
 """Seconds to wait for a locked SQLite file when the caller may be holding the lock."""
 _EXTRAS = {
@@ -48,6 +49,11 @@ def open_store(url: str, **options: object) -> Store:
     url = normalize_url(url)
     scheme = scheme_of(url)
     opener = _opener(scheme, url)
+    if scheme in _BUILT_IN and _EXTRAS.get(scheme) != "postgres":
+        for name in _POSTGRES_OPTIONS & options.keys():
+            raise ConfigError(
+                f"{name} is an option for Postgres's notifications, which the store {scheme}:// does not use: remove it"
+            )
     if scheme == "sqlite":
         url, in_url = split_sqlite_options(url)
         options = in_url | options
