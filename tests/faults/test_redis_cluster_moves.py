@@ -21,7 +21,7 @@ from rota.model import ClaimRequest, NewJob, State
 from rota.stores import open_store
 from rota.stores.redis.client import MAX_PER_SCRIPT
 from rota.stores.redis.watch import RedisWatch
-from rota.testing.contract.helpers import join
+from rota.testing.contract.helpers import NOW, join
 from support.execution_log import account, starts
 from support.redis_cluster import RedisCluster, ask, clustered
 from support.redis_servers import HOST, RedisServer, serving
@@ -232,7 +232,7 @@ def test_a_job_is_not_delivered_to_a_worker_that_listens_on_another_node(
             listener, name = client.connection_pool.get_connection(), f"{{{prefix}}}:ring:{worker}"
             listener.send_command(subscribe, name)
             listener.read_response()
-            [job] = store.insert([new()])
+            [job] = store.insert([new()], now=NOW)
             ask(primary, publish, name, "nothing came before")
             assert listener.read_response()[2] == b"nothing came before"
         assert store.get([job.id])[0].state is State.QUEUED
@@ -246,6 +246,7 @@ def test_any_node_is_a_seed_and_a_dead_one_is_skipped(cluster: RedisCluster, pre
                 assert len(app.jobs()) == number
 
 
+@pytest.mark.parametrize("prefix", ["rota", "shop", "events", "mail"])
 def test_the_facts_name_the_primary_and_prefixes_for_the_others(cluster: RedisCluster, prefix: str, app: Rota) -> None:
     facts = app.store.vitals().facts
     own = cluster.shard(prefix)[0]
