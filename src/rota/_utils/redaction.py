@@ -7,7 +7,7 @@ from urllib.parse import unquote
 
 _HARMLESS = re.compile(r"(?:[a-z][a-z0-9+.-]*:(?=/))?[\w./\\ ~+-]*", re.IGNORECASE)
 _SCHEME = re.compile(r"[a-z][a-z0-9+.-]*://", re.IGNORECASE)
-_PASSWORD_SETTING = re.compile(r"(?:^|[;&?#,/\s])\w*(?:password|passwd|pwd)\s*=", re.IGNORECASE)
+_PASSWORD_SETTING = re.compile(r"(?:^|[;&?#,/\s])\w*(?:password|passwd|pwd|listen_url)\s*=", re.IGNORECASE)
 
 
 def redact(url: str) -> str:
@@ -25,7 +25,7 @@ def redact(url: str) -> str:
 
 
 def has_password_setting(part: str) -> bool:
-    """Return whether a part of a URL, such as its host or path, contains something like `password=…`.
+    """Return whether a part of a URL, such as its host or path, contains something like `password=…` or a nested URL.
 
     >>> has_password_setting("db:6379,password=secret"), has_password_setting("db:5432/passwords")
     (True, False)

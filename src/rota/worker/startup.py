@@ -13,7 +13,7 @@ from msgspec.structs import replace
 
 from rota._utils.clock import monotonic
 from rota.codec import message_of
-from rota.errors import StoreSealed, StoreUnavailable
+from rota.errors import ConfigError, StoreSealed, StoreUnavailable
 from rota.execution.limit_changes import PermitBackfill, StaleHolds
 from rota.model import UNFINISHED, Filter, WorkerRow
 from rota.stores.base import Store, WorkerChannel
@@ -135,10 +135,10 @@ def _begin_limit_changes(app: App, store: Store) -> Sequence[PermitBackfill | St
 
 
 def _open_channel(store: Store) -> WorkerChannel | None:
-    """Open a channel. Errors other than an unavailable store return `None`; the dispatcher retries and logs them."""
+    """Open a channel. An unexpected error returns `None`; the dispatcher retries and logs it."""
     try:
         return store.line()
-    except StoreUnavailable:
+    except (StoreUnavailable, ConfigError):
         raise
     except Exception:  # noqa: BLE001
         return None

@@ -126,7 +126,7 @@ PARAMS = {
     },
     "claim_skipping": {**HOT_ON_POSTGRES["claim"], "skip": '{"q0":["other"]}'},
     "lock_expired": {"now": None},
-    "pass_on_wakeup": {},
+    "has_wakeup_to_pass": {},
     "links_pending": {},
     "lock_pending_links": {},
 }

@@ -77,12 +77,12 @@ def test_a_job_wakes_one_worker_of_its_queue(store: Store, idle: Idle, monkeypat
         assert chosen is not other
 
 
-@pytest.mark.parametrize("reason", ["older worker", "scheduled job", "batch"])
-def test_all_workers_are_woken(store: Store, idle: Idle, monkeypatch: pytest.MonkeyPatch, reason: str) -> None:
+@pytest.mark.parametrize("reason", ["no channel", "scheduled job"])
+def test_older_workers_wake_all(store: Store, idle: Idle, monkeypatch: pytest.MonkeyPatch, reason: str) -> None:
     monkeypatch.setattr(channel_module, "_STANDBY_SECONDS", NEVER)
-    channels = [idle(), idle(), idle(own_channel=reason != "older worker")]
-    store.insert([new(), new()] if reason == "batch" else [new(delay=SECOND if reason == "scheduled job" else 0)])
-    assert woken(channels, 3) == channels
+    channels = [idle(), idle(), idle(), idle(own_channel=reason != "no channel")]
+    store.insert([new(delay=SECOND if reason == "scheduled job" else 0)])
+    assert woken(channels, 4) == channels
 
 
 def test_jobs_run_although_the_woken_workers_are_frozen_or_dead(url: str, idle: Idle, monkeypatch: pytest.MonkeyPatch) -> None:

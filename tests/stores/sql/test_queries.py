@@ -65,6 +65,8 @@ ONLY_POSTGRES = {
     "newest_finished",
     "oldest_transaction",
     "pass_on_wakeup",
+    "has_wakeup_to_pass",
+    "wake_timekeepers",
     "reset_role",
     "set_idle",
     "sizes",

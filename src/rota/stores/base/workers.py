@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Protocol
+from typing import Protocol, runtime_checkable
 
 from rota._utils.clock import Micros
-from rota.model import HeartbeatResult, Reaped, Report, WorkerRow
+from rota.model import HeartbeatResult, Promoted, Reaped, Report, WorkerRow
 
 
 class WorkerRegistry(Protocol):
@@ -68,4 +68,21 @@ class WorkerRegistry(Protocol):
         A worker calls this after a connection broke during a claim, which may have claimed jobs that the worker never received.
         A job whose cancellation was requested is cancelled instead, and is included in the count.
         """
+        ...
+
+
+@runtime_checkable
+class SelectiveWakeups(Protocol):
+    """An optional optimization for a store on which each woken worker costs queries."""
+
+    def rest_until_needed(self, worker: str, poll: Micros) -> None:
+        """Like `rest(worker, True)`, for a worker that skips no task and calls `promote` at least once per `poll`.
+
+        The store may leave timers to other idle workers. This store's `promote` then reports only jobs that are already due.
+        It also wakes one worker fewer, because this one claims afterwards.
+        """
+        ...
+
+    def promote_for_others(self, limit: int, now: Micros | None = None) -> Promoted:
+        """Like `promote`, but wake a worker for every job: this one will not claim unless it is woken too."""
         ...

@@ -5,7 +5,8 @@ from __future__ import annotations
 import logging
 import math
 import random
-from collections.abc import Sequence
+import zlib
+from collections.abc import Callable, Sequence
 
 from rota._utils.clock import monotonic
 from rota._utils.wakeup import Wakeup
@@ -14,6 +15,7 @@ from rota.stores.postgres.pipeline import STANDBY_SUFFIX, encode_calls
 from rota.stores.postgres.pool import Pool
 from rota.stores.postgres.queries import Queries, Query
 from rota.stores.postgres.ranges import Ranges
+from rota.stores.postgres.session import Session
 
 log = logging.getLogger("rota")
 
@@ -24,14 +26,17 @@ _STANDBY_SECONDS = (0.5, 1.5)
 class PostgresChannel:
     """Runs LISTEN on the connection that claims, so a notification finds both the backend and this thread awake.
 
-    It listens to three channels: one that wakes all workers, one that wakes only this worker, and the standby channel, which
+    It listens to a channel that wakes all workers and one that wakes only this worker. Each has a standby channel, which
     reports that a job woke another worker. That worker may be dead, frozen or busy, so this one claims too, about a second
-    later. That claim covers all jobs until then, so it stops listening to the standby channel meanwhile.
+    later. That claim covers all jobs until then, so it stops listening to the standby channels meanwhile.
 
     Notifications do not pass through a transaction pooler. Behind one, `wait` only sleeps.
+    `verify` checks the new connection before it is used.
     """
 
-    def __init__(self, pool: Pool, queries: Queries, wake_channel: str, ranges: Ranges) -> None:
+    def __init__(
+        self, pool: Pool, queries: Queries, wake_channel: str, ranges: Ranges, verify: Callable[[Session], None] | None = None
+    ) -> None:
         self._ranges = ranges
         self._pool = pool
         self._queries = queries
@@ -39,23 +44,25 @@ class PostgresChannel:
         # Some poolers release the server connection after the first transaction and drop the replies to a second one.
         self.ahead = 1 if self._pipeline.pooled else 2
         self.wakes_one = not self._pipeline.pooled
-        self._standby_channel = queries.channel + STANDBY_SUFFIX
+        self._standby_channels = (queries.channel + STANDBY_SUFFIX, wake_channel + STANDBY_SUFFIX)
         self._standby_until: float | None = None
         if pool.pooler_detected:
             pool.pooler_detected = False  # warn only once
             log.warning(
                 "this worker connects to Postgres at %s through a pooler, so enqueues cannot wake it and jobs wait for the "
-                "next poll: give workers a direct URL, or add pooler=true to the URL to silence this warning, or "
+                "next poll: pass a direct URL as listen_url, or add pooler=true to the URL to silence this warning, or "
                 "pooler=false if the pooler is in session mode",
                 pool.location,
             )
-        if not self._pipeline.pooled:
-            try:
-                with pool.errors:
-                    self._run("listen", queries.channel, wake_channel, self._standby_channel)
-            except BaseException:
-                self.close()
-                raise
+        try:
+            with pool.errors:
+                if verify is not None:
+                    verify(Session(self._pipeline, queries))
+                if not self._pipeline.pooled:
+                    self._run("listen", queries.channel, wake_channel, *self._standby_channels)
+        except BaseException:
+            self.close()
+            raise
 
     def send(self, calls: Sequence[Call], durable: bool) -> None:
         self._ranges.update_for(calls)
@@ -107,14 +114,15 @@ class PostgresChannel:
         elif self._standby_until is None:
             if pipeline.other_notified:
                 self._standby_until = monotonic() + random.uniform(*_STANDBY_SECONDS)  # noqa: S311  # not for security
-                self._run("unlisten", self._standby_channel)
+                self._run("unlisten", *self._standby_channels)
         elif monotonic() >= self._standby_until:
-            self._run("listen", self._standby_channel)
+            self._run("listen", *self._standby_channels)
             self._standby_until = None
             pipeline.notified, pipeline.other_notified = True, False
 
     def _run(self, command: str, *channels: str) -> None:
         """Run LISTEN or UNLISTEN. psycopg's own `execute` would consume the notifications that arrive meanwhile."""
-        statements = {f"{command}_{channel}": f"{command} {channel}" for channel in channels}
+        # Postgres cuts the name of a prepared statement at 63 bytes.
+        statements = {f"{command}_{zlib.crc32(channel.encode()):08x}": f"{command} {channel}" for channel in channels}
         self._pipeline.send_encoded([(name, Query(name, text, qualify=str), []) for name, text in statements.items()])
         self._pipeline.results()

@@ -56,6 +56,11 @@ class Login(Struct, frozen=True):
         params = {} if self.parameters is None else dict(ask(self.parameters, "the database backend"))
         return params if self.password is None else {**params, "password": current_password(self.password)}
 
+    def for_other_url(self) -> Login:
+        """Return the login without the framework's address and credentials, which would override that URL."""
+        parameters = self.parameters
+        return self if parameters is None else Login(self.password, lambda: {"assume_role": parameters().get("assume_role")})
+
 
 class Connection(psycopg.Connection[tuple[Any, ...]]):
     """Applies `deadline` to psycopg's own waits: statements, transactions and COPY."""

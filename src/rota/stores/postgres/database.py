@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Callable, Iterable, Sequence
 from copy import copy as shallow_copy
 from itertools import chain
@@ -11,14 +10,15 @@ from typing import TypeVar
 import psycopg
 
 from rota._utils.clock import Micros
-from rota.errors import SchemaMismatch, StoreError, StoreUnavailable
+from rota._utils.ids import new_id
+from rota.errors import ConfigError, SchemaMismatch, StoreError, StoreUnavailable
 from rota.model import Inserted, Lost, Migration, NewJob, StoreHealth, TransferLock
 from rota.stores.base.dialect import Call, Dialect, Params, Row
 from rota.stores.base.key_values import KeyValues
 from rota.stores.postgres import health
 from rota.stores.postgres.channel import PostgresChannel
 from rota.stores.postgres.copy import can_copy, copy
-from rota.stores.postgres.dialect import PostgresDialect
+from rota.stores.postgres.dialect import PostgresDialect, describe, same_database
 from rota.stores.postgres.indexes import IndexBuilder
 from rota.stores.postgres.key_values import open_key_values
 from rota.stores.postgres.migrate import Migrator, schema_params
@@ -69,10 +69,12 @@ class PostgresDatabase:
     reads_before_locking = False
     kind = "postgres"
 
-    def __init__(self, url: str, queries: Queries, pool: Pool, auto_migrate: bool) -> None:
+    def __init__(self, url: str, queries: Queries, pool: Pool, auto_migrate: bool, listen_pool: Pool | None = None) -> None:
         self.url = url
         self._queries = queries
         self._pool = pool
+        self._listen_pool = listen_pool
+        """Opens the worker channel, if that has a URL of its own."""
         self._auto_migrate = auto_migrate
         self._opened = Once()
         self._lock_timeout: str | None = None
@@ -80,6 +82,7 @@ class PostgresDatabase:
         self.schema_name = queries.schema
         self._wake_channel: str | None = None
         """The notification channel that only this store's worker channels listen to, once one does."""
+        self.idle_channel: str | None = None
         self._ranges = Ranges(self.read)
         self._indexes = IndexBuilder(pool, queries)
 
@@ -92,7 +95,7 @@ class PostgresDatabase:
         self._pool.close()
 
     def clone(self) -> PostgresDatabase:
-        clone = PostgresDatabase(self.url, self._queries, self._pool.clone(), self._auto_migrate)
+        clone = PostgresDatabase(self.url, self._queries, self._pool.clone(), self._auto_migrate, self._listen_pool)
         clone._opened = self._opened.clone()  # the schema has been checked already
         return clone
 
@@ -209,18 +212,25 @@ class PostgresDatabase:
             return self._insert_one(first[0], now)
         return self._insert_few(first, now) if first else []
 
-    def set_idle(self, worker: str, asleep: bool) -> None:
-        calls: list[Call] = [("set_idle", {"worker": worker, "asleep": asleep, "wake_channel": self._wake_channel})]
-        self.send(calls if asleep else [*calls, ("pass_on_wakeup", {"worker": worker})], durable=False)
+    def set_idle(self, worker: str, asleep: bool, poll: Micros | None = None) -> None:
+        record: Call = ("set_idle", {"worker": worker, "asleep": asleep, "wake_channel": self._wake_channel, "poll": poll})
+        self.idle_channel = None if poll is None else self._wake_channel
+        if asleep:
+            self.send([record], durable=False)
+        elif self.send([record, ("has_wakeup_to_pass", {"worker": worker})], durable=False)[1]:
+            # After the commit: otherwise two workers that become busy together could pass their wake-ups to each other.
+            waiting = [queue for (queue,) in self.read("queues", {})]
+            self.send([("pass_on_wakeup", {"worker": worker, "queues": waiting})], durable=False)
 
     def idle_workers(self) -> frozenset[str]:
         return frozenset()
 
     def connect(self) -> Connection:
         self.open()
-        name = self._wake_channel or f"{self._queries.channel}_{os.urandom(8).hex()}"
+        name = self._wake_channel or f"{self._queries.channel}_{new_id().replace('-', '')}"  # sorts by age
         self._ranges.check_soon()
-        channel = PostgresChannel(self._pool, self._queries, name, self._ranges)
+        verify = None if self._listen_pool is None else self._verify_same_database
+        channel = PostgresChannel(self._listen_pool or self._pool, self._queries, name, self._ranges, verify)
         self._wake_channel = name if channel.wakes_one else None
         if self._auto_migrate:
             self._indexes.start()
@@ -235,6 +245,17 @@ class PostgresDatabase:
 
     def check_health(self) -> StoreHealth:
         return health.check(self.read, self._queries)
+
+    def _verify_same_database(self, listener: Session) -> None:
+        """Raise unless a connection to `listen_url` reaches the store's database. During a failover it may not, for a while."""
+        params = {**self._schema_params(), "jobs_table": "rota_jobs"}
+        [found], [home] = listener.run("server_identity", params), self.read("server_identity", params)
+        if not same_database(found, home):
+            error = ConfigError if self._wake_channel is None else StoreUnavailable
+            raise error(
+                f"listen_url leads to {describe(found)}, but the store is in {describe(home)}: pass a direct URL of the "
+                "store's own database, on the primary"
+            )
 
     def _insert_one(self, job: NewJob, now: Micros | None) -> list[Inserted]:
         """Insert in one statement and one round trip. Only a skipped job needs a lookup."""
@@ -283,7 +304,7 @@ class PostgresDatabase:
                     chunk = remaining.chunk()
                     ordered = sorted(chunk, key=key_order)
                     results += restore_order(chunk, ordered, add(session.run, ordered, current_time))
-            session.run("notify", {})
+            session.run("notify_enqueued", {})
             return linker.link(session.run, restore_order(list(jobs), by_key, results) if by_key else results)
 
     def _run_with_retries(self, func: Callable[[Session], T], tries: int = _MAX_TRIES, plan_mode: PlanMode = "custom") -> T:

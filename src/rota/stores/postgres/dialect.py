@@ -81,10 +81,10 @@ class PostgresDialect:
         same_address = self._address is not None and _address_of(known_as) == self._address
         if not (same_address and (self._opened.is_done or (yield from without_jit(self._open_steps())))):
             [identity] = yield from without_jit(self._identity())
-            if self.home is None or not _same_database(identity, self.home):  # the server may have restarted
-                home = self.place if self.home is None else _describe(self.home)
+            if self.home is None or not same_database(identity, self.home):  # the server may have restarted
+                home = self.place if self.home is None else describe(self.home)
                 raise Unverified(
-                    f"the connection leads to {_describe(identity)}, but the store is in {home}: pass a connection to the "
+                    f"the connection leads to {describe(identity)}, but the store is in {home}: pass a connection to the "
                     "store's own database, or make the call without one after your commit"
                 )
         if known_as is not None:
@@ -180,12 +180,12 @@ def _address_of(connection: Any) -> Address | None:
     return None
 
 
-def _same_database(one: Row, other: Row) -> bool:
+def same_database(one: Row, other: Row) -> bool:
     """Return whether the server's start time, the database and the table match. The other columns are for messages."""
     return list(one[:3]) == list(other[:3])
 
 
-def _describe(identity: Row) -> str:
+def describe(identity: Row) -> str:
     database, address, since = identity[3:]
     return f"the database {database} at {address} (started {since})"
 

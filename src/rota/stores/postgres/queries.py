@@ -31,6 +31,7 @@ _TYPES = {
     **dict.fromkeys(("position", "expires", "expires_at", "max_due", "max_bytes", "first_due", "first_expiry"), "bigint"),
     **dict.fromkeys(("count", "records_starts", "at_most_once", "attempted"), "boolean"),
     "listener": "bigint",
+    "poll": "bigint",
     "rowids": "text[]",
     "ids": "uuid[]",
 }
@@ -77,8 +78,9 @@ class Query:
 class Queries:
     """The named queries for one schema, whose name may be any string."""
 
-    def __init__(self, schema: str) -> None:
+    def __init__(self, schema: str, notify: bool = True) -> None:
         self.schema = schema
+        self._notify = notify
         self.quoted = '"{}"'.format(schema.replace('"', '""'))
         self.channel = f"rota_{zlib.crc32(schema.encode()):08x}"
         """The schema's NOTIFY channel, hashed so that it is a short identifier. A collision only causes spurious wake-ups."""
@@ -89,7 +91,7 @@ class Queries:
         query = self._cache.get(name)
         if query is None:
             source = jit.QUERIES.get(name) or queries.load("postgres")[name]
-            text = source.replace(":channel", f"'{self.channel}'")
+            text = source.replace(":channel", f"'{self.channel}'").replace(":notifies", str(self._notify).lower())
             query = self._cache[name] = Query(name, text, self.qualify)
         return query
 

@@ -5,39 +5,26 @@
 -- plans (see `PlanMode` in pool.py); searches, counts and pruning are planned on every execution. If many rows need the clock,
 -- it is read in a subquery, which is evaluated once.
 
--- fragment: any_idle
--- Workers with a lease come first: that index skips the versions of their rows that an old snapshot keeps.
-(
-    (select true from rota_workers
-     where asleep and lease_until > (select (date_part('epoch', statement_timestamp()) * 1000000)::bigint)
-     order by lease_until desc
-     limit 1) is not null
-    or exists (select 1 from rota_workers where asleep)
-)
-
--- fragment: wake_idle
-select pg_notify(:channel, '') where {any_idle}
-
 -- fragment: each_job
 jsonb_array_elements(:jobs) as job
 
 -- name: insert
 -- Insert jobs, skipping those whose id or key is taken, and wake idle workers. Returns how many were added and, if some were
 -- not, the ids of the added ones for `undo_insert`.
-with added as (
+with arrived as (
     {insert_jobs}
     where (select true from rota_history where id = {new.id}) is null
     on conflict do nothing
-    returning id
+    returning id, {arrival_columns}
 )
-select (select count(*) from added),
-       case when (select count(*) from added) < jsonb_array_length(:jobs)
-            then (select json_agg(id)::text from added) end,
-       ({wake_idle})
+select (select count(*) from arrived),
+       case when (select count(*) from arrived) < jsonb_array_length(:jobs)
+            then (select json_agg(id)::text from arrived) end,
+       ({wake_for_arrived} where :notifies)
 
 -- name: insert_alike
 -- Like `insert`, for jobs without a key that differ only in their arguments, which are given by id.
-with added as (
+with arrived as (
     insert into rota_jobs ({plain_columns})
     select job.key::uuid, :task, :queue, job.value, :priority, (select coalesce(:run_at, :now + :delay)),
            (select case when coalesce(:run_at - :now, :delay) > 0 then 'scheduled' else 'queued' end),
@@ -45,35 +32,37 @@ with added as (
     from jsonb_each_text(:jobs) as job
     where (select true from rota_history where id = job.key::uuid) is null
     on conflict do nothing
-    returning id
+    returning id, {arrival_columns}
 )
-select (select count(*) from added),
-       case when (select count(*) from added) < (select count(*) from jsonb_object_keys(:jobs))
-            then (select json_agg(id)::text from added) end,
-       ({wake_idle})
+select (select count(*) from arrived),
+       case when (select count(*) from arrived) < (select count(*) from jsonb_object_keys(:jobs))
+            then (select json_agg(id)::text from arrived) end,
+       ({wake_for_arrived} where :notifies)
 
 -- name: insert_strict
 -- Add jobs that have no key, or fail if any id is taken, so that a batch is all or none in one round trip. The id of a finished
 -- job becomes null, which the table refuses.
-with added as (
+with arrived as (
     insert into rota_jobs ({plain_columns})
     select case when (select true from rota_history where id = {new.id}) is null then {new.id} end, {new.task}, {new.queue},
            {new.args}, {new.priority}, {new_due}, {new_state}, {new.max_attempts}, {new.key_waiting}, :now, {new.context}
     from {each_job}
+    returning {arrival_columns}
 )
-{wake_idle}
+{wake_for_arrived} where :notifies
 
 -- name: insert_alike_strict
 -- The same for the parameters of `insert_alike`.
-with added as (
+with arrived as (
     insert into rota_jobs ({plain_columns})
     select case when (select true from rota_history where id = job.key::uuid) is null then job.key::uuid end,
            :task, :queue, job.value, :priority, (select coalesce(:run_at, :now + :delay)),
            (select case when coalesce(:run_at - :now, :delay) > 0 then 'scheduled' else 'queued' end),
            :max_attempts, :key_waiting, (select :now), :context
     from jsonb_each_text(:jobs) as job
+    returning {arrival_columns}
 )
-{wake_idle}
+{wake_for_arrived} where :notifies
 
 -- name: undo_insert
 -- Delete the jobs that an insert of this transaction reported as added.
@@ -99,42 +88,18 @@ cross join lateral (
 -- because its worker would wait to finish it. The notification is unconditional: a worker that is busy now may skip the job
 -- and be idle by the commit.
 with waiting as (select id from rota_jobs where key = :key and task = :task and worker is null for key share)
-select id, pg_notify(:channel, '')::text from waiting
+select id, case when :notifies then pg_notify(:channel, '')::text else '' end from waiting
 union all
 select id, '' from rota_jobs where key = :key and task = :task and worker is not null
 
 -- name: insert_one
--- Insert a job, unless its id or key is taken. Costs half as much as a batch of one. It wakes a random idle worker of the queue,
--- and puts the others on standby (see `channel.py`). It wakes all idle workers if the job is scheduled, since each keeps its own
--- timer, or if one of them has no channel of its own. Workers whose lease has expired count only if there are no others.
+-- Insert a job, unless its id or key is taken, and wake workers for it. Costs half as much as a batch of one.
 {insert_one}
 returning (
     select count(pg_notify(channel, ''))
-    from (
-        with leased as materialized (
-            select wake_channel, lease_until, queues, excluded
-            from rota_workers
-            where asleep and lease_until > :now
-            order by lease_until
-        )
-        select count(*) as idle, count(wake_channel) as addressable,
-               array_agg(wake_channel) filter (
-                   where lease_until > :now and coalesce(queues::jsonb ? :queue, not (excluded::jsonb ? :queue), true)
-               ) as serving
-        from (
-            select * from leased
-            union all
-            select wake_channel, lease_until, queues, excluded from rota_workers where asleep and not exists (select 1 from leased)
-        ) as either
-    ) as w
-    cross join unnest(
-        case when idle = 0 then null
-             when state = 'scheduled' or addressable < idle then array[:channel]
-             else array[serving[1 + floor(random() * cardinality(serving))::integer],
-                        case when idle > 1 or serving is null then :channel || '_standby' end]
-        end
-    ) as channel
-    where channel is not null
+    from (select queue, (state = 'queued')::integer as jobs, case when state = 'scheduled' then due - :now end as timer_in) as a
+    cross join {channels_to_wake}
+    where :notifies
 )
 
 -- name: copy
@@ -165,24 +130,6 @@ select set_config('idle_in_transaction_session_timeout', :timeout, true)
 -- name: async_commit_idle_timeout
 -- Both `async_commit` and `idle_timeout`.
 select set_config('synchronous_commit', 'off', true), set_config('idle_in_transaction_session_timeout', :timeout, true)
-
--- name: notify
--- Wake idle workers, but only if there are any: a notification takes a lock that all commits of the server share.
-{wake_idle}
-
--- name: set_idle
--- Record whether a worker is idle, and the channel on which it alone can be woken.
-update rota_workers
-set asleep = :asleep, wake_channel = :wake_channel
-where id = :worker and (asleep <> :asleep or wake_channel is distinct from :wake_channel)
-
--- name: pass_on_wakeup
--- Wake the idle workers if jobs wait in the queues of this busy one, which may have been the only one woken for them.
-select pg_notify(:channel, '')
-from rota_workers as w
-where id = :worker
-  and {any_idle}
-  and {worker_has_jobs}
 
 -- fragment: worker_has_jobs
 -- Whether jobs wait in the queues of the worker `w`.
@@ -394,7 +341,7 @@ where id = any(array(
 -- name: promote
 -- Queue the scheduled jobs that are due, earliest first, wake idle workers, and return how many. The lock does not conflict
 -- with that of `lock_holder`.
-with promoted as (
+with arrived as (
     update rota_jobs
     set state = 'queued'
     where id = any(array(
@@ -405,10 +352,9 @@ with promoted as (
         limit :limit
         for no key update skip locked
     ))
-    returning 1
+    returning {arrival_columns}
 )
-select (select count(*) from promoted),
-       (select pg_notify(:channel, '') where exists (select 1 from promoted) and {any_idle})
+select (select count(*) from arrived), ({wake_for_promoted})
 
 -- name: expired_workers
 -- The workers whose lease has expired, locked so that they can neither claim nor renew it during the rescue.

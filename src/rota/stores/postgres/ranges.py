@@ -44,7 +44,7 @@ _MAX_HELD_RANGES = 100
 _CLAIMS = {f"{query}{kind}": query for query in ("claim", "candidates") for kind in ("", "_merged", "_skipping")}
 _READING_HELD = frozenset({"hand_over", "release_held", "first_held_jobs", "update_partitions"})
 _ADAPTED = frozenset(
-    {*_CLAIMS, *_READING_HELD, "queues", "pass_on_wakeup", "next_due", "promote", "lock_expired"}
+    {*_CLAIMS, *_READING_HELD, "queues", "has_wakeup_to_pass", "next_due", "promote", "lock_expired"}
     | {"links_pending", "lock_pending_links"}
 )
 _SURVEYED = ("snapshot", "first_due", "first_expiry", "first_link")

@@ -19,6 +19,7 @@ from rota.model import (
     Inserted,
     Link,
     NewJob,
+    Promoted,
     ScheduleChange,
     ScheduledRun,
     ScheduleKey,
@@ -32,11 +33,12 @@ from rota.stores.postgres.connection import LOGIN, Login
 from rota.stores.postgres.database import PostgresDatabase
 from rota.stores.postgres.pool import Pool
 from rota.stores.postgres.queries import Queries
-from rota.stores.postgres.url import read_url
+from rota.stores.postgres.url import PostgresUrl, read_url
 from rota.stores.shared.batches import Peekable
 from rota.stores.shared.deadline import DEFAULT_TIMEOUT
 from rota.stores.shared.options import flag, integer, seconds, text
 from rota.stores.shared.passwords import Password, check_password
+from rota.stores.shared.url import normalize_url
 from rota.stores.sql.store import SqlStore
 
 T = TypeVar("T")
@@ -59,6 +61,8 @@ def open_postgres(
     *,
     schema: str = "",
     pooler: bool | None = None,
+    listen_url: str | None = None,
+    notify: bool | None = None,
     migrate: bool = True,
     max_size: int = 4,
     connect_timeout: int | None = None,
@@ -73,6 +77,10 @@ def open_postgres(
     - `schema`: the schema of Rota's tables, with any name. It can also be given in the URL. Default: `public`.
     - `pooler`: `True` uses only features that work behind a transaction pooler such as PgBouncer. `False` means that there is
       no pooler, or one in session mode. `None` detects it. In the URL, write `pooler=true` or `pooler=false`.
+    - `listen_url`: a direct URL of the same database, if `url` leads to a transaction pooler. Each worker opens one connection
+      to it, for its notifications, claims and outcomes. It can also be given in the URL, percent-encoded.
+    - `notify`: if `False`, enqueues wake no worker, so their commits do not take the server's notification lock, and jobs wait
+      for the next poll. In the URL, write `notify=false`. Default: `True`.
     - `migrate`: if `False`, missing or outdated tables raise `SchemaMismatch` instead of being migrated.
     - `max_size`: the maximum number of open connections, not counting those of clones and worker channels.
     - `connect_timeout`: in seconds. Default: the value in the URL, service file or environment, or else 5.
@@ -85,24 +93,17 @@ def open_postgres(
     flag("migrate", migrate)
     parsed = read_url(url)
     name = _schema(text("schema", schema) or parsed.options.get("schema") or "public")
-    in_url = parsed.options.get("pooler", "")
-    if in_url and parse_bool(in_url) is None:
-        raise ConfigError(f"pooler={in_url!r} in the URL is neither true nor false")
-    if pooler is None:
-        pooler = parse_bool(in_url)
-    else:
-        flag("pooler", pooler)
-    defaults: dict[str, int | str] = {"connect_timeout": _CONNECT_TIMEOUT, **_KEEPALIVES}
-    if len(parsed.hosts) > 1:
-        defaults["target_session_attrs"] = "read-write"
-    settings: dict[str, object] = {key: value for key, value in defaults.items() if key not in parsed.known}
+    queries = Queries(name, notify=_flag(parsed, "notify", notify) is not False)
     if connect_timeout is not None:
-        settings["connect_timeout"] = min(integer("connect_timeout", connect_timeout, least=1), MAX_TIMEOUT)
-    # Unlike `application_name`, this yields to a name from a service file or the environment.
-    settings["fallback_application_name"] = "rota"
-    settings[LOGIN] = Login(password, _parameters)
-    pool = Pool(parsed, settings, pooler, max_size, seconds("timeout", timeout, least=0.001))
-    return PostgresStore(PostgresDatabase(parsed.redacted, Queries(name), pool, migrate))
+        connect_timeout = min(integer("connect_timeout", connect_timeout, least=1), MAX_TIMEOUT)
+    timeout = seconds("timeout", timeout, least=0.001)
+    login = Login(password, _parameters)
+    pool = Pool(parsed, _settings(parsed, connect_timeout, login), _flag(parsed, "pooler", pooler), max_size, timeout)
+    listen_pool = None
+    if (direct := _listen_url(parsed, listen_url, name)) is not None:
+        settings = _settings(direct, connect_timeout, login.for_other_url())
+        listen_pool = Pool(direct, settings, _flag(direct, "pooler", None), 1, timeout)
+    return PostgresStore(PostgresDatabase(parsed.redacted, queries, pool, migrate, listen_pool))
 
 
 class PostgresStore(SqlStore):
@@ -122,6 +123,20 @@ class PostgresStore(SqlStore):
 
     def twin(self) -> PostgresStore:
         return PostgresStore(self._database.clone())
+
+    def rest_until_needed(self, worker: str, poll: Micros) -> None:
+        self._database.set_idle(worker, True, poll)
+
+    def promote_for_others(self, limit: int, now: Micros | None = None) -> Promoted:
+        return self._promote(limit, now, claimant=None)
+
+    def retire(self, worker: str) -> None:
+        super().retire(worker)
+        self._database.send([("wake_timekeepers", {})], durable=False)
+
+    def leave(self, worker: str, now: Micros | None = None) -> None:
+        super().leave(worker, now)
+        self._database.send([("wake_timekeepers", {})], durable=False)
 
     def insert(self, jobs: Iterable[NewJob], now: Micros | None = None) -> list[Inserted]:
         if not isinstance(jobs, Sequence):
@@ -210,6 +225,48 @@ class PostgresStore(SqlStore):
                 raise
             [[timeout]] = self._database.read("lock_wait_limit", {})
             raise Locked(str(error), timeout) from error.__cause__
+
+
+def _flag(url: PostgresUrl, name: str, given: bool | None) -> bool | None:
+    """Return a boolean option, from its keyword or else from the URL."""
+    in_url = url.options.get(name, "")
+    if in_url and parse_bool(in_url) is None:
+        raise ConfigError(f"{name}={in_url!r} in the URL is neither true nor false")
+    if given is None:
+        return parse_bool(in_url)
+    flag(name, given)
+    return given
+
+
+def _settings(url: PostgresUrl, connect_timeout: int | None, login: Login) -> dict[str, object]:
+    """Return the connection settings that go with a URL."""
+    defaults: dict[str, int | str] = {"connect_timeout": _CONNECT_TIMEOUT, **_KEEPALIVES}
+    if len(url.hosts) > 1:
+        defaults["target_session_attrs"] = "read-write"
+    settings: dict[str, object] = {key: value for key, value in defaults.items() if key not in url.known}
+    if connect_timeout is not None:
+        settings["connect_timeout"] = connect_timeout
+    # Unlike `application_name`, this yields to a name from a service file or the environment.
+    settings["fallback_application_name"] = "rota"
+    settings[LOGIN] = login
+    return settings
+
+
+def _listen_url(url: PostgresUrl, given: object, schema: str) -> PostgresUrl | None:
+    """Parse `listen_url`, from its keyword or else from the URL. No error quotes it."""
+    if given is not None and not isinstance(given, str):
+        raise ConfigError(f"listen_url must be a string, not {type(given).__name__}: pass a direct postgresql:// URL")
+    if not (given := given or url.options.get("listen_url")):
+        return None
+    try:
+        direct = read_url(normalize_url(given))
+    except ConfigError as error:
+        raise ConfigError(f"listen_url is invalid: {error}") from None
+    if direct.options.get("schema", schema) != schema:
+        raise ConfigError(f"listen_url names another schema than the store's, {schema!r}: remove schema from it")
+    if misplaced := sorted(direct.options.keys() & {"notify", "listen_url"}):
+        raise ConfigError(f"listen_url has the option {misplaced[0]}: move it to the store's own URL")
+    return direct
 
 
 def _schema(name: str) -> str:

@@ -23,8 +23,8 @@ from rota.errors import ConfigError
 
 _FLAGS = re.DOTALL | re.IGNORECASE
 _URL = re.compile(r"(?P<scheme>postgres(?:ql)?://)(?:(?P<user>[^:@/]*)(?P<password>:[^@/]*)?@)?(?P<rest>.*)", _FLAGS)
-_ROTA_OPTIONS = ("schema", "pooler")
-_SECRET = frozenset({"password", "sslpassword", "oauth_client_secret", "scram_client_key", "scram_server_key"})
+_ROTA_OPTIONS = ("schema", "pooler", "notify", "listen_url")
+_SECRET = frozenset({"listen_url", "password", "sslpassword", "oauth_client_secret", "scram_client_key", "scram_server_key"})
 _MAX_PORT = 65_535
 _UNKNOWN_PARAMETER = re.compile(
     r'invalid URI query parameter: "\w+"|missing key/value separator "=" in URI query parameter: "\w+"'
@@ -51,7 +51,7 @@ class PostgresUrl(Struct, frozen=True):
     redacted: str
     """The URL without its passwords."""
     options: Mapping[str, str]
-    """Rota's own options, `schema` and `pooler`, if given."""
+    """Rota's own options, if given. `listen_url` may contain a password."""
     known: Mapping[str, str]
     """The connection parameters from the URL, the service file and the environment, without passwords."""
     ambiguous: bool = False
@@ -152,8 +152,8 @@ def _parsed(conninfo: str, quotable: bool) -> dict[str, str]:
 def _raise_unreadable() -> NoReturn:
     """Raise without quoting the URL, because any part of it may belong to a password."""
     raise ConfigError(
-        "the Postgres URL cannot be read: the port must be a number from 1 to 65535, parameters must be libpq's, schema or "
-        "pooler, and in the user name, password and database write @ as %40, / as %2F, : as %3A, & as %26 and % as %25"
+        "the Postgres URL cannot be read: the port must be a number from 1 to 65535, parameters must be libpq's or Rota's, "
+        "and in the user name, password and database write @ as %40, / as %2F, : as %3A, & as %26 and % as %25"
     ) from None
 
 

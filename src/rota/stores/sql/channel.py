@@ -90,7 +90,7 @@ def round_trip_calls(
     else:
         calls += rows.release_permits_calls(completions, now)
     if any(query == "put_back" for query, _ in calls):
-        calls.append(("notify", {}))
+        calls.append(rows.wake_call(completions, now))
     if completions:
         calls.append(("links_pending", {}))
     if request is not None and request.limit > 0 and request.queues and request.ample is None:

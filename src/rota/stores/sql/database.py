@@ -66,6 +66,8 @@ class Database(Protocol):
     """Whether to check for work with a read first, because a write would lock out other processes."""
     scans_dead_rows: bool
     """Whether a claim scans the index entries of deleted jobs for as long as some transaction might still see them."""
+    idle_channel: str | None
+    """The channel of this store's worker, while it is idle and may leave timers to other workers."""
 
     def open(self) -> None: ...
 

@@ -35,5 +35,5 @@ def replace_steps(job: NewJob, calls: int, now: Micros | None, *, callers: bool)
         return str(id)
     if released_by is not None:
         yield "recheck_partitions", {"partitions": as_json([(released_by, released_key)]), "now": now}
-    yield "notify", {}
+    yield "notify_enqueued", {}
     return str(id)

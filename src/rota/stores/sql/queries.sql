@@ -161,8 +161,9 @@ select min(due) from rota_jobs where {is_scheduled} and due < :never
 select min(expires_at) from rota_jobs where {may_expire}
 
 -- name: next_due
--- When the next scheduled job is due, when the next waiting job expires, whether links are to be settled, and the next stored run.
-select ({first_due}), ({first_expiry}), :now, ({any_pending_link}), ({next_stored_run})
+-- When the next scheduled job is due, when the next waiting job expires, whether links are to be settled, the next stored run,
+-- and whether the caller must set a timer for the first two.
+select ({first_due}), ({first_expiry}), :now, ({any_pending_link}), ({next_stored_run}), ({keeps_timers})
 
 -- name: lock_expired
 -- The waiting jobs whose expiry time has come.

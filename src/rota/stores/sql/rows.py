@@ -219,6 +219,16 @@ def completion_calls(worker: str, completions: Sequence[Completion], now: Micros
     return calls
 
 
+def wake_call(completions: Sequence[Completion], now: Micros | None) -> Call:
+    """Return the query that wakes workers for requeued jobs. A released job wakes all, as few may know its task."""
+    if any(isinstance(each.outcome, Released) for each in completions):
+        return "notify", {}
+    return "wake_for_requeued", {
+        "ids": [each.id for each in completions if isinstance(each.outcome, Again | Snoozed)],
+        "now": now,
+    }
+
+
 def insert_permits_call(by_partition: Mapping[tuple[str, str], Mapping[str, int]], *, adopted: bool = False) -> Call:
     """Return the query that stores permits. `by_partition` maps each partition to its jobs' claims, by job id."""
     return "insert_permits", {

@@ -79,7 +79,7 @@ def change_steps(key: ScheduleKey, change: ScheduleChange, now: Micros | None) -
             yield "update_stored_schedule", _columns(revised(after.stored))
         elif after.declared == before.declared:
             return False
-        yield "notify", {}
+        yield "notify_enqueued", {}
         return True
 
 

@@ -38,7 +38,7 @@ def signal_steps(
     if may_lock and any(locked for _, _, locked in (yield "lock_linked", {"ids": [job]})):
         yield "wake", {"ids": [job], "count": False, "now": now}
         yield "count_signal", {"job_id": job, "name": name}
-    yield "notify", {}
+    yield "notify_enqueued", {}
     return True
 
 

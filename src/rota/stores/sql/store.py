@@ -303,19 +303,23 @@ class SqlStore:
         return [PauseRow(*row) for row in sorted(self._database.read("pauses", {}), key=itemgetter(0))]  # in any collation
 
     def promote(self, limit: int, now: Micros | None = None) -> Promoted:
+        return self._promote(limit, now, self._database.idle_channel)
+
+    def _promote(self, limit: int, now: Micros | None, claimant: str | None) -> Promoted:
         count = expired = settled = 0
-        due, expiry, current_time, pending, run = self._database.read("next_due", {"now": now})[0]
+        params = {"now": now, "wake_channel": self._database.idle_channel}
+        due, expiry, current_time, pending, run, keeps_timers = self._database.read("next_due", params)[0]
         if expiry is not None and expiry <= current_time:
             expired = self.cancel_expired(limit, now)
-            due, expiry, current_time, pending, run = self._database.read("next_due", {"now": now})[0]
+            due, expiry, current_time, pending, run, keeps_timers = self._database.read("next_due", params)[0]
         if pending:
             settled, count = settle(self._database, now)
-            due, expiry, current_time, pending, run = self._database.read("next_due", {"now": now})[0]
+            due, expiry, current_time, pending, run, keeps_timers = self._database.read("next_due", params)[0]
         if due is not None and due <= current_time and count < limit:
-            [[[promoted, *_]]] = self._database.send([("promote", {"limit": limit - count, "now": now})])
+            [[[promoted, *_]]] = self._database.send([("promote", {"limit": limit - count, "now": now, "claimant": claimant})])
             count += promoted
-            due, expiry, current_time, pending, run = self._database.read("next_due", {"now": now})[0]
-        waits = [max(0, at - current_time) for at in (due, expiry) if at is not None]
+            due, expiry, current_time, pending, run, keeps_timers = self._database.read("next_due", params)[0]
+        waits = [max(0, at - current_time) for at in (due, expiry) if at is not None and (keeps_timers or at <= current_time)]
         run_in = None if run is None else max(0, run - current_time)
         return Promoted(count, 0 if pending else min(waits, default=None), expired, settled, run_in)
 

@@ -110,7 +110,7 @@ def finish_after(run: Run, worker: str, completions: Sequence[Completion], now: 
     for query, params in calls:
         run(query, params)
     if any(query == "put_back" for query, _ in calls):
-        run("notify", {})
+        run(*rows.wake_call(rolled_back, now))
     return Settled(
         done=done,
         counted=frozenset(completion.id for completion in rolled_back),

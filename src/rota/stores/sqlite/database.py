@@ -74,6 +74,7 @@ class SqliteDatabase:
     """A `Database` whose clones share one engine. All threads use one write connection, as SQLite allows one writer."""
 
     scans_dead_rows = False
+    idle_channel: str | None = None
     reads_before_locking = True
     kind = "sqlite"
 

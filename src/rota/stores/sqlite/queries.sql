@@ -314,6 +314,17 @@ select name from hop where name is not null
 -- No-op: idle workers see every commit.
 select 1
 
+-- name: notify_enqueued
+-- No-op, like `notify`.
+select 1
+
+-- name: wake_for_requeued
+-- No-op, like `notify`.
+select 1
+
+-- fragment: keeps_timers
+true
+
 -- name: worker_exists
 -- Whether a worker is registered.
 select 1 from rota_workers where id = :worker

@@ -256,7 +256,7 @@ class Dispatcher:
             release_jobs(self._slots, self._slots.take_waiting_in(self._poller.queues.paused), "its queue was paused")
             if tasks := self._poller.queues.paused_tasks:
                 release_jobs(self._slots, self._slots.take_waiting_in(frozenset(), tasks), "its task was paused")
-            self._poller.promote()
+            self._poller.promote(share=self._slots.load > 0 and getattr(channel, "wakes_one", False))
             if self.before_sleep is not None:
                 self.before_sleep()
         elif self._poller.promoter.releasing:  # for the other workers

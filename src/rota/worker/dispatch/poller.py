@@ -10,6 +10,7 @@ from rota._utils.clock import SECOND
 from rota.model import AdmissionResult, Claimed, ClaimRequest, Rotation
 from rota.rules.prefetch import MAX_CLAIM_BYTES
 from rota.stores.base import Store
+from rota.stores.base.workers import SelectiveWakeups
 from rota.worker.dispatch.foreign_tasks import ForeignTasks
 from rota.worker.dispatch.promoter import Promoter
 from rota.worker.dispatch.queue_set import REFRESH_INTERVAL, QueueSet
@@ -50,6 +51,9 @@ class Poller:
         self.turns = Turns(store, clock, rotation)
         self._notified = False
         self._asleep_as: str | None = None
+        self._selective = store if isinstance(store, SelectiveWakeups) else None
+        self._skipped_when_idle = False
+        """Whether the worker skipped foreign tasks when it was last marked asleep."""
         self._full_claims = 0
         self._cursor: Mapping[str, Claimed] = {}
         self._rescan_at = 0.0
@@ -85,6 +89,8 @@ class Poller:
             self._expect_jobs()
             self.promoter.promote_within(REFRESH_INTERVAL)
             self.queues.expect_pause()  # the notification may also be for a pause
+        if self._selective is not None and bool(self.foreign.by_queue) != self._skipped_when_idle and self.asleep:
+            self._set_asleep(True)
         if self._limit_opens_at is not None and now >= self._limit_opens_at:
             self._limit_opens_at = None
             self.should_claim = True
@@ -161,9 +167,12 @@ class Poller:
         if self.queues.refresh_if_due():
             self._expect_jobs()
 
-    def promote(self) -> None:
-        """Queue the scheduled jobs that are due, if it is time to."""
-        if self.promoter.promote(self.asleep):
+    def promote(self, share: bool = False) -> None:
+        """Queue the scheduled jobs that are due, if it is time to.
+
+        A worker that is running jobs and can be woken should `share`, or the few that keep the timers would run all such jobs.
+        """
+        if self.promoter.promote(self.asleep, self._selective if share and self.asleep else None):
             self._expect_jobs()
 
     def next_at(self) -> float:
@@ -238,5 +247,10 @@ class Poller:
 
     def _set_asleep(self, asleep: bool) -> None:
         worker = self._registration.id
-        self._store.rest(worker, asleep)
+        skips = bool(self.foreign.by_queue)  # it may then be woken in vain, so other workers must back it up
+        if asleep and self._selective is not None and not skips:
+            self._selective.rest_until_needed(worker, round(self._poll * SECOND))
+        else:
+            self._store.rest(worker, asleep)
+        self._skipped_when_idle = skips
         self._asleep_as = worker if asleep else None

@@ -9,6 +9,7 @@ from rota._utils.clock import SECOND, Micros
 from rota.codec.pending import PENDING_PREFIX
 from rota.model import Claimed
 from rota.stores.base import Store
+from rota.stores.base.workers import SelectiveWakeups
 from rota.worker.dispatch.queue_set import REFRESH_INTERVAL, RETRY_DELAY
 
 log = logging.getLogger("rota")
@@ -44,12 +45,16 @@ class Promoter:
         self.in_chain = not self._was_asked and last_claimed.args.startswith(PENDING_PREFIX)
         self._was_asked = False
 
-    def promote(self, asleep: bool) -> bool:
-        """Call the store if that is due, and return whether it queued any job. Only a worker that is `asleep` is notified."""
+    def promote(self, asleep: bool, share_via: SelectiveWakeups | None = None) -> bool:
+        """Call the store if that is due, and return whether to claim its jobs. Only a worker that is `asleep` is notified.
+
+        With `share_via`, due jobs are left to the workers that the store wakes for them.
+        """
         now = self._clock()
         if now < self.due_at:
             return False
-        promoted = self._store.promote(_BATCH, self._now())
+        promote = self._store.promote if share_via is None else share_via.promote_for_others
+        promoted = promote(_BATCH, self._now())
         self.on_schedule(promoted.schedule_in)
         self.releasing = self.releasing and promoted.more
         if promoted.expired:
@@ -59,4 +64,4 @@ class Promoter:
         wait = self._poll if promoted.next_in is None else max(promoted.next_in / SECOND, shortest)
         # A new job may be due sooner and notifies only idle workers, so a busy worker checks every second.
         self.due_at = now + (0.0 if promoted.count == _BATCH else min(wait, self._poll if asleep else REFRESH_INTERVAL))
-        return promoted.count > 0
+        return promoted.count > 0 and (share_via is None or promoted.settled > 0)

@@ -1,0 +1,137 @@
+-- Postgres's queries for waking idle workers. `PostgresChannel` describes the channels.
+--
+-- A notification takes a lock that all commits of the server share, and every worker that it wakes runs several queries. So new
+-- jobs wake only as many workers as they need, and none while all are busy. `:notifies` is the store's option `notify`.
+-- The function `rota_enqueue` has its own copy of these rules.
+
+-- fragment: leased_idle
+-- The idle workers that have a lease. That index skips the versions of their rows that an old snapshot keeps.
+rota_workers where asleep and lease_until > (select (date_part('epoch', statement_timestamp()) * 1000000)::bigint)
+
+-- fragment: any_idle
+(
+    (select true from {leased_idle} order by lease_until desc limit 1) is not null
+    or exists (select 1 from rota_workers where asleep)
+)
+
+-- fragment: wake_idle
+select pg_notify(:channel, '') where {any_idle}
+
+-- fragment: few
+-- The number of timekeepers, and of workers on standby for a queue. They are the newest idle workers: after a crash and a
+-- restart those are alive, and a stable choice lets one standby claim cover many jobs.
+3
+
+-- fragment: serves_queue
+coalesce(queues::jsonb ? a.queue, not (excluded::jsonb ? a.queue), true)
+
+-- fragment: channels_to_wake
+-- The channels to notify, as `channel`, for a row `a` with a `queue`, its number of newly due `jobs`, and `timer_in`, the time
+-- until a job is due or expires.
+--
+-- Each due job wakes another worker of its queue, from a random one on, and a few go on standby. A timer wakes the timekeepers,
+-- unless their polls will find it in time, with one poll to spare for the commit.
+-- A worker without a `poll` is older or skips tasks: it keeps its own timers, and all workers go on standby. One that has no
+-- channel either listens only to the shared one. One with a `poll` and no channel is behind a pooler and cannot be woken.
+lateral (
+    select count(*) as idle, max(poll) as poll, random() as chance,
+           bool_or(poll is null) as mixed, bool_or(poll is null and wake_channel is null) as unaddressable,
+           array_agg(wake_channel) filter (where wake_channel is not null) as newest,
+           array_agg(wake_channel) filter (where serves) as serving,
+           array_agg(wake_channel || '_standby') filter (where serves) as standby,
+           count(*) filter (where serves)::integer as servers
+    from (
+        select wake_channel, poll,
+               wake_channel is not null and {serves_queue} as serves
+        from (select wake_channel, poll, queues, excluded from {leased_idle} order by lease_until offset 0) as leased
+        order by wake_channel collate "C" desc
+    ) as ordered
+) as w
+cross join unnest(
+    case when idle = 0 then (select array[:channel] from rota_workers where asleep limit 1)
+         when unaddressable or (mixed and a.timer_in is not null) then array[:channel]
+         else (serving || serving)[floor(chance * servers)::integer + 1 : floor(chance * servers)::integer + least(a.jobs, servers)]
+              || case when a.jobs between 1 and servers - 1
+                      then case when mixed then array[:channel || '_standby'] else standby[1 : {few}] end end
+              || case when a.timer_in <= 2 * w.poll then newest[1 : {few}] end
+    end
+) as channel
+
+-- fragment: arrival_columns
+-- What `wake_for_arrived` reads of a job.
+queue, state, due, expires_at
+
+-- fragment: arrivals
+-- The waiting jobs in `arrived`, as rows for `channels_to_wake`.
+select queue, count(*) filter (where state = 'queued') as jobs,
+       min(least(case when state = 'scheduled' then due end, expires_at)) - :now as timer_in
+from arrived
+group by queue
+
+-- fragment: wake_for_arrived
+select count(pg_notify(channel, '')) from ({arrivals}) as a cross join {channels_to_wake}
+
+-- fragment: wake_for_promoted
+-- The same, except for one job in each queue that the idle worker with the channel `claimant`, if any, is about to claim.
+select count(pg_notify(channel, ''))
+from (
+    select queue, timer_in,
+           jobs - (select count(*) from {leased_idle} and wake_channel = :claimant and {serves_queue}) as jobs
+    from ({arrivals}) as a
+    offset 0
+) as a
+cross join {channels_to_wake}
+
+-- fragment: keeps_timers
+-- Whether the idle worker with this channel is a timekeeper. A busy worker passes no channel, and always is.
+select count(*) < {few}
+from (
+    select 1
+    from {leased_idle} and :wake_channel is not null and poll is not null and wake_channel collate "C" > :wake_channel
+    order by lease_until
+    limit {few}
+) as newer
+
+-- name: notify
+-- Wake all idle workers.
+{wake_idle}
+
+-- name: notify_enqueued
+-- The same for the application's enqueues, signals and schedules.
+{wake_idle} and :notifies
+
+-- name: wake_for_requeued
+-- Wake workers for these jobs, which were just requeued or scheduled.
+with arrived as (select {arrival_columns} from rota_jobs where id in :ids and worker is null)
+{wake_for_arrived}
+
+-- name: wake_timekeepers
+-- Make the timekeepers read their timers. Another worker may have become one, because this one stops.
+select count(pg_notify(channel, ''))
+from (select '' as queue, 0 as jobs, 0 as timer_in) as a
+cross join {channels_to_wake}
+
+-- name: set_idle
+-- Record whether a worker is idle, and how it is woken.
+update rota_workers
+set asleep = :asleep, wake_channel = :wake_channel, poll = :poll, notify = :notifies
+where id = :worker and (asleep, wake_channel, poll) is distinct from (:asleep, :wake_channel, :poll)
+
+-- name: has_wakeup_to_pass
+-- Whether jobs wait in the queues of this busy worker, which may have been the only one woken for them, while others are idle.
+select true
+from rota_workers as w
+where id = :worker
+  and {any_idle}
+  and {worker_has_jobs}
+
+-- name: pass_on_wakeup
+-- Wake one worker for each of these queues that this worker serves. It passes the wake-up on in turn once it is busy.
+select count(pg_notify(channel, ''))
+from (
+    select queue, 1 as jobs, null::bigint as timer_in
+    from (select queues, excluded from rota_workers where id = :worker) as busy
+    cross join unnest(:queues) as a (queue)
+    where {serves_queue}
+) as a
+cross join {channels_to_wake}
