@@ -334,6 +334,22 @@ SECTIONS = (
         compared=(Figure("Queued job", "bytes a job", BYTES),),
     ),
     Section(
+        "One task on three primaries",
+        "One task gets 500 jobs a second, one at a time, on a cluster of three primaries with replicas and three workers.\n"
+        "Its jobs go to one store, or by a key to three stores on different primaries.\n"
+        "Each figure is the load of the busiest primary, divided by the jobs of all stores. Commands include those in scripts.",
+        "shards",
+        rota_only=(
+            Figure("CPU time, one store", "shards cpu one", MICROSECONDS),
+            Figure("CPU time, three stores", "shards cpu three", MICROSECONDS),
+            Figure("CPU time, three stores over one", "shards cpu share", RATIO),
+            Figure("Commands, one store", "shards commands one", "{:.1f}"),
+            Figure("Commands, three stores", "shards commands three", "{:.1f}"),
+            Figure("Commands, three stores over one", "shards commands share", RATIO),
+        ),
+        unit="Per job",
+    ),
+    Section(
         "Scaling and overhead",
         "Rota's throughput under different conditions, with one worker and 20,000 jobs unless stated.\n"
         "Rows with the same prefix are measured back to back, so compare those with each other.",

@@ -109,6 +109,8 @@ REDIS = (
     Target("redis", "Time of a chain of 100 vs. Celery", "chain", None, 0.5, "chain", "celery"),
     Target("redis", "Time of a fan-in of 1,000 vs. Celery", "fan-in", None, 0.5, "fan-in", "celery"),
     Target("redis", "Idle worker's time between polls, in seconds", "idle pause", 4.9),
+    bounded("redis", "CPU time of the busiest of three primaries vs. one", "shards cpu share", 0.4),
+    bounded("redis", "Commands of the busiest of three primaries vs. one", "shards commands share", 0.4),
     bounded("redis", "Memory per queued job, in bytes", "bytes a job", 500),
     bounded("redis", "Memory per succeeded job, in bytes", "server bytes", 500),
 )

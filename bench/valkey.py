@@ -13,7 +13,7 @@ import socket
 import subprocess
 import sys
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
@@ -121,7 +121,7 @@ def serving(folder: Path) -> Iterator[RedisPlace]:
         port = int(found.getsockname()[1])
     settings = [word for name, value in (SETTINGS | {"port": str(port)}).items() for word in (f"--{name}", value)]
     with (folder / "log").open("wb") as log:
-        server = subprocess.Popen([*usual(), *settings], cwd=folder, stdout=log, stderr=log)
+        server = subprocess.Popen([*program(usual_version()), *settings], cwd=folder, stdout=log, stderr=log)
     try:
         with redis.Redis(port=port) as client:
             wait_for(client)
@@ -132,12 +132,13 @@ def serving(folder: Path) -> Iterator[RedisPlace]:
         shutil.rmtree(folder)
 
 
-def usual() -> Sequence[str]:
-    """How to run a server as most people have it, else the one that is there."""
+def usual_version() -> str:
+    """A server as most people have it, else the one that is there."""
     try:
-        return program("valkey-8.1")
+        program("valkey-8.1")
     except RuntimeError:
-        return program(NEWEST)
+        return NEWEST
+    return "valkey-8.1"
 
 
 def wait_for(client: redis.Redis) -> None:
