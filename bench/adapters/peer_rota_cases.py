@@ -23,6 +23,11 @@ def empty(argument: int | str) -> None:
     tally.body()
 
 
+def empty_batch(numbers: list[int]) -> None:
+    for _ in numbers:
+        tally.body()
+
+
 def sleep_20_ms(number: int) -> None:
     tally.nap(0.02)
 
@@ -43,6 +48,7 @@ async def await_100_ms(number: int) -> None:
 
 CASES: dict[str, tuple[Callable[..., Any], dict[str, Any]]] = {
     "empty": (empty, {}),
+    "batch": (empty_batch, {"size": 100, "wait": 60}),
     "isolated": (empty, {"isolated": True}),
     **{f"rate {rate}": (empty, {"rate": f"{rate}/s"}) for rate in (20, 100, 1000)},
     "full": (sleep_20_ms, {"concurrency": 8}),
@@ -54,7 +60,7 @@ CASES: dict[str, tuple[Callable[..., Any], dict[str, Any]]] = {
 
 app = Rota(script.url(), keep_succeeded=float(os.environ.get("BENCH_KEEP", "86400")))
 function, options = CASES[os.environ["BENCH_CASE"]]
-task = app.task(**options)(function)
+task = (app.batch if "size" in options else app.task)(**options)(function)
 
 
 def ask() -> None:

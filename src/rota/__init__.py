@@ -46,6 +46,7 @@ from rota.rules.cron import Cron
 from rota.rules.intervals import Every
 from rota.rules.job_logs import LogLine
 from rota.rules.limits import Limit
+from rota.tasks.batch_task import BatchTask
 from rota.tasks.current_job import CurrentJob, current_job
 from rota.tasks.events import Event, EventKind
 from rota.tasks.hooks import EnqueueCall, FailedAttempt
@@ -61,6 +62,7 @@ from rota.tasks.task import BoundTask, Task
 __all__ = [
     "Abandon",
     "ArgumentsError",
+    "BatchTask",
     "Blueprint",
     "BoundTask",
     "ConfigError",

@@ -172,7 +172,13 @@ class _Tracing:
         base = stored if self._parent else trace.set_span_in_context(trace.INVALID_SPAN, stored)
         attributes = self._attributes("process", job)
         attributes.update({"messaging.message.id": job.id, "messaging.rota.attempt": job.attempt})
-        links = [Link(producer)] if producer.is_valid else []
+        producers = [producer]
+        if len(items := job.batch) > 1:
+            attributes["messaging.batch.message_count"] = len(items)
+            producers = [
+                trace.get_current_span(propagate.extract(each.metadata, Context())).get_span_context() for each in items
+            ]
+        links = [Link(each) for each in dict.fromkeys(producers) if each.is_valid]
         return self._tracer.start_span(self._name("process", job), base, SpanKind.CONSUMER, attributes, links, start), base
 
     def _name(self, operation: str, subject: EnqueueCall | CurrentJob) -> str:

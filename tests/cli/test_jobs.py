@@ -163,7 +163,11 @@ def test_the_end_of_an_id_is_enough(shop: Shop, call: Call) -> None:
 
 
 def test_an_unknown_id_is_refused_in_one_line(shop: Shop, call: Call) -> None:
-    for id, said in (("0198c0de-0000-7000-8000-000000000000", "no job"), ("zzzzzz", "no job has an id that ends in"), ("a", "too short")):
+    for id, said in (
+        ("0198c0de-0000-7000-8000-000000000000", "no job"),
+        ("zzzzzz", "no job has an id that ends in"),
+        ("a", "too short"),
+    ):
         result = call.result("jobs", "show", id)
         assert result.exit_code == 1
         assert said in result.stderr

@@ -65,6 +65,11 @@ class Reply:
     latency: float
 
 
+def result_of(spec: Spec, claim: int) -> int:
+    """Return what a job returns under this claim, and no other job or claim does."""
+    return 1000 * spec.number + claim
+
+
 class Promises:
     """Observes one simulation, and collects the broken promises in `broken`."""
 
@@ -199,7 +204,9 @@ class Promises:
         name = f"job {spec.number}"
         if row.state is State.SUCCEEDED:
             last = [run for run in runs if run.returned and run.claim == row.claim]
-            self.require(last and row.result == str(row.claim), f"fence: {name} lacks the result of its last attempt")
+            self.require(
+                last and row.result == str(result_of(spec, row.claim)), f"fence: {name} lacks the result of its last attempt"
+            )
         elif row.state is State.FAILED:
             self.require(spec.once, f"end: {name} failed")
         else:

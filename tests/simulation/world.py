@@ -16,7 +16,7 @@ from rota import Limit, Rota, State, current_job
 from rota.worker import Worker
 from simulation.kernel import Kernel
 from simulation.network import Link, Weather
-from simulation.promises import Bucket, Promises, Spec
+from simulation.promises import Bucket, Promises, Spec, result_of
 
 LEASE = 3.0
 PATIENCE = 60.0
@@ -31,6 +31,7 @@ WORKLOADS: dict[str, tuple[str, ...]] = {
     "rate": ("paced",),
     "tokens": ("metered",),
     "fair": ("plain", "plain", "plain", "fair"),
+    "batches": ("batched", "batched", "few_calls", "plain"),
     "mixed": ("plain", "timed", "ordered", "once", "narrow", "keyed", "paced", "metered", "fair"),
 }
 """The kinds of job in each workload."""
@@ -41,6 +42,8 @@ TASKS: dict[str, dict[str, Any]] = {
     "keyed": {"concurrency": [Limit(3, name="all"), Limit(1, name="each", key=lambda number, **_: str(number % 4))]},
     "wide": {"concurrency": 12},
     "paced": {"rate": "100/s"},
+    "batched": {"size": 8, "wait": 0.3, "by": lambda item: item[0] % 2, "timeout": 2 * LEASE},
+    "few_calls": {"size": 5, "wait": 0.1, "concurrency": 2},
     "metered": {"rate": Limit("300/s", burst=50, cost=lambda cost, **_: cost)},
 }
 
@@ -112,7 +115,8 @@ class World(logging.Handler):
             "sequence": spec.sequence,
             "fair": number % 3 if kind == "fair" else None,
         }
-        id = self.app.tasks[kind].using(**options).enqueue(number=number, seconds=seconds, fails=fails, cost=spec.cost).id
+        task, arguments = self.app.tasks[kind], {"number": number, "seconds": seconds, "fails": fails, "cost": spec.cost}
+        id = task.using(**options).enqueue(**({"items": (number, seconds, fails)} if task.batching else arguments)).id
         self.promises.specs[id] = spec
         return id
 
@@ -170,9 +174,14 @@ class World(logging.Handler):
             assert link is not None
             return self._work(link, seconds, fails)
 
+        def work_on(items: list[tuple[int, float, bool]]) -> list[int | Exception]:
+            assert link is not None
+            return self._work_on(link, items)
+
         for kind in dict.fromkeys(self.kinds):
             retries = {} if kind == "once" else {"max_attempts": 100, "retry": 0.05}
-            app.task(work, name=kind, keep_result=True, **retries, **TASKS.get(kind, {}))
+            options = {"name": kind, "keep_result": True, **retries, **TASKS.get(kind, {})}
+            app.batch(**options)(work_on) if "size" in options else app.task(work, **options)
         return app
 
     def _work(self, link: Link, seconds: float, fails: bool) -> int:
@@ -193,7 +202,29 @@ class World(logging.Handler):
         if fails:
             raise OSError("the job failed")
         run.returned = True
-        return run.claim
+        return result_of(self.promises.specs[job.id], run.claim)
+
+    def _work_on(self, link: Link, items: list[tuple[int, float, bool]]) -> list[int | Exception]:
+        """Run a batch. At their first attempt, an item that `fails` fails alone if its number is odd, and else fails all."""
+        jobs, options = current_job().batch, TASKS[current_job().task]
+        runs = [self.promises.started(link, job.id, job.attempt + job.excused, job.worker) for job in jobs]
+        specs = [self.promises.specs[job.id] for job in jobs]
+        self.promises.require(
+            [spec.number for spec in specs] == [item[0] for item in items], "batch: an item has another's job"
+        )
+        self.promises.require(len(items) <= options["size"], f"batch: a call has {len(items)} items")
+        self.promises.require(len(set(map(options.get("by", type), items))) == 1, "batch: a call mixes groups")
+        self.counts["calls with several items"] += len(items) > 1
+        self.kernel.sleep(max(seconds for _, seconds, _ in items))
+        failing = {number for number, _, fails in items if fails and current_job().attempt == 1}
+        for run in runs:
+            run.abandoned = link in self._stopped
+            self.promises.ended(run)
+        if any(number % 2 == 0 for number in failing):
+            raise OSError("the call failed")
+        for run, spec in zip(runs, specs, strict=True):
+            run.returned = spec.number not in failing
+        return [result_of(spec, run.claim) if run.returned else OSError() for run, spec in zip(runs, specs, strict=True)]
 
 
 def chaos(world: World) -> None:

@@ -56,8 +56,14 @@ UNDER_LIMITS: Mapping[str, Mapping[str, object]] = {
 }
 """The same of claims under limits, and of what gives back what they took."""
 
+GROUP: Mapping[str, object] = {"key": "a" * 32, "many": 100, "wait": 5, "now": None}
+ITEMS: Mapping[str, object] = {"worker": "w", "queue": "q1", "names": ["q1"], "number": 0, "until": 9, "limit": 99}
+
 HOT: Mapping[str, Mapping[str, object]] = {
     **UNDER_LIMITS,
+    "claim_items": {**BOUNDS, **GROUP, **ITEMS},
+    "start_full_batch": {**GROUP, "job_id": None},
+    "stop_leading": {"worker": "w", "ids": IDS},
     "insert": {"jobs": f'[["{IDS[0]}","t","q","[]",0,null,0,5,"k",false]]', "now": None},
     "insert_alike": insert_call([NewJob(id, "t", "q", "[]") for id in IDS], None)[1],
     "claim": {**BOUNDS, "worker": "w", "rowids": [1, 2], "now": None},

@@ -198,3 +198,19 @@ async def workflows() -> None:
     assert_type(await job.astep("build", build, 7), bytes)
     assert_type(job.gather("notes", plain.using(after=[job, job.id]), [(1,)]), list[str])
     assert_type(await job.agather("reports", build, [(7,)]), list[bytes])
+
+
+@app.batch(size=100, wait=2, by=lambda text: text[:1], rate="10/s", keep_result=True)
+def measure(texts: list[str]) -> list[int | Exception]:
+    return [len(text) for text in texts]
+
+
+@app.batch(size=100, wait="1m")
+async def insert(numbers: list[int]) -> None: ...
+
+
+def batches() -> None:
+    assert_type(measure.enqueue("a").result(), int)
+    assert_type(measure.using(delay=5).enqueue("a"), Job[int])
+    assert_type(insert.enqueue(1), Job[None])
+    measure(["a", "b"])

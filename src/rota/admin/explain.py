@@ -14,6 +14,7 @@ from rota.admin.stalls import stalled_workers
 from rota.admin.waits import wait_of
 from rota.errors import ArgumentsError
 from rota.model import Count, Filter, JobRow, PauseRow, State, WorkerRow
+from rota.model.batches import group_in
 from rota.rules.explain import Explanation, explain
 from rota.rules.hangs import TaskTraits
 from rota.rules.limit_status import LimitStatus
@@ -51,7 +52,16 @@ def explanation(
     needs_slot = job.state is State.QUEUED and not (lock or pause or locked or stalls or partition)
     load = _occupancy(store, job, workers, pauses, current) if needs_slot else None
     wait, task = wait_of(store, job, current), (tasks or {}).get(job.task)
-    return explain(job, current, workers, partition, holders, ahead, pause, lock, locked, wait, stalls, load, task)
+    items = _waiting_items(store, job, current)
+    return explain(job, current, workers, partition, holders, ahead, pause, lock, locked, wait, stalls, load, task, items)
+
+
+def _waiting_items(store: Store, job: JobRow, now: Micros) -> int | None:
+    """Return how many items wait for the job's batch, if that is all that the job waits for."""
+    group = group_in(job.context)
+    if group is None or job.state is not State.SCHEDULED or job.claim or not now < job.due <= now + group.wait:
+        return None
+    return extended(store).count_items(group, now)
 
 
 def _occupancy(

@@ -65,6 +65,7 @@ from rota.stores.base import Store
 from rota.stores.lazy import LazyStore
 from rota.stores.transactions import check_known
 from rota.stores.transactions.scope import ConnectionScope
+from rota.tasks.batch_task import BatchDecorator, BatchOptions, BatchTask, batch_decorator, is_item_function
 from rota.tasks.decorators import is_coroutine_function
 from rota.tasks.events import Event
 from rota.tasks.fairness import FairKey
@@ -268,7 +269,7 @@ class Rota:
             is_coroutine, soft_limit = is_coroutine_function(function), None
             if soft_timeout is not None:
                 soft_limit = check_soft_timeout(soft_timeout, time_limit, isolated=isolated, is_coroutine=is_coroutine)
-            task: Task[..., Any, Any] = Task(
+            task: Task[..., Any, Any] = (BatchTask if is_item_function(function) else Task)(
                 self._client,
                 function,
                 task_name,
@@ -289,6 +290,39 @@ class Rota:
             return task
 
         return declare if function is None else declare(function)
+
+    def batch(
+        self,
+        *,
+        size: int,
+        wait: float | timedelta | str,
+        by: Callable[[Any], object] | None = None,
+        **options: Unpack[BatchOptions],
+    ) -> BatchDecorator:
+        """Declare a function that takes a list of items. Each `enqueue` adds one item as a job of its own.
+
+        - `size`: the most items in a call. A call starts when this many wait.
+        - `wait`: how long the oldest item waits for others, in seconds.
+        - `by`: a function of an item. Only items for which it returns the same value share a call.
+
+        The function returns `None`, or a list with a result or an exception for each item, in their order. If it raises, the
+        items are retried in smaller batches, and at their last attempt alone.
+
+        The other options are those of `task`, except `at_most_once` and `strict_steps`. Limits count calls. The functions of
+        `fair` and of a `Limit` take one item. Raises `ConfigError` for an invalid option.
+
+        >>> app = Rota("memory://")
+        >>> @app.batch(size=2, wait=5, keep_result=True)
+        ... def double(numbers: list[int]) -> list[int]:
+        ...     return [2 * number for number in numbers]
+        >>> jobs = [double.enqueue(1), double.enqueue(2)]
+        >>> _ = app.drain()
+        >>> [job.refresh().result() for job in jobs]
+        [2, 4]
+        >>> app.close()
+        """
+        decorator: BatchDecorator = batch_decorator(self.task, size, wait, by, options)
+        return decorator
 
     def named(self, name: str) -> NamedTask:
         """Refer to a task by name, in a process that does not have its code. The result supports `using` and `enqueue`.

@@ -42,6 +42,7 @@ class Blueprint(Includable):
     def __init__(self) -> None:
         self._collector = collector = _Collector(self)
         self.task = collector.task
+        self.batch = collector.batch
         self.on_enqueue = collector.on_enqueue
         self.on_start = collector.on_start
         self.around = collector.around

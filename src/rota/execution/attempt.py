@@ -7,6 +7,7 @@ import math
 import random
 import sys
 import threading
+from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from contextvars import copy_context
@@ -24,6 +25,7 @@ from rota.codec import failure_of
 from rota.codec.json_values import check_size
 from rota.codec.pending import PENDING_PREFIX
 from rota.codec.remote_errors import RemoteError, rebuild_error
+from rota.codec.values import describe_type
 from rota.errors import ConfigError, LeaseLost, StoreUnavailable
 from rota.execution.awaitables import check_awaited
 from rota.execution.before_hooks import acall_wrapped, call_wrapped
@@ -34,6 +36,7 @@ from rota.execution.steps import Steps
 from rota.model import SUCCEEDED, Again, Cancelled, Claimed, Completion, Failed, Failure, Link, Outcome, Permits, Succeeded
 from rota.model.control import Abandon, Halt, Retry, Snooze, Suspend, find_job_control
 from rota.model.jobs import EXPIRED
+from rota.rules.batches import shared_outcome
 from rota.rules.limit_sizes import Rate
 from rota.rules.options import timeout_in
 from rota.rules.outcomes import End, Interrupted, Raised, Stopped, decide
@@ -100,6 +103,7 @@ class Attempt:
         "_lock",
         "_phase_before",
         "_steps",
+        "batch",
         "cancel",
         "caught",
         "deadline",
@@ -117,6 +121,7 @@ class Attempt:
         "remote_error",
         "reservation",
         "result",
+        "shares_outcome",
         "spent",
         "stack",
         "start_by",
@@ -195,6 +200,10 @@ class Attempt:
         self.flow: object = None
         """The asyncio task or thread that calls the task function."""
         self._steps: Steps | None = None
+        self.batch: BatchCall | None = None
+        """The call that it leads, if its task is a batch."""
+        self.shares_outcome = False
+        """Whether it ended with the outcome of another item's call. Only that item's log line has the traceback."""
         self.wrapped = False
         """Whether `around` hooks were called for this attempt and, in an isolated process, ran to their end."""
 
@@ -217,6 +226,42 @@ class Attempt:
         return self.phase is _RUNNING
 
     @property
+    def has_expired(self) -> bool:
+        """Whether it is too late to start the job."""
+        return self.start_by is not None and monotonic() >= self.start_by
+
+    @property
+    def others(self) -> Sequence[Attempt]:
+        """The other items of its batch."""
+        return () if self.batch is None else self.batch.others
+
+    def job_as_of_now(self) -> Claimed:
+        """Return the job with the time that it has left to start, for another attempt object."""
+        return (
+            self.job if self.start_by is None else replace(self.job, expires_in=round((self.start_by - monotonic()) * SECOND))
+        )
+
+    def lead(self, call: BatchCall) -> None:
+        self.batch = call
+
+    def end_batch(self, outcome: Outcome) -> list[tuple[Attempt, Outcome]]:
+        """Detach the other items of its batch, and return them with their outcomes. `outcome` is this attempt's."""
+        call, self.batch = self.batch, None
+        if call is None:
+            return []
+        if call.costs and self.may_have_run:
+            self.spent = {**call.costs, **(self.spent or {})}
+        shared, ended = shared_outcome(outcome), []
+        for item in call.others:
+            own = call.outcomes.get(item.job.id)
+            if own is None:
+                item.raised, item.remote_error, item.shares_outcome = self.raised, self.remote_error, True
+            item.started, item.started_at, item.ended, item.wrapped = self.started, self.started_at, self.ended, self.wrapped
+            item.phase = self.phase
+            ended.append((item, own or shared))
+        return ended
+
+    @property
     def took(self) -> Micros:
         """How long the task function has run so far, or ran in total."""
         return 0 if self.started is None else ((self.ended or monotonic_ns()) - self.started) // 1000
@@ -232,7 +277,7 @@ class Attempt:
 
     def log_outcome(self, event: Event, outcome: Outcome) -> None:
         """Log the event of this attempt's recorded outcome, with the exception if it failed."""
-        if not isinstance(outcome, Failed | Again):
+        if not isinstance(outcome, Failed | Again) or self.shares_outcome:
             log_event([event])
             return
         error = self.exception_for(outcome.failure) if self.remote_error is None else rebuild_error(self.remote_error)
@@ -386,6 +431,8 @@ class Attempt:
                 self.count_as_first()
             case "waited_at":
                 self.note_wait()
+            case "items" if self.batch is not None:
+                self.batch.outcomes.update(value)
             case "wrapped":
                 self.wrapped = True
             case "raised":
@@ -399,6 +446,7 @@ class Attempt:
 
     def steps(self) -> Steps:
         """Return the job's steps, which are read from the store on first use."""
+        self._check_not_batch("steps, signals and streams")
         with _attempts_lock:
             if self._steps is None:
                 self._steps = Steps(self)
@@ -409,7 +457,11 @@ class Attempt:
         """Whether the task has used steps, or an earlier run may have saved some. A process opens no store to find out."""
         if self._steps is not None or self.job.claim == 1:
             return self._steps is not None
-        return self.task.strict_steps or self.task.client.app.lazy_store.is_open
+        return self.task.batching is None and (self.task.strict_steps or self.task.client.app.lazy_store.is_open)
+
+    def _check_not_batch(self, feature: str) -> None:
+        if self.task.batching is not None:
+            raise Abandon(f"{self.task.name} is a batch, which cannot use {feature}: enqueue a job of another task for that")
 
     def link_store(self) -> WorkflowStore:
         return self.task.client.link_store()
@@ -465,6 +517,7 @@ class Attempt:
         `finishing`, so at least one of the two sees the other. `stop_clock` cannot take the lock: a task's fork calls it too,
         and may have copied the lock while it was held.
         """
+        self._check_not_batch("finish_within")
         self.check_not_halted()
         if self._steps is not None or (self.task.strict_steps and self.may_have_steps):
             self.steps().check_nothing_skipped()
@@ -484,6 +537,61 @@ class Attempt:
         return Completion(self.job.id, self.job.claim, success, self.took, places=self.permits), self.progress, items
 
 
+class BatchCall:
+    """The items of one call of a batch task. `first` has the slot, the permits and the clock, and stands for the call."""
+
+    def __init__(self, first: Attempt, others: Sequence[Attempt] = ()) -> None:
+        self.first = first
+        self.others = list(others)
+        self.outcomes: dict[str, Outcome] = {}
+        """By job id, the outcomes that other items have of their own. The rest share that of the call."""
+        self.costs: Counter[str] = Counter()
+        """What all items cost together, by limit name."""
+        self.passed: list[Attempt] = []
+        """The items in the function's list, in the order in which they were enqueued."""
+
+    def arguments(self, own: object) -> list[object]:
+        """Return the function's list, given the first job's item. An item that cannot be decoded fails alone."""
+        values = {self.first: own}
+        for item in self.others:
+            try:
+                if item.job.id not in self.outcomes:
+                    [values[item]] = item.task.signature.decode(item.job.args)[1].values()
+            except BaseException as error:  # noqa: BLE001  # a type's own code may raise anything
+                self.outcomes[item.job.id] = conclude(item, Raised(error, failure_of(error)))
+        self.passed = sorted(values, key=lambda item: item.job.id)
+        return [values[item] for item in self.passed]
+
+    def check(self, value: object) -> None:
+        """Raise `Abandon` unless the function returned `None` or one value for each item. A retry would only hide that."""
+        if value is None or (isinstance(value, list | tuple) and len(value) == len(self.passed)):
+            return
+        found = f"{len(value)} values" if isinstance(value, list | tuple) else describe_type(value)
+        raise Abandon(
+            f"{self.first.task.name} got {len(self.passed)} items and returned {found}: return None, or a list with a result "
+            "or an exception for each item"
+        )
+
+    def settle(self, value: Any) -> Outcome:
+        """Give each item the outcome for its part of the returned value, and return that of the first job."""
+        dice = random.random()  # noqa: S311  # the same jitter, so that retried items are due together
+        outcomes = {}
+        for item, own in zip(self.passed, [None] * len(self.passed) if value is None else value, strict=True):
+            try:
+                check_awaited(item.task, own)
+                error = own() if isinstance(own, type) and issubclass(own, BaseException) else own
+            except Exception as raised:  # noqa: BLE001
+                error = raised
+            if isinstance(error, BaseException):
+                error = find_job_control(error) or error
+                outcomes[item.job.id] = conclude(item, Raised(error, failure_of(error)), dice)
+            else:
+                outcomes[item.job.id] = _with_result(item, own) if item.task.keep_result else SUCCEEDED
+        self.outcomes.update(outcomes)
+        self.first.stop_clock()
+        return outcomes[self.first.job.id]
+
+
 def perform(attempt: Attempt) -> Outcome:
     """Run a synchronous task function to completion in this thread. Never raises, whatever the task does."""
     if not attempt.may_run():
@@ -496,11 +604,13 @@ def perform(attempt: Attempt) -> Outcome:
         if (text := attempt.job.args).startswith(PENDING_PREFIX):
             text = filled_arguments(attempt.task.client, attempt.job)
         args, kwargs = attempt.task.signature.decode_to_run(text)
+        if attempt.task.batching is not None:
+            batch, args, kwargs = _batch_call(attempt, kwargs)
         value = copy_context().run(_call, attempt, args, kwargs)
         _check_returned(attempt, value)
     except BaseException as error:  # noqa: BLE001  # a task's SystemExit is an ordinary failure and must not stop the worker
         return _failed(attempt, error)
-    return _succeeded(attempt, value)
+    return _succeeded(attempt, value) if attempt.task.batching is None else _settled(batch, value)
 
 
 async def aperform(attempt: Attempt) -> Outcome:
@@ -515,6 +625,8 @@ async def aperform(attempt: Attempt) -> Outcome:
         if (text := attempt.job.args).startswith(PENDING_PREFIX):
             text = await in_new_thread(lambda: filled_arguments(attempt.task.client, attempt.job))
         args, kwargs = attempt.task.signature.decode_to_run(text)
+        if attempt.task.batching is not None:
+            batch, args, kwargs = _batch_call(attempt, kwargs)
         job = CurrentJob(attempt.job, attempt)
         enter(job)
         attempt.flow = current_flow()
@@ -538,7 +650,22 @@ async def aperform(attempt: Attempt) -> Outcome:
         _check_returned(attempt, value)
     except BaseException as error:  # noqa: BLE001  # as above; a cancellation arrives here too
         return _failed(attempt, error)
-    return _succeeded(attempt, value)
+    return _succeeded(attempt, value) if attempt.task.batching is None else _settled(batch, value)
+
+
+def _batch_call(attempt: Attempt, kwargs: dict[str, Any]) -> tuple[BatchCall, tuple[Any, ...], dict[str, Any]]:
+    """Return the attempt's call and its arguments. `kwargs` has the attempt's own item."""
+    if (call := attempt.batch) is None:
+        call = attempt.batch = BatchCall(attempt)
+    return call, (call.arguments(*kwargs.values()),), {}
+
+
+def _settled(call: BatchCall, value: object) -> Outcome:
+    try:
+        call.check(value)  # an attempt that was abandoned has lost its call, and has not checked
+        return call.settle(value)
+    except BaseException as error:  # noqa: BLE001  # a returned exception's own code may raise anything
+        return _failed(call.first, error)
 
 
 def _failed(attempt: Attempt, error: BaseException) -> Outcome:
@@ -615,6 +742,8 @@ def _check_returned(attempt: Attempt, value: object) -> None:
     """Raise if the task function returned without doing all its work."""
     check_awaited(attempt.task, value)
     attempt.check_not_halted()
+    if (call := attempt.batch) is not None:
+        call.check(value)
 
 
 def _succeeded(attempt: Attempt, value: object) -> Succeeded:
@@ -650,7 +779,7 @@ def fail_before_start(attempt: Attempt, error: Exception) -> Outcome:
     return conclude(attempt, Raised(error, failure_of(error)))
 
 
-def conclude(attempt: Attempt, end: End) -> Outcome:
+def conclude(attempt: Attempt, end: End, dice: float | None = None) -> Outcome:
     """Apply the task's retry policy to the end of an attempt, and return the outcome."""
     attempt.stop_clock()
     if attempt.raised is None and isinstance(end, Raised):
@@ -658,7 +787,8 @@ def conclude(attempt: Attempt, end: End) -> Outcome:
     try:
         if attempt._steps is not None:
             attempt._steps.close()
-        return decide(end, attempt.job, attempt.task.policy, random.random(), attempt.task.limits)  # noqa: S311  # for jitter, not for secrets
+        dice = random.random() if dice is None else dice  # noqa: S311  # for jitter, not for secrets
+        return decide(end, attempt.job, attempt.task.policy, dice, attempt.task.limits)
     except BaseException as error:  # a user's retry function may even raise SystemExit
         log.exception("the retry policy of %s failed, so job %s fails", attempt.task.name, attempt.job.id)
         return Failed(failure_of(error))

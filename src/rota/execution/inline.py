@@ -19,6 +19,7 @@ from rota._utils.version import __version__
 from rota.execution import starts
 from rota.execution.after_hooks import AfterHooks, RestoreContext
 from rota.execution.attempt import Attempt, fail_before_start, perform
+from rota.execution.batches import Collector
 from rota.execution.coroutines import perform_on_loop
 from rota.execution.history import FLUSH_INTERVAL, HistoryRecorder
 from rota.execution.hook_relay import HookRelay
@@ -117,12 +118,12 @@ def run_one(config: InlineConfig) -> Event | None:
         _recording(config) as history,
         AfterHooks(config.hooks, config.restore) as after,
     ):
-        return _run_next(config, worker, after, history)
+        return next(iter(_run_next(config, worker, after, history)), None)
 
 
 def drain(config: InlineConfig) -> list[Event]:
     """Run due jobs one at a time until none is left, including the jobs that they enqueue."""
-    events = []
+    events: list[Event] = []
     with (
         ConnectionScope.none(),
         config.runtime.inline(),
@@ -131,8 +132,8 @@ def drain(config: InlineConfig) -> list[Event]:
         AfterHooks(config.hooks, config.restore) as after,
     ):
         flush_at = monotonic() + FLUSH_INTERVAL
-        while not caller_left() and (event := _run_next(config, worker, after, history)) is not None:
-            events.append(event)
+        while not caller_left() and (latest := _run_next(config, worker, after, history)):
+            events += latest
             config.store.beat(worker, [], config.clocks.now())
             if history is not None and monotonic() >= flush_at:
                 history.flush()
@@ -176,15 +177,34 @@ def _registered_worker(config: InlineConfig) -> Iterator[str]:
         config.store.leave(worker.id, config.clocks.due())
 
 
-def _run_next(config: InlineConfig, worker: str, after: AfterHooks, history: HistoryRecorder | None) -> Event | None:
-    store, clocks = config.store, config.clocks
+def _run_next(config: InlineConfig, worker: str, after: AfterHooks, history: HistoryRecorder | None) -> list[Event]:
+    """Run the first due job, with the other items of its batch, and return their events."""
     _rescue_orphans(config, worker, after, history)
     _promote(config)
     claim = _claim_next(config, worker)
     if claim is None:
-        return None
+        return []
     job, permits = claim
-    attempt, outcome = _run_job(config, worker, job)
+    rejected: list[tuple[Attempt, Outcome]] = []
+    attempt, outcome = _run_job(config, worker, job, rejected)
+    others = [*attempt.end_batch(outcome), *rejected]
+    events = [_record(config, attempt, outcome, permits, after, history)]
+    events += [_record(config, item, own, (), after, history) for item, own in others]
+    if outcome is INTERRUPTED:
+        raise KeyboardInterrupt
+    return events
+
+
+def _record(
+    config: InlineConfig,
+    attempt: Attempt,
+    outcome: Outcome,
+    permits: Permits,
+    after: AfterHooks,
+    history: HistoryRecorder | None,
+) -> Event:
+    """Store an attempt's outcome, and report it to the log and the hooks."""
+    store, clocks, job, worker = config.store, config.clocks, attempt.job, attempt.worker
     cooldowns, cooldown = ((), 0) if config.limits is None else config.limits.cooldowns(job, outcome)
     final = starts.final_outcome(attempt, outcome)
     charges = config.limits.charges(job, attempt.spent) if config.limits is not None and attempt.spent else ()
@@ -203,9 +223,7 @@ def _run_next(config: InlineConfig, worker: str, after: AfterHooks, history: His
         history.ended([(attempt, end.outcome)], [end], [job.id])
     event = ended(job, end)
     attempt.log_outcome(event, end.outcome)
-    if outcome is INTERRUPTED:
-        raise KeyboardInterrupt
-    if recorded:
+    if recorded and outcome is not INTERRUPTED:
         after.ended(attempt, end.outcome)
     attempt.free_error()
     return event
@@ -234,7 +252,10 @@ def _reconcile_completion(config: InlineConfig, worker: str, attempt: Attempt, e
     return replace(end, outcome=Succeeded(attempt.result)), True
 
 
-def _run_job(config: InlineConfig, worker: str, job: Claimed) -> tuple[Attempt, Outcome]:
+def _run_job(
+    config: InlineConfig, worker: str, job: Claimed, rejected: list[tuple[Attempt, Outcome]]
+) -> tuple[Attempt, Outcome]:
+    """Run a job. The items that are claimed for its batch and are not part of the call are added to `rejected`."""
     task = config.tasks.get(job.task)
     if task is None:
         reason = unknown_task_reason(job.task, config.tasks, config.unknown_task_remedy)
@@ -244,9 +265,14 @@ def _run_job(config: InlineConfig, worker: str, job: Claimed) -> tuple[Attempt, 
     key_error = None if config.limits is None else config.limits.key_errors.pop(job.id, None)
     if key_error is not None:
         return attempt, fail_before_start(attempt, key_error)
-    if starts.needs_record(attempt) and implements(config.store, "record_starts"):
-        [result] = extended(config.store).record_starts(worker, [starts.start_of(attempt)])
-        if (refusal := starts.accept(attempt, result)) is not None:
+    if task.batching is not None:
+        collector = Collector(attempt)
+        collector.claim(config.store, config.clocks.due())
+        attempt.lead(collector.call)
+        rejected += collector.rejected
+    if (sent := starts.unrecorded(attempt)) and implements(config.store, "record_starts"):
+        results = extended(config.store).record_starts(worker, [starts.start_of(each) for each in sent])
+        if (refusal := starts.accept_all(attempt, dict(zip(sent, results, strict=True)))) is not None:
             return attempt, refusal
     if not task.isolated:  # an isolated task is timed from when its process starts it
         attempt.start_clock(timed=False)

@@ -18,8 +18,6 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
-from msgspec.structs import replace
-
 from rota._utils.clock import SECOND, monotonic
 from rota._utils.memory import resident
 from rota._utils.wakeup import ready
@@ -30,7 +28,7 @@ from rota.execution.isolated_main import STOP, JobRequest, Setting, serve
 from rota.execution.log_relay import LogSettings, RecordData, log_forwarded
 from rota.execution.process_tree import kill_tree
 from rota.execution.task_loader import TaskSource, source_of
-from rota.model import Cancelled, Claimed, Outcome, Released, Succeeded
+from rota.model import Cancelled, Outcome, Released, Succeeded
 from rota.model.jobs import EXPIRED
 from rota.model.starts import INTERRUPTED_PREFIX
 from rota.rules.outcomes import End, Raised, Stopped
@@ -253,7 +251,8 @@ class Child:
         while (end := _reason_to_kill(attempt, start_deadline)) is None:
             if self._check_ready():
                 setting = (source_of(attempt.task), attempt.worker, LogSettings.current(), attempt.task.log_mode)
-                request: JobRequest = (_as_of_now(attempt), None if setting == self._setting else setting)
+                others = [each.job for each in attempt.others if attempt.batch and each.job.id not in attempt.batch.outcomes]
+                request: JobRequest = (attempt.job_as_of_now(), None if setting == self._setting else setting, others)
                 self._ready = False
                 self._jobs += 1
                 self._pipe.send(request)
@@ -376,13 +375,6 @@ def _reason_to_kill(attempt: Attempt, start_deadline: float) -> End | None:
     if attempt.deadline is not None and now >= attempt.deadline:
         return timed_out(attempt)
     return None
-
-
-def _as_of_now(attempt: Attempt) -> Claimed:
-    """Return the job with the time that it has left to start, which the process checks again."""
-    if attempt.start_by is None:
-        return attempt.job
-    return replace(attempt.job, expires_in=round((attempt.start_by - monotonic()) * SECOND))
 
 
 def _start_limit(attempt: Attempt) -> float:

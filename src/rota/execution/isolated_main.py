@@ -21,7 +21,7 @@ from rota._utils.signals import TERMINATE, install_handler
 from rota.codec import failure_of
 from rota.codec.remote_errors import describe_error
 from rota.execution import task_loader
-from rota.execution.attempt import SHUTDOWN, Attempt, perform
+from rota.execution.attempt import SHUTDOWN, Attempt, BatchCall, perform
 from rota.execution.coroutines import perform_on_loop
 from rota.execution.log_capture import AttemptLog, capturing_prints
 from rota.execution.log_relay import Forwarder, LogSettings
@@ -41,8 +41,8 @@ SendMessage = Callable[[str, str, object], None]
 
 Setting = tuple[TaskSource, str, LogSettings, LogMode]
 """What a process needs to run a job: the task's source, the worker's id, its log settings and the task's `job_logs`."""
-JobRequest = tuple[Claimed, Setting | None]
-"""A job, and its setting unless that is the previous job's."""
+JobRequest = tuple[Claimed, Setting | None, list[Claimed]]
+"""A job, its setting unless that is the previous job's, and the other items of its batch."""
 
 STOP = "stop"
 """The message that asks the running job to begin no further step."""
@@ -164,10 +164,10 @@ def serve(pipe: Connection[Any, Any], start_method: str | None, preload: Sequenc
             break
         if request is None:
             break
-        job, changed = request
+        job, changed, others = request
         if changed is not None:
             setting = changed
-        _perform(job, setting, pipe, send, forwarder, start_method)
+        _perform(job, others, setting, pipe, send, forwarder, start_method)
     for runtime in _runtimes:
         runtime.close()
     caller_loop.close()
@@ -191,6 +191,7 @@ def _stop_executors() -> None:
 
 def _perform(
     job: Claimed,
+    others: Sequence[Claimed],
     setting: Setting,
     pipe: Connection[Any, Any],
     send: SendMessage,
@@ -221,6 +222,8 @@ def _perform(
     send("started", job.id, None)
     pid = os.getpid()
     attempt = _running = _ForwardingAttempt(job, task, worker, send, pipe)
+    if others:
+        attempt.lead(BatchCall(attempt, [Attempt(each, task, worker) for each in others]))
     if log_mode != "off":
         attempt.use_log(_ForwardingLog(log_mode, job.id, send))
         stack.enter_context(capturing_prints())
@@ -230,6 +233,8 @@ def _perform(
         exit_forked_child(job.task, job.id, isinstance(outcome, Succeeded))
     if attempt.log is not None:
         attempt.log.flush()
+    if attempt.batch is not None:
+        send("items", job.id, attempt.batch.outcomes)
     if attempt.wrapped:
         send("wrapped", job.id, None)
     if attempt.raised is not None:

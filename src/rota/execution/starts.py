@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection, Mapping
 from typing import Any, assert_never
 
 from msgspec.structs import replace
@@ -13,12 +13,14 @@ from rota.execution.attempt import LOST, Attempt
 from rota.model import Failed, Failure, Outcome, Released, Start, StartResult
 from rota.model.starts import INTERRUPTED_PREFIX
 from rota.stores.base import Store
-from rota.stores.fallback import implements
+from rota.stores.fallback import extended, implements
 from rota.tasks.task import Task
 
 
-def check_store(store: Store, tasks: Iterable[Task[..., Any, Any]]) -> None:
-    """Raise `NotSupported` if a task runs at most once and the store cannot record its starts."""
+def check_store(store: Store, tasks: Collection[Task[..., Any, Any]]) -> None:
+    """Raise `NotSupported` if the store cannot fill a task's batches, or record the starts of one that runs at most once."""
+    if any(task.batching is not None for task in tasks):
+        extended(store, needs="claim_items")
     if not implements(store, "record_starts") and (name := next((task.name for task in tasks if task.at_most_once), None)):
         raise NotSupported(
             f"task {name} has at_most_once=True, but the store {type(store).__name__} cannot record starts: "
@@ -33,6 +35,19 @@ def needs_record(attempt: Attempt) -> bool:
     if job.claim - job.excused < job.max_attempts and not attempt.task.at_most_once and not starts_in_time:
         return False
     return attempt.stop is None and attempt.start_error is None and not attempt.start_recorded
+
+
+def unrecorded(attempt: Attempt) -> list[Attempt]:
+    """Return those of the attempt and the other items of its batch that need a record."""
+    return [each for each in (attempt, *attempt.others) if needs_record(each)]
+
+
+def accept_all(attempt: Attempt, results: Mapping[Attempt, StartResult]) -> Outcome | None:
+    """Like `accept`, with the replies for the attempt and the other items of its batch, as far as they were sent."""
+    if (call := attempt.batch) is not None:
+        refusals = {item.job.id: accept(item, results[item]) for item in call.others if item in results}
+        call.outcomes.update({id: refusal for id, refusal in refusals.items() if refusal is not None})
+    return accept(attempt, results[attempt]) if attempt in results else None
 
 
 def start_of(attempt: Attempt) -> Start:

@@ -10,6 +10,7 @@ from msgspec import Struct
 
 from rota._utils.clock import Micros
 from rota.model import JobRow, PauseRow, State, TransferLock, WorkerRow
+from rota.model.batches import group_in
 from rota.model.jobs import EXPIRED
 from rota.rules.dependencies import first_cause
 from rota.rules.hangs import TaskTraits, timeout_of
@@ -75,6 +76,7 @@ def explain(
     stalls: Sequence[Stall] = (),
     load: Occupancy | None = None,
     task: TaskTraits | None = None,
+    items: int | None = None,
 ) -> Explanation:
     """Explain a job's state.
 
@@ -82,11 +84,12 @@ def explain(
     store's transfer lock. Under a transfer lock, the explanation suggests no action that the store would refuse. `locked`
     means that an open transaction has locked the job, `wait` is what a scheduled job waits for, and `stalls` are the
     stalled workers that could run it. `load` is that of the workers that could run a queued job, and `task` is the job's task
-    if its code is known.
+    if its code is known. `items` is how many items wait for the job's batch.
     """
     if seal is None:
         text = [
             *_dependencies(job, wait),
+            _batch(job, items),
             *_sentences(job, now, workers, room, holders, ahead, pause, locked or _all_stalled(job, now, workers, stalls)),
             *([] if load is None else occupancy_sentences(load, now)),
             *_what_ends_it(job, now, workers, task),
@@ -187,6 +190,14 @@ def _locked_sentences(
             return [f"{where}.", _finished(job, now)]
         case _:
             assert_never(job.state)
+
+
+def _batch(job: JobRow, items: int | None) -> str:
+    if items is None or (group := group_in(job.context)) is None:
+        return ""
+    return (
+        f"It waits for its batch, which has {items:,} of {group.size:,} items. It starts when that is full, or when it is due."
+    )
 
 
 def _due(job: JobRow, now: Micros) -> str:

@@ -120,6 +120,12 @@ def fair_key(key: Key, names: frozenset[str] | None, task: str, arguments: Mappi
     return _text(fair_text, _call(key, names, arguments, label, "key"), label)
 
 
+def batch_key(by: Key, task: str, arguments: Mapping[str, object]) -> str:
+    """Return the value of a batch's `by` for an item. Raises `BadKey`."""
+    label = f"`by` of task {task}"
+    return _text(key_text, _call(by, None, arguments, label, "key"), label)
+
+
 def _key(limit: Declared, arguments: Mapping[str, object]) -> str:
     assert limit.key is not None
     label = f"the key of limit {limit.name!r}"

@@ -10,6 +10,7 @@ from msgspec import Struct
 
 from rota._utils.clock import SECOND, Micros
 from rota.model import Count, JobRow, State, WorkerRow
+from rota.rules.batches import slots_taken
 from rota.rules.health import is_paused
 from rota.rules.phrases import format_duration, format_jobs
 from rota.rules.queue_choice import write_queues
@@ -32,7 +33,7 @@ class Occupancy(Struct, frozen=True):
     @property
     def full(self) -> bool:
         """Whether none of the workers has a free slot."""
-        taken = Counter(job.worker for job in self.running)
+        taken = slots_taken(self.running)
         return all(taken[worker.id] >= worker.concurrency for worker in self.workers)
 
     @property

@@ -38,6 +38,7 @@ _EMPTY: dict[str, type] = {
     "early_signal_bytes": type(None),
     "logs": list,
     "sweep_logs": int,
+    "count_items": int,
     "waiting": dict,
     "waiter": Waiter,
 }
@@ -45,6 +46,7 @@ _EMPTY: dict[str, type] = {
 
 _REFUSALS = {
     "signal": "the store {url} does not support signals, streams and gathers that end early: use SQLite, Postgres or Redis",
+    "claim_items": "the store {url} does not support batches: use SQLite, Postgres or Redis",
     "dialect": "the store {url} cannot join your transaction: enqueue without a connection",
     "dump": "jobs cannot be moved from or to {url}: this store does not support transfers",
     "keep_signal": "the store {url} does not support a signal with `keep`: retry the job, and then send the signal without it",

@@ -149,6 +149,12 @@ class CurrentJob(StepMethods):
         return self._attempt.worker
 
     @property
+    def batch(self) -> list[CurrentJob]:
+        """In a batch's function, the job of each item, in the order of its list. Anywhere else, only this job."""
+        call = getattr(self._attempt, "batch", None)
+        return [self] if call is None or not call.passed else [CurrentJob(item.job, self._attempt) for item in call.passed]
+
+    @property
     def should_stop(self) -> bool:
         """Whether the task should stop soon: the job was cancelled, timed out or lost its lease, or the worker is stopping.
 

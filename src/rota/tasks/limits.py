@@ -178,7 +178,13 @@ class LimitRegistry:
         if limited is None or not limited.has_costs:
             return {}
         arguments = _arguments(limited, args)
-        return None if arguments is None else costs_of(limited.task.limits, arguments)
+        if arguments is None:
+            return None
+        costs = costs_of(limited.task.limits, arguments)
+        if limited.task.batching is not None:  # a call pays the most that it may cost, and is refunded the rest
+            bursts = {limit.name: limit.size.burst for limit in limited.task.limits if isinstance(limit.size, Rate)}
+            return {name: max(cost, bursts[name]) for name, cost in costs.items()}
+        return costs
 
     def reads_arguments(self, task: str) -> bool:
         """Return whether `partitions` or `units` depend on the arguments of this task's jobs."""

@@ -13,6 +13,7 @@ from rota.codec.json_values import check_size, encode_json, encoding_error
 from rota.codec.roundtrip import find_loss, has_subclass
 from rota.codec.values import brief
 from rota.errors import ArgumentsError, ConfigError
+from rota.model.batches import BATCH_NAME
 from rota.rules.options import TIMEOUT_NAME
 from rota.tasks.metadata import POSITIONAL_NAME, RESERVED_NAME, SCHEDULE_NAME
 
@@ -32,7 +33,7 @@ class ContextPropagator:
                 raise ConfigError(f"context contains {brief(variable)}, which is not a ContextVar: remove it")
             if variable.name in self._variables:
                 raise ConfigError(f"two context variables are named {variable.name}: give one of them another name")
-            if variable.name in (RESERVED_NAME, SCHEDULE_NAME, POSITIONAL_NAME):
+            if variable.name in (RESERVED_NAME, SCHEDULE_NAME, POSITIONAL_NAME, BATCH_NAME):
                 raise ConfigError(f"the context variable name {variable.name} is reserved for job metadata: rename it")
             if variable.name == TIMEOUT_NAME:
                 raise ConfigError(f"the context variable name {TIMEOUT_NAME} is reserved for a job's timeout: rename it")

@@ -9,7 +9,7 @@ from abc import abstractmethod
 from collections.abc import Callable, Coroutine, Iterable, Iterator, Sequence, Set
 from contextlib import suppress
 from datetime import datetime, timedelta
-from typing import Any, Generic, Literal, ParamSpec, Protocol, Self, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Generic, Literal, ParamSpec, Protocol, Self, TypeVar, overload
 
 from rota._utils.celery_hints import hint_attributes, hint_keywords
 from rota._utils.clock import Micros
@@ -38,6 +38,9 @@ from rota.tasks.names import named_function
 from rota.tasks.origin import current_origin, is_run_time
 from rota.tasks.soft_timeout import with_soft_timeout
 from rota.tasks.store_boundary import checked_after
+
+if TYPE_CHECKING:
+    from rota.tasks.batch_task import Batching
 
 log = logging.getLogger("rota")
 
@@ -246,7 +249,8 @@ class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
             failure = error
         else:
             new = new_job(new_id(), task.name, text, task.client.capture_context(text), self._options)
-            return new if task.fair is None and task._decorated is None else task._completed(new, args, kwargs)
+            is_complete = task.fair is None and task._decorated is None and task.batching is None
+            return new if is_complete else task._completed(new, args, kwargs)
         if job := job_with_outputs(task.client, task.name, (args, kwargs), self._options, task.signature, task.limits):
             return task._completed(job, args, kwargs)
         raise failure
@@ -257,6 +261,9 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
 
     `R` is the task's result type. `C_co` is the return type of a direct call: `R`, or a coroutine that returns `R`.
     """
+
+    batching: Batching | None = None
+    """Set for a task that `Rota.batch` has declared."""
 
     def __init__(
         self,

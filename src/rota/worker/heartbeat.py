@@ -185,9 +185,9 @@ class Heartbeat:
         latest = {attempt.job.id: attempt for attempt in sorted(ours, key=lambda attempt: attempt.job.claim)}
         reported = [(attempt, attempt.progress) for attempt in latest.values() if not attempt.finished]
         before = monotonic()
-        result = self._store.beat(
-            worker, [Report(attempt.job.id, attempt.job.claim, progress) for attempt, progress in reported], self._app.now()
-        )
+        reports = [Report(attempt.job.id, attempt.job.claim, progress) for attempt, progress in reported]
+        reports += [Report(item.job.id, item.job.claim) for each in ours for item in each.others if item.job.id not in latest]
+        result = self._store.beat(worker, reports, self._app.now())
         for attempt, progress in reported:
             attempt.progress_stored(progress)
         for attempt in in_flight:
@@ -208,7 +208,7 @@ class Heartbeat:
                 continue
             if attempt.job.id in result.lost:
                 self._lose(attempt)
-            elif attempt.job.id in result.cancelled and not attempt.interrupted:
+            elif not attempt.interrupted and all(each.job.id in result.cancelled for each in (attempt, *attempt.others)):
                 attempt.interrupt(CANCELLED)
 
     def _rejoin(self, worker: str) -> None:

@@ -10,8 +10,9 @@ from collections.abc import Callable, Sequence
 from rota._utils.clock import monotonic
 from rota._utils.fork import exit_forked_child
 from rota._utils.wakeup import Wakeup
-from rota.execution.attempt import LOST, MISSED, Attempt
+from rota.execution.attempt import LOST, MISSED, Attempt, BatchCall
 from rota.model import Again, Failed, Outcome, Permits, Released, Succeeded
+from rota.rules.batches import LEFT_OUT
 from rota.rules.pacing import RecordWaits
 from rota.worker.starts import StartRecorder
 
@@ -63,6 +64,8 @@ class Slots:
         self._blocked_at = 0.0
         self._resumed: set[Attempt] = set()
         """Attempts that resumed after their slot was reassigned. They get the next free slots."""
+        self._absorbed: set[Attempt] = set()
+        """Attempts that were on their way to a runner when another's batch took their job."""
 
     def add(self, attempts: Sequence[Attempt]) -> list[Attempt]:
         """Add claimed jobs, and return those that got a slot. The caller must start them."""
@@ -97,7 +100,38 @@ class Slots:
     def unrecorded(self) -> list[Attempt]:
         """Return the attempts that are in flight or whose outcome has not been taken."""
         with self._lock:
-            return [*self.in_flight, *(attempt for attempt, _ in self._outcomes)]
+            items = (item for attempt in self.in_flight for item in attempt.others)
+            return [*self.in_flight, *items, *(attempt for attempt, _ in self._outcomes)]
+
+    def without_call(self) -> list[Attempt]:
+        """Return the attempts of batch tasks that lead no call yet."""
+        with self._lock:
+            return [each for each in self.in_flight if each.task.batching and each.batch is None and each.start_error is None]
+
+    def absorb(self, attempt: Attempt) -> bool:
+        """End such an attempt without an outcome, because another's call takes its job. Return whether that was possible."""
+        with self._lock:
+            if attempt not in self.in_flight or attempt.stop is not None:
+                return False
+            attempt.request_stop(LOST)
+            self.in_flight.remove(attempt)
+            if attempt in self._deferred:
+                self._deferred.remove(attempt)
+            elif attempt in self._waiting:
+                self._waiting.remove(attempt)
+            else:
+                self._absorbed.add(attempt)
+            return True
+
+    def attach(self, call: BatchCall, rejected: Sequence[tuple[Attempt, Outcome]]) -> None:
+        """Let an attempt lead this call, unless it has ended. `rejected` are claimed items that end now."""
+        with self._lock:
+            self._outcomes += rejected
+            if call.first in self.in_flight:
+                call.first.lead(call)
+            else:
+                self._outcomes += [(item, LEFT_OUT) for item in call.others]
+        self.wakeup.notify()  # also because absorbed jobs no longer count as load
 
     def take_outcomes(self) -> list[tuple[Attempt, Outcome]]:
         """Remove and return the outcomes since the last call."""
@@ -209,6 +243,9 @@ class Slots:
                 self._stuck.discard(attempt)
                 self._resumed.discard(attempt)
             if not self._end(attempt, outcome):
+                if attempt in self._absorbed:
+                    self._absorbed.remove(attempt)
+                    return kept
                 self.outliving.discard(attempt)
                 kept = attempt in self._blocking
                 self._blocking.discard(attempt)
@@ -297,6 +334,8 @@ class Slots:
         if self._deferred:
             self._deferred.discard(attempt)
         self._outcomes.append((attempt, outcome))
+        if attempt.batch is not None:
+            self._outcomes += attempt.end_batch(outcome)
         return True
 
 

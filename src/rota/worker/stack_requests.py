@@ -38,8 +38,9 @@ class StackRequests:
             if wanted is None or wanted == self._served:
                 return
             for attempt in attempts:
-                if attempt.job.id == wanted.job and attempt.ended is None and (text := attempt.current_stack()) is not None:
-                    stacks.reply(self._history, stacks.Stack(wanted.job, attempt.job.claim, now, text))
+                job = next((each.job for each in (attempt, *attempt.others) if each.job.id == wanted.job), None)
+                if job is not None and attempt.ended is None and (text := attempt.current_stack()) is not None:
+                    stacks.reply(self._history, stacks.Stack(wanted.job, job.claim, now, text))
                     self._served = wanted
         except StoreUnavailable:
             pass  # the heartbeat reports it

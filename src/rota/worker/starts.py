@@ -1,9 +1,10 @@
-"""The thread that records starts in the store. Starts that arrive during one round trip share the next."""
+"""The thread that fills batches and records starts in the store. Starts that arrive during one round trip share the next."""
 
 from __future__ import annotations
 
 import logging
 import threading
+from collections.abc import Callable
 from concurrent.futures import Future
 from contextlib import suppress
 
@@ -11,7 +12,7 @@ from rota._utils.clock import SECOND
 from rota.codec import message_of
 from rota.errors import StoreUnavailable
 from rota.execution.attempt import Attempt
-from rota.execution.starts import accept, needs_record, start_of
+from rota.execution.starts import accept_all, needs_record, start_of, unrecorded
 from rota.model import Outcome, Released
 from rota.stores.base import ExtendedStore, Store
 from rota.stores.fallback import extended, implements
@@ -37,6 +38,8 @@ class StartRecorder:
         self._pending: dict[Attempt, Pending] = {}
         self._thread: threading.Thread | None = None
         self._closed = primitives.event()
+        self.fill: Callable[[Attempt], None] | None = None
+        """Gives the attempt of a batch task its call."""
 
     def open(self, store: Store) -> None:
         """Use this store, if it can record starts. Call it before the first claim."""
@@ -44,7 +47,7 @@ class StartRecorder:
 
     def submit(self, attempt: Attempt) -> Pending | None:
         """Begin to record the attempt's start, or return `None` if it needs no record. An unavailable store is retried."""
-        if self._store is None or not needs_record(attempt):
+        if self._store is None or not (needs_record(attempt) or attempt.task.batching):
             return None
         pending: Pending = primitives.future()
         pending.set_running_or_notify_cancel()  # a coroutine that is cancelled must not cancel it
@@ -77,10 +80,13 @@ class StartRecorder:
 
     def _serve(self, store: ExtendedStore) -> None:
         delay = _MIN_DELAY
-        while batch := self._next_batch():
+        while waiting := self._next_batch():
             try:
-                results = store.record_starts(batch[0].worker, [start_of(attempt) for attempt in batch])
-                outcomes = [accept(attempt, result) for attempt, result in zip(batch, results, strict=True)]
+                batch = self._filled(waiting)
+                sent = [each for attempt in batch for each in (unrecorded(attempt) if attempt.batch else [attempt])]
+                results = store.record_starts(sent[0].worker, [start_of(attempt) for attempt in sent]) if sent else []
+                replies = dict(zip(sent, results, strict=True))
+                outcomes = [accept_all(attempt, replies) for attempt in batch]
             except StoreUnavailable as error:
                 if delay == _MIN_DELAY:
                     with suppress(Exception):  # a logging error must not end this thread
@@ -90,12 +96,20 @@ class StartRecorder:
                 continue
             except Exception:
                 with suppress(Exception):
-                    log.exception("the start of %d jobs could not be recorded: they are released", len(batch))
-                outcomes = [_UNRECORDED] * len(batch)
+                    log.exception("the start of %d jobs could not be recorded: they are released", len(waiting))
+                batch, outcomes = waiting, [_UNRECORDED] * len(waiting)
             delay = _MIN_DELAY
             with self._changed:
                 for attempt, outcome in zip(batch, outcomes, strict=True):
                     self._pending.pop(attempt).set_result(outcome)
+
+    def _filled(self, waiting: list[Attempt]) -> list[Attempt]:
+        """Fill at most one call, which may absorb the other attempts. Return the attempts that need no more filling."""
+        unfilled = [attempt for attempt in waiting if attempt.task.batching is not None and attempt.batch is None]
+        if not unfilled or self.fill is None:
+            return waiting
+        self.fill(unfilled[0])
+        return [attempt for attempt in waiting if attempt not in unfilled[1:]]
 
     def _next_batch(self) -> list[Attempt]:
         """Wait for attempts that have no stop request, and return those of one worker id. Return none after `close`."""

@@ -24,6 +24,7 @@ from rota.dashboard.page import Page
 from rota.dashboard.views.jobs import actions_for
 from rota.errors import JobNotFound, MoveRefused, WaitTimeout
 from rota.model import State, Transition
+from rota.model.batches import BATCH_NAME
 from rota.rules.dependencies import cancelled_by
 from rota.stores.fallback import extended
 from rota.stores.previews import cut_job
@@ -47,8 +48,8 @@ def show(page: Page, id: str) -> Response:
     around = [] if graph is None else [member.row for row in graph.rows for node in row for member in node.members]
     context = job.context and page.site.redactor.payload(job.context)
     if isinstance(context, dict):
-        context.pop(SCHEDULE_NAME, None)
-        context.pop(POSITIONAL_NAME, None)
+        for name in (SCHEDULE_NAME, POSITIONAL_NAME, BATCH_NAME):
+            context.pop(name, None)
     logs = {run: list(lines) for run, lines in groupby(shown_log(page.store, id, page.site.redactor), attrgetter("run"))}
     task = page.app.tasks.get(job.task)
     return page.render(

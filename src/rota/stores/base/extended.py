@@ -13,6 +13,7 @@ from rota.model import (
     AttemptRow,
     Backlog,
     Changed,
+    Claimed,
     Count,
     DueSchedules,
     Filter,
@@ -33,6 +34,7 @@ from rota.model import (
     StoredSchedule,
     Waiting,
 )
+from rota.model.batches import Group, ItemClaim
 from rota.model.logs import LogRow
 from rota.model.queries import FailedJob, UnfinishedCount
 from rota.model.signal_waits import SignalWait
@@ -439,6 +441,20 @@ class ExtendedStore(Store, HistoryStore, SignalStore, Protocol):
 
         Returns the number of such jobs.
         """
+        ...
+
+    def claim_items(self, request: ItemClaim, now: Micros | None = None) -> list[Claimed]:
+        """Claim the oldest waiting items of a group, without permits, unless their queue or task is paused.
+
+        An item that was never claimed may be taken `Group.wait` before it is due, and any other once it is due.
+
+        When `Group.size` such new items wait, an insert of one of them and this call queue one early. They queue no other
+        until that one is among `ItemClaim.own`, so that it finds a full batch.
+        """
+        ...
+
+    def count_items(self, group: Group, now: Micros | None = None) -> int:
+        """Return how many new items of a group a call could take now, up to its size."""
         ...
 
     def key_values(self) -> KeyValues:

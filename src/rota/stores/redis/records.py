@@ -301,6 +301,10 @@ def claimed(reply: JobReply) -> Claimed:
     )
 
 
+def claimed_jobs(reply: bytes) -> list[Claimed]:
+    return [claimed(each) for each in _jobs(reply)]
+
+
 def jobs(reply: bytes) -> list[JobRow]:
     """Decode a list of jobs, keeping their order."""
     return [row(reply) for reply in _jobs(reply)]

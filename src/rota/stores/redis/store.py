@@ -61,6 +61,7 @@ from rota.model import (
     Waiting,
     WorkerRow,
 )
+from rota.model.batches import Group, ItemClaim
 from rota.model.logs import LogRow
 from rota.model.queries import FailedJob, UnfinishedCount
 from rota.model.signal_waits import SignalWait
@@ -68,6 +69,7 @@ from rota.model.workflows import Restart
 from rota.rules.admission import Costs
 from rota.rules.limit_partitions import Partition
 from rota.rules.limit_sizes import Size
+from rota.rules.pauses import pause_name
 from rota.stores.base import Limits
 from rota.stores.base.dialect import Dialect
 from rota.stores.base.extended import DETAIL_LENGTH, LockedJob
@@ -485,6 +487,14 @@ class RedisStore:
             last, total = [*last, *found][-limit:], total + len(found)
             if len(found) < limit:
                 return [records.attempt(packed) for packed in last], total - len(last)
+
+    def claim_items(self, request: ItemClaim, now: Micros | None = None) -> list[Claimed]:
+        own, pauses = [records.compact_id(id) for id in request.own], [request.queue, pause_name(request.task)]
+        terms = (request.queue, pauses, request.attempts, request.limit, request.max_bytes)
+        return records.claimed_jobs(self._ready().run("claim_items", request.worker, request.group, own, *terms, now=now))
+
+    def count_items(self, group: Group, now: Micros | None = None) -> int:
+        return min(group.size, int(msgpack.decode(self._ready().run("count_items", group.id, group.wait, now=now))))
 
     def save_logs(self, worker: str, logs: Sequence[LogRow]) -> None:
         redis_logs.save(self._ready(), worker, logs)

@@ -7,6 +7,7 @@ from itertools import chain
 from operator import attrgetter
 
 from rota.model import NewJob
+from rota.model.batches import BATCH_PREFIX
 
 MAX_STEPS = 8
 """Maximum number of steps in one claim, including recheck passes."""
@@ -77,11 +78,11 @@ def peek(jobs: Iterable[NewJob]) -> tuple[NewJob | None, Iterable[NewJob]]:
 def has_only(*fields: str) -> Callable[[NewJob], bool]:
     """Return a test for a fast path that stores these fields: whether all the others have their defaults.
 
-    A new field of `NewJob` thereby takes the general path until a fast one lists it.
+    A new field of `NewJob` thereby takes the general path until a fast one lists it. So does the item of a batch.
     """
     others = attrgetter(*(name for name in NewJob.__struct_fields__ if name not in fields))
     defaults = others(NewJob("", "", "", ""))
-    return lambda job: bool(others(job) == defaults)
+    return lambda job: others(job) == defaults and not (job.context and job.context.startswith(BATCH_PREFIX))
 
 
 _has_no_options = has_only(*BASIC_FIELDS, "key", "key_waiting", "context")

@@ -12,6 +12,7 @@ from rota.stores.base.gates import EXPIRY, FAIR_SHARE, Gate
 from rota.stores.shared.batches import MAX_CHARACTERS, MAX_JOBS, chunked, has_options, is_linked
 from rota.stores.shared.collisions import IdCollision, check_repeats, identity
 from rota.stores.sql import rows
+from rota.stores.sql.batches import start_full_batches
 from rota.stores.sql.database import Run, run_steps
 from rota.stores.sql.debounce import replace_steps
 from rota.stores.sql.gate import require_steps
@@ -88,6 +89,7 @@ def _add_with_options(jobs: Sequence[NewJob], now: Micros | None, *, lock: bool,
         if rest:  # only the last of consecutive calls leaves a trace
             last = yield from _debounce(rest[-1], len(rest), now, lock)
             results += [Inserted(last.id, existed=True)] * len(rest)
+    yield from start_full_batches(jobs, results, now)
     # Last, because on SQLite a transaction that reads before it writes fails if another has written in between.
     if gate and any(job.fair is not None for job in jobs):
         yield from require_steps(FAIR_SHARE)

@@ -62,6 +62,7 @@ from rota.model import (
     Waiting,
     WorkerRow,
 )
+from rota.model.batches import Group, ItemClaim
 from rota.model.logs import MAX_RUNS, LogRow
 from rota.model.queries import MAX_ERROR_LENGTH, FailedJob, UnfinishedCount
 from rota.model.signal_waits import SignalWait
@@ -77,7 +78,7 @@ from rota.stores.base.gates import AT_MOST_ONCE, Gate
 from rota.stores.base.key_values import KeyValues
 from rota.stores.base.waiter import Waiter
 from rota.stores.shared.waiters import Waiters
-from rota.stores.sql import migrate, reads, rows, signals, transfer, transitions, workflows
+from rota.stores.sql import batches, migrate, reads, rows, signals, transfer, transitions, workflows
 from rota.stores.sql import schedules as sql_schedules
 from rota.stores.sql.channel import SqlChannel, finish_result, round_trip_calls
 from rota.stores.sql.database import Database, Run, run_steps
@@ -263,6 +264,12 @@ class SqlStore:
 
     def admit(self, ask: ClaimRequest, limits: Limits, now: Micros | None = None) -> AdmissionResult:
         return admit_jobs(self._database, ask, limits, now)
+
+    def claim_items(self, request: ItemClaim, now: Micros | None = None) -> list[Claimed]:
+        return batches.claim_items(self._database, request, now)
+
+    def count_items(self, group: Group, now: Micros | None = None) -> int:
+        return int(self._database.read("count_items", batches.group_params(group, now))[0][0])
 
     def reserve_starts(
         self, jobs: Mapping[str, Sequence[Partition]], limits: Limits, now: Micros | None = None, costs: Costs | None = None

@@ -19,6 +19,7 @@ Subclass `StoreContract` in a test module, and provide a `store` fixture that yi
 The tests pass explicit timestamps, so they never wait for time to pass.
 """
 
+from rota.testing.contract.batches import Batches
 from rota.testing.contract.changes import Changing
 from rota.testing.contract.channels import Channels
 from rota.testing.contract.claims import Claiming
@@ -89,6 +90,7 @@ class StoreContract(
     CurrentOutcomes,
     JobSteps,
     JobLogs,
+    Batches,
     Sequences,
     HaltingSequences,
     Signals,

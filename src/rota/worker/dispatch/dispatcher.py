@@ -23,6 +23,7 @@ from rota.tasks.app_protocol import App
 from rota.tasks.limits import LimitRegistry
 from rota.worker import primitives
 from rota.worker.backoff import FATAL_TRIES, Backoff
+from rota.worker.batches import BatchFiller
 from rota.worker.dispatch.claims import Claims, PlainClaims
 from rota.worker.dispatch.completer import Completer, EndedAttempt
 from rota.worker.dispatch.fetcher import Fetcher, PendingRequest
@@ -94,7 +95,9 @@ class Dispatcher:
         self._plain_claims = PlainClaims(self._fetcher, self._completer, self._send)
         parts = (store, slots, self._fetcher, poller, self._completer)
         self._limit_claims = LimitClaims(app, limits or LimitRegistry(), *parts, send=self._send, accept=self._accept)
-        self._reconciler = Reconciler(app, store, slots, registration, self._completer, self._transactional, shut_out)
+        batches = BatchFiller(store, slots, app.now, self.notify)
+        slots.starts.fill = batches.fill
+        self._reconciler = Reconciler(app, store, slots, registration, self._completer, self._transactional, shut_out, batches)
         self._backoff = Backoff(self._shutdown.interrupt_backoff, fail=self.fail)
         self._channel: WorkerChannel | None = None
         self._errors = 0

@@ -11,6 +11,7 @@ from rota.execution.attempt import Attempt
 from rota.model import HeartbeatResult, Report
 from rota.stores.base import Store
 from rota.tasks.app_protocol import App
+from rota.worker.batches import BatchFiller
 from rota.worker.dispatch.completer import Completer
 from rota.worker.dispatch.transactional import TransactionalCompletions, is_finished
 from rota.worker.registration import Registration
@@ -34,6 +35,7 @@ class Reconciler:
         completer: Completer,
         transactional: TransactionalCompletions,
         shut_out: Callable[[SchemaMismatch], None],
+        batches: BatchFiller,
     ) -> None:
         self._app = app
         self._store = store
@@ -42,6 +44,7 @@ class Reconciler:
         self._completer = completer
         self._transactional = transactional
         self._shut_out = shut_out
+        self._batches = batches
         self.needed = False
         """Whether the store may have assigned jobs to this worker that the worker never received."""
         self.again_at: float | None = None
@@ -62,6 +65,9 @@ class Reconciler:
 
     def update(self) -> None:
         """Mark reconciliation as needed if the recheck is due."""
+        if self._batches.lost_reply:
+            self._batches.lost_reply = False
+            self.begin()
         if self.again_at is not None and monotonic() >= self.again_at:
             self.needed, self.again_at = True, None
         elif self._late and monotonic() >= self._late[0]:
@@ -71,10 +77,12 @@ class Reconciler:
     def reconcile(self) -> None:
         """Make the store and this worker agree on which jobs the worker holds."""
         worker = self._registration.id
-        attempts = [attempt for attempt in self._slots.unrecorded() if attempt.worker == worker]
-        ended = [attempt for attempt, _ in self._completer.pending.get(worker, ())]
-        before = monotonic()
-        if self._compare(worker, attempts, [*ended, *self._transactional.attempts, *self._slots.lingering]):
+        with self._batches.claiming:
+            attempts = [attempt for attempt in self._slots.unrecorded() if attempt.worker == worker]
+            ended = [attempt for attempt, _ in self._completer.pending.get(worker, ())]
+            before = monotonic()
+            known = self._compare(worker, attempts, [*ended, *self._transactional.attempts, *self._slots.lingering])
+        if known:
             self._registration.renewed_at = before
         else:
             self._registration.needs_rejoin = True

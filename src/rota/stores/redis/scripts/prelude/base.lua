@@ -39,7 +39,7 @@ local oom_bypass = call('DEL', base .. ':nothing')
 -- PERMITS_MARK. `load` merges the appended values into the job.
 --
 -- EXACT holds the digits of a DUE that is too large to be exact as a Lua number, a few centuries from now. START_CLAIM is
--- the claim under which a start was recorded.
+-- the claim under which a start was recorded. BATCH is the group that the job's context names.
 local TASK, QUEUE, CLAIM, EXCUSED, PLAIN, ARGS, PRIORITY, MAX_ATTEMPTS, CREATED, STATE, DUE = 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11
 local WORKER, CLAIMED, FINISHED, TOOK, KEY, KEY_WAITING, LOOKS, CONTEXT = 12, 13, 14, 15, 16, 17, 18, 19
 local RESULT, REASON, PROGRESS, CANCELLING, PARTITION, PERMITS, EXACT = 20, 21, 22, 23, 24, 25, 26
@@ -47,8 +47,8 @@ local EXPIRES, REPLACED, MAX_DUE = 27, 28, 29
 local WAITS, NOT_BEFORE, SEQUENCE, LINKED = 30, 31, 32, 33
 local START_CLAIM, AT_MOST_ONCE = 34, 35
 local HALT, LISTENING, WOKEN = 36, 37, 38
-local FAIR = 39
-local FIELDS = 39
+local FAIR, BATCH = 39, 40
+local FIELDS = 40
 
 local MAX_INLINE = 1000
 
@@ -101,6 +101,9 @@ local function logs_key(id) return base .. ':logs:' .. id end
 
 -- The jobs that have logs. Earlier releases delete a job without its logs, which are found here.
 local LOGGED = base .. ':logged'
+
+-- The waiting items of a batch's group that have used this many attempts, by due time.
+local function items_key(group, attempts) return base .. ':items:' .. group .. ':' .. attempts end
 
 local function running_key(worker) return base .. ':running:' .. worker end
 

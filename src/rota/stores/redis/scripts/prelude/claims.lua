@@ -48,6 +48,7 @@ end
 local function claim_job(worker, id, job, template, start)
   count(job, -1)
   turns.leave(id, job)
+  if job[BATCH] then remove(items_key(job[BATCH], job[CLAIM] - job[EXCUSED]), id) end
   if job[PARTITION] and not has_permit(template.permits, job[PARTITION]) then -- jobs may be held behind it
     request_recheck(partition_name(job[PARTITION]))
   end

@@ -21,7 +21,7 @@ end
 local function save(id, job)
   local state = job[STATE]
   job[PLAIN] = (state == 'queued' or state == 'scheduled') and not (job[KEY] or job[PARTITION] or job[PERMITS])
-    and not (job[EXPIRES] or job[REPLACED] or job[LINKED] or job[SEQUENCE] or job[START_CLAIM] or job[FAIR])
+    and not (job[EXPIRES] or job[REPLACED] or job[LINKED] or job[SEQUENCE] or job[START_CLAIM] or job[FAIR] or job[BATCH])
     and job[ARGS] ~= true and job[CONTEXT] ~= true and job[REASON] ~= true and job[PROGRESS] ~= true
   job.parts = nil
   local last = FIELDS
@@ -52,6 +52,7 @@ end
 
 -- Set one of a job's text fields: ARGS, CONTEXT, RESULT, REASON or PROGRESS.
 local function set_text(id, job, field, text)
+  if field == CONTEXT then job[BATCH] = text and text:match('^{"rota%.batch":%["(%x+)"') or nil end
   if text and #text > MAX_INLINE then
     call('HSET', texts_key(id), field, text)
     text = true
@@ -88,6 +89,7 @@ local function unindex_job(id, job)
   local state = job[STATE]
   count(job, -1)
   if job[EXPIRES] then remove(EXPIRING, id) end
+  if job[BATCH] then remove(items_key(job[BATCH], job[CLAIM] - job[EXCUSED]), id) end
   if state == 'queued' or state == 'held' then turns.leave(id, job) end
   if state == 'queued' then
     waitlist_remove('queued', job[QUEUE], job[PRIORITY], id)
@@ -113,6 +115,9 @@ local function index_job(id, job)
   local state = job[STATE]
   count(job, 1)
   if job[EXPIRES] and state ~= 'running' then add(EXPIRING, job[EXPIRES], id) end
+  if job[BATCH] and state ~= 'running' and not FINAL[state] then
+    add(items_key(job[BATCH], job[CLAIM] - job[EXCUSED]), job[DUE], id)
+  end
   if state == 'queued' or state == 'held' then turns.join(turns.band(job), job[FAIR], job[DUE], id) end
   if state == 'queued' then
     waitlist_add('queued', job[QUEUE], job[PRIORITY], job[DUE], id)

@@ -1,0 +1,116 @@
+"""Collects the items for one call of a batch task, starting from a job that an ordinary claim has admitted."""
+
+from __future__ import annotations
+
+from collections import Counter
+
+from msgspec.structs import replace
+
+from rota._utils.clock import Micros
+from rota.codec import failure_of
+from rota.codec.pending import PENDING_PREFIX
+from rota.execution.attempt import Attempt, BatchCall, conclude
+from rota.execution.inputs import filled_arguments
+from rota.model import Cancelled, Claimed, Outcome
+from rota.model.batches import ItemClaim, group_in
+from rota.model.jobs import EXPIRED
+from rota.rules.batches import LEFT_OUT, call_size
+from rota.rules.limit_partitions import costs_of
+from rota.rules.limit_sizes import Rate
+from rota.rules.outcomes import Raised
+from rota.rules.prefetch import MAX_CLAIM_BYTES
+from rota.stores.base import Store
+from rota.stores.fallback import extended
+from rota.tasks.batch_task import BatchTask
+
+_COST_STEP = 4
+"""Under a cost, how many times as many items as the call has are claimed next. Their costs are unknown until then."""
+
+
+class Collector:
+    """Fills the call that `first` leads. Used by one thread."""
+
+    def __init__(self, first: Attempt) -> None:
+        assert isinstance(first.task, BatchTask)
+        self._task = task = first.task
+        self._first = first
+        self.call = BatchCall(first)
+        self.rejected: list[tuple[Attempt, Outcome]] = []
+        """The claimed items that are not part of the call, with their outcomes."""
+        self.group = None if first.start_error or first.has_expired else group_in(first.job.context)
+        """`None` if the job runs alone: it was enqueued by name, or it will fail before the function is called."""
+        self._size = call_size(task.batching.size, first.job.attempt, first.job.max_attempts)
+        self._bursts = {each.name: each.size.burst for each in task.limits if each.cost and isinstance(each.size, Rate)}
+        """By limit, what the first job has paid, and so the most that the call may cost."""
+        self._full = False
+        self._bytes = 0
+        try:
+            job, self._keys, costs = self._read(first.job, decode=True)
+        except BaseException:  # noqa: BLE001  # it is raised again when the attempt starts
+            self.group = None
+        else:
+            self._bytes = len(job.args)
+            self.call.costs.update(costs)
+
+    @property
+    def has_costs(self) -> bool:
+        return bool(self._bursts)
+
+    @property
+    def room(self) -> int:
+        """How many more items the call may take."""
+        full = self._full or self.group is None or self._bytes >= MAX_CLAIM_BYTES
+        return 0 if full else self._size - 1 - len(self.call.others)
+
+    def belongs(self, other: Attempt) -> bool:
+        """Return whether a job that this worker has claimed was enqueued for the same call, and is at the same attempt."""
+        one, two = self._first.job, other.job
+        same = (one.task, one.queue, one.attempt, self._first.worker) == (two.task, two.queue, two.attempt, other.worker)
+        return same and other is not self._first and group_in(two.context) == self.group
+
+    def add(self, job: Claimed) -> None:
+        """Add a claimed item to the call, or else to `rejected`."""
+        item = Attempt(job, self._task, self._first.worker)
+        if item.has_expired:
+            self.rejected.append((item, Cancelled(EXPIRED)))
+            return
+        try:
+            job, keys, costs = self._read(job, decode=False)
+        except BaseException as error:  # noqa: BLE001  # a key function may raise anything
+            self.rejected.append((item, conclude(item, Raised(error, failure_of(error)))))
+            return
+        self._full |= any(self.call.costs[name] + costs[name] > burst for name, burst in self._bursts.items())
+        if self.room <= 0 or keys != self._keys:  # an edit or a deploy can change an item's keys
+            self.rejected.append((item, LEFT_OUT))
+            return
+        self._bytes += len(job.args)
+        self.call.costs.update(costs)
+        self.call.others.append(Attempt(job, self._task, item.worker))
+
+    def claim(self, store: Store, now: Micros | None) -> None:
+        """Claim items until the call is full or none is left. This also makes the group's next full batch due."""
+        first = self._first
+        while self.group is not None and (self._size > 1 or first.job.attempt == 1):
+            wanted, own = self._wanted(), (first.job.id, *(each.job.id for each in self.call.others))
+            job, max_bytes = first.job, MAX_CLAIM_BYTES - self._bytes
+            request = ItemClaim(first.worker, job.task, self.group, own, job.queue, job.attempt - 1, job.due, wanted, max_bytes)
+            claimed = extended(store).claim_items(request, now)
+            for each in claimed:
+                self.add(each)
+            if len(claimed) < wanted or not (self.has_costs and self.room) or self.rejected:
+                return
+
+    def _wanted(self) -> int:
+        items, costs = 1 + len(self.call.others), self.call.costs
+        fitting = (max(1, (burst - costs[name]) * items // max(1, costs[name])) for name, burst in self._bursts.items())
+        return min([self.room, *(min(count, _COST_STEP * items) for count in fitting)])
+
+    def _read(self, job: Claimed, *, decode: bool) -> tuple[Claimed, list[object], Counter[str]]:
+        """Return the job with its parents' outputs, and its keys and costs. `decode` also checks an item that has none."""
+        task = self._task
+        if job.args.startswith(PENDING_PREFIX):
+            job = replace(job, args=filled_arguments(task.client, job))
+        if not (decode or task.reads_items or self._bursts):
+            return job, self._keys, Counter()
+        arguments = task.signature.decode_to_run(job.args)[1]
+        return job, task.keys_of(arguments[task.batching.parameter]), Counter(costs_of(task.limits, arguments))

@@ -1,0 +1,41 @@
+-- flags: none
+-- Claim the items of an `ItemClaim`: [now, worker, group, own, queue, pause names, attempts, limit, max_bytes], where the group
+-- is [id, size, wait]. Returns the jobs.
+
+local worker, terms, own, queue, names, attempts, limit, bytes_left = unpack(input, 2, 9)
+local group, size, wait = unpack(terms)
+local key, claimed = items_key(group, attempts), {}
+
+local leader = call('GET', leader_key(group))
+for _, id in ipairs(own) do
+  if id == leader then call('DEL', leader_key(group)) end
+end
+if call('HEXISTS', WORKERS, worker) == 0 or #unpaused(names) < #names then limit = 0 end
+
+-- Items that must stay are passed over, up to a bound.
+local ids, passed = {true}, 0
+while #claimed < limit and bytes_left > 0 and #ids > 0 and passed < 1000 do
+  flush()
+  ids = call('ZRANGEBYSCORE', key, '-inf', now + wait, 'LIMIT', passed, math.min(limit - #claimed + passed, 1000))
+  fetch(ids)
+  for _, id in ipairs(ids) do
+    if #claimed == limit or bytes_left <= 0 then break end
+    local job = load(id)
+    if not job or job[BATCH] ~= group or job[WORKER] or FINAL[job[STATE]] or job[CLAIM] - job[EXCUSED] ~= attempts then
+      remove(key, id) -- an earlier release has changed it
+    elseif job[QUEUE] ~= queue or job[DUE] > now + wait or (job[STATE] == 'scheduled' and job[CLAIM] > 0 and job[DUE] > now) then
+      passed = passed + 1
+    else
+      unindex_job(id, job)
+      job[STATE], job[WORKER], job[CLAIMED], job[CLAIM], job[PARTITION] = 'running', worker, now, job[CLAIM] + 1, nil
+      job[DUE] = math.min(now, job[DUE])
+      if job[KEY_WAITING] then drop_key(id, job) end
+      index_job(id, job)
+      claimed[#claimed + 1] = job_reply(id, job, save(id, job))
+      bytes_left = bytes_left - (job[ARGS] == true and #claimed[#claimed] or #job[ARGS])
+      if id == leader then call('DEL', leader_key(group)) end
+    end
+  end
+end
+start_full_batch(group, size, wait)
+return done(list(claimed))

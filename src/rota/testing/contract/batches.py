@@ -1,0 +1,83 @@
+"""Contract tests for batches. They are skipped for a store that lacks `claim_items`."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from msgspec.structs import replace
+
+from rota._utils.clock import SECOND, Micros
+from rota.model import Again, Claimed, NewJob, Snoozed, State, Transition
+from rota.model.batches import Group, ItemClaim, with_group
+from rota.rules.pauses import pause_name
+from rota.stores.base import ExtendedStore, Store
+from rota.testing.contract.helpers import BROKEN, MINUTE, NOW, change, claim, finish, having, ids, join, new, put, row, state
+
+_WAIT: Micros = 10 * SECOND
+_GROUP = Group("a" * 32, 3, _WAIT)
+
+
+def _item(group: Group = _GROUP, delay: Micros = 0, **options: Any) -> NewJob:
+    return new(context=with_group(None, group), delay=delay + group.wait, **options)
+
+
+def _take(store: ExtendedStore, worker: str, now: Micros = NOW, **fields: Any) -> list[Claimed]:
+    request = ItemClaim(worker, "tests.task", _GROUP, (), "default", 0, now, 100, 1 << 20)
+    return store.claim_items(replace(request, **fields), now)
+
+
+class Batches:
+    """Claiming the items of a batch, and starting a full one early."""
+
+    def test_a_call_takes_the_oldest_items_of_its_group_and_queue_whose_own_time_has_come(self, store: Store) -> None:
+        store, large = having(store, "claim_items"), replace(_GROUP, size=100)
+        worker = join(store)
+        items = [_item(large, key=str(number), key_waiting=True) for number in range(4)]
+        others = [_item(large, delay=1), _item(large, queue="other"), _item(replace(large, id="b" * 32)), new(delay=_WAIT)]
+        put(store, *others, *items)
+        change(store, Transition.CANCEL, items[0].id)
+        assert store.count_items(large, NOW) == 4
+        taken = _take(store, worker, group=large, limit=2)
+        assert [(job.id, job.claim, job.due, job.key) for job in taken] == [(job.id, 1, NOW, None) for job in items[1:3]]
+        assert [(found.state, found.worker, found.due) for found in store.get(ids(taken))] == [(State.RUNNING, worker, NOW)] * 2
+        assert ids(_take(store, worker, group=large)) == [items[3].id]
+        store.promote(100, NOW + _WAIT)
+        assert set(ids(claim(store, worker, now=NOW + _WAIT))) == {others[2].id, others[3].id}
+
+    def test_no_item_is_claimed_by_an_unknown_worker_during_a_pause_or_beyond_the_bytes(self, store: Store) -> None:
+        store = having(store, "claim_items")
+        worker = join(store)
+        put(store, *(_item(args=f'{{"a":"{"x" * 2_000}"}}') for _ in range(5)))
+        assert _take(store, "00000000-0000-4000-8000-000000000000") == []
+        for name in ("default", pause_name("tests.task")):
+            store.pause(name, now=NOW)
+            assert _take(store, worker) == []
+            store.resume(name, NOW)
+        assert len(_take(store, worker, max_bytes=3_000)) == 2
+
+    def test_a_retried_or_snoozed_item_is_not_taken_early_nor_with_other_attempts(self, store: Store) -> None:
+        store = having(store, "claim_items")
+        worker = join(store)
+        put(store, _item(), _item())
+        retried, snoozed = _take(store, worker)
+        finish(store, worker, retried, Again(BROKEN, SECOND))
+        finish(store, worker, snoozed, Snoozed(SECOND))
+        assert _take(store, worker) == _take(store, worker, attempts=1) == []
+        assert ids(_take(store, worker, NOW + SECOND)) == [snoozed.id]
+        assert ids(_take(store, worker, NOW + SECOND, attempts=1)) == [retried.id]
+
+    def test_a_full_batch_queues_one_item_and_no_other_until_that_has_collected_its_call(self, store: Store) -> None:
+        store = having(store, "claim_items")
+        worker = join(store)
+        put(store, _item(delay=MINUTE), _item(), _item())
+        assert claim(store, worker) == []
+        put(store, _item())
+        put(store, _item())
+        [first] = claim(store, worker)
+        assert row(store, first.id).due == NOW
+        put(store, _item(), _item())
+        assert claim(store, worker) == []
+        assert len(_take(store, worker, own=(first.id,), limit=2)) == 2
+        [second] = claim(store, worker)
+        assert len(_take(store, worker, own=(second.id,), limit=2)) == 2
+        assert (claim(store, worker), state(store, second.id)) == ([], State.RUNNING)
