@@ -178,7 +178,7 @@ class _Tracing:
             producers = [
                 trace.get_current_span(propagate.extract(each.metadata, Context())).get_span_context() for each in items
             ]
-        links = [Link(each) for each in dict.fromkeys(producers) if each.is_valid]
+        links = list({(each.trace_id, each.span_id): Link(each) for each in producers if each.is_valid}.values())
         return self._tracer.start_span(self._name("process", job), base, SpanKind.CONSUMER, attributes, links, start), base
 
     def _name(self, operation: str, subject: EnqueueCall | CurrentJob) -> str:

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import asyncio
+import json
 import os
 from collections.abc import Iterator
+from unittest.mock import ANY
 
 import pytest
 
@@ -24,7 +26,7 @@ def test_an_isolated_task_function_runs_in_another_process(apart: Rota) -> None:
     jobs = [isolated.process.enqueue(), isolated.process_of_a_coroutine.enqueue()]
     assert [event.kind for event in apart.drain()] == [EventKind.SUCCEEDED] * 2
     assert os.getpid() not in {job.result() for job in jobs}
-    assert jobs[0].row.progress == '{"done":1,"total":2,"note":"half"}'
+    assert json.loads(jobs[0].row.progress) == {"done": 1, "total": 2, "note": "half", "at": ANY}
 
 
 def test_an_isolated_task_function_can_run_inside_a_running_loop(apart: Rota) -> None:

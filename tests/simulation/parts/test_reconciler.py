@@ -6,12 +6,14 @@ from rota import State
 from rota._utils.clock import monotonic
 from rota.execution.attempt import LOST, Attempt
 from rota.model import SUCCEEDED
+from rota.worker.batches import BatchFiller
 from rota.worker.dispatch.reconciler import Reconciler
 
 
 def reconciler_of(worker):
     used = (worker.slots, worker.registration, worker.completer, worker.transactional)
-    return Reconciler(worker.app, worker.link, *used, shut_out=pytest.fail)
+    batches = BatchFiller(worker.link, worker.slots, worker.app.now, lambda: None)
+    return Reconciler(worker.app, worker.link, *used, shut_out=pytest.fail, batches=batches)
 
 
 def test_only_the_jobs_that_the_worker_never_received_are_released(parts):
