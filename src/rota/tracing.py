@@ -117,7 +117,10 @@ class _Tracing:
         caller = context.get_current() if call.schedule is None else Context()
         span = self._tracer.start_span(self._name("send", call), caller, SpanKind.PRODUCER, attributes)
         with _current(span, caller):
-            propagate.inject(call.metadata, None if self._baggage else otel_baggage.clear())
+            fields: dict[str, str] = {}
+            propagate.inject(fields, None if self._baggage else otel_baggage.clear())
+            call.metadata.update(fields)
+            call.per_item.update(fields.keys() - {"baggage"} if self._baggage else fields)
             try:
                 yield
             except Exception as error:

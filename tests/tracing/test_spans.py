@@ -87,6 +87,20 @@ def test_a_batch_has_one_span_that_every_attempt_links_to(here, provider, spans)
     assert [linked(span) for span in spans("process")] == [[send.context.span_id]] * 3
 
 
+@pytest.mark.parametrize(("with_baggage", "calls"), [(False, [[0, 1, 2]]), (True, [[0, 2], [1]])])
+def test_a_call_of_a_batch_task_has_one_span_with_a_link_to_each_item(memory, provider, spans, with_baggage, calls):
+    instrument(memory, tracer_provider=provider, baggage=with_baggage)
+    index = memory.batch(size=3, wait=0, name="index")(lambda items: None)
+    for number, user in enumerate("aba"):
+        token = context.attach(baggage.set_baggage("user", user))
+        index.enqueue(number)
+        context.detach(token)
+    memory.drain()
+    sent = [span.context.span_id for span in spans("send")]
+    assert [linked(span) for span in spans("process")] == [[sent[number] for number in call] for call in calls]
+    assert spans("process")[0].attributes["messaging.batch.message_count"] == len(calls[0])
+
+
 def test_a_job_enqueued_by_a_task_links_to_its_own_enqueue(memory, provider, spans):
     instrument(memory, tracer_provider=provider, name_by_task=True)
     second = memory.task(name="second")(lambda: None)

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import asyncio
+import functools
 import sqlite3
 import threading
 from contextlib import closing
 from contextvars import ContextVar
 from dataclasses import dataclass
+from uuid import uuid4
 
 import pytest
 
@@ -133,6 +135,20 @@ def test_a_return_value_that_does_not_fit_fails_all_items(memory, value, found):
     assert all(f"got 2 items and returned {found}" in job.reason for job in jobs)
 
 
+def test_results_are_refused_if_the_function_has_reordered_its_list(memory):
+    @memory.batch(size=2, wait=HOUR, keep_result=True)
+    def shout(texts: list[str]) -> list[str]:
+        texts.sort(key=len)
+        texts[:] = [text if text.islower() else text.lower() for text in texts]
+        return [text.upper() for text in texts]
+
+    reordered, changed = many(shout, ["long", "a"]), many(shout, ["B", "longer"])
+    memory.drain()
+    assert states(reordered) == ["failed"] * 2
+    assert "changed the order of its list" in reordered[0].reason
+    assert [job.refresh().result() for job in changed] == ["B", "LONGER"]
+
+
 def test_a_failed_call_has_one_start_hook_and_one_traceback(memory, caplog):
     started, failed = [], []
     memory.on_start(lambda job: started.append(len(job.batch)))
@@ -157,6 +173,24 @@ def test_items_share_a_call_only_with_the_same_context_tenant_and_limit_key(cloc
     clock.move(seconds=1)
     clocked.drain()
     assert calls == [(None, [("a", 1), ("a", 3)]), (None, [("a", 2)]), (None, [("b", 1)]), ("x", [("a", 5)])]
+
+
+def test_items_share_a_call_only_with_the_same_metadata(memory):
+    calls, schemas = [], iter("abab")
+
+    @memory.on_enqueue
+    def stamp(call):
+        call.metadata.update(schema=next(schemas), request=str(uuid4()))
+        call.per_item.add("request")
+
+    @memory.batch(size=2, wait=HOUR)
+    def index(numbers: list[int]) -> None:
+        calls.append((current_job().metadata["schema"], numbers))
+
+    for number in range(4):
+        index.enqueue(number)
+    memory.drain()
+    assert calls == [("a", [0, 2]), ("b", [1, 3])]
 
 
 def test_items_are_grouped_by_the_code_that_runs_them(tmp_path, clock):
@@ -253,6 +287,27 @@ def test_eager_mode_and_a_direct_call_run_the_function():
         double.enqueue([1, 2])
 
 
+def test_a_decorator_may_supply_the_first_argument(memory):
+    def with_factor(function):
+        @functools.wraps(function)
+        def wrapper(*args, **kwargs):
+            return function(10, *args, **kwargs)
+
+        return wrapper
+
+    @memory.batch(size=2, wait=HOUR, keep_result=True)
+    @with_factor
+    def scale(factor: int, numbers: list[int]) -> list[int]:
+        return [factor * number for number in numbers]
+
+    jobs = many(scale, [1, 2])
+    memory.drain()
+    assert [job.refresh().result() for job in jobs] == [10, 20]
+
+
+def of_one_item(number: int) -> None: ...
+
+
 @pytest.mark.parametrize(
     ("options", "function", "message"),
     [
@@ -262,6 +317,9 @@ def test_eager_mode_and_a_direct_call_run_the_function():
         ({"by": "tenant"}, lambda items: None, "function of one item"),
         ({"rate": Limit("9/s", cost=lambda text: len(text))}, lambda items: None, "needs a burst"),
         ({}, lambda items, language: None, "must take one argument"),
+        ({}, lambda items, *, language: None, "must take one argument"),
+        ({}, lambda *args, **kwargs: None, "functools.wraps"),
+        ({}, of_one_item, "takes and returns a list"),
     ],
 )
 def test_an_invalid_declaration_is_refused(memory, options, function, message):

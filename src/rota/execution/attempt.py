@@ -36,7 +36,7 @@ from rota.execution.steps import Steps
 from rota.model import SUCCEEDED, Again, Cancelled, Claimed, Completion, Failed, Failure, Link, Outcome, Permits, Succeeded
 from rota.model.control import Abandon, Halt, Retry, Snooze, Suspend, find_job_control
 from rota.model.jobs import EXPIRED
-from rota.rules.batches import shared_outcome
+from rota.rules.batches import is_reordered, shared_outcome
 from rota.rules.limit_sizes import Rate
 from rota.rules.options import timeout_in
 from rota.rules.outcomes import End, Interrupted, Raised, Stopped, decide
@@ -446,7 +446,7 @@ class Attempt:
 
     def steps(self) -> Steps:
         """Return the job's steps, which are read from the store on first use."""
-        self._check_not_batch("steps, signals and streams")
+        self._check_not_batch("steps, signals, streams or after()")
         with _attempts_lock:
             if self._steps is None:
                 self._steps = Steps(self)
@@ -549,6 +549,9 @@ class BatchCall:
         """What all items cost together, by limit name."""
         self.passed: list[Attempt] = []
         """The items in the function's list, in the order in which they were enqueued."""
+        self._values: list[object] = []
+        self._list: list[object] = []
+        """The function's copy of `_values`, which it may change."""
 
     def arguments(self, own: object) -> list[object]:
         """Return the function's list, given the first job's item. An item that cannot be decoded fails alone."""
@@ -560,10 +563,17 @@ class BatchCall:
             except BaseException as error:  # noqa: BLE001  # a type's own code may raise anything
                 self.outcomes[item.job.id] = conclude(item, Raised(error, failure_of(error)))
         self.passed = sorted(values, key=lambda item: item.job.id)
-        return [values[item] for item in self.passed]
+        self._values = [values[item] for item in self.passed]
+        self._list = self._values.copy()
+        return self._list
 
     def check(self, value: object) -> None:
         """Raise `Abandon` unless the function returned `None` or one value for each item. A retry would only hide that."""
+        if value is not None and is_reordered(self._values, self._list):
+            raise Abandon(
+                f"{self.first.task.name} changed the order of its list, so its results cannot be matched to the items: sort a "
+                "copy, and return the results in the original order"
+            )
         if value is None or (isinstance(value, list | tuple) and len(value) == len(self.passed)):
             return
         found = f"{len(value)} values" if isinstance(value, list | tuple) else describe_type(value)

@@ -46,6 +46,19 @@ class ItemClaim(Struct, frozen=True):
 _decode = json.Decoder(Group).decode
 
 
+def group_id(shared: object) -> str:
+    """Return the id of the group whose items have this JSON value in common."""
+    from hashlib import blake2b
+
+    return blake2b(json.encode(shared), digest_size=GROUP_LENGTH // 2).hexdigest()
+
+
+def in_subgroup(context: str, shared: object) -> str:
+    """Return an item's context with a group of only those items that also have this JSON value in common."""
+    start, end = len(BATCH_PREFIX) + 1, len(BATCH_PREFIX) + 1 + GROUP_LENGTH
+    return context[:start] + group_id([context[start:end], shared]) + context[end:]
+
+
 def with_group(context: str | None, group: Group) -> str:
     """Add an item's group to an encoded context."""
     member = f'"{BATCH_NAME}":{json.encode(group).decode()}'

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
 from rota.model import Cancelled, JobRow, Outcome, Released, Succeeded
 from rota.model.batches import group_in
@@ -23,6 +23,16 @@ def call_size(size: int, attempt: int, max_attempts: int) -> int:
     if attempt > 1 and attempt >= max_attempts:
         return 1
     return -(-size >> (attempt - 1))
+
+
+def is_reordered(before: Sequence[object], after: Sequence[object]) -> bool:
+    """Return whether these are the same objects in another order.
+
+    >>> is_reordered([1, 2], [2, 1]), is_reordered([1, 2], [2, 4]), is_reordered([1, 2], [])
+    (True, False, False)
+    """
+    old, new = list(map(id, before)), list(map(id, after))
+    return old != new and sorted(old) == sorted(new)
 
 
 def shared_outcome(outcome: Outcome) -> Outcome:

@@ -12,7 +12,7 @@ from operator import or_
 from types import FunctionType, NoneType, UnionType
 from typing import Any, Generic, Protocol, TypedDict, TypeVar, get_args, get_origin, overload
 
-from msgspec import Struct, json
+from msgspec import Struct
 from msgspec.structs import replace
 
 from rota._utils.clock import Micros, to_duration
@@ -20,12 +20,12 @@ from rota._utils.signatures import read_signature
 from rota.codec.values import brief
 from rota.errors import ArgumentsError, ConfigError
 from rota.model import NewJob
-from rota.model.batches import GROUP_LENGTH, Group, with_group
+from rota.model.batches import Group, group_id, with_group
 from rota.rules.batches import MAX_SIZE
 from rota.rules.job_logs import LogMode
 from rota.rules.limit_partitions import batch_key, partitions_of
 from rota.rules.limits import ConcurrencyOption, Limit, RateOption
-from rota.tasks.decorators import entry_point, is_coroutine_function
+from rota.tasks.decorators import as_called, entry_point, is_coroutine_function
 from rota.tasks.names import name_of, named_function
 from rota.tasks.outputs import Output
 from rota.tasks.soft_timeout import with_soft_timeout
@@ -102,8 +102,6 @@ class BatchTask(Task[[T], R, C_co], Generic[T, R, C_co]):
         return [own, *(partition.key for partition in partitions_of(self.limits, arguments))]
 
     def _completed(self, job: NewJob, args: tuple[Any, ...], kwargs: dict[str, Any]) -> NewJob:
-        from hashlib import blake2b
-
         if job.sequence is not None:
             raise ConfigError(f"the items of {self.name} run together, not one after another: omit `sequence`")
         job = super()._completed(job, args, kwargs)
@@ -112,7 +110,7 @@ class BatchTask(Task[[T], R, C_co], Generic[T, R, C_co]):
             raise ArgumentsError(f"{self.name}: an item cannot be a job's output, because `by` reads it: pass a value")
         shared = [job.task, job.queue, job.priority, job.max_attempts, job.fair, job.context, *self.keys_of(item)]
         wait = self.batching.wait
-        group = Group(blake2b(json.encode(shared), digest_size=GROUP_LENGTH // 2).hexdigest(), self.batching.size, wait)
+        group = Group(group_id(shared), self.batching.size, wait)
         return replace(
             job,
             context=with_group(job.context, group),
@@ -173,8 +171,9 @@ def is_item_function(function: object) -> bool:
 
 
 def _list_parameter(function: Callable[..., Any]) -> str:
-    first, *others = [*read_signature(function).parameters.values(), None]
-    required = [each for each in others if each and each.default is each.empty and each.kind is each.POSITIONAL_OR_KEYWORD]
+    first, *others = [*read_signature(as_called(function)).parameters.values(), None]
+    named = (inspect.Parameter.POSITIONAL_ONLY, inspect.Parameter.POSITIONAL_OR_KEYWORD, inspect.Parameter.KEYWORD_ONLY)
+    required = [each for each in others if each and each.default is each.empty and each.kind in named]
     if (
         first is None
         or first.kind not in (first.POSITIONAL_ONLY, first.POSITIONAL_OR_KEYWORD)
@@ -182,7 +181,7 @@ def _list_parameter(function: Callable[..., Any]) -> str:
     ):
         raise ConfigError(
             f"{brief(function)} must take one argument, the list of items: put all that a job needs in its item, "
-            "for example a dataclass"
+            "for example a dataclass; if a decorator wraps it, use functools.wraps"
         )
     return first.name
 
@@ -226,13 +225,21 @@ def _item_function(batching: Batching) -> FunctionType:
     named, own = named_function(function), getattr(inspect.unwrap(function), "__code__", _item.__code__)
     template = _async_item if is_coroutine_function(function) else _item
     code = template.__code__.replace(co_varnames=(parameter,), co_filename=own.co_filename, co_firstlineno=own.co_firstlineno)
-    signature = read_signature(function)
+    signature = read_signature(as_called(function))
 
     def resolved(annotation: object) -> Any:
         holder = type("Holder", (), {"__annotations__": {"hint": annotation}})
         return typing.get_type_hints(holder, getattr(inspect.unwrap(named), "__globals__", {}), include_extras=True)["hint"]
 
     given, returned = signature.parameters[parameter].annotation, signature.return_annotation
+    try:
+        hint = Any if given is signature.empty else resolved(given)
+    except Exception:  # noqa: BLE001  # it is evaluated again on first use
+        hint = Any
+    try:
+        _element(hint)
+    except TypeError as error:
+        raise ConfigError(f"the annotation of {parameter} in {brief(function)} is wrong: {error}") from None
     types = {"item": lambda: _element(resolved(given)), "result": lambda: _result(resolved(returned))}
     item = FunctionType(code, types)
     item.__annotations__ = {} if given is signature.empty else {parameter: "item()"}

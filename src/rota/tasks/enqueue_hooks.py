@@ -11,9 +11,10 @@ from types import TracebackType
 from msgspec.structs import replace
 
 from rota.model import Inserted, NewJob
+from rota.model.batches import BATCH_PREFIX, in_subgroup
 from rota.rules.options import Options
 from rota.tasks.hooks import EnqueueCall, Hook, Hooks, When
-from rota.tasks.metadata import encode_metadata, with_metadata
+from rota.tasks.metadata import encode_metadata, metadata_of, with_metadata
 
 log = logging.getLogger("rota")
 
@@ -73,6 +74,9 @@ class HookedEnqueue:
         if self._metadata is None:
             return job
         context = with_metadata(job.context, self._metadata)
+        if context.startswith(BATCH_PREFIX):  # start hooks see one item's metadata, and may choose a tenant by it
+            shared = sorted(each for each in metadata_of(context).items() if each[0] not in self._call.per_item)
+            context = in_subgroup(context, shared) if shared else context
         if len(job.args.encode()) + len(context.encode()) <= self._max_payload:
             return replace(job, context=context)
         if not self._warned:

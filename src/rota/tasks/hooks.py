@@ -42,7 +42,7 @@ class FailedAttempt(Struct, frozen=True):
 
 
 class EnqueueCall(Struct):
-    """One enqueue call, as passed to `on_enqueue` hooks. Only changes to `metadata` have an effect."""
+    """One enqueue call, as passed to `on_enqueue` hooks. Only changes to `metadata` and `per_item` have an effect."""
 
     task: str
     queue: str
@@ -56,6 +56,8 @@ class EnqueueCall(Struct):
     """Strings to store with every job of the call, set before the `yield`. They are read as `current_job().metadata`."""
     jobs: Sequence[Inserted] = ()
     """After the `yield`: the `id` and `existed` of each job. Empty if another worker enqueued the scheduled run first."""
+    per_item: set[str] = field(default_factory=set)
+    """The names in `metadata` that may differ within one call of a batch task. Its items agree in all others."""
 
 
 EnqueueHook = TypeVar("EnqueueHook", bound=Callable[[EnqueueCall], Iterator[None] | None])
