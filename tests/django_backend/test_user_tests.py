@@ -71,12 +71,12 @@ def _kinds(*quick: str, others: tuple[str, ...]) -> pytest.MarkDecorator:
 
 @_kinds("sqlite-memory", "postgres", others=("sqlite-file", "redis-url", "redis-app"))
 def test_manage_py_test(project: Project) -> None:
-    assert "Ran 15 tests" in project.run(*TEST, "bakery.django_cases")
+    assert "Ran 16 tests" in project.run(*TEST, "bakery.django_cases")
 
 
 @_kinds(others=("sqlite-memory", "sqlite-file", "postgres"))
 def test_parallel(project: Project) -> None:
-    assert "Ran 15 tests" in project.run(*TEST, "bakery.django_cases", "--parallel=2")
+    assert "Ran 16 tests" in project.run(*TEST, "bakery.django_cases", "--parallel=2")
 
 
 @_kinds("sqlite-memory", others=())
@@ -93,12 +93,12 @@ def test_every_way_to_run_jobs_in_a_test_case(project: Project) -> None:
 @_kinds(others=("sqlite-file",))
 def test_a_kept_test_database_has_no_jobs_for_the_next_run(project: Project) -> None:
     for options in (["--keepdb"], ["--keepdb", "--reverse"], []):
-        assert "Ran 15 tests" in project.run(*TEST, "bakery.django_cases", *options)
+        assert "Ran 16 tests" in project.run(*TEST, "bakery.django_cases", *options)
 
 
 @_kinds(others=("redis-url",))
 def test_parallel_with_spawned_processes(project: Project) -> None:
-    assert "Ran 15 tests" in project.run("-c", SPAWN, *TEST[2:], "bakery.django_cases", "--parallel=2")
+    assert "Ran 16 tests" in project.run("-c", SPAWN, *TEST[2:], "bakery.django_cases", "--parallel=2")
 
 
 @_kinds(others=("sqlite-file",))

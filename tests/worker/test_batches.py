@@ -13,7 +13,7 @@ from uuid import uuid4
 
 import pytest
 
-from dashboard.shop import client_of
+from dashboard.shop import client_of, post, text
 from rota import Abandon, ArgumentsError, Blueprint, ConfigError, Limit, Rota, current_job
 from rota.testing import Clock
 from support.workers import eventually, working
@@ -389,6 +389,38 @@ def test_a_call_is_interrupted_only_when_all_its_items_are_cancelled(app):
         assert (states(jobs), first.should_stop) == (["running"] * 2, False)
         other.cancel()
         assert [job.wait(20).status for job in jobs] == ["cancelled"] * 2
+
+
+def test_a_call_that_has_timed_out_still_sees_the_jobs_of_its_items(memory):
+    seen, go = [], threading.Event()
+
+    @memory.batch(size=3, wait=HOUR, timeout=0.05, max_attempts=1)
+    def index(numbers: list[int]) -> None:
+        go.wait(30)
+        seen.extend(job.id for job in current_job().batch)
+
+    jobs = many(index, range(3))
+    with working(memory):
+        assert [job.wait(20).status for job in jobs] == ["failed"] * 3
+        go.set()
+        assert eventually(lambda: seen) == [job.id for job in jobs]
+
+
+def test_the_dashboard_enqueues_and_edits_one_item(memory):
+    @memory.batch(size=2, wait=HOUR, name="index", by=lambda doc: doc.tenant, keep_result=True)
+    def index(docs: list[Doc]) -> list[str]:
+        return [f"{doc.number} for {docs[0].tenant}" for doc in docs]
+
+    client, edited = client_of(memory), index.enqueue(Doc("a", 1))
+    edited.cancel()
+    for path in ("/jobs/new?task=index", f"/jobs/arguments?id={edited.id}"):
+        assert "one item of list[Doc]" in text(client.get(path))
+    post(client, "/jobs/arguments", {"id": edited.id, "claim": "0", "arg-docs": '{"tenant": "b", "number": 1}'})
+    for number in (2, 3):
+        post(client, "/jobs/new", {"task": "index", "arg-docs": f'{{"tenant": "a", "number": {number}}}'})
+    memory.drain()
+    assert edited.refresh().result() == "1 for b"
+    assert {job.result() for job in memory.jobs(status="succeeded")} >= {"2 for a", "3 for a"}
 
 
 def test_an_isolated_batch_that_hangs_is_killed_and_split():

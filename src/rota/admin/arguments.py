@@ -73,7 +73,7 @@ def can_edit(job: JobRow, redactor: Redactor) -> bool:
 
 def fields_of_task(task: _AnyTask, redactor: Redactor) -> list[Field]:
     """Return an empty field for each parameter."""
-    return [_field(each, redactor) for each in read_signature(task.function).parameters.values()]
+    return [_field(each, redactor) for each in _shown_parameters(task).values()]
 
 
 def read_call(task: _AnyTask, texts: Mapping[str, str], max_payload: int) -> tuple[tuple[Any, ...], dict[str, Any]]:
@@ -116,7 +116,7 @@ def fields_of_job(job: JobRow, task: _AnyTask | None, redactor: Redactor) -> lis
         raise MoveRefused(f"job {job.id} carries a Celery message, which cannot be edited: send the task again instead")
     locked = {slot.argument for slot in slots_of(job.args)}
     names = redactor.positional_names(job.task, shown)
-    parameters = {} if task is None else read_signature(task.function).parameters
+    parameters = {} if task is None else _shown_parameters(task)
     named = {name: each for name, each in parameters.items() if each.kind not in (each.VAR_POSITIONAL, each.VAR_KEYWORD)}
     stored: list[tuple[str, str | int, Any]] = [
         (names[index] if names and names[index] in named else str(index + 1), index, value)
@@ -267,6 +267,14 @@ def _accepts(task: _AnyTask, name: str, value: Any) -> bool:
     except (ArgumentsError, UnicodeEncodeError):
         return False
     return bool(name)
+
+
+def _shown_parameters(task: _AnyTask) -> Mapping[str, _Parameter]:
+    if task.batching is None:
+        return read_signature(task.function).parameters
+    items = read_signature(task.batching.function).parameters.get(name := task.batching.parameter)
+    hint = f"one item of {(items and _hint(items)) or 'the list'}"
+    return {name: _Parameter(name, _Parameter.POSITIONAL_OR_KEYWORD, annotation=hint)}
 
 
 def _field(parameter: _Parameter, redactor: Redactor) -> Field:

@@ -66,10 +66,10 @@ def run_in_test(config: inline.InlineConfig) -> Iterator[Event]:
             callback()
     while True:
         with _running_commit_callbacks():
-            event = inline.run_one(config)
-        if event is None:
+            events = inline.run_call(config)
+        if not events:
             return
-        yield event
+        yield from events
         config = replace(
             config, schedules=None, stored_schedules=None
         )  # a schedule that is faster than its jobs would never let this end

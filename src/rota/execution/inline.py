@@ -110,6 +110,11 @@ def run_one(config: InlineConfig) -> Event | None:
 
     A job whose task is not registered fails its attempt and is retried by the default retry policy.
     """
+    return next(iter(run_call(config)), None)
+
+
+def run_call(config: InlineConfig) -> list[Event]:
+    """Like `run_one`, but return the events of all items if the job leads a batch."""
     # As in a worker, jobs run outside the caller's transaction scope.
     with (
         ConnectionScope.none(),
@@ -118,7 +123,7 @@ def run_one(config: InlineConfig) -> Event | None:
         _recording(config) as history,
         AfterHooks(config.hooks, config.restore) as after,
     ):
-        return next(iter(_run_next(config, worker, after, history)), None)
+        return _run_next(config, worker, after, history)
 
 
 def drain(config: InlineConfig) -> list[Event]:

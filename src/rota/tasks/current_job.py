@@ -71,11 +71,12 @@ class Spender(Protocol):
 class CurrentJob(StepMethods):
     """The running job, as returned by `current_job()`."""
 
-    __slots__ = ("_attempt", "_claimed")
+    __slots__ = ("_attempt", "_call", "_claimed")
 
     def __init__(self, claimed: Claimed, run: Stoppable) -> None:
         self._claimed = claimed
         self._attempt = run
+        self._call = getattr(run, "batch", None)  # an attempt loses it at a timeout, while the function may go on
 
     @property
     def id(self) -> str:
@@ -151,7 +152,7 @@ class CurrentJob(StepMethods):
     @property
     def batch(self) -> list[CurrentJob]:
         """In a batch's function, the job of each item, in the order of its list. Anywhere else, only this job."""
-        call = getattr(self._attempt, "batch", None)
+        call = self._call
         return [self] if call is None or not call.passed else [CurrentJob(item.job, self._attempt) for item in call.passed]
 
     @property

@@ -34,6 +34,10 @@ class StartsEmpty:
 
 
 class InTransaction(StartsEmpty, TestCase):
+    def test_a_batch_has_an_event_for_each_item(self):
+        tasks.stock.enqueue_many([("rye",), ("spelt",)])
+        assert (len(drain()), Loaf.objects.count()) == (2, 2)
+
     def test_jobs_see_the_data_and_their_commit_callbacks_run(self):
         Loaf.objects.create(name="rye")
         result = tasks.bake.enqueue("rye")

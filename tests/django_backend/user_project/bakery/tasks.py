@@ -73,6 +73,11 @@ def prove(name: str) -> None:
     current_job().receive("oven is hot")
 
 
+@app.batch(size=2, wait=60)
+def stock(names: list[str]) -> None:
+    Loaf.objects.bulk_create(Loaf(name=name) for name in names)
+
+
 @app.task(isolated=True, keep_result=True)
 def isolated_jobs() -> int:
     return len(app.jobs())
