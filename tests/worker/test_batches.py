@@ -127,7 +127,9 @@ def test_each_item_has_its_own_result_exception_and_hooks(memory):
     assert sorted(failed)[:2] == [(jobs[0].id, "no"), (jobs[2].id, "later")]
 
 
-@pytest.mark.parametrize(("value", "found"), [([1], "1 values"), ("ab", "a str"), ({0: 1, 1: 1}, "a dict")])
+@pytest.mark.parametrize(
+    ("value", "found"), [([1], "1 values"), ([1, 2, 3], "3 values"), ("ab", "a str"), ({0: 1, 1: 1}, "a dict")]
+)
 def test_a_return_value_that_does_not_fit_fails_all_items(memory, value, found):
     jobs = many(memory.batch(size=2, wait=HOUR, name="index")(lambda items: value), range(2))
     memory.drain()
@@ -221,6 +223,15 @@ def test_an_item_that_cannot_run_leaves_the_others_alone(tmp_path, clock):
         new.drain()
         assert calls == [[1, 2]]
         assert states([*jobs, expired]) == ["scheduled", "succeeded", "scheduled", "succeeded", "cancelled"]
+
+
+def test_the_others_still_run_if_the_leading_item_expires_while_it_collects_them(memory, monkeypatch):
+    calls, late = [], []
+    monkeypatch.setattr("rota.execution.attempt.monotonic", lambda: HOUR * len(late))
+    index = memory.batch(size=2, wait=0, name="index", by=late.append)(lambda items: calls.append(items))
+    jobs = [index.using(expires=60).enqueue(1), index.enqueue(2)]
+    memory.drain()
+    assert (calls, states(jobs)) == ([[2]], ["cancelled", "succeeded"])
 
 
 def test_a_call_costs_what_its_items_cost_and_no_more_than_the_burst(clocked, clock):
@@ -425,6 +436,8 @@ def test_the_dashboard_enqueues_and_edits_one_item(memory):
 
 def test_an_isolated_batch_that_hangs_is_killed_and_split():
     with batch_tasks.app as app, working(app, concurrency=1):
+        together = [job.wait(60) for job in many(batch_tasks.invert, [1, 2, 4, 5])]
+        assert [(job.result(), job.row.claim) for job in together] == [(1, 1), (0.5, 1), (0.25, 1), (0.2, 1)]
         jobs = many(batch_tasks.invert, [1, 2, 0, -1])
         assert [job.wait(60).status for job in jobs] == ["succeeded", "succeeded", "failed", "failed"]
         assert (jobs[1].result(), jobs[2].reason, jobs[3].reason) == (0.5, "zero", "timed out after 0.3 s")
