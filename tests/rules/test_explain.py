@@ -49,7 +49,12 @@ def test_the_last_attempts_outcome_is_reported() -> None:
         "Its last attempt ended with: the bank is busy (attempts so far: 2 of 5)."
     ]
     back = job(State.SCHEDULED, due=NOW + SECOND, claim=1, excused=1, reason="no performer is named ship")
-    assert explain(back, NOW, LIVE).sentences[1:] == ["A worker released it: no performer is named ship."]
+    assert explain(back, NOW, LIVE).sentences[1:] == ["It was requeued after: no performer is named ship."]
+
+
+def test_a_manual_retry_is_not_reported_as_a_release() -> None:
+    retried = job(State.SCHEDULED, due=NOW + SECOND, reason="cancelled")
+    assert explain(retried, NOW, LIVE).sentences[1:] == ["It was requeued after: cancelled."]
 
 
 @pytest.mark.parametrize(

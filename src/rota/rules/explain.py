@@ -236,8 +236,8 @@ def _last_attempt(job: JobRow) -> str:
     """Describe the job's last attempt, if it had one."""
     if job.reason is None:
         return ""
-    if not job.attempt:
-        return f"A worker released it: {job.reason}."
+    if not job.attempt:  # after a release or a manual retry, which the row does not tell apart
+        return f"It was requeued after: {job.reason}."
     return f"Its last attempt ended with: {job.reason} (attempts so far: {job.attempt} of {job.max_attempts})."
 
 
