@@ -74,7 +74,7 @@ class NotSupported(RotaError):
 
 
 class JobNotFound(RotaError, LookupError):
-    """No job has this id: it never existed, was deleted, or its retention period ended."""
+    """No job has this id: it was never in this store, was deleted, or its retention period ended."""
 
 
 class MoveRefused(RotaError):

@@ -102,10 +102,12 @@ class LazyGroup(click.Group):
 
 
 def _with_hint(error: click.NoSuchOption) -> click.NoSuchOption:
-    """Return the error, with Rota's spelling instead of click's guess if the unknown option is one of Celery's."""
+    """Return the error, with Rota's spelling instead of click's guess if the unknown option is Celery's or `--store`."""
     hint = celery_hint("command", [error.option_name])
     if error.ctx is not None and error.ctx.command.name in ("rota", "worker"):
         hint = hint or celery_hint("worker", [error.option_name])
+    if error.option_name == "--store":
+        hint = "Only check, dashboard and metrics cover several stores: name one with --app or --url."
     if not hint:
         return error
     return click.NoSuchOption(error.option_name, f"No such option {error.option_name!r}. {hint}", ctx=error.ctx)

@@ -68,7 +68,7 @@ def unknown_parent(job: str, parent: str) -> JobNotFound:
 def signal_refused(job: str, state: State | None) -> JobNotFound | MoveRefused:
     """Return the error for a signal to a job that has finished or, without a state, does not exist."""
     if state is None:
-        return JobNotFound(f"no job {job} to signal: it never existed, was deleted, or is past retention")
+        return JobNotFound(f"no job {job} to signal: it was never in this store, was deleted, or is past retention")
     advice = (
         "pass keep=True (--keep) to store the signal for its retry, or retry it first"
         if state in KEEPS_SIGNALS

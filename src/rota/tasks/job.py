@@ -572,7 +572,7 @@ def not_found(id: object) -> JobNotFound:
     if not isinstance(id, str):
         return JobNotFound(f"no job {brief(id)}: a job id is a string, not {describe_type(id)}; pass job.id")
     name = id if is_id(id) else brief(id)
-    return JobNotFound(f"no job {name}: it never existed, was deleted, or is past retention (see the keep_ settings)")
+    return JobNotFound(f"no job {name}: it was never in this store, was deleted, or is past retention (see the keep_ settings)")
 
 
 def _refusal_message(action: str, changed: Changed) -> str:

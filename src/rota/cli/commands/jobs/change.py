@@ -352,7 +352,7 @@ def _describe_result(transition: Transition, changed: Changed, cause: str | None
     if cause is not None:
         return f"was cancelled again: it depends on job {cause}, which did not succeed"
     if changed.before is None:
-        return "there is no such job: it never existed, was deleted, or was purged after its retention period"
+        return "there is no such job: it was never in this store, was deleted, or was purged after its retention period"
     if not _refused(transition, changed):
         cancelling = transition is Transition.CANCEL and changed.after is State.RUNNING
         if transition is Transition.RETRY and changed.after is State.SCHEDULED:
