@@ -3,7 +3,7 @@
 | A block of | Is |
 |---|---|
 | `python` or `ini` that starts with `# PATH` | saved; `# PATH, continued` is appended |
-| `python` that starts with `>>>` | typed into a new interpreter |
+| `pycon`, which starts with `>>>` | typed into a new interpreter |
 | `console` | typed into a shell; the lines below a command are its output |
 | `text`, while a server runs | what the servers print next |
 

@@ -65,7 +65,9 @@ def test_the_examples_of_a_page_run(page: Path, request: pytest.FixtureRequest, 
 
 
 def _run_examples(page: Path) -> None:
-    document = Document.parse(str(page), PythonCodeBlockParser(doctest_optionflags=doctest.ELLIPSIS), SkipParser())
+    code, sessions = (PythonCodeBlockParser(doctest_optionflags=doctest.ELLIPSIS) for _ in range(2))
+    sessions.codeblock_parser.language = "pycon"
+    document = Document.parse(str(page), code, sessions, SkipParser())
     document.namespace["__name__"] = "tasks"
     left_open: dict[int, Rota | Worker] = {}
     try:
