@@ -21,6 +21,26 @@ def test_enqueueing_into_a_sqlite_store_does_not_import(module: str) -> None:
     assert module not in _imported_by("import rota; app = rota.Rota('memory://'); app.task(name='t')(lambda: None).enqueue()")
 
 
+def test_a_process_that_only_enqueues_loads_no_other_part_of_rota() -> None:
+    declare = "import rota; app = rota.Rota('memory://'); task = app.task(name='t')(lambda: None)"
+    declared, enqueued = _imported_by(declare), _imported_by(f"{declare}; task.enqueue().refresh(); app.close()")
+    unused = ("admin", "cli", "dashboard", "execution", "worker", "stores.postgres", "stores.redis")
+    assert [package for package in unused if f"rota.{package}" in enqueued] == []
+    assert {"rota.stores.sql", "rota.stores.sqlite", "cronsim", "hashlib", "socket", "zoneinfo"} & declared == set()
+    assert sum(module.startswith("rota.") for module in declared) <= 165, "import the new modules with LazyModule"
+
+
+def test_a_worker_loads_the_lazy_modules_before_a_deploy_can_replace_them() -> None:
+    loaded = _imported_by("import rota, rota.worker; rota.worker.Worker(rota.Rota('memory://'))")
+    assert {"rota.admin", "rota.app.step_scope", "rota.execution.eager", "cronsim"} <= loaded
+
+
+def test_lazy_modules_resolve_in_annotations_and_as_attributes() -> None:
+    hints = "import rota, typing; assert typing.get_type_hints(rota.Rota.stats)['return'].__name__ == 'Stats'"
+    assert "rota.admin" in _imported_by(hints)
+    assert "rota.admin" in _imported_by("import rota; rota.rules.health.Trouble, rota.admin.where")
+
+
 @cache
 def _imported_by(code: str) -> set[str]:
     program = f"{code}\nimport sys\nprint(*sys.modules)"

@@ -64,6 +64,9 @@ MOVED_MODULES: dict[str, tuple[str, ...]] = {
 }
 """Each old module, with the modules that hold its contents now."""
 
+LAZY_MODULES = frozenset({"rota.admin", "rota.rules.explain", "rota.rules.health"})
+"""Public modules that `import rota` does not load, but that programs may use without importing them."""
+
 RENAMED: dict[str, dict[str, str]] = {
     "rota.bell": {"Bell": "Wakeup"},
     "rota.beside": {
@@ -120,7 +123,6 @@ RENAMED: dict[str, dict[str, str]] = {
         "given_after": "explicit_options",
     },
     "rota.queues": {"listed": "build_queues", "in_force": "active_pauses"},
-    "rota.rules.health": {"Trouble": "ProblemKind"},
     "rota.rules.instances": {"by_name": "bind_arguments", "Instance": "Partition", "instances_of": "partitions_of"},
     "rota.rules.policies": {"Asked": "FunctionPolicy", "Wait": "WaitFunction"},
     "rota.rules.rooms": {"Room": "LimitStatus"},
@@ -144,7 +146,7 @@ RENAMED: dict[str, dict[str, str]] = {
 """The old names of each module, with their current names.
 
 Old names that a package lists in `__all__` (`rota.Move`, `rota.Kind`, `rota.mail.Letter`, `rota.stores.Line`) are assigned
-in that package, so that type checkers see them.
+in that package, so that type checkers see them. `rota.rules.health`, which is imported on first use, assigns `Trouble` itself.
 """
 
 ROLES: dict[str, dict[str, tuple[str, ...]]] = {
@@ -188,7 +190,7 @@ def install() -> None:
     for path in (RENAMED.keys() | ROLES.keys()) - MOVED_MODULES.keys():
         _add_old_names(import_module(path))
     for package in ("rota", "rota.codec", "rota.rules", "rota.stores", "rota.stores.base"):
-        vars(import_module(package))["__getattr__"] = partial(_moved_module, package)
+        vars(import_module(package))["__getattr__"] = partial(_submodule, package)
     for cls, members in RENAMED_MEMBERS.items():
         for old, new in members.items():
             setattr(cls, old, vars(cls).get(new) or _attribute_alias(new))
@@ -199,9 +201,9 @@ def _attribute_alias(name: str) -> property:
     return property(lambda self: getattr(self, name), lambda self, value: setattr(self, name, value))
 
 
-def _moved_module(package: str, name: str) -> ModuleType:
-    """Return an old module as an attribute of its package, as in `import rota; rota.operate`."""
-    if (path := f"{package}.{name}") not in MOVED_MODULES:
+def _submodule(package: str, name: str) -> ModuleType:
+    """Return an old or lazy module as an attribute of its package, as in `import rota; rota.operate`."""
+    if (path := f"{package}.{name}") not in MOVED_MODULES and path not in LAZY_MODULES:
         raise AttributeError(f"module {package!r} has no attribute {name!r}")
     return import_module(path)
 

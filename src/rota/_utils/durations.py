@@ -20,10 +20,11 @@ UNITS: dict[str, int] = {
 }
 """The length of each unit in milliseconds."""
 
+# Compiled on first use, which keeps importing Rota fast.
 _NUMBER = r"(?:\d+(?:\.\d+)?|\.\d+)"
-_PART = re.compile(rf"({_NUMBER})\s*([a-z]+)(?:,?\s+and\s+|,\s+|\s*)")
-_CLOCK = re.compile(r"(?:(\d+)(?: days?,)? )?(\d+):([0-5]\d):([0-5]\d(?:\.\d+)?)")
-_ISO = re.compile(rf"p(?:({_NUMBER})w)?(?:({_NUMBER})d)?(?:t(?:({_NUMBER})h)?(?:({_NUMBER})m)?(?:({_NUMBER})s)?)?")
+_PART = rf"({_NUMBER})\s*([a-z]+)(?:,?\s+and\s+|,\s+|\s*)"
+_CLOCK = r"(?:(\d+)(?: days?,)? )?(\d+):([0-5]\d):([0-5]\d(?:\.\d+)?)"
+_ISO = rf"p(?:({_NUMBER})w)?(?:({_NUMBER})d)?(?:t(?:({_NUMBER})h)?(?:({_NUMBER})m)?(?:({_NUMBER})s)?)?"
 _CAUSES = (
     (r"^-", "it is negative"),
     (r"\d,\d", "a comma in a number is ambiguous"),
@@ -55,10 +56,10 @@ def parse_duration(text: str) -> float:
 def _parts(text: str) -> list[tuple[str, str]]:
     """Split a duration into numbers and their units. The list is empty if the text has another form."""
     for pattern, units in ((_CLOCK, "dhms"), (_ISO, "wdhms")):
-        if found := pattern.fullmatch(text):
+        if found := re.fullmatch(pattern, text):
             return [(number, unit) for number, unit in zip(found.groups(), units, strict=True) if number]
     parts, position = [], 0
-    while found := _PART.match(text, position):
+    while found := re.compile(_PART).match(text, position):
         parts.append((found[1], found[2]))
         position = found.end()
     return parts if position == len(text) else []

@@ -5,9 +5,10 @@ from __future__ import annotations
 import re
 from urllib.parse import unquote
 
-_HARMLESS = re.compile(r"(?:[a-z][a-z0-9+.-]*:(?=/))?[\w./\\ ~+-]*", re.IGNORECASE)
-_SCHEME = re.compile(r"[a-z][a-z0-9+.-]*://", re.IGNORECASE)
-_PASSWORD_SETTING = re.compile(r"(?:^|[;&?#,/\s])\w*(?:password|passwd|pwd|listen_url)\s*=", re.IGNORECASE)
+# Compiled on first use, which keeps importing Rota fast.
+_HARMLESS = r"(?i)(?:[a-z][a-z0-9+.-]*:(?=/))?[\w./\\ ~+-]*"
+_SCHEME = r"(?i)[a-z][a-z0-9+.-]*://"
+_SENSITIVE_SETTING = r"(?i)(?:^|[;&?#,/\s])\w*(?:password|passwd|pwd|listen_url)\s*="
 
 
 def redact(url: str) -> str:
@@ -18,9 +19,9 @@ def redact(url: str) -> str:
     >>> redact("sqlite://jobs.db"), redact("sqlite://:secret@/jobs.db"), redact("host=db password=secret")
     ('sqlite://jobs.db', 'sqlite://…', '…')
     """
-    if _HARMLESS.fullmatch(url):
+    if re.fullmatch(_HARMLESS, url):
         return url
-    scheme = _SCHEME.match(url.strip())
+    scheme = re.match(_SCHEME, url.strip())
     return f"{scheme[0] if scheme else ''}…"
 
 
@@ -30,4 +31,4 @@ def has_password_setting(part: str) -> bool:
     >>> has_password_setting("db:6379,password=secret"), has_password_setting("db:5432/passwords")
     (True, False)
     """
-    return _PASSWORD_SETTING.search(unquote(part)) is not None
+    return re.search(_SENSITIVE_SETTING, unquote(part)) is not None

@@ -3,11 +3,17 @@
 from __future__ import annotations
 
 import select
-import socket
 from collections.abc import Collection
 from contextlib import suppress
+from typing import TYPE_CHECKING
 
 from rota._utils.clock import MAX_TIMEOUT
+from rota._utils.lazy_modules import LazyModule
+
+if TYPE_CHECKING:
+    import socket
+else:
+    socket = LazyModule("socket")
 
 
 class Wakeup:

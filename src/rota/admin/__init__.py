@@ -1,5 +1,18 @@
 """Inspect and change jobs, queues, limits and schedules, and check health."""
 
+from rota.admin import audit as audit
+from rota.admin import explain as explain
+from rota.admin import followers as followers
+from rota.admin import health as health
+from rota.admin import history as history
+from rota.admin import jobs as jobs
+from rota.admin import limits as limits
+from rota.admin import queues as queues
+from rota.admin import redaction as redaction
+from rota.admin import schedules as schedules
+from rota.admin import search as search
+from rota.admin import signal_waits as signal_waits
+from rota.admin import stacks as stacks
 from rota.admin.bulk import BulkStep, change_matching
 from rota.admin.counts import finished_counts, unfinished_counts
 from rota.admin.failures import FailureGroup, Failures, failure_groups

@@ -12,6 +12,7 @@ from msgspec.structs import replace
 
 from rota._utils.clock import Micros
 from rota._utils.ids import is_id
+from rota._utils.progress import no_progress
 from rota.admin.celery_jobs import before_change
 from rota.admin.counts import all_counts
 from rota.admin.restarts import having_step, retry_from_step
@@ -48,10 +49,6 @@ class Step(Struct, frozen=True, repr_omit_defaults=True):
 ProgressCallback = Callable[[Step], object]
 
 _BatchChange = Callable[[Sequence[str]], list[Changed]]
-
-
-def no_progress(step: Step | RepairProgress) -> None:
-    """Ignore a progress report."""
 
 
 def where(

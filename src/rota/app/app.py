@@ -8,43 +8,25 @@ from collections.abc import AsyncIterator, Callable, Coroutine, Iterable, Iterat
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from contextvars import ContextVar
 from datetime import datetime, timedelta
+from functools import cached_property
 from itertools import islice
 from typing import TYPE_CHECKING, Any, ParamSpec, Self, TypeVar, Unpack, overload
 
 from rota._utils.celery_hints import hint_keywords
 from rota._utils.clock import Clock, Micros, to_duration, to_timestamp
+from rota._utils.lazy_modules import LazyModule
+from rota._utils.progress import no_progress
 from rota._utils.text import safe_repr
 from rota._utils.threads import in_new_thread
-from rota.admin import audit, health, signal_waits
-from rota.admin import jobs as admin_jobs
-from rota.admin.audit import AuditRecord
-from rota.admin.followers import warn_of_stranded
-from rota.admin.health import Stats
-from rota.admin.history import GroupBy, Series, Step, Summary, Total, series, summaries, totals
-from rota.admin.jobs import ProgressCallback, Where
-from rota.admin.limits import list_limits, set_size
-from rota.admin.queues import Queue, pause, pause_task, queues, resume, resume_task, task_pauses
-from rota.admin.redaction import Redactor
-from rota.admin.schedules import Schedule, Selection, extra_run, schedules
-from rota.admin.search import Search, all_matches
 from rota.app.async_methods import async_variant
 from rota.app.client import Client
 from rota.app.includes import Includable, Packages, after_imports, include_package
-from rota.app.schedules import ScheduleEdit, task_name
 from rota.app.together import Together
 from rota.codec.values import brief, describe_type
 from rota.errors import ConfigError, JobNotFound, NotSupported
-from rota.execution import inline
-from rota.execution.host import Host
-from rota.execution.inline import InlineConfig
-from rota.execution.isolated import check_isolated
 from rota.model import Changed, Migration, PauseRow, State, Transition, WorkerRow
 from rota.model.signal_waits import SignalWait
-from rota.rules import schedule_changes
-from rota.rules.explain import Explanation
-from rota.rules.health import Problem, ignored_names
 from rota.rules.job_logs import LogMode, check_mode
-from rota.rules.limit_status import LimitStatus
 from rota.rules.limits import ConcurrencyOption, Declared, RateOption
 from rota.rules.options import (
     Options,
@@ -59,7 +41,6 @@ from rota.rules.options import (
     edit_of,
 )
 from rota.rules.retry import DEFAULT
-from rota.rules.retry_policies import Never, never, policy_of
 from rota.rules.settings import DAY, MAX_PAYLOAD, ages, settings
 from rota.stores.base import Store
 from rota.stores.lazy import LazyStore
@@ -81,11 +62,24 @@ from rota.tasks.runtime import Runtime
 from rota.tasks.schedules import Entry, ScheduleRegistry
 from rota.tasks.soft_timeout import check_soft_timeout
 from rota.tasks.stored_schedules import StoredSchedules
-from rota.tasks.task import Task, TaskDecorator, check_function, declarations
+from rota.tasks.task import Task, TaskDecorator, check_function, check_isolated, declarations
 
-if TYPE_CHECKING:  # imported on first use, to keep a worker process small
+if TYPE_CHECKING:
+    from rota import admin
+    from rota.app import schedules as schedule_edits
+    from rota.execution import host, inline
+    from rota.rules import health as health_rules
+    from rota.rules import retry_policies, schedule_changes
     from rota.worker.embedded.asgi import Lifespan
     from rota.worker.embedded.worker import EmbeddedWorker, EmbeddedWorkerOptions
+else:
+    admin = LazyModule("rota.admin")
+    schedule_edits = LazyModule("rota.app.schedules")
+    host = LazyModule("rota.execution.host")
+    inline = LazyModule("rota.execution.inline")
+    health_rules = LazyModule("rota.rules.health")
+    retry_policies = LazyModule("rota.rules.retry_policies")
+    schedule_changes = LazyModule("rota.rules.schedule_changes")
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -167,7 +161,6 @@ class Rota:
         self.lazy_store = LazyStore(url, store_options)
         """The app's store, opened on first use."""
         self._client = Client(self)
-        self._host = Host()
 
     @overload
     def task(self, function: Callable[P, Coroutine[Any, Any, R]], /) -> Task[P, R, Coroutine[Any, Any, R]]: ...
@@ -246,15 +239,15 @@ class Rota:
             max_attempts=check_attempts(max_attempts),
             expires=None if expires is None else check_expires(expires),
         )
-        policy = DEFAULT if retry is DEFAULT else policy_of(retry)
+        policy = DEFAULT if retry is DEFAULT else retry_policies.policy_of(retry)
         check_flag("at_most_once", at_most_once)
         if at_most_once:
-            if retry is not DEFAULT and not isinstance(policy, Never):
+            if retry is not DEFAULT and not isinstance(policy, retry_policies.Never):
                 raise ConfigError(
                     f"retry={safe_repr(retry)} contradicts at_most_once=True: omit retry, and raise rota.Retry in the task "
                     "where another attempt is safe"
                 )
-            policy = never
+            policy = retry_policies.never
         time_limit = None if timeout is None else check_timeout("timeout", timeout)
         if name is not None:
             check_name("task", name)
@@ -620,7 +613,12 @@ class Rota:
         """Async variant of `drain`. Async tasks run on the caller's event loop, and synchronous ones in a thread."""
         return await self._host.in_thread(lambda: self.drain(queues, now))
 
-    def _inline_config(self, queues: Sequence[str] | None, now: datetime | None) -> InlineConfig:
+    @cached_property
+    def _host(self) -> host.Host:
+        """How jobs are run in this process. A framework may assign its own."""
+        return host.Host()
+
+    def _inline_config(self, queues: Sequence[str] | None, now: datetime | None) -> inline.InlineConfig:
         clocks = inline.Clocks(self.now, _timestamp_or_none(now))
         restore = None if self.propagator is None else self.propagator.unpack
         served = check_queues(queues)
@@ -706,20 +704,25 @@ class Rota:
 
         Raises `ConfigError` for an unknown status, and for a queue that has no jobs and that no worker serves.
         """
-        rows = admin_jobs.find(self.store, admin_jobs.where(status, queue, task, key), limit, before, self._queues())
+        rows = admin.jobs.find(self.store, admin.jobs.where(status, queue, task, key), limit, before, self._queues())
         if search is not None or failing or oldest_first:  # `find` has validated the rest
-            wanted = Search(admin_jobs.where(status).states, queue, task, key, query=search, failing=failing)
-            found = all_matches(
-                self.store, wanted, before=before, now=self.now(), redactor=Redactor(self.tasks), oldest_first=oldest_first
+            wanted = admin.Search(admin.jobs.where(status).states, queue, task, key, query=search, failing=failing)
+            found = admin.search.all_matches(
+                self.store,
+                wanted,
+                before=before,
+                now=self.now(),
+                redactor=admin.redaction.Redactor(self.tasks),
+                oldest_first=oldest_first,
             )
             rows = list(islice(found, limit))
         return [Job(self._client, row.id, row) for row in rows]
 
     ajobs = async_variant(jobs)
 
-    def stats(self) -> Stats:
+    def stats(self) -> admin.Stats:
         """Return job counts by state, queue and task, how long the oldest job has waited, and the workers."""
-        return health.stats(self.store, self.now())
+        return admin.health.stats(self.store, self.now())
 
     astats = async_variant(stats)
 
@@ -730,7 +733,7 @@ class Rota:
         *,
         ignore: str | Iterable[str] = (),
         jobs: bool = False,
-    ) -> list[Problem]:
+    ) -> list[admin.Problem]:
         """Run a health check and return the problems found.
 
         It reports:
@@ -744,23 +747,23 @@ class Rota:
 
         `ignore` omits problems by their `name`, for example `ignore=["fsync"]`. An unknown name raises `ConfigError`.
         """
-        ignored = ignored_names(ignore)
+        ignored = health_rules.ignored_names(ignore)
         wait_limit = None if max_wait is None else to_duration(max_wait, "max_wait")
         pause_limit = None if max_pause is None else to_duration(max_pause, "max_pause")
         declared = () if self.schedule_registry is None else self.schedule_registry.entries
-        found = health.check(self.store, wait_limit, self.now(), pause_limit, declared, ignored)
+        found = admin.health.check(self.store, wait_limit, self.now(), pause_limit, declared, ignored)
         if check_flag("jobs", jobs):
-            found += health.check_jobs(self.store, self.now(), ignored, tasks=self.tasks)
+            found += admin.health.check_jobs(self.store, self.now(), ignored, tasks=self.tasks)
         return found
 
     acheck = async_variant(check)
 
-    def queues(self) -> list[Queue]:
+    def queues(self) -> list[admin.Queue]:
         """List the queues by name, each with its unfinished jobs by state, since when its first job has waited, and its pause.
 
         Reads every unfinished job and no finished ones.
         """
-        return queues(self.store, self._queues(), self.now())
+        return admin.queues.queues(self.store, self._queues(), self.now())
 
     aqueues = async_variant(queues)
 
@@ -770,13 +773,15 @@ class Rota:
 
     aworkers = async_variant(workers)
 
-    def explain(self, id: str) -> Explanation:
+    def explain(self, id: str) -> admin.Explanation:
         """Explain why a job is waiting, where it runs, or how it ended; see `Job.explain`. Raises `JobNotFound`."""
         return self.get(id).explain()
 
     aexplain = async_variant(explain)
 
-    def audit_log(self, *, job: str | None = None, limit: int = 100, before: Micros | None = None) -> list[AuditRecord]:
+    def audit_log(
+        self, *, job: str | None = None, limit: int = 100, before: Micros | None = None
+    ) -> list[admin.audit.AuditRecord]:
         """List what operators changed in the last 30 days, in the dashboard or on the command line, newest first.
 
         `job` is the id of a job, which may have been deleted. For the next page, pass the `at` of the last record as `before`.
@@ -785,7 +790,7 @@ class Rota:
         ...     app.audit_log()
         []
         """
-        return audit.records(self.store, limit, before, self.now(), job)
+        return admin.audit.records(self.store, limit, before, self.now(), job)
 
     aaudit_log = async_variant(audit_log)
 
@@ -796,17 +801,17 @@ class Rota:
         ...     app.signal_waits()
         []
         """
-        return signal_waits.longest(self.store, signal, limit)
+        return admin.signal_waits.longest(self.store, signal, limit)
 
     asignal_waits = async_variant(signal_waits)
 
-    def limits(self) -> list[LimitStatus]:
+    def limits(self) -> list[admin.LimitStatus]:
         """List each partition of each limit: its declared size and override, its running and held jobs, and whether it is full.
 
         A keyed limit has one partition for each recently used key. Limits of other apps on the same store are included, without
         their declared sizes.
         """
-        return list_limits(self.store, self.limit_registry, self.now())
+        return admin.limits.list_limits(self.store, self.limit_registry, self.now())
 
     alimits = async_variant(limits)
 
@@ -818,15 +823,15 @@ class Rota:
         search: str | None = None,
         after: tuple[str, str] | None = None,
         limit: int | None = None,
-    ) -> list[Schedule]:
+    ) -> list[admin.Schedule]:
         """List the declared and the stored schedules by task and name, each with its status and its next and last runs.
 
         Includes schedules of other apps on the same store, and schedules of this app that no worker has registered yet. `task`
         and `name` select exactly, and `search` finds a part of either, in any case. For pages, pass a `limit`, and the task and
         name of the last schedule as `after`.
         """
-        wanted = Selection(None if task is None else task_name(task), name, search, after, limit)
-        return schedules(self.store, self.schedule_registry, self.now(), wanted, self.tasks)
+        wanted = admin.schedules.Selection(None if task is None else schedule_edits.task_name(task), name, search, after, limit)
+        return admin.schedules.schedules(self.store, self.schedule_registry, self.now(), wanted, self.tasks)
 
     aschedules = async_variant(schedules)
 
@@ -836,39 +841,39 @@ class Rota:
         Jobs that are already enqueued stay. With a `connection`, or inside `within`, the change is part of your transaction.
         Raises `ConfigError` if there is no such schedule.
         """
-        return ScheduleEdit.named(self._client, schedule_changes.pause, task, name, connection).apply()
+        return schedule_edits.ScheduleEdit.named(self._client, schedule_changes.pause, task, name, connection).apply()
 
     async def apause_schedule(
         self, task: TaskOrName, name: str = "default", *, connection: UserConnection | None = None
     ) -> bool:
         """Async version of `pause_schedule`."""
-        return await ScheduleEdit.named(self._client, schedule_changes.pause, task, name, connection).aapply()
+        return await schedule_edits.ScheduleEdit.named(self._client, schedule_changes.pause, task, name, connection).aapply()
 
     def resume_schedule(self, task: TaskOrName, name: str = "default", *, connection: UserConnection | None = None) -> bool:
         """Resume a schedule with its next run from now, and return whether it was paused.
 
         The runs during the pause are not enqueued. Otherwise like `pause_schedule`.
         """
-        return ScheduleEdit.named(self._client, schedule_changes.resume, task, name, connection).apply()
+        return schedule_edits.ScheduleEdit.named(self._client, schedule_changes.resume, task, name, connection).apply()
 
     async def aresume_schedule(
         self, task: TaskOrName, name: str = "default", *, connection: UserConnection | None = None
     ) -> bool:
         """Async version of `resume_schedule`."""
-        return await ScheduleEdit.named(self._client, schedule_changes.resume, task, name, connection).aapply()
+        return await schedule_edits.ScheduleEdit.named(self._client, schedule_changes.resume, task, name, connection).aapply()
 
     def delete_schedule(self, task: TaskOrName, name: str = "default", *, connection: UserConnection | None = None) -> bool:
         """Delete a stored schedule, and return whether it existed. No run is enqueued once this returns.
 
         Raises `ConfigError` if code declares it. Otherwise like `pause_schedule`.
         """
-        return ScheduleEdit.named(self._client, schedule_changes.delete, task, name, connection).apply()
+        return schedule_edits.ScheduleEdit.named(self._client, schedule_changes.delete, task, name, connection).apply()
 
     async def adelete_schedule(
         self, task: TaskOrName, name: str = "default", *, connection: UserConnection | None = None
     ) -> bool:
         """Async version of `delete_schedule`."""
-        return await ScheduleEdit.named(self._client, schedule_changes.delete, task, name, connection).aapply()
+        return await schedule_edits.ScheduleEdit.named(self._client, schedule_changes.delete, task, name, connection).aapply()
 
     def run_schedule(self, task: TaskOrName, name: str | None = None) -> Job[Any]:
         """Enqueue a periodic job now, with its schedule's arguments and options. The schedule's next run does not change.
@@ -877,7 +882,9 @@ class Rota:
         returned instead. Raises `ConfigError` unless the schedule is stored or this app declares it.
         """
         store = None if self.eager else self.store
-        job = extra_run(store, self.schedule_registry, task_name(task), name, self.now(), self.tasks)
+        job = admin.schedules.extra_run(
+            store, self.schedule_registry, schedule_edits.task_name(task), name, self.now(), self.tasks
+        )
         return self._client.enqueue([job])[0]
 
     arun_schedule = async_variant(run_schedule)
@@ -933,7 +940,7 @@ class Rota:
     achange = async_variant(change)
 
     def change_all(
-        self, move: Transition, where: Where, tell: ProgressCallback = admin_jobs.no_progress, before: str | None = None
+        self, move: Transition, where: admin.jobs.Where, tell: admin.ProgressCallback = no_progress, before: str | None = None
     ) -> list[Changed]:
         """Cancel, retry or delete every job that matches `where`, and return the jobs that changed.
 
@@ -943,17 +950,17 @@ class Rota:
 
         A retry goes oldest first if it meets a sequence or a dependency, and logs a warning if it leaves followers cancelled.
         """
-        changed = admin_jobs.change_all(self.store, move, where, self.settings.kept, self.now(), tell, self._queues(), before)
+        changed = admin.jobs.change_all(self.store, move, where, self.settings.kept, self.now(), tell, self._queues(), before)
         if move == Transition.RETRY:
-            warn_of_stranded(self.store, changed)
+            admin.followers.warn_of_stranded(self.store, changed)
         return changed
 
     achange_all = async_variant(change_all)
 
     def edit_all(
         self,
-        where: Where,
-        tell: ProgressCallback = admin_jobs.no_progress,
+        where: admin.jobs.Where,
+        tell: admin.ProgressCallback = no_progress,
         before: str | None = None,
         *,
         priority: int | None = None,
@@ -963,7 +970,7 @@ class Rota:
     ) -> list[Changed]:
         """Edit every waiting job that matches `where`; see `Job.edit`. Works in batches, like `change_all`."""
         changes = edit_of(queue, priority, delay, run_at)
-        return admin_jobs.edit_all(self.store, changes, where, self.now(), tell, self._queues(), before)
+        return admin.jobs.edit_all(self.store, changes, where, self.now(), tell, self._queues(), before)
 
     aedit_all = async_variant(edit_all)
 
@@ -976,13 +983,13 @@ class Rota:
         A pause expires by the store's clock. A queue can be paused before it has jobs. `by` records who paused it. A second
         pause replaces the first. Raises `ConfigError` if `until` is in the past.
         """
-        pause(self.store, queue, until, by, self.now())
+        admin.queues.pause(self.store, queue, until, by, self.now())
 
     apause = async_variant(pause)
 
     def resume(self, queue: str) -> bool:
         """Resume a queue and return whether it was paused. Idle workers are woken immediately."""
-        return resume(self.store, queue, self.now())
+        return admin.queues.resume(self.store, queue, self.now())
 
     aresume = async_variant(resume)
 
@@ -996,19 +1003,19 @@ class Rota:
         ...     list(app.paused_tasks()), app.resume_task("shop.charge")
         (['shop.charge'], True)
         """
-        pause_task(self.store, task_name(task), until, by, self.now())
+        admin.queues.pause_task(self.store, schedule_edits.task_name(task), until, by, self.now())
 
     apause_task = async_variant(pause_task)
 
     def resume_task(self, task: TaskOrName) -> bool:
         """Resume a task and return whether it was paused."""
-        return resume_task(self.store, task_name(task), self.now())
+        return admin.queues.resume_task(self.store, schedule_edits.task_name(task), self.now())
 
     aresume_task = async_variant(resume_task)
 
     def paused_tasks(self) -> dict[str, PauseRow]:
         """Return the pause of each paused task, by its name."""
-        return task_pauses(self.store.pauses(), self.now() or self.store.vitals().now)
+        return admin.queues.task_pauses(self.store.pauses(), self.now() or self.store.vitals().now)
 
     apaused_tasks = async_variant(paused_tasks)
 
@@ -1018,7 +1025,7 @@ class Rota:
         For a concurrency limit, `size` is a number, as an `int` or a string. For a rate limit, it is a rate such as `"10/m"`.
         Raises `ConfigError` for the wrong kind of size, and for a name that neither this app nor the store knows.
         """
-        set_size(self.store, self.limit_registry, name, size, self.now())
+        admin.limits.set_size(self.store, self.limit_registry, name, size, self.now())
 
     aset_limit = async_variant(set_limit)
 
@@ -1029,7 +1036,7 @@ class Rota:
         Redis store were deleted externally, the store is repaired first, in small steps. That takes a few seconds per 100,000
         jobs.
         """
-        return admin_jobs.purge(self.store, ages(keep) if keep else self.settings.ages, self.now())
+        return admin.jobs.purge(self.store, ages(keep) if keep else self.settings.ages, self.now())
 
     apurge = async_variant(purge)
 
@@ -1081,10 +1088,10 @@ class Rota:
         self,
         since: float | timedelta | str = 3_600.0,
         *,
-        step: Step | None = None,
+        step: admin.history.Step | None = None,
         queue: str | None = None,
         task: str | None = None,
-    ) -> Series:
+    ) -> admin.Series:
         """Return outcomes, run times, wait times and queue depth over time, for everything or for a queue or task.
 
         The period is the last `since` seconds, at most 30 days. `step` is `"minute"`, for at most 24 hours, or `"hour"`. The
@@ -1102,21 +1109,26 @@ class Rota:
         [('default', 1)]
         >>> app.close()
         """
-        return series(self.store, since, step, queue, task, self.now())
+        return admin.history.series(self.store, since, step, queue, task, self.now())
 
     ahistory = async_variant(history)
 
     def history_by(
-        self, by: GroupBy, since: float | timedelta | str = DAY, *, queue: str | None = None, task: str | None = None
-    ) -> list[Summary]:
+        self,
+        by: admin.history.GroupBy,
+        since: float | timedelta | str = DAY,
+        *,
+        queue: str | None = None,
+        task: str | None = None,
+    ) -> list[admin.Summary]:
         """Sum the last `since` seconds by `"task"` or `"queue"`, busiest first. Those without attempts are omitted."""
-        return summaries(self.store, by, since, queue, task, self.now())
+        return admin.history.summaries(self.store, by, since, queue, task, self.now())
 
     ahistory_by = async_variant(history_by)
 
-    def history_totals(self) -> list[Total]:
+    def history_totals(self) -> list[admin.Total]:
         """Return counters and histograms that only grow, for each queue and task that had an attempt in the last 30 days."""
-        return totals(self.store)
+        return admin.history.totals(self.store)
 
     ahistory_totals = async_variant(history_totals)
 

@@ -4,30 +4,21 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from functools import partial
-from typing import Any, TypeVar
+from functools import cached_property, partial
+from typing import TYPE_CHECKING, Any, TypeVar
 
 import msgspec
 
 from rota._utils.clock import machine_now
 from rota._utils.ids import is_id
-from rota.admin.explain import explanation
-from rota.admin.followers import retry_with_followers, warn_of_stranded
-from rota.admin.jobs import change, edit
-from rota.admin.stacks import fetch_stack
+from rota._utils.lazy_modules import LazyModule
 from rota.app.batcher import AsyncBatcher
 from rota.app.defaults import TaskDefaults
-from rota.app.schedules import ScheduleEdit
-from rota.app.signals import Signal
-from rota.app.step_scope import StepScope
 from rota.app.together import Together, parents_together
 from rota.codec import Signature
 from rota.errors import ArgumentsError, ConfigError, JobNotFound, NotSupported, ResultError
-from rota.execution.eager import run_eagerly
-from rota.execution.eager_workflows import EagerWorkflows
 from rota.model import AttemptRow, Changed, Completion, Edit, Inserted, JobRow, Link, NewJob, State, Transition, Waiting
 from rota.model.logs import LogRow
-from rota.rules.explain import Explanation
 from rota.rules.options import Options
 from rota.rules.schedules import Timing, timing_of
 from rota.rules.suggestions import did_you_mean
@@ -35,9 +26,7 @@ from rota.stores.base import SignalStore, Store, WorkflowStore
 from rota.stores.base.waiter import Waiter
 from rota.stores.fallback import check_options, checked_jobs, extended, implements
 from rota.stores.shared.batches import has_options
-from rota.stores.sql.transactional import finish_steps
 from rota.stores.transactions import arun_steps, async_adapter, run_steps, sync_adapter
-from rota.stores.transactions.enqueue import ainsert, insert
 from rota.stores.transactions.locks import aconnection_lock, connection_lock
 from rota.stores.transactions.scope import ConnectionScope
 from rota.tasks.app_protocol import App
@@ -48,6 +37,24 @@ from rota.tasks.job import Job, not_found, result_of
 from rota.tasks.parents import Parent
 from rota.tasks.runtime import run_lending_loop
 from rota.tasks.schedules import Entry, warn_of_oversized_step
+
+if TYPE_CHECKING:
+    from rota import admin
+    from rota.app import schedules, signals
+    from rota.app import step_scope as step_scopes
+    from rota.execution import eager
+    from rota.execution import eager_workflows as workflows
+    from rota.stores.sql import transactional
+    from rota.stores.transactions import enqueue as on_connection
+else:
+    admin = LazyModule("rota.admin")
+    schedules = LazyModule("rota.app.schedules")
+    signals = LazyModule("rota.app.signals")
+    step_scopes = LazyModule("rota.app.step_scope")
+    eager = LazyModule("rota.execution.eager")
+    workflows = LazyModule("rota.execution.eager_workflows")
+    transactional = LazyModule("rota.stores.sql.transactional")
+    on_connection = LazyModule("rota.stores.transactions.enqueue")
 
 T = TypeVar("T")
 
@@ -65,9 +72,15 @@ class Client:
         self.replays_always = False
         """Set by `rota.testing.replay_after_each_step`."""
         self.batcher = AsyncBatcher(self._insert_batch, partial(self._insert_batch, again=True))
-        self.eager_workflows = EagerWorkflows(lambda job: self._enqueue_eagerly([job]))
         self._inserting = threading.local()
         self._defaults = TaskDefaults(app, self.in_thread)
+
+    @cached_property
+    def eager_workflows(self) -> workflows.EagerWorkflows:
+        """The links, steps and signals of jobs that ran in eager mode."""
+        created = workflows.EagerWorkflows(lambda job: self._enqueue_eagerly([job]))
+        first: workflows.EagerWorkflows = vars(self).setdefault("eager_workflows", created)  # two threads may get here
+        return first
 
     def enqueue(self, jobs: Iterable[NewJob], connection: object = None, batch: Batch | None = None) -> list[Job[Any]]:
         """Enqueue a list of one job, or the jobs of an `enqueue_many` call that `batch` describes."""
@@ -156,11 +169,11 @@ class Client:
 
     def save_schedule(self, timing: Timing, job: NewJob, connection: object) -> None:
         warn_of_oversized_step(job.task, timing)
-        ScheduleEdit.save(self, timing, job, connection).apply()
+        schedules.ScheduleEdit.save(self, timing, job, connection).apply()
 
     async def asave_schedule(self, timing: Timing, job: NewJob, connection: object) -> None:
         warn_of_oversized_step(job.task, timing)
-        await ScheduleEdit.save(self, timing, job, connection).aapply()
+        await schedules.ScheduleEdit.save(self, timing, job, connection).aapply()
 
     def declared_schedule(self, task: str, name: str) -> Timing | None:
         """Return the schedule that this app's code declares under this name."""
@@ -214,7 +227,7 @@ class Client:
         adapter = sync_adapter(connection, "finish_within")
         if not self.app.eager:
             with connection_lock(adapter.native):
-                run_steps(self.app.store, adapter, finish_steps(worker, end, progress, self.app.now(), items))
+                run_steps(self.app.store, adapter, transactional.finish_steps(worker, end, progress, self.app.now(), items))
 
     async def afinish_within(
         self, connection: object, worker: str, end: Completion, progress: str | None, items: Sequence[Link] = ()
@@ -223,13 +236,13 @@ class Client:
         if not self.app.eager:
             store = await self.in_thread(lambda: self.app.store)  # opening the store may block
             async with aconnection_lock(adapter.native):
-                await arun_steps(store, adapter, finish_steps(worker, end, progress, self.app.now(), items))
+                await arun_steps(store, adapter, transactional.finish_steps(worker, end, progress, self.app.now(), items))
 
-    def step_scope(self, connection: object, *, is_async: bool) -> StepScope:
+    def step_scope(self, connection: object, *, is_async: bool) -> step_scopes.StepScope:
         """Return the blocks around a step that begins here. `connection` is that of `step_within`, or `None`."""
         required = connection is not None
         around = connection if required else self._step_connection()
-        return StepScope(self.app, Together.of(self), around, required=required, is_async=is_async)
+        return step_scopes.StepScope(self.app, Together.of(self), around, required=required, is_async=is_async)
 
     def _step_connection(self) -> object:
         return self._connection_or_scope(None)
@@ -251,22 +264,26 @@ class Client:
         self, move: Transition, ids: Sequence[str], *, fresh: bool = False, from_step: str | None = None
     ) -> list[Changed]:
         self._check_can_change()
-        changed = change(self.app.store, move, ids, self.app.settings.kept, self.app.now(), fresh=fresh, from_step=from_step)
+        changed = admin.jobs.change(
+            self.app.store, move, ids, self.app.settings.kept, self.app.now(), fresh=fresh, from_step=from_step
+        )
         if move == Transition.RETRY:
-            warn_of_stranded(self.app.store, changed)
+            admin.followers.warn_of_stranded(self.app.store, changed)
         return changed
 
     def retry_with_followers(self, id: str, *, fresh: bool = False, from_step: str | None = None) -> Changed:
         self._check_can_change()
         if not is_id(id):
             return Changed(id, None, None)
-        given, revived = retry_with_followers(self.app.store, [id], self.app.now(), fresh=fresh, from_step=from_step)
-        warn_of_stranded(self.app.store, given, revived)
+        given, revived = admin.followers.retry_with_followers(
+            self.app.store, [id], self.app.now(), fresh=fresh, from_step=from_step
+        )
+        admin.followers.warn_of_stranded(self.app.store, given, revived)
         return given[0]
 
     def edit(self, wanted: Edit, ids: Sequence[str]) -> list[Changed]:
         self._check_can_change()
-        return edit(self.app.store, wanted, ids, self.app.now())
+        return admin.jobs.edit(self.app.store, wanted, ids, self.app.now())
 
     def read_result(self, task: str, text: str) -> Any:
         """Decode a stored result to the task's declared type, or to plain JSON values if the task is not declared here."""
@@ -305,10 +322,10 @@ class Client:
 
     def signal(self, id: str, name: str, value: object, connection: object, keep: bool = False) -> bool:
         self._check_not_inserting()
-        return Signal(self, id, name, value, self.joined_connection(connection), keep).send()
+        return signals.Signal(self, id, name, value, self.joined_connection(connection), keep).send()
 
     async def asignal(self, id: str, name: str, value: object, connection: object, keep: bool = False) -> bool:
-        return await Signal(self, id, name, value, self.joined_connection(connection), keep).asend()
+        return await signals.Signal(self, id, name, value, self.joined_connection(connection), keep).asend()
 
     def waiting(self, id: str) -> Waiting | None:
         if not is_id(id):
@@ -338,20 +355,20 @@ class Client:
         return Job(self, id, rows[0]).result()
 
     def stack(self, id: str, timeout: float) -> str:
-        return fetch_stack(self.app.store, id, timeout, self.app.now).text
+        return admin.stacks.fetch_stack(self.app.store, id, timeout, self.app.now).text
 
-    def explain(self, id: str) -> Explanation:
+    def explain(self, id: str) -> admin.Explanation:
         rows = self.rows([id])
         if not rows:
             raise not_found(id)
-        return explanation(self.app.store, self.app.limit_registry, rows[0], self.app.now(), self.app.tasks)
+        return admin.explain.explanation(self.app.store, self.app.limit_registry, rows[0], self.app.now(), self.app.tasks)
 
     def _handles(self, inserted: list[Inserted]) -> list[Job[Any]]:
         return [Job(self, each.id, None, each.existed) for each in inserted]
 
     def _insert(self, jobs: Iterable[NewJob], connection: object) -> list[Inserted]:
         if connection is not None:
-            return insert(connection, jobs, self.app.lazy_store.open_for_transaction, self.app.now)
+            return on_connection.insert(connection, jobs, self.app.lazy_store.open_for_transaction, self.app.now)
         store = self.app.store
         if State.SUCCEEDED not in self.app.settings.kept:
             jobs = parents_together(jobs)
@@ -370,7 +387,7 @@ class Client:
             async_adapter(connection, "enqueue")
             return await run_lending_loop(lambda: self._enqueue_eagerly(jobs))
         try:
-            inserted = await ainsert(connection, _guard_iterator(jobs), self._aopen_store, self.app.now)
+            inserted = await on_connection.ainsert(connection, _guard_iterator(jobs), self._aopen_store, self.app.now)
             return self._handles(inserted)
         except _IteratorError as raised:
             error = raised.error
@@ -394,7 +411,7 @@ class Client:
         if task is None:
             raise ConfigError(f"eager mode runs jobs in this process, and no task here is named {new.task}: import its module")
         now = self.app.now()
-        return run_eagerly(self, new, task, machine_now() if now is None else now)
+        return eager.run_eagerly(self, new, task, machine_now() if now is None else now)
 
     def _check_can_change(self) -> None:
         if self.app.eager:

@@ -4,16 +4,21 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from rota._utils.clock import monotonic
+from rota._utils.lazy_modules import LazyModule
 from rota.errors import ConfigError, NotSupported
 from rota.model import TaskRow
 from rota.rules.options import Options
 from rota.stores.transactions import arun_steps, async_adapter, run_steps, sync_adapter
-from rota.stores.transactions.enqueue import declared_steps
 from rota.stores.transactions.locks import aconnection_lock, connection_lock
 from rota.tasks.app_protocol import App
+
+if TYPE_CHECKING:
+    from rota.stores.transactions import enqueue
+else:
+    enqueue = LazyModule("rota.stores.transactions.enqueue")
 
 _TTL = 60.0
 """Seconds for which task defaults read from the store are cached."""
@@ -39,7 +44,7 @@ class TaskDefaults:
         with suppress(ConfigError, NotSupported):  # the enqueue reports an unsuitable connection
             if (adapter := sync_adapter(connection, "enqueue")).system == "postgresql":
                 with connection_lock(adapter.native):
-                    if (rows := run_steps(store, adapter, declared_steps(store, name))) is not None:
+                    if (rows := run_steps(store, adapter, enqueue.declared_steps(store, name))) is not None:
                         return self._remember(name, next(iter(rows), None))
         return self._remember(name, store.declared(name))
 
@@ -52,7 +57,7 @@ class TaskDefaults:
         with suppress(ConfigError, NotSupported):
             if (adapter := async_adapter(connection, "enqueue")).system == "postgresql":
                 async with aconnection_lock(adapter.native):
-                    if (rows := await arun_steps(store, adapter, declared_steps(store, name))) is not None:
+                    if (rows := await arun_steps(store, adapter, enqueue.declared_steps(store, name))) is not None:
                         return self._remember(name, next(iter(rows), None))
         return self._remember(name, await self._in_thread(lambda: store.declared(name)))
 

@@ -2,9 +2,15 @@
 
 from __future__ import annotations
 
-import json
 import re
-from typing import Any
+from typing import TYPE_CHECKING, Any
+
+from rota._utils.lazy_modules import LazyModule
+
+if TYPE_CHECKING:
+    import json
+else:
+    json = LazyModule("json")
 
 _TOKEN = re.compile(r'"(?:[^"\\]|\\u[0-9a-fA-F]{4}|\\[^u])*+(?P<quote>")?|[][{}:,]|[^][{}:,"\s]+')
 OPEN = "\0open"

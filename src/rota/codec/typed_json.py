@@ -2,13 +2,18 @@
 
 from __future__ import annotations
 
-import json
 import re
 from collections import Counter
 from contextlib import suppress
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
+from rota._utils.lazy_modules import LazyModule
 from rota.errors import ConfigError
+
+if TYPE_CHECKING:
+    import json
+else:
+    json = LazyModule("json")
 
 MAX_DEPTH = 200
 """The code that validates and compares values recurses, with several frames for each level."""

@@ -22,7 +22,6 @@ from rota._utils.clock import SECOND, monotonic
 from rota._utils.memory import resident
 from rota._utils.wakeup import ready
 from rota.codec import failure_of
-from rota.errors import ConfigError
 from rota.execution.attempt import Attempt, classify_error, conclude, not_started, timed_out
 from rota.execution.isolated_main import STOP, JobRequest, Setting, serve
 from rota.execution.log_relay import LogSettings, RecordData, log_forwarded
@@ -33,7 +32,6 @@ from rota.model.jobs import EXPIRED
 from rota.model.starts import INTERRUPTED_PREFIX
 from rota.rules.outcomes import End, Raised, Stopped
 from rota.tasks.current_job import CurrentJob
-from rota.tasks.task import Task
 
 if TYPE_CHECKING:  # multiprocessing is imported only for isolated tasks
     from multiprocessing.connection import Connection
@@ -348,15 +346,6 @@ class Child:
         error = ChildDied(f"{prefix}worker lost: the isolated process {cause}")
         error.exit_code = exit_code
         return Raised(error, failure_of(error))
-
-
-def check_isolated(task: Task[..., Any, Any]) -> None:
-    """Raise `ConfigError` if another process could not import the task by name."""
-    if "<locals>" in task.__qualname__ or "<lambda>" in task.__qualname__:
-        raise ConfigError(
-            f"task {task.name} is isolated, but {task.__qualname__} is defined inside a function, "
-            "where its own process cannot import it: define it at the top of a module"
-        )
 
 
 def _reason_to_kill(attempt: Attempt, start_deadline: float) -> End | None:

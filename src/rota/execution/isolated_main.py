@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any
 from rota._utils.clock import Micros
 from rota._utils.contexts import inherited, mutable
 from rota._utils.fork import exit_forked_child
+from rota._utils.lazy_modules import load_lazy_modules
 from rota._utils.loops import caller_loop
 from rota._utils.signals import TERMINATE, install_handler
 from rota.codec import failure_of
@@ -152,6 +153,7 @@ def serve(pipe: Connection[Any, Any], start_method: str | None, preload: Sequenc
     send = _Sender(pipe).send
     forwarder = Forwarder(lambda job, data: send("log", job, data))
     threading.Thread(target=_send_stacks, args=(send,), name="rota-stacks", daemon=True).start()
+    load_lazy_modules()
     for source in preload:
         with suppress(BaseException):  # the task's first job loads it again, and reports the error
             load_task(source)

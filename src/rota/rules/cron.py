@@ -7,15 +7,20 @@ from collections.abc import Iterator
 from contextlib import suppress
 from datetime import datetime, timedelta, tzinfo
 from itertools import islice
-
-from cronsim import CronSim, CronSimError
+from typing import TYPE_CHECKING
 
 from rota._utils.clock import Micros, to_datetime, to_duration, to_timestamp
+from rota._utils.lazy_modules import LazyModule
 from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.rules.cron_syntax import SYNTAX_HINT, standard_form
 from rota.rules.options import check_name
 from rota.rules.times import load_zone, zone_name
+
+if TYPE_CHECKING:
+    import cronsim
+else:
+    cronsim = LazyModule("cronsim")
 
 
 class Cron:
@@ -63,8 +68,8 @@ def run_times(expression: str, zone: str, after: Micros) -> Iterator[Micros]:
     """
     start = to_datetime(after).astimezone(load_zone(zone))
     try:
-        times = CronSim(expression, start)
-    except (CronSimError, ValueError) as error:
+        times = cronsim.CronSim(expression, start)
+    except (cronsim.CronSimError, ValueError) as error:
         raise ConfigError(f"{brief(expression)} is not a valid cron expression ({str(error).lower()}): {SYNTAX_HINT}") from None
     with suppress(OverflowError):  # the year 9999 has ended
         for local in times:

@@ -4,13 +4,17 @@ from __future__ import annotations
 
 import re
 from datetime import UTC, datetime
-from typing import NamedTuple, NoReturn
+from typing import TYPE_CHECKING, NamedTuple, NoReturn
 
-from cronsim import CronSim, CronSimError
-
+from rota._utils.lazy_modules import LazyModule
 from rota._utils.text import trim
 from rota.codec.values import brief
 from rota.errors import ConfigError
+
+if TYPE_CHECKING:
+    import cronsim
+else:
+    cronsim = LazyModule("cronsim")
 
 SYNTAX_HINT = "write minute, hour, day of the month, month and day of the week, such as '30 3 * * mon-fri'"
 
@@ -83,8 +87,8 @@ def _standard_field(expression: str, field: _Field, text: str) -> str:
     short = re.sub(r"[a-z]{4,}", lambda word: _abbreviated(field, word[0]), "*" if text == "?" else text)
     standard = ",".join(_unwrapped(field, term) for term in short.split(","))
     try:
-        CronSim(" ".join(standard if each is field else "*" for each in _FIELDS), datetime(2000, 1, 1, tzinfo=UTC))
-    except (CronSimError, ValueError):
+        cronsim.CronSim(" ".join(standard if each is field else "*" for each in _FIELDS), datetime(2000, 1, 1, tzinfo=UTC))
+    except (cronsim.CronSimError, ValueError):
         names = f" or {field.names[0][:3]} to {field.names[-1][:3]}" if field.names else ""
         _refuse(
             expression,

@@ -104,6 +104,10 @@ JOB_PROBLEMS = (ProblemKind.FAILING, ProblemKind.BACKLOG, ProblemKind.SEQUENCE, 
 """The kinds that concern the work itself rather than the deployment."""
 
 
+Trouble = ProblemKind
+"""The name in earlier releases."""
+
+
 class Problem(Struct, frozen=True, repr_omit_defaults=True):
     """A problem found by a health check."""
 

@@ -2,13 +2,19 @@
 
 from __future__ import annotations
 
-import json
 import math
 from enum import Enum
+from typing import TYPE_CHECKING
 from uuid import UUID
 
+from rota._utils.lazy_modules import LazyModule
 from rota.codec.text import escape
 from rota.codec.values import describe_type
+
+if TYPE_CHECKING:
+    import json
+else:
+    json = LazyModule("json")
 
 KEY_LIMIT = 200
 """The maximum length of a key, because stores index it."""

@@ -92,7 +92,7 @@ def read_concurrency(given: object, label: str | None = None) -> Concurrency:
     rota.errors.ConfigError: concurrency=0: from 1 to 2147483647 jobs may run at once; to run none, pause their queue
     """
     label = label or f"concurrency={brief(given)}"
-    if isinstance(given, str) and _RATE.fullmatch(trim(given)):
+    if isinstance(given, str) and re.fullmatch(_RATE, trim(given)):
         raise ConfigError(f"{label} is a rate, not a concurrency limit: pass rate={brief(given)}")
     if isinstance(given, bool) or not isinstance(given, int):
         raise ConfigError(f"{label}: a concurrency limit must be a whole number, for example 2")
@@ -114,7 +114,7 @@ def read_rate(given: object, label: str | None = None) -> Rate:
     label = label or f"rate={brief(given)}"
     if isinstance(given, int | float) and not isinstance(given, bool):
         raise ConfigError(f"{label} has no period: write, for example, '10/m' for ten starts a minute")
-    found = _RATE.fullmatch(trim(given)) if isinstance(given, str) else None
+    found = re.fullmatch(_RATE, trim(given)) if isinstance(given, str) else None
     unit = None if found is None else UNITS.get(found[3].lower())
     if found is None or unit is None:
         comma = " without a comma in a number" if isinstance(given, str) and re.search(r"\d,\d", given) else ""
@@ -181,7 +181,7 @@ _MAX_DENOMINATOR = 10**8
 _LONGEST_FIRST = (("d", _DAY), ("h", _HOUR), ("m", _MINUTE), ("s", SECOND))
 _NUMBER = re.compile(r"\s*[+-]?[0-9]{1,100}\s*", re.ASCII)
 _DECIMAL = r"[0-9]{1,15}(?:\.[0-9]{1,20})?|\.[0-9]{1,20}"
-_RATE = re.compile(
-    rf"({_DECIMAL})\s*(?:(?:jobs?|tasks?|calls?|requests?|reqs?|times?)\s*)?(?:/|(?:per|an?|every)\s)\s*({_DECIMAL})?\s*([a-z]+)",
-    re.IGNORECASE,
+_RATE = (  # compiled on first use
+    rf"(?i)({_DECIMAL})\s*(?:(?:jobs?|tasks?|calls?|requests?|reqs?|times?)\s*)?(?:/|(?:per|an?|every)\s)"
+    rf"\s*({_DECIMAL})?\s*([a-z]+)"
 )

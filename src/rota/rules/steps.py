@@ -2,17 +2,23 @@
 
 from __future__ import annotations
 
-from base64 import urlsafe_b64encode
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime
-from hashlib import blake2b
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 import msgspec
 
 from rota._utils.clock import SECOND, Micros
+from rota._utils.lazy_modules import LazyModule
+
+if TYPE_CHECKING:
+    import base64
+    import hashlib
+else:
+    base64 = LazyModule("base64")
+    hashlib = LazyModule("hashlib")
 
 ERROR = "error"
 """The tag of a step's caught error."""
@@ -112,7 +118,7 @@ def _positions(digests: Iterable[str]) -> dict[str, int]:
 
 
 def _digest(value: str) -> str:
-    return urlsafe_b64encode(blake2b(value.encode(), digest_size=_DIGEST_LENGTH * 3 // 4).digest()).decode()
+    return base64.urlsafe_b64encode(hashlib.blake2b(value.encode(), digest_size=_DIGEST_LENGTH * 3 // 4).digest()).decode()
 
 
 def _split(key: str) -> list[str]:

@@ -3,8 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from difflib import get_close_matches
 from functools import lru_cache
+from typing import TYPE_CHECKING
+
+from rota._utils.lazy_modules import LazyModule
+
+if TYPE_CHECKING:
+    import difflib
+else:
+    difflib = LazyModule("difflib")
 
 
 def did_you_mean(name: str, known: Iterable[str]) -> str:
@@ -26,8 +33,8 @@ def _closest(name: str, known: tuple[str, ...]) -> str | None:
     by_function: dict[str, list[str]] = {}
     for each in known:
         by_function.setdefault(_function(each), []).append(each)
-    if functions := get_close_matches(_function(name), by_function, 1, 0.7):
-        return get_close_matches(name, by_function[functions[0]], 1, 0)[0]
+    if functions := difflib.get_close_matches(_function(name), by_function, 1, 0.7):
+        return difflib.get_close_matches(name, by_function[functions[0]], 1, 0)[0]
     return None
 
 

@@ -4,18 +4,23 @@ from __future__ import annotations
 
 import re
 from datetime import UTC, datetime, timedelta, timezone, tzinfo
-from zoneinfo import ZoneInfo, available_timezones
+from typing import TYPE_CHECKING
 
+from rota._utils.lazy_modules import LazyModule
 from rota._utils.text import trim
 from rota.codec.values import brief
 from rota.errors import ConfigError
 
-_TIME = re.compile(
-    r"(?P<date>\d{4}-?(?:\d\d-?\d\d|W\d\d-?\d))"
+if TYPE_CHECKING:
+    import zoneinfo
+else:
+    zoneinfo = LazyModule("zoneinfo")
+
+_TIME = (  # compiled on first use
+    r"(?ai)(?P<date>\d{4}-?(?:\d\d-?\d\d|W\d\d-?\d))"
     r"(?:(?:[T_:/@-]|,?\s+)(?P<time>\d\d?(?::\d\d(?::\d\d(?:[.,]\d+)?)?)?|\d{4}|\d{6}(?:[.,]\d+)?)(?:\s*(?P<half>[ap]m))?"
     r"\s*(?:(?:UTC|GMT)?(?P<offset>[+-]\d\d?(?::\d\d(?::\d\d)?)?|[+-]\d{4}(?:\d\d)?))?)?"
-    r"\s*\[?(?P<zone>[a-z][\w/+-]*)?\]?",
-    re.IGNORECASE | re.ASCII,
+    r"\s*\[?(?P<zone>[a-z][\w/+-]*)?\]?"
 )
 _EXAMPLE = "write 2030-01-31T09:00+01:00 or 2030-01-31 09:00 Europe/Berlin"
 
@@ -27,7 +32,7 @@ def parse_time(text: str, default_zone: tzinfo | None = None) -> datetime:
     2030-01-31 09:00:00+01:00 2030-01-31 09:00:00+00:00
     """
     plain = trim(text)
-    found = _TIME.fullmatch(plain)
+    found = re.fullmatch(_TIME, plain)
     if found is None:
         unordered = re.match(r"\d\d?[/.-]\d\d?[/.-]\d", plain)
         cause = " (the order of day and month is ambiguous)" if unordered else ""
@@ -58,7 +63,7 @@ def parse_time(text: str, default_zone: tzinfo | None = None) -> datetime:
 def zone_name(zone: str | tzinfo) -> str:
     """Return the IANA name of a time zone, given as an object or as a name in any case. Raises `ConfigError`.
 
-    >>> zone_name("utc"), zone_name("america/new york"), zone_name(ZoneInfo("Europe/Berlin"))
+    >>> zone_name("utc"), zone_name("america/new york"), zone_name(zoneinfo.ZoneInfo("Europe/Berlin"))
     ('UTC', 'America/New_York', 'Europe/Berlin')
     """
     if isinstance(zone, timezone) and zone.utcoffset(None) == timedelta(0):
@@ -72,7 +77,7 @@ def zone_name(zone: str | tzinfo) -> str:
     # Where file names ignore case, any spelling loads, but only the exact one would load on other machines.
     if _loads(name) and not _loads(name.swapcase()):
         return name
-    known = {each.lower(): each for each in available_timezones()}
+    known = {each.lower(): each for each in zoneinfo.available_timezones()}
     wanted = name.lower().replace(" ", "_")
     if wanted not in known:
         if re.fullmatch(r"(utc|gmt)?_?[+-][\d:]+", wanted):
@@ -93,7 +98,7 @@ def load_zone(name: str) -> tzinfo:
     if name == "localtime":
         raise ConfigError("zone='localtime' can differ between workers: name a time zone such as 'Europe/Berlin'")
     try:
-        return ZoneInfo(name)
+        return zoneinfo.ZoneInfo(name)
     except (KeyError, ValueError, OSError):
         raise ConfigError(
             f"zone={brief(name)} is unknown: use a name such as 'Europe/Berlin'; install tzdata if the system has no time zones"

@@ -7,16 +7,21 @@ import logging
 from collections.abc import Callable
 from contextlib import suppress
 from functools import cached_property, partial
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import msgspec
 from msgspec.structs import replace
 
+from rota._utils.lazy_modules import LazyModule
 from rota._utils.signatures import read_signature
 from rota.model import NewJob
 from rota.tasks.current_job import running_job
 from rota.tasks.metadata import positional_in, with_positional
-from rota.tasks.wrappers import Wrapper, read_wrapper
+
+if TYPE_CHECKING:
+    from rota.tasks import wrappers as reading
+else:
+    reading = LazyModule("rota.tasks.wrappers")
 
 Function = Callable[..., Any]
 
@@ -88,12 +93,12 @@ class Decorated:
         return names, needed, next((index for index, name in enumerate(names) if name in named), len(names))
 
     @cached_property
-    def _outside(self) -> tuple[inspect.Signature, int, list[Wrapper | None]]:
+    def _outside(self) -> tuple[inspect.Signature, int, list[reading.Wrapper | None]]:
         """The signature of the outermost wrapper, how many arguments it needs by position, and all wrappers."""
-        wrappers: list[tuple[Function, Wrapper | None]] = []
+        wrappers: list[tuple[Function, reading.Wrapper | None]] = []
         layer = self._function
         while (inner := _inside(layer)) is not None and len(wrappers) < _MAX_LAYERS:
-            wrappers.append((layer, read_wrapper(layer, inner)))
+            wrappers.append((layer, reading.read_wrapper(layer, inner)))
             layer = inner
         # A stated signature is the decorator's own word. The `self` of a bound method is not in its function's.
         stated = any(inspect.ismethod(each) or hasattr(each, "__signature__") for each, _ in wrappers)

@@ -6,27 +6,33 @@ import math
 from collections.abc import AsyncIterator, Callable, Iterator, Sequence
 from contextlib import suppress
 from datetime import datetime, timedelta
-from typing import Any, Generic, Protocol, Self, TypeVar, cast, overload
+from typing import TYPE_CHECKING, Any, Generic, Protocol, Self, TypeVar, cast, overload
 
 import msgspec
 
 from rota._utils.celery_hints import hint_attributes
 from rota._utils.clock import SECOND, monotonic, to_datetime, to_duration
 from rota._utils.ids import is_id
+from rota._utils.lazy_modules import LazyModule
 from rota.codec.values import brief, describe_type
 from rota.errors import ConfigError, JobFailed, JobNotFound, MoveRefused, ResultNotKept, WaitTimeout
 from rota.model import TRANSITIONS, AttemptRow, Changed, Edit, JobRow, Progress, State, Transition, Waiting
 from rota.model.logs import LogRow
-from rota.rules.explain import Explanation
 from rota.rules.job_logs import LogLine, lines_of
 from rota.rules.options import UserConnection, check_flag, edit_of
-from rota.rules.restarts import check_from_step
 from rota.stores.base import WorkflowStore
 from rota.stores.base.waiter import Waiter
 from rota.tasks.current_job import attempt_of, running_job
 from rota.tasks.outputs import Output
 from rota.tasks.saved_steps import Step, read_steps
 from rota.tasks.streams import StreamItem, StreamReader
+
+if TYPE_CHECKING:
+    from rota.rules import explain as explanations
+    from rota.rules import restarts
+else:
+    explanations = LazyModule("rota.rules.explain")
+    restarts = LazyModule("rota.rules.restarts")
 
 R_co = TypeVar("R_co", covariant=True)
 T = TypeVar("T")
@@ -47,7 +53,7 @@ class JobClient(Protocol):
     def retry_with_followers(self, id: str, *, fresh: bool = False, from_step: str | None = None) -> Changed: ...
     def edit(self, wanted: Edit, ids: Sequence[str]) -> list[Changed]: ...
     def read_result(self, task: str, text: str) -> Any: ...
-    def explain(self, id: str) -> Explanation: ...
+    def explain(self, id: str) -> explanations.Explanation: ...
     def stack(self, id: str, timeout: float) -> str: ...
     def waiting(self, id: str) -> Waiting | None: ...
     def waiter(self, id: str) -> Waiter: ...
@@ -381,7 +387,7 @@ class Job(Generic[R_co]):
             raise
         return page, not follow or (after.state, after.claim) == (before.state, before.claim)
 
-    def explain(self) -> Explanation:
+    def explain(self) -> explanations.Explanation:
         """Explain why the job is waiting, where it runs, or how it ended. Print the result or read its fields.
 
         It reports when the job is due, which jobs it waits for, which limit holds it and which jobs fill that limit, whether
@@ -390,7 +396,7 @@ class Job(Generic[R_co]):
         """
         return self._client.explain(self.id)
 
-    async def aexplain(self) -> Explanation:
+    async def aexplain(self) -> explanations.Explanation:
         return await self._client.in_thread(self.explain)
 
     def stack(self, timeout: float | timedelta | str = 10) -> str:
@@ -441,7 +447,7 @@ class Job(Generic[R_co]):
         ship
         >>> app.close()
         """
-        check_from_step(from_step, check_flag("fresh", fresh))
+        restarts.check_from_step(from_step, check_flag("fresh", fresh))
         if check_flag("followers", followers):
             changed = self._after_change(self._client.retry_with_followers(self.id, fresh=fresh, from_step=from_step))
         elif fresh or from_step is not None:

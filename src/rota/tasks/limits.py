@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
 from typing import Any
+
+from msgspec import Struct
 
 from rota._utils.clock import SECOND, Micros
 from rota._utils.signatures import read_signature
@@ -27,8 +28,7 @@ _MAX_COOLDOWN = 86_400 * SECOND
 """The longest cooldown that a job can put on a partition when it reports an external rate limit."""
 
 
-@dataclass(frozen=True, slots=True)
-class _LimitedTask:
+class _LimitedTask(Struct, frozen=True):
     """A task that has limits."""
 
     task: Task[..., Any, Any]

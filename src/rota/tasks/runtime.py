@@ -7,8 +7,9 @@ import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
-from dataclasses import dataclass
 from typing import Any, TypeVar
+
+from msgspec import Struct
 
 from rota._utils.contexts import find_mutable, mutable
 from rota._utils.fork import ForkGuard
@@ -21,8 +22,7 @@ from rota.tasks.resources import Resource
 T = TypeVar("T")
 
 
-@dataclass(slots=True)
-class _Loan:
+class _Loan(Struct):
     events: EventLoop
     ended: bool = False
 

@@ -3,18 +3,24 @@
 from __future__ import annotations
 
 from datetime import datetime
-from typing import Any, Literal
+from typing import TYPE_CHECKING, Any, Literal
 
 import msgspec
 from msgspec import Struct
 
 from rota._utils.clock import Micros, to_datetime
-from rota.codec.step_errors import TYPES, decode_error
+from rota._utils.lazy_modules import LazyModule
 from rota.model import Link, State, Waiting
 from rota.rules.steps import ERROR, EXPECTS, GATHER, ONCE, REJECTED, SEEN, SIGNAL, SKIPPED, split_name
-from rota.rules.waits import gathered, wake_time
 from rota.stores.base import WorkflowStore
 from rota.stores.previews import whole_result
+
+if TYPE_CHECKING:
+    from rota.codec import step_errors
+    from rota.rules import waits
+else:
+    step_errors = LazyModule("rota.codec.step_errors")
+    waits = LazyModule("rota.rules.waits")
 
 Kind = Literal["step", "sleep", "gather", "signal", "error", "warning"]
 
@@ -60,7 +66,8 @@ def read_steps(store: WorkflowStore, job: str) -> list[Step]:
     steps = []
     for link in step_links(store, job):
         saved = describe(store, link)
-        value = None if saved.value is None else msgspec.json.decode(saved.value, type=TYPES.get(split_name(link.name)[1], Any))
+        kind = step_errors.TYPES.get(split_name(link.name)[1], Any)
+        value = None if saved.value is None else msgspec.json.decode(saved.value, type=kind)
         until = None if saved.until is None else to_datetime(saved.until)
         steps.append(Step(saved.name, saved.kind, value, saved.jobs, until, saved.error, saved.pending))
     return steps
@@ -75,19 +82,19 @@ def describe(store: WorkflowStore, step: Link) -> SavedStep:
     name, tag = split_name(step.name)
     text = whole_result(store, step) if tag in (ERROR, SKIPPED) else None
     if tag == ERROR:
-        return SavedStep(name, "error", error="forgotten meanwhile" if text is None else decode_error(text).summary)
+        return SavedStep(name, "error", error="forgotten meanwhile" if text is None else step_errors.decode_error(text).summary)
     if tag == SKIPPED:
         return SavedStep("", "warning", error="" if text is None else msgspec.json.decode(text)["message"])
     if tag == SIGNAL:
         signal = read_signal(store, step.job, step.name)
         timed_out = signal is not None and signal.outcome is not State.SUCCEEDED
         value = None if signal is None else signal.result
-        return SavedStep(name, "signal", value, wake_time(step), error="timed out" if timed_out else None)
-    if (until := wake_time(step)) is not None:
+        return SavedStep(name, "signal", value, waits.wake_time(step), error="timed out" if timed_out else None)
+    if (until := waits.wake_time(step)) is not None:
         return SavedStep(step.name, "sleep", until=until)
-    if gathered(step) and (jobs := store.waiting([step.job], step.name).get(step.job)) is not None:
+    if waits.gathered(step) and (jobs := store.waiting([step.job], step.name).get(step.job)) is not None:
         return SavedStep(step.name, "gather", jobs=jobs)
-    return SavedStep(name, "step", '{"jobs":0}' if gathered(step) == 0 else step.result)
+    return SavedStep(name, "step", '{"jobs":0}' if waits.gathered(step) == 0 else step.result)
 
 
 def read_signal(store: WorkflowStore, job: str, name: str) -> Link | None:

@@ -3,12 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
-from rota._utils import alarm
 from rota._utils.clock import SECOND, Duration, Micros
+from rota._utils.lazy_modules import LazyModule
 from rota.errors import ConfigError, SoftTimeout
 from rota.rules.options import check_timeout
+
+if TYPE_CHECKING:
+    from rota._utils import alarm
+else:
+    alarm = LazyModule("rota._utils.alarm")
 
 
 def check_soft_timeout(given: Duration, timeout: Micros | None, *, isolated: bool, is_coroutine: bool) -> Micros:

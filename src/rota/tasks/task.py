@@ -441,6 +441,15 @@ def declarations(tasks: Iterable[Task[..., Any, Any]]) -> list[TaskRow]:
     return [TaskRow(name, each.queue, each.priority, each.max_attempts, each.expires, once) for name, each, once in named]
 
 
+def check_isolated(task: Task[..., Any, Any]) -> None:
+    """Raise `ConfigError` if another process could not import the task by name."""
+    if "<locals>" in task.__qualname__ or "<lambda>" in task.__qualname__:
+        raise ConfigError(
+            f"task {task.name} is isolated, but {task.__qualname__} is defined inside a function, "
+            "where its own process cannot import it: define it at the top of a module"
+        )
+
+
 def check_function(function: object) -> None:
     """Raise `ConfigError` if the object cannot be a task function."""
     if not callable(function):

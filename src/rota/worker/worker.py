@@ -17,6 +17,7 @@ from msgspec import structs
 from rota._utils.clock import SECOND, monotonic, to_duration
 from rota._utils.contexts import inherited
 from rota._utils.fork import load_fork_hooks
+from rota._utils.lazy_modules import load_lazy_modules
 from rota._utils.signals import install_handler, reset_sigterm_in_forks, stop_signals
 from rota._utils.text import safe_repr
 from rota._utils.version import __version__
@@ -107,6 +108,7 @@ class Worker(Generic[AppT]):
         prestart: int = 0,
         exclude_queues: Sequence[str] | None = None,
     ) -> None:
+        load_lazy_modules()
         host_of(app).before_worker()
         self.app = app
         self._choice = choose_queues(queues, exclude_queues)

@@ -3,21 +3,26 @@
 from __future__ import annotations
 
 import inspect
-import json
 import re
 import sys
 from collections.abc import Callable, Iterator
 from decimal import Decimal
 from functools import lru_cache
-from typing import Any, Literal, get_origin
+from typing import TYPE_CHECKING, Any, Literal, get_origin
 
 import msgspec
 from msgspec import Raw
 
+from rota._utils.lazy_modules import LazyModule
 from rota.codec.converters.converter import Converter, check_instance
 from rota.codec.roundtrip import check_finite, find_loss, roundtrip_error
 from rota.codec.values import brief, is_model
 from rota.errors import ArgumentsError
+
+if TYPE_CHECKING:
+    import json
+else:
+    json = LazyModule("json")
 
 
 def is_pydantic(cls: type) -> bool:

@@ -21,7 +21,7 @@ _FOREIGN = {
 """The schemes of SQLAlchemy, Celery and dj-database-url."""
 
 _SQLITE_OPTIONS = ("timeout", "patience", "journal", "network", "migrate")
-_WITHOUT_EFFECT = re.compile(r"check_same_thread=\w+|mode=rwc|cache=private|uri=false", re.IGNORECASE)
+_WITHOUT_EFFECT = r"(?i)check_same_thread=\w+|mode=rwc|cache=private|uri=false"
 """Options of other SQLite clients that describe what Rota does anyway."""
 
 
@@ -65,7 +65,7 @@ def split_sqlite_options(url: str) -> tuple[str, dict[str, object]]:
             options[name] = value if parse_bool(value) is None else parse_bool(value)
         elif name in _SQLITE_OPTIONS:
             options["patience" if name == "timeout" else name] = value.lower()
-        elif not _WITHOUT_EFFECT.fullmatch(f"{name}={value}"):
+        elif not re.fullmatch(_WITHOUT_EFFECT, f"{name}={value}"):
             shown = f"the option {name!r}" if name.isidentifier() and "=" in query else "text after the ?"
             raise ConfigError(
                 f"the SQLite URL has {shown}, which Rota does not support: the options are {', '.join(_SQLITE_OPTIONS)}; "
