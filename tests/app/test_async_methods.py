@@ -14,6 +14,7 @@ HOOKS = {"around", "on_enqueue", "on_failure", "on_start", "on_success"}
 TOUCHES_NOTHING = {
     Rota: {
         "task",
+        "batch",
         "named",
         "now",
         "schema",

@@ -3,6 +3,7 @@
 from msgspec.structs import replace
 
 from rota.model import NewJob
+from rota.model.batches import BATCH_PREFIX
 from rota.stores.postgres.copy import can_copy
 from rota.stores.redis.records import is_plain
 from rota.stores.shared.batches import BASIC_FIELDS, has_options
@@ -21,4 +22,5 @@ def test_each_fast_path_takes_only_the_options_that_it_stores():
     options = [name for name in NewJob.__struct_fields__ if name not in BASIC_FIELDS]
     for path, (takes, stored) in PATHS.items():
         assert takes(JOB), path
-        assert [name for name in options if takes(replace(JOB, **{name: 1}))] == stored, path
+        assert [name for name in options if takes(replace(JOB, **{name: "1"}))] == stored, path
+        assert not takes(replace(JOB, context=BATCH_PREFIX)), path

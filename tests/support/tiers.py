@@ -73,9 +73,7 @@ LONG_TESTS = (
 """Each of these takes ten seconds or more in all, mostly by repeating a case for many drivers or faults. They are slow."""
 
 BROWSER_TESTS = (
-    "dashboard/test_browser.py",
-    "dashboard/test_browser_inside.py",
-    "dashboard/test_browser_signals.py",
+    "dashboard/test_browser",
     "dashboard/test_hangs_browser.py",
     "dashboard/test_on_call.py",
     "docs/test_search.py",
