@@ -172,10 +172,11 @@ local function first_queued(queues, quota)
   else
     ids, taken = peek_waitlists('queued', queues, quota)
   end
-  ids = by_key and in_turn(ids, skip) or ids
-  fetch(ids)
-  for number, id in ipairs(ids) do
-    local job = load(id)
+  local chosen, loaded
+  if by_key then chosen, loaded = in_turn(ids, skip) end
+  if not chosen then fetch(ids) end
+  for number, id in ipairs(chosen or ids) do
+    local job = loaded and loaded[id] or load(id)
     if job then
       local args = job[ARGS]
       if args == true then args = call('HGET', texts_key(id), ARGS) end

@@ -4,7 +4,7 @@
 
 local worker, terms, own, queue, names, attempts, limit, bytes_left = unpack(input, 2, 9)
 local group, size, wait = unpack(terms)
-local key, claimed = items_key(group, attempts), {}
+local key, claimed, template = items_key(group, attempts), {}, claim_template(worker)
 
 local leader = call('GET', leader_key(group))
 for _, id in ipairs(own) do
@@ -27,11 +27,8 @@ while #claimed < limit and bytes_left > 0 and #ids > 0 and passed < 1000 do
       passed = passed + 1
     else
       unindex_job(id, job)
-      job[STATE], job[WORKER], job[CLAIMED], job[CLAIM], job[PARTITION] = 'running', worker, now, job[CLAIM] + 1, nil
-      job[DUE] = math.min(now, job[DUE])
-      if job[KEY_WAITING] then drop_key(id, job) end
-      index_job(id, job)
-      claimed[#claimed + 1] = job_reply(id, job, save(id, job))
+      job[STATE], job[DUE] = 'queued', math.min(now, job[DUE])
+      claimed[#claimed + 1] = claim_unindexed(worker, id, job, template)
       bytes_left = bytes_left - (job[ARGS] == true and #claimed[#claimed] or #job[ARGS])
       if id == leader then call('DEL', leader_key(group)) end
     end

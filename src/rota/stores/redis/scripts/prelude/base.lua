@@ -36,7 +36,7 @@ local oom_bypass = call('DEL', base .. ':nothing')
 -- PLAIN marks a waiting job with no unique key, partition, out-of-line text or field after EXACT. Its usual transitions are
 -- appended after the array without decoding it: CLAIM, WORKER and CLAIMED on a claim, then FINISHED, TOOK and RESULT on success. While it runs
 -- with permits, CLAIMED is followed by three nils, PERMITS, and the length of everything from WORKER on, encoded with
--- PERMITS_MARK. `load` merges the appended values into the job.
+-- PERMITS_MARK. `load` merges the appended values into the job. A job with FAIR or BATCH may become plain when it is claimed.
 --
 -- EXACT holds the digits of a DUE that is too large to be exact as a Lua number, a few centuries from now. START_CLAIM is
 -- the claim under which a start was recorded. BATCH is the group that the job's context names.

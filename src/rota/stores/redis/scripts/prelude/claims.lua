@@ -44,7 +44,25 @@ local function claim_plain(running, id, packed, claims, template)
   return REPLY_HEAD .. id .. NIL .. packed
 end
 
--- Claim any other job and return its reply. A reserved `start` is recorded as the time of the claim.
+-- Claim a job that is in no index and no counter, and return its reply. A reserved `start` is recorded as the time of the claim.
+local function claim_unindexed(worker, id, job, template, start)
+  job[PARTITION] = nil
+  if (job[FAIR] or job[BATCH]) and not (start or template.permits) and runs_plain(job) then
+    job[PLAIN] = true
+    local packed = pack_job(job)
+    if plain_header(packed) then
+      count_many(job[QUEUE], job[TASK], 'running', 1)
+      return claim_plain(running_key(worker), id, packed, job[CLAIM], template)
+    end
+  end
+  job[STATE], job[WORKER], job[CLAIMED], job[CLAIM] = 'running', worker, start or now, job[CLAIM] + 1
+  job[PERMITS] = template.permits
+  if job[KEY_WAITING] then drop_key(id, job) end
+  index_job(id, job)
+  return job_reply(id, job, save(id, job))
+end
+
+-- Claim a job that is not plain and has been removed from its waitlist.
 local function claim_job(worker, id, job, template, start)
   count(job, -1)
   turns.leave(id, job)
@@ -52,12 +70,8 @@ local function claim_job(worker, id, job, template, start)
   if job[PARTITION] and not has_permit(template.permits, job[PARTITION]) then -- jobs may be held behind it
     request_recheck(partition_name(job[PARTITION]))
   end
-  job[STATE], job[WORKER], job[CLAIMED], job[CLAIM], job[PARTITION] = 'running', worker, start or now, job[CLAIM] + 1, nil
-  job[PERMITS] = template.permits
   if job[EXPIRES] then remove(EXPIRING, id) end
-  if job[KEY_WAITING] then drop_key(id, job) end
-  index_job(id, job)
-  return job_reply(id, job, save(id, job))
+  return claim_unindexed(worker, id, job, template, start)
 end
 
 -- Update the counters for plain jobs that changed state.

@@ -17,16 +17,25 @@ local function load(id)
   return job, packed
 end
 
+-- Whether a job's success can be appended to it. A fairness key and a batch matter only until it is claimed.
+local function runs_plain(job)
+  return not (job[KEY] or job[PARTITION] or job[PERMITS])
+    and not (job[EXPIRES] or job[REPLACED] or job[LINKED] or job[SEQUENCE] or job[START_CLAIM])
+    and job[ARGS] ~= true and job[CONTEXT] ~= true and job[REASON] ~= true and job[PROGRESS] ~= true
+end
+
+local function pack_job(job)
+  local last = FIELDS
+  while job[last] == nil do last = last - 1 end
+  return array(last) .. pack(unpack(job, 1, last))
+end
+
 -- Buffer a job for writing and return its packed form. Change indexed fields only through the functions below.
 local function save(id, job)
   local state = job[STATE]
-  job[PLAIN] = (state == 'queued' or state == 'scheduled') and not (job[KEY] or job[PARTITION] or job[PERMITS])
-    and not (job[EXPIRES] or job[REPLACED] or job[LINKED] or job[SEQUENCE] or job[START_CLAIM] or job[FAIR] or job[BATCH])
-    and job[ARGS] ~= true and job[CONTEXT] ~= true and job[REASON] ~= true and job[PROGRESS] ~= true
+  job[PLAIN] = (state == 'queued' or state == 'scheduled') and not (job[FAIR] or job[BATCH]) and runs_plain(job)
   job.parts = nil
-  local last = FIELDS
-  while job[last] == nil do last = last - 1 end
-  local packed = array(last) .. pack(unpack(job, 1, last))
+  local packed = pack_job(job)
   job_cache[id], unsaved[id] = packed, packed
   if state == 'running' then add_running(running_key(job[WORKER]), id, packed) end
   return packed

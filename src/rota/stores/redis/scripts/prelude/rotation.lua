@@ -1,12 +1,15 @@
 -- Choosing waiting jobs in turn; see `turns.lua`.
 
 -- Return as many ids of a band as `oldest` has, one per key and round. `oldest` are its first jobs. `skipped` is a set of tasks.
-local function band_in_turn(band, oldest, skipped)
+local function band_in_turn(band, oldest, skipped, jobs)
   local key, wanted, chosen, taken = turns.key(band), #oldest, {}, {}
   local budget = 1000 + wanted -- how many entries may be passed over
   local keyless, keyless_at = {}, 0
   for _, id in ipairs(oldest) do
-    if not load(id)[FAIR] then keyless[#keyless + 1] = id end
+    if not jobs[id][FAIR] then keyless[#keyless + 1] = id end
+  end
+  if #keyless == 0 and turns.first(band, '-'):sub(1, -52) == call('ZRANGE', key, -1, -1)[1]:sub(1, -52) then
+    return oldest -- one key has every turn
   end
   -- Take the next job of a lane, which is one key's jobs, and return whether there was one.
   local function take(lane)
@@ -19,7 +22,8 @@ local function band_in_turn(band, oldest, skipped)
         local member = lane.head or call('ZRANGEBYLEX', key, lane.from, '(' .. lane.fair .. '\1', 'LIMIT', 0, 1)[1]
         if not member then return false end
         lane.head, lane.from, id = nil, '(' .. member, member:sub(-32)
-        local job = load(id)
+        local job = jobs[id] or load(id)
+        jobs[id] = job
         local waits = job and (job[STATE] == 'queued' or job[STATE] == 'held') and turns.band(job) == band
         if not (waits and turns.member(job[FAIR], job[DUE], id) == member) then
           call('ZREM', key, member)
@@ -38,7 +42,7 @@ local function band_in_turn(band, oldest, skipped)
   end
   local lanes, seen = {}, {}
   local last = call('GET', last_turn_key(band))
-  local first = not last and load(oldest[1])[FAIR]
+  local first = not last and jobs[oldest[1]][FAIR]
   local bound = last and '[' .. last .. '\1' or first and '[' .. first .. '\0'
   while #chosen < wanted and budget > 0 do
     local head = bound and turns.first(band, bound)
@@ -62,24 +66,24 @@ local function band_in_turn(band, oldest, skipped)
 end
 
 -- Replace each of the first waiting jobs by the next job of its band. Returns nil if a job key was deleted. `skip` lists the
--- tasks to leave out by queue.
+-- tasks to leave out by queue. Also returns the jobs that it has loaded, by id.
 local function in_turn(ids, skip)
   fetch(ids)
-  local bands, oldest, chosen, taken, ordered = {}, {}, {}, {}, {}
+  local bands, oldest, chosen, taken, ordered, jobs = {}, {}, {}, {}, {}, {}
   for number, id in ipairs(ids) do
     local job = load(id)
     if not job or (job[STATE] ~= 'queued' and job[STATE] ~= 'held') then return nil end
-    bands[number] = turns.band(job)
+    bands[number], jobs[id] = turns.band(job), job
     table.insert(members_of(oldest, bands[number]), id)
   end
   for band, own in pairs(oldest) do
     local skipped = {}
-    for _, task in ipairs(skip and skip[load(own[1])[QUEUE]] or {}) do skipped[task] = true end
-    chosen[band] = call('EXISTS', turns.key(band)) == 1 and band_in_turn(band, own, skipped) or own
+    for _, task in ipairs(skip and skip[jobs[own[1]][QUEUE]] or {}) do skipped[task] = true end
+    chosen[band] = call('EXISTS', turns.key(band)) == 1 and band_in_turn(band, own, skipped, jobs) or own
   end
   for number, band in ipairs(bands) do
     taken[band] = (taken[band] or 0) + 1
     ordered[number] = chosen[band][taken[band]]
   end
-  return ordered
+  return ordered, jobs
 end

@@ -9,7 +9,12 @@ local left_bands = {} -- the bands that a job with a key has left
 local turns = {exist = {}} -- whether a band has a set, as far as it is known
 -- Return the name of the band in which a job waits: that of its queue and priority, and of the partition that holds it.
 function turns.band(job)
-  local band = job[STATE] .. ':' .. job[PRIORITY] .. ':' .. job[QUEUE]
+  local last = turns.last -- the jobs of a call mostly share a band, and formatting a number is slow
+  if not (last and last[STATE] == job[STATE] and last[PRIORITY] == job[PRIORITY] and last[QUEUE] == job[QUEUE]) then
+    last = {[STATE] = job[STATE], [PRIORITY] = job[PRIORITY], [QUEUE] = job[QUEUE]}
+    last.band, turns.last = job[STATE] .. ':' .. job[PRIORITY] .. ':' .. job[QUEUE], last
+  end
+  local band = last.band
   return job[STATE] == 'held' and band .. '\0' .. partition_name(job[PARTITION]) or band
 end
 function turns.key(band) return base .. ':turns:' .. band end
