@@ -15,6 +15,7 @@ from contextlib import ExitStack, closing, contextmanager, suppress
 from pathlib import Path
 
 from rota._utils.clock import monotonic
+from rota.stores.sqlite.statx import quiet_file_id
 
 FileId = tuple[int, int]
 """Device and inode. The inode of an open file is not reused."""
@@ -56,7 +57,7 @@ class OpenFiles:
         if sys.platform == "win32":  # open files cannot be replaced there
             return None
         for name, opened in self._ids.items():
-            if file_id(name) != opened:
+            if (opened is None or quiet_file_id(name) != opened) and file_id(name) != opened:
                 return name
         return None
 
