@@ -53,7 +53,7 @@ class StepScope:
 
     def locks_store(self) -> bool:
         adapter = self._adapter
-        return isinstance(adapter, ConnectionAdapter) and self._shares_file() and adapter.activity() is not Activity.NONE
+        return self._shares_file() and isinstance(adapter, ConnectionAdapter) and adapter.activity() is not Activity.NONE
 
     async def alocks_store(self) -> bool:
         if (adapter := self._async_adapter()) is None:
@@ -102,7 +102,7 @@ class StepScope:
 
     def _join(self, step: NewStep) -> bool:
         """Return whether the step is saved if and when the transaction commits."""
-        if not isinstance(adapter := self._adapter, ConnectionAdapter):
+        if (adapter := self._adapter) is None or not isinstance(adapter, ConnectionAdapter):
             return False
         with connection_lock(adapter.native):
             if (activity := adapter.activity()) is Activity.NONE:
@@ -146,7 +146,8 @@ class StepScope:
         return join_steps(*step.claim, step.links, prepared=prepared)
 
     def _async_adapter(self) -> AsyncConnectionAdapter | None:
-        return None if isinstance(self._adapter, ConnectionAdapter) else self._adapter
+        """A check against a protocol takes longer than the rest of a replayed step, so `None` is spared it."""
+        return None if self._adapter is None or isinstance(self._adapter, ConnectionAdapter) else self._adapter
 
     def _shares_file(self) -> bool:
         return self._adapter is not None and self._adapter.system == "sqlite" and self._app.store.url.startswith("sqlite")

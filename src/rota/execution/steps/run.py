@@ -11,6 +11,7 @@ from typing import Any, NoReturn, Protocol, TypeVar, cast
 
 from rota._utils.clock import Micros, machine_now, monotonic
 from rota._utils.threads import SerialThread, current_flow
+from rota.codec import Signature
 from rota.errors import StoreError, StoreUnavailable
 from rota.model import AFTER, Claimed, Link
 from rota.model.control import Abandon, Halt, Suspend
@@ -106,6 +107,8 @@ class Run:
         """Guards the state of all parts. It is never held during I/O."""
         self.stopped: Halt | None = None
         self.suspensions: dict[str, Suspend] = {}
+        self.codecs: dict[object, Signature] = {}
+        """By step function. Reading its annotation costs more than replaying the step."""
         self._began = monotonic()
         self._thread = SerialThread("rota-steps")
 

@@ -191,6 +191,7 @@ class Steps:
     def close(self) -> None:
         """Count the steps that the task's transactions committed, and free the task's variables."""
         self.errors.close()
+        self._run.codecs.clear()
         if self._run.attempt.job.attempt > 1:
             with suppress(StoreError):
                 self._journal.find_committed()

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from types import FunctionType, MethodType
 from typing import Any
 
 import msgspec
@@ -22,9 +23,22 @@ from rota.model.control import Suspend
 from rota.model.workflows import Joined
 from rota.rules.steps import ERROR, retry_from, split_name, stored_name
 
+_MAX_CODECS = 16
+"""A codec keeps its function alive, and a loop may make a new closure for every step."""
+
 
 def result_codec(run: Run, name: str, function: Callable[..., Any]) -> Signature:
     """Return the codec for a step's value. It is checked before the function runs."""
+    if type(function.__func__ if type(function) is MethodType else function) is not FunctionType:
+        return _new_codec(run, name, function)  # it may be unhashable, or equal to one with another annotation
+    if (codec := run.codecs.get(function)) is None:
+        if len(run.codecs) >= _MAX_CODECS:
+            run.codecs.clear()
+        codec = run.codecs[function] = _new_codec(run, name, function)
+    return codec
+
+
+def _new_codec(run: Run, name: str, function: Callable[..., Any]) -> Signature:
     if not callable(function):
         run.fail(ConfigError(f"the step {name!r} got {brief(function)}: pass a function and its arguments, without calling it"))
     try:

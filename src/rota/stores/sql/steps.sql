@@ -1,9 +1,12 @@
 -- The named queries that save the steps of a job, on Rota's connection or the caller's.
 
--- name: mark_steps
--- Make a running job's links end with it. It has started, so it no longer expires.
+-- fragment: mark_steps
 update rota_jobs set waits = coalesce(waits, 0), expires_at = null
 where id in :ids and worker = :worker and claim = :number and (waits is null or expires_at is not null)
+
+-- name: mark_steps
+-- Make a running job's links end with it. It has started, so it no longer expires.
+{mark_steps}
 
 -- name: holds_claim
 -- Whether this claim is current. It takes no lock, which would last as long as the caller's transaction.

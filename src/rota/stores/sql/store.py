@@ -492,11 +492,13 @@ class SqlStore:
         children: Sequence[NewJob] = (),
         now: Micros | None = None,
     ) -> bool:
+        if not children and workflows.append_step(self._database.send, worker, job, claim, name, result):
+            return True
         return self._database.transaction(lambda run: workflows.save_step(run, worker, job, claim, name, result, children, now))
 
     def signal(self, job: str, name: str, value: str, now: Micros | None = None) -> bool:
         return self._database.transaction(
-            lambda run: run_steps(run, signals.signal_steps(job, name, value, now, may_lock=True))
+            lambda run: run_steps(run, signals.signal_steps(job, name, value, now, may_lock=True)), index_scans=True
         )
 
     def keep_signal(self, job: str, name: str, value: str, now: Micros | None = None) -> bool:

@@ -11,10 +11,17 @@ from rota.rules.dependencies import AT_MOST_ONCE, DELETED, LEADS_TO_ONCE, MISSIN
 from rota.stores.base.dialect import Params, Row, Steps
 from rota.stores.base.gates import WORKFLOWS
 from rota.stores.shared.batches import chunked
-from rota.stores.sql.database import Run, run_steps
+from rota.stores.sql.database import Run, Send, run_steps
 from rota.stores.sql.gate import require_steps
 from rota.stores.sql.insert import add
 from rota.stores.sql.links import link_children
+
+
+def append_step(send: Send, worker: str, job: str, claim: int, name: str, result: str | None) -> bool:
+    """Save a new step without children in one round trip. If this returns false, `save_step` has to decide."""
+    params = {**claim_params(worker, job, claim), "job_id": job, "name": name, "result": result, "needs": WORKFLOWS.schema}
+    _, inserted, _ = send([("lock_claim", params), ("insert_claimed_step", params), ("mark_saved_step", params)])
+    return bool(inserted)
 
 
 def save_step(

@@ -151,13 +151,29 @@ select claim from rota_history where id in :ids
 -- Whether this claim is current. The job is locked until the transaction ends.
 select 1 from rota_jobs where id in :ids and worker = :worker and claim = :number
 
+-- fragment: next_position
+1 + coalesce((select position from rota_links where job = :job_id and position is not null order by position desc limit 1), 0)
+
 -- name: insert_step
 -- Save a step, unless it exists.
 insert into rota_links (job, name, n, is_strict, output, stage, outcome, result, position)
-values (:job_id, :name, 0, false, false, 'counted', 'succeeded', :result,
-        1 + coalesce((select position from rota_links where job = :job_id and position is not null order by position desc limit 1), 0))
+values (:job_id, :name, 0, false, false, 'counted', 'succeeded', :result, {next_position})
 on conflict do nothing
 returning 1
+
+-- name: insert_claimed_step
+-- Like `insert_step`, if this claim is current and the store needs this schema version already.
+insert into rota_links (job, name, n, is_strict, output, stage, outcome, result, position)
+select id, :name, 0, false, false, 'counted', 'succeeded', :result, {next_position}
+from rota_jobs
+where id = :job_id and worker = :worker and claim = :number
+  and (select needs from rota_migrations order by version desc limit 1) >= :needs
+on conflict do nothing
+returning 1
+
+-- name: mark_saved_step
+-- Like `mark_steps`, if the job has this step.
+{mark_steps} and exists (select 1 from rota_links where job = :job_id and name = :name and n = 0)
 
 -- name: add_waits
 -- Add to the number of links that a running job has not counted.
