@@ -182,6 +182,17 @@ CONTENDERS = (
         needs=("awa-pg",),
         measures=("steady", "snapshot"),
     ),
+    Contender(
+        name="dbos",
+        store="postgres",
+        adapter="peer_dbos",
+        worker=("{bin}/python", "-c", "import peer_dbos; peer_dbos.work()"),
+        unfinished="",
+        settings="sync workflows from a queue that is polled every 0.1 s, no pool_pre_ping, log_level WARNING",
+        package="dbos",
+        needs=("dbos",),
+        measures=("steps",),
+    ),
     *DJANGO_BACKENDS,
     rota("sqlite"),
     Contender(

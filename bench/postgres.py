@@ -30,7 +30,8 @@ SETTINGS = {
 class PostgresServer:
     """A new cluster in `folder`, listening on a Unix socket from construction until `close`."""
 
-    def __init__(self, folder: Path) -> None:
+    def __init__(self, folder: Path, **settings: str) -> None:
+        self._settings = SETTINGS | settings
         # The tests and the benchmark use the same installation.
         locate = [sys.executable, "-m", "support.system_postgres"]
         found = json.loads(subprocess.run(locate, cwd=ROOT / "tests", stdout=subprocess.PIPE, check=True).stdout)
@@ -71,7 +72,7 @@ class PostgresServer:
 
     def _start(self) -> None:
         self._run("initdb", "--auth=trust", "--encoding=utf8", "--locale=C", "--username=postgres")
-        options = " ".join(f"-c {name}='{value}'" for name, value in SETTINGS.items())
+        options = " ".join(f"-c {name}='{value}'" for name, value in self._settings.items())
         self._run("pg_ctl", "-w", "-o", f"-k {self._sockets} {options}", "start")
         with psycopg.connect(self.url()) as connection:
             if connection.execute("select pg_jit_available()").fetchone() != (True,):

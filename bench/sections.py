@@ -54,6 +54,12 @@ LATENCY = Figure("Median", "latency call p50", MILLISECONDS)
 HEADLINE = {"Jobs per second": THROUGHPUT, "Enqueues per second": ENQUEUE, "Median latency": LATENCY}
 """The columns of the README's table."""
 
+FLEET_EVENTS = {
+    "idle": "idle worker and second",
+    **{name: name for name in ("due job", "job due in a second", "job due in an hour", "job with a retry", "batch of three")},
+}
+"""The label of each cost that the fleet measure reports."""
+
 READ_PAGES = (
     *("/", "/queues", "/tasks", "/jobs", "/jobs?state=failed", "/jobs?state=running", "/jobs?q=absent", "/jobs/ID"),
     *("/failures", "/workers", "/limits", "/schedules"),
@@ -195,12 +201,53 @@ SECTIONS = (
         unit="Share of the throughput",
     ),
     Section(
+        "Batches",
+        "One worker's throughput with 20,000 empty items of a batch of 100.",
+        "batches",
+        rota_only=(
+            Figure("Items per second", "batch items", "{:,.0f}"),
+            Figure("Against as many empty plain jobs", "batch share", RATIO),
+        ),
+        unit="Throughput",
+    ),
+    Section(
+        "Durable steps",
+        "Jobs whose steps add one to a number, on one worker. Both libraries commit each step to disk before the next starts.\n"
+        "One job has 1,000 steps, 16 concurrent jobs have 100 each, and 500 queued jobs have one each. A signal is timed from\n"
+        "the sender's call to the line after the wait, and a replay from the first to the last of 1,000 saved steps.",
+        "steps",
+        compared=(
+            Figure("Steps per second, one job", "steps one job"),
+            Figure("Steps per second, 16 jobs", "steps many jobs"),
+            Figure("Queued jobs per second", "steps queued"),
+            Figure("Server CPU time per step", "steps cpu", MICROSECONDS),
+            Figure("Signal", "steps signal", MILLISECONDS),
+            Figure("Replay", "steps replay", "{:,.0f} ms"),
+        ),
+    ),
+    Section(
         "Many idle workers",
         "The CPU time of all workers together while 25 jobs arrive per second. It grows if a job wakes more than one worker.\n"
         "On SQLite, all workers watch the same file.",
         "herd",
         rota_only=(Figure("24 workers", "herd", "{:.1f}"),),
         unit="Multiple of one worker's CPU time",
+    ),
+    Section(
+        "Large fleets on PostgreSQL",
+        "The server's statements and CPU time with 4 and with 64 idle worker processes. Five events arrive per second.\n"
+        "An event's cost runs from its enqueue to its completion, without what the idle workers cost anyway.",
+        "fleet",
+        rota_only=(
+            *(Figure(f"Connections per worker, {size} workers", f"fleet connections {size}", "{:.1f}") for size in (4, 64)),
+            *(
+                Figure(f"{label} per {name}, {size} workers", f"fleet {event} {unit} {size}", spec)
+                for event, name in FLEET_EVENTS.items()
+                for unit, label, spec in (("statements", "Statements", "{:.1f}"), ("cpu", "CPU time", MICROSECONDS))
+                for size in (4, 64)
+            ),
+        ),
+        unit="Server",
     ),
     Section(
         "Large jobs",

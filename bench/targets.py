@@ -57,7 +57,20 @@ POSTGRES = (
     against_best("postgres", "Throughput of Django tasks vs. the best other backend", "django throughput", 5.0),
     against_best("postgres", "Enqueue rate, one at a time, vs. the best other library", "enqueue", 1.0),
     ratio("postgres", "Enqueue rate, bulk call, vs. pgqueuer", "bulk", 3.0, "bulk", "pgqueuer"),
+    *(
+        against_best("postgres", f"{label} vs. DBOS", f"steps {figure}", 1.0)
+        for label, figure in (("Steps in one job", "one job"), ("Steps in 16 jobs", "many jobs"), ("Queued jobs", "queued"))
+    ),
+    *(
+        against_best("postgres", f"{label} vs. DBOS", f"steps {figure}", at_most=1.0)
+        for label, figure in (("Server CPU time per step", "cpu"), ("Signal latency", "signal"), ("Replay time", "replay"))
+    ),
     bounded("postgres", "CPU time of 24 idle workers vs. one", "herd", 4),
+    *(
+        bounded("postgres", f"{label} per {event}, 64 idle workers vs. 4", f"fleet {event} {unit} ratio", 2)
+        for event in ("job due in a second", "job with a retry", "batch of three")
+        for unit, label in (("statements", "Statements"), ("cpu", "Server CPU time"))
+    ),
     *(
         against_best(
             "postgres",
@@ -136,6 +149,7 @@ def on_all(store: str) -> tuple[Target, ...]:
         against_best(store, "Throughput vs. the best other library", "throughput 5000 x1", 2.0),
         *(Target(store, "Share of the rate", figure, share, 1.01) for figure, share in RATE_SHARES.items()),
         *(Target(store, "Share of the ideal", figure, share) for figure, share in SHARES.items()),
+        Target(store, "Items of a batch per second vs. plain jobs", "batch share", 0.5),
         bounded(store, "Peak memory with large jobs, in MB", "heavy", 200),
         Target(store, "Jobs deleted vs. jobs run", "prune", 1.0),
         ratio(

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from bench.measures import (
+    batches,
     capacity,
     claims,
     clients,
@@ -11,6 +12,7 @@ from bench.measures import (
     django,
     enqueue,
     fair,
+    fleet,
     floor,
     footprint,
     heavy,
@@ -28,6 +30,7 @@ from bench.measures import (
     shards,
     signals,
     steady,
+    steps,
     throughput,
     workflows,
 )
@@ -43,11 +46,14 @@ MEASURES: tuple[Measure, ...] = (
     *delivery.MEASURES,
     queues.MEASURE,
     fair.MEASURE,
+    batches.MEASURE,
     herd.MEASURE,
+    fleet.MEASURE,
     heavy.MEASURE,
     prune.MEASURE,
     schedules.MEASURE,
     signals.MEASURE,
+    steps.MEASURE,
     *capacity.MEASURES,
     shards.MEASURE,
     django.MEASURE,
@@ -67,7 +73,7 @@ NAMES = tuple(dict.fromkeys(measure.name for measure in MEASURES))
 DEFAULT = ("throughput", "celery", "rate", "concurrency", "queues", "fair", "herd", "heavy", "prune")
 """What `make bench` measures, in about ten minutes."""
 FOR_DEVELOPERS = (
-    *("queues", "herd", "heavy", "prune", "backlog", "fan-in", "bulk", "clients"),
+    *("queues", "herd", "fleet", "heavy", "prune", "backlog", "fan-in", "bulk", "clients"),
     *("scaling", "floor", "limits", "claims", "reads"),
 )
 """The measures whose figures are only printed."""

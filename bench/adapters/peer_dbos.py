@@ -1,0 +1,114 @@
+"""DBOS: workflows with steps, started from a queue."""
+
+from __future__ import annotations
+
+import threading
+import time
+from functools import cache
+
+import durable
+import script
+import sqlalchemy
+from dbos import DBOS, DBOSClient, EnqueueOptions
+
+QUEUE = "bench"
+UNFINISHED = sqlalchemy.text("select from dbos.workflow_status where status in ('ENQUEUED', 'PENDING') limit 1")
+
+
+@DBOS.step()
+def increment(n: int) -> int:
+    return n + 1
+
+
+@DBOS.step()
+def pause() -> None:
+    time.sleep(0.02)
+
+
+@DBOS.step()
+def ready() -> None:
+    durable.mark()
+
+
+def _count(steps: int) -> None:
+    durable.mark()
+    for n in range(steps):
+        increment(n)
+    durable.mark()
+
+
+@DBOS.workflow()
+def count(steps: int) -> None:
+    _count(steps)
+
+
+@DBOS.workflow()
+def listen() -> None:
+    ready()
+    DBOS.recv("go")
+    durable.mark()
+
+
+@DBOS.workflow()
+def count_and_stay(steps: int) -> None:
+    _count(steps)
+    while True:
+        pause()
+
+
+def setup() -> None:
+    _launch()
+    DBOS.register_queue(QUEUE, polling_interval_sec=0.1)
+    DBOS.destroy()
+
+
+def work() -> None:
+    _launch()
+    threading.Event().wait()
+
+
+def backlog(jobs: int, steps: int) -> None:
+    _client()
+    with _engine().connect().execution_options(isolation_level="AUTOCOMMIT") as connection:
+        durable.backlog(lambda: _enqueue("count", jobs, steps), jobs, lambda: bool(connection.execute(UNFINISHED).all()))
+
+
+def signals(jobs: int) -> None:
+    durable.signals(lambda: _enqueue("listen", jobs), lambda id: _client().send(id, 1, "go"))
+
+
+def replay(steps: int) -> None:
+    durable.replay(
+        lambda: _enqueue("count_and_stay", 1, steps)[0],
+        _client().cancel_workflow,
+        lambda id: _client().resume_workflow(id, queue_name=QUEUE),
+    )
+
+
+def _launch() -> None:
+    DBOS(
+        config={
+            "name": "bench",
+            "system_database_url": script.url(),
+            "log_level": "WARNING",
+            "db_engine_kwargs": {"pool_pre_ping": False},
+        }
+    )
+    DBOS.launch()
+
+
+def _enqueue(workflow: str, jobs: int, *arguments: int) -> list[str]:
+    """Enqueue in one transaction, so that the worker finds the whole backlog."""
+    options: EnqueueOptions = {"workflow_name": workflow, "queue_name": QUEUE}
+    with _engine().begin() as connection:
+        return [_client().enqueue_in_transaction(connection, options, *arguments).workflow_id for _ in range(jobs)]
+
+
+@cache
+def _engine() -> sqlalchemy.Engine:
+    return sqlalchemy.create_engine(script.url().replace("postgresql:", "postgresql+psycopg:"))
+
+
+@cache
+def _client() -> DBOSClient:
+    return DBOSClient(system_database_engine=_engine())
