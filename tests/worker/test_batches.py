@@ -92,6 +92,21 @@ def test_a_call_starts_when_its_group_is_full_or_its_oldest_item_has_waited(cloc
 
 
 @pytest.mark.all_stores(quick=True)
+def test_a_full_batch_starts_oldest_first_however_its_items_arrive(app):
+    calls = []
+    index = app.batch(size=2, wait=HOUR, name="index")(lambda items: calls.append(items))
+    parent = app.task(name="parent")(lambda: current_job().gather("all", index, [(5,), (6,)]))
+    for arrive in (
+        lambda: many(index, [1, 2, 3, 4]),
+        parent.enqueue,
+        lambda: many(index.using(after=app.task(name="first")(lambda: None).enqueue()), [7, 8]),
+    ):
+        arrive()
+        app.drain()
+    assert calls == [[1, 2], [3, 4], [5, 6], [7, 8]]
+
+
+@pytest.mark.all_stores(quick=True)
 def test_one_bad_item_fails_alone_in_the_end(clocked, clock):
     sizes = []
 

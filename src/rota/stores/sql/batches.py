@@ -41,8 +41,11 @@ def claim_items(database: Database, request: ItemClaim, now: Micros | None) -> l
 
 def start_full_batches(jobs: Sequence[NewJob], results: Sequence[Inserted], now: Micros | None) -> Steps[None]:
     """Yield the queries that start the batches which these inserted jobs have filled."""
-    added = {group_in(job.context): job.id for job, result in zip(jobs, results, strict=True) if not result.existed}
-    for group, id in added.items():
+    first: dict[Group | None, str] = {}
+    for job, result in zip(jobs, results, strict=True):
+        if not result.existed:
+            first.setdefault(group_in(job.context), job.id)
+    for group, id in first.items():
         if group is not None and group.wait:
             yield "start_full_batch", {**group_params(group, now), "job_id": id}
 

@@ -70,15 +70,12 @@ if collided or dry_run then return done(pack(collided or {})) end
 local unknown = not parents_checked and unknown_parent()
 if unknown then return done(pack(unknown)) end
 for _, each in ipairs(batches) do add_plain(unpack(each, 1, 7)) end
-local holders, groups = {}, {}
+local holders = {}
 for number, new in ipairs(jobs) do
   local taken = add_one(new)
-  local group, size, wait = (new[11] or ''):match('^{"rota%.batch":%["(%x+)",(%d+),(%d+)')
-  if group then groups[group] = {tonumber(size), tonumber(wait)} end
   if taken then
     table.insert(holders, number - 1)
     table.insert(holders, taken)
   end
 end
-for group, terms in pairs(groups) do start_full_batch(group, unpack(terms)) end
 return done(pack(holders))

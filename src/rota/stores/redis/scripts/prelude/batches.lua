@@ -18,3 +18,15 @@ local function start_full_batch(group, size, wait)
   save(id, job)
   call('SET', leader_key(group), id, 'PX', math.ceil(wait / 1000) + 60000)
 end
+
+local grown_groups = {} -- the size and the wait of each group that has gained an item
+
+-- Note that an item has begun to wait for its batch. The batch starts at the end of the script, if it is full then.
+local function note_item(id, job)
+  if grown_groups[job[BATCH]] then return end
+  local size, wait = (text_of(id, job, CONTEXT) or ''):match('^{"rota%.batch":%["%x+",(%d+),(%d+)')
+  grown_groups[job[BATCH]] = size and {tonumber(size), tonumber(wait)}
+  before_done = function ()
+    for group, terms in pairs(grown_groups) do start_full_batch(group, unpack(terms)) end
+  end
+end

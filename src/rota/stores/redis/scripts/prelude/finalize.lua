@@ -1,7 +1,10 @@
+local before_done -- a function that `done` calls first
+
 -- End a script: flush all buffered writes, unregister waitlists that are now empty, end turns in which no job has a key,
 -- and notify idle workers. Returns the packed
 -- reply that it is given.
 local function done(packed)
+  if before_done then before_done() end
   flush()
   flush_partitions()
   for band in pairs(left_bands) do

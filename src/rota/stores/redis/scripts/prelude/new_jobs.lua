@@ -54,6 +54,7 @@ local function add_one(new)
   acquire_key(id, job)
   if key then add(KEY_INDEX, 0, key_member(key, id)) end
   add(ALL, 0, id)
+  if job[BATCH] then note_item(id, job) end
   index_job(id, job)
   save(id, job)
 end

@@ -31,6 +31,7 @@ local function count_down(id, job, waiting, failed)
     job[DUE], job[NOT_BEFORE] = math.max(now, job[NOT_BEFORE] or now), nil
     job[STATE] = job[DUE] > now and 'scheduled' or 'queued'
     index_job(id, job)
+    if job[BATCH] then note_item(id, job) end
   end
   local woken = (failed or not job[WAITS]) and wake(id, job)
   save(id, job)
