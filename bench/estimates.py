@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+from math import ceil
+
 from bench.figures import Results
 
 DAY = 86_400
 JOBS_PER_SECOND = 100
+BILLION = 1e9
 HALF_A_CORE, TENTH_OF_A_CORE = 500_000, 100_000
 """Microseconds of CPU time per second."""
 CONNECTIONS = {"postgres": 100, "redis": 10_000}
@@ -30,6 +33,9 @@ def capacity(results: Results, store: str) -> dict[str, str]:
         f"Logged per day at {JOBS_PER_SECOND} jobs per second": (
             f"{_rounded((cost['log single'] + cost['log deleted']) * gigabytes)} GB"
         ),
+        "Stores for a billion jobs a day, one at a time": f"{ceil(BILLION / DAY * single / HALF_A_CORE)}",
+        "Stores for a billion jobs a day, in batches": f"{ceil(BILLION / DAY * batched / HALF_A_CORE)}",
+        "Stored for each hour that a billion jobs a day are kept": f"{_rounded(cost['bytes'] * BILLION / 24 / 1e9)} GB",
     }
 
 

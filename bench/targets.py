@@ -67,9 +67,9 @@ POSTGRES = (
     ),
     bounded("postgres", "CPU time of 24 idle workers vs. one", "herd", 4),
     *(
-        bounded("postgres", f"{label} per {event}, 64 idle workers vs. 4", f"fleet {event} {unit} ratio", 2)
+        Target("postgres", f"{label} per {event}, 64 idle workers vs. 4", f"{key} 64", at_most=2, against=f"{key} 4")
         for event in ("job due in a second", "job with a retry", "batch of three")
-        for unit, label in (("statements", "Statements"), ("cpu", "Server CPU time"))
+        for key, label in ((f"fleet {event} statements", "Statements"), (f"fleet {event} cpu", "Server CPU time"))
     ),
     *(
         against_best(

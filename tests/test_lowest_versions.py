@@ -25,7 +25,7 @@ from support.workers import eventually
 ROOT = Path(__file__).parent.parent
 [TRACING] = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]["optional-dependencies"]["tracing"]
 TRACING_BOUND = TRACING.partition(">=")[2]
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.full, pytest.mark.timeout(600)]
 
 
 def run(*command: str | Path, **options: Any) -> str:

@@ -73,7 +73,7 @@ NAMES = tuple(dict.fromkeys(measure.name for measure in MEASURES))
 DEFAULT = ("throughput", "celery", "rate", "concurrency", "queues", "fair", "herd", "heavy", "prune")
 """What `make bench` measures, in about ten minutes."""
 FOR_DEVELOPERS = (
-    *("queues", "herd", "fleet", "heavy", "prune", "backlog", "fan-in", "bulk", "clients"),
+    *("queues", "herd", "heavy", "prune", "backlog", "fan-in", "bulk", "clients"),
     *("scaling", "floor", "limits", "claims", "reads"),
 )
 """The measures whose figures are only printed."""

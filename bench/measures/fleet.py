@@ -39,10 +39,6 @@ def act(session: Session, contender: Contender) -> None:
     for size in SIZES:
         with _place() as place, prepared(contender, place) as run, Rota(place.url) as app:
             _measure(session, run, app, size)
-    for event in EVENTS:
-        for unit in ("statements", "cpu"):
-            small, large = (session.samples["postgres", f"fleet {event} {unit} {size}", contender.name][-1] for size in SIZES)
-            session.note(contender, f"fleet {event} {unit} ratio", large / small)
 
 
 @contextmanager

@@ -41,10 +41,11 @@ def test_the_rules_name_existing_files() -> None:
         *tiers.BROWSER_TESTS,
         *tiers.STORE_TESTS,
         *tiers.ALL_STORES,
-        tiers.CONTRACT,
+        *tiers.CONTRACT,
     )
     assert [path for path in paths if not (tiers.TESTS / path).exists()] == []
-    assert [name for name in tiers.CONTRACT_IN_MEMORY if not find_spec(f"rota.testing.contract.{name}")] == []
+    modules = (*tiers.CONTRACT_IN_MEMORY, *tiers.CONTRACT_FOR_OPERATORS)
+    assert [name for name in modules if not find_spec(f"rota.testing.contract.{name}")] == []
 
 
 @pytest.mark.parametrize(

@@ -30,24 +30,36 @@ PROCESS_TESTS = (
 
 LONG_TESTS = (
     "admin/transfer/",
+    "app/test_import.py",
     "cli/test_app_loading.py",
+    "cli/test_changes.py",
+    "cli/test_control_characters.py",
+    "cli/test_limits.py",
     "cli/test_maintenance.py",
+    "cli/test_migrate.py",
     "cli/test_move.py",
     "cli/test_output.py",
+    "cli/test_queues.py",
     "cli/test_repair.py",
     "cli/test_send.py",
     "cli/test_top.py",
     "cli/test_worker.py",
     "codec/test_round_trips.py",
     "dashboard/test_incidents.py",
+    "dashboard/test_large_values.py",
     "dashboard/test_mounting.py",
     "django_backend/test_core_checks.py",
     "django_backend/test_dashboard.py",
     "django_backend/test_user_tests.py",
+    "docs/test_as_written.py",
+    "docs/test_coverage.py",
     "docs/test_examples.py",
     "execution/test_inline_isolated.py",
     "guestbook/",
+    "mail/test_connections.py",
+    "mail/test_queueing.py",
     "mail/test_server_faults.py",
+    "stores/postgres/test_migrate.py",
     "stores/postgres/test_plans.py",
     "stores/postgres/test_stalled_clients.py",
     "stores/redis/repair/",
@@ -56,24 +68,32 @@ LONG_TESTS = (
     "stores/sql/test_dropped_tables.py",
     "stores/sqlite/test_forks.py",
     "stores/sqlite/test_replaced.py",
+    "stores/test_contract_servers.py",
+    "stores/test_privileges.py",
     "stores/test_random_workflows.py",
     "stores/test_state_machine.py",
+    "stores/test_unclosed.py",
     "stores/transactions/test_completion.py",
     "stores/transactions/test_drivers.py",
     "stores/transactions/test_steps.py",
     "stores/transactions/test_workflows.py",
     "support/test_redis_servers.py",
+    "testing/test_plugin.py",
     "worker/embedded/test_embedded_worker.py",
     "worker/test_blocked_loop.py",
     "worker/test_blocked_loop_release.py",
     "worker/test_history.py",
+    "worker/test_process_startup.py",
     "worker/test_store_calls.py",
     "worker/test_wide_limits.py",
 )
-"""Each of these takes ten seconds or more in all, mostly by repeating a case for many drivers or faults. They are slow."""
+"""Each of these takes five seconds or more in all, and leaves the guarantees of a claim to other tests. They are slow."""
 
 BROWSER_TESTS = (
-    "dashboard/test_browser",
+    "dashboard/test_browser.py",
+    "dashboard/test_browser_inside.py",
+    "dashboard/test_browser_signals.py",
+    "dashboard/test_browser_stores.py",
     "dashboard/test_hangs_browser.py",
     "dashboard/test_on_call.py",
     "docs/test_search.py",
@@ -94,7 +114,12 @@ ALL_STORES = (
 )
 """These are marked `all_stores`."""
 
-CONTRACT = "stores/test_contract.py"
+CONTRACT = ("stores/test_contract.py", "stores/test_contract_servers.py")
+CONTRACT_FOR_OPERATORS = (
+    *("changes", "context", "edits", "extremes", "history", "limit_table", "queries", "search", "stats"),
+    *("transfer", "transfer_lock", "workflow_transfer"),
+)
+"""The contract's modules that the quick tier runs only on SQLite."""
 CONTRACT_IN_MEMORY = ("lifetime", "races", "limit_races", "wakeups")
 """The contract's modules in which `memory://` differs from a SQLite file."""
 STOCK_SAMPLE = 8
@@ -111,7 +136,12 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
-    return (config.getoption("markexpr") == "not slow" and _relative(collection_path).startswith(BROWSER_TESTS)) or None
+    """Spare each process of the quick tier the import of files that have only slow tests."""
+    if config.getoption("markexpr") != "not slow":
+        return None
+    path = _relative(collection_path)
+    long = path.startswith(PROCESS_TESTS + LONG_TESTS) and path.endswith(".py")
+    return path.startswith(BROWSER_TESTS) or (long and "mark.smoke" not in collection_path.read_text("utf-8")) or None
 
 
 @pytest.hookimpl(tryfirst=True)  # before `-m` deselects
@@ -119,8 +149,9 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     for item in items:
         path = _relative(item.path)
         if path.startswith(STORE_TESTS + ALL_STORES):
-            in_memory = path == CONTRACT and item.function.__module__.rpartition(".")[2] in CONTRACT_IN_MEMORY
-            item.add_marker(pytest.mark.all_stores(quick=path.startswith(STORE_TESTS), memory=in_memory))
+            module = item.function.__module__.rpartition(".")[2] if path in CONTRACT else None
+            quick = path.startswith(STORE_TESTS) and module not in CONTRACT_FOR_OPERATORS
+            item.add_marker(pytest.mark.all_stores(quick=quick, memory=module in CONTRACT_IN_MEMORY))
         if _is_repetition(item, path):
             item.add_marker(pytest.mark.full)
         if _is_slow(item, path):
@@ -142,10 +173,10 @@ def pytest_runtest_protocol(item: pytest.Item) -> Iterator[None]:
 
 def _is_repetition(item: pytest.Item, path: str) -> bool:
     """Return whether the case repeats its test on a store that the test did not ask for."""
-    on_cluster = path == CONTRACT and "redis_cluster" in item.fixturenames
+    on_cluster = path in CONTRACT and "redis_cluster" in item.fixturenames
     if on_cluster and item.function.__module__.rpartition(".")[2] in CONTRACT_ON_CLUSTER:
         return False
-    if on_cluster or (path == CONTRACT and STOCK_FIXTURES.intersection(item.fixturenames)):
+    if on_cluster or (path in CONTRACT and STOCK_FIXTURES.intersection(item.fixturenames)):
         return crc32(item.name.encode()) % STOCK_SAMPLE != 0
     if not item.get_closest_marker("other_store"):
         return False

@@ -65,7 +65,7 @@ class Plan:
         self._lock = threading.Lock()
 
     def call(self, name: str, operation: Callable[..., Any]) -> Callable[..., Any]:
-        if name != self.operation:
+        if name.removesuffix("_until_needed") != self.operation:  # a Postgres worker's `rest`
             return operation
 
         def failing(*args: Any, **kwargs: Any) -> Any:

@@ -1,4 +1,4 @@
-"""No locale and no setting of a session changes what Rota's SQL does. `test_contract.py` runs the contract under them."""
+"""No locale and no setting of a session changes what Rota's SQL does. `test_contract_servers.py` tests them too."""
 
 from __future__ import annotations
 
