@@ -86,6 +86,9 @@ def test_capacity_follows_from_the_costs() -> None:
         "25",
         "2.2 GB",
         "8.6 GB",
+        "12",
+        "2",
+        "10 GB",
     ]
 
 

@@ -130,7 +130,7 @@ def test_the_process_of_an_isolated_task_function_ends_with_its_worker(
 
 @pytest.mark.timeout(300)
 @pytest.mark.smoke
-@pytest.mark.all_stores(quick=True)
+@pytest.mark.all_stores
 def test_jobs_come_back_after_a_lease_however_long_they_may_take(app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path) -> None:
     """Until then the worker that holds them shows in the check."""
     go = tmp_path / "go"

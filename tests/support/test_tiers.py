@@ -44,7 +44,7 @@ def test_the_rules_name_existing_files() -> None:
         *tiers.CONTRACT,
     )
     assert [path for path in paths if not (tiers.TESTS / path).exists()] == []
-    modules = (*tiers.CONTRACT_IN_MEMORY, *tiers.CONTRACT_FOR_OPERATORS)
+    modules = (*tiers.CONTRACT_IN_MEMORY, *tiers.CONTRACT_ON_SQLITE)
     assert [name for name in modules if not find_spec(f"rota.testing.contract.{name}")] == []
 
 

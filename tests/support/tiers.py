@@ -61,11 +61,15 @@ LONG_TESTS = (
     "mail/test_server_faults.py",
     "stores/postgres/test_migrate.py",
     "stores/postgres/test_plans.py",
+    "stores/postgres/test_ranges.py",
     "stores/postgres/test_stalled_clients.py",
+    "stores/postgres/test_store.py",
     "stores/redis/repair/",
     "stores/redis/test_search.py",
     "stores/redis/test_versions.py",
     "stores/sql/test_dropped_tables.py",
+    "stores/sql/test_finished_counts.py",
+    "stores/sql/test_newer_schema.py",
     "stores/sqlite/test_forks.py",
     "stores/sqlite/test_replaced.py",
     "stores/test_contract_servers.py",
@@ -73,8 +77,10 @@ LONG_TESTS = (
     "stores/test_random_workflows.py",
     "stores/test_state_machine.py",
     "stores/test_unclosed.py",
+    "stores/test_waiters.py",
     "stores/transactions/test_completion.py",
     "stores/transactions/test_drivers.py",
+    "stores/transactions/test_signals.py",
     "stores/transactions/test_steps.py",
     "stores/transactions/test_workflows.py",
     "support/test_redis_servers.py",
@@ -83,8 +89,10 @@ LONG_TESTS = (
     "worker/test_blocked_loop.py",
     "worker/test_blocked_loop_release.py",
     "worker/test_history.py",
+    "worker/test_open_transactions.py",
     "worker/test_process_startup.py",
     "worker/test_store_calls.py",
+    "worker/test_wakeups.py",
     "worker/test_wide_limits.py",
 )
 """Each of these takes five seconds or more in all, and leaves the guarantees of a claim to other tests. They are slow."""
@@ -115,9 +123,9 @@ ALL_STORES = (
 """These are marked `all_stores`."""
 
 CONTRACT = ("stores/test_contract.py", "stores/test_contract_servers.py")
-CONTRACT_FOR_OPERATORS = (
-    *("changes", "context", "edits", "extremes", "history", "limit_table", "queries", "search", "stats"),
-    *("transfer", "transfer_lock", "workflow_transfer"),
+CONTRACT_ON_SQLITE = (
+    *("changes", "context", "debounce", "edits", "extremes", "history", "id_collisions", "limit_table"),
+    *("many_queues", "queries", "search", "stats", "transfer", "transfer_lock", "workflow_transfer"),
 )
 """The contract's modules that the quick tier runs only on SQLite."""
 CONTRACT_IN_MEMORY = ("lifetime", "races", "limit_races", "wakeups")
@@ -150,7 +158,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         path = _relative(item.path)
         if path.startswith(STORE_TESTS + ALL_STORES):
             module = item.function.__module__.rpartition(".")[2] if path in CONTRACT else None
-            quick = path.startswith(STORE_TESTS) and module not in CONTRACT_FOR_OPERATORS
+            quick = path.startswith(STORE_TESTS) and module not in CONTRACT_ON_SQLITE
             item.add_marker(pytest.mark.all_stores(quick=quick, memory=module in CONTRACT_IN_MEMORY))
         if _is_repetition(item, path):
             item.add_marker(pytest.mark.full)
