@@ -50,8 +50,8 @@ class PostgresChannel:
             pool.pooler_detected = False  # warn only once
             log.warning(
                 "this worker connects to Postgres at %s through a pooler, so enqueues cannot wake it and jobs wait for the "
-                "next poll: pass a direct URL as listen_url, or add pooler=true to the URL to silence this warning, or "
-                "pooler=false if the pooler is in session mode",
+                "next poll: set listen_url to the server's own address, not the pooler's, or add pooler=true to the URL to "
+                "silence this warning, or pooler=false if the pooler is in session mode",
                 pool.location,
             )
         try:
