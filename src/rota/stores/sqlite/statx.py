@@ -1,7 +1,7 @@
 """Reads a file's identity without its timestamps, with Linux's statx(2).
 
 Since Linux 6.13, reading a file's timestamps makes the next write store finer ones, and the next fsync then commits the inode
-too. With an `os.stat` before each commit, an enqueue takes half as long again. The standard library has no binding.
+too. With an `os.stat` before each commit, an enqueue takes a third longer or more. The standard library has no binding.
 """
 
 from __future__ import annotations

@@ -57,6 +57,7 @@ class JobSteps:
         [again] = claim(store, worker)
         for who, number in ((dead, job.claim), (dead, again.claim), (worker, job.claim)):
             for name in ("first", "second"):
+                assert not store.save_step(who, job.id, number, name, "2", now=NOW)
                 assert not store.save_step(who, job.id, number, name, "2", [new()], NOW)
         assert [(step.name, step.result) for step in store.steps(job.id)] == [("first", "1")]
         assert ids(everything(store)) == [job.id]
