@@ -21,7 +21,9 @@ from rota import Rota
 SIZES = (4, 64)
 PER_SECOND = 5
 SETTLE = 5
-"""Seconds that end each window without an enqueue. The last jobs run in them, and the window stays a multiple of the poll."""
+"""Seconds that end each window without an enqueue. The last jobs run in them."""
+WINDOW = 60
+"""Workers prune once a minute. A shorter window would charge that to some events and not to the idle workers."""
 
 EVENTS: dict[str, tuple[Callable[[Rota], object], int]] = {
     "due job": (lambda app: app.send("empty"), 1),
@@ -51,7 +53,7 @@ def _place() -> Iterator[PostgresPlace]:
 
 
 def _measure(session: Session, run: Run, app: Rota, size: int) -> None:
-    seconds = session.size(25, 5)
+    seconds = session.size(WINDOW - SETTLE, 5)
     with run.workers(size) as workers:
         run.wait_until(lambda: sum(worker.asleep for worker in app.workers()) == size, workers, pause=0.5)
         connections = run.place.ask("select count(*) from pg_stat_activity where application_name = 'rota'")

@@ -416,6 +416,30 @@ def test_the_ranges_end_with_the_snapshot(rig: Rig, monkeypatch: pytest.MonkeyPa
     assert found.adapt([("queues", {})]) == [("queues", {})]
 
 
+def test_checks_are_rarer_with_more_connections_until_a_snapshot_is_found(rig: Rig, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(ranges, "_CHECK_INTERVAL", 0)
+    monkeypatch.setattr(ranges, "_CONNECTIONS_PER_CALL", 1)
+    checks = []
+
+    def read(query: str, params: Any) -> Any:
+        rows = rig.database.read(query, params)
+        if query == "horizon":
+            checks.extend(rows)
+        return rows
+
+    found = ranges.Ranges(read)
+    rig.other.execute("select pg_current_xact_id()")  # the snapshot is now older than the first check
+    found.update()
+    [(held, _, _, connections)] = checks
+    assert not held and connections > 2
+    for _ in range(connections - 1):
+        found.update()
+    assert len(checks) == 1
+    found.update()
+    found.update()
+    assert [held for held, *_ in checks] == [False, True, True]
+
+
 @pytest.mark.parametrize("pooler", [False, True])
 def test_a_worker_finds_a_late_job_without_a_notification(rig: Rig, pooler: bool, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(ranges, "_CHECK_INTERVAL", 0.05)

@@ -24,7 +24,12 @@ from rota.stores.sql.queries import IN_RANGES
 from rota.stores.sql.rows import MERGE_FROM, as_json
 
 _CHECK_INTERVAL = 2.0
-"""Seconds between checks for an old snapshot."""
+"""The least seconds between checks for an old snapshot."""
+_CONNECTIONS_PER_CALL = 20
+"""A check reads a row for each of the server's connections. For each this many, one more call must come before the next check.
+
+Otherwise the checks of idle workers would cost the square of their number.
+"""
 _MAX_LINGER = 90.0
 """The most seconds for which ranges outlast the snapshot. The dead entries stay until autovacuum comes."""
 _SURVEY_INTERVAL = (0.1, 1.0)
@@ -79,6 +84,7 @@ class Ranges:
         self._survey: _Survey | None = None
         self._check_at = self._full_survey_at = self._needed_until = 0.0
         self._held_since = math.inf
+        self._calls_until_check = 0
         self._mark: str | None = None
         self._server: str | None = None
         self._uses: dict[_Partition, float] = {}
@@ -95,7 +101,9 @@ class Ranges:
             return
         try:
             now = monotonic()
-            if now >= self._check_at:
+            self._calls_until_check -= 1
+            needed = self._held_since < math.inf or now < self._needed_until
+            if now >= self._check_at and (needed or self._calls_until_check <= 0):
                 self._check(now)
             if now >= self._needed_until:
                 self._drop()
@@ -109,7 +117,7 @@ class Ranges:
 
     def check_soon(self) -> None:
         """Make the next `update` check whether the server is still the same."""
-        self._check_at = 0.0
+        self._check_at = self._calls_until_check = 0
 
     def adapt(self, calls: Sequence[Call]) -> Sequence[Call]:
         """Replace the queries that look for waiting jobs with their equivalents within the ranges, if there are any."""
@@ -132,11 +140,12 @@ class Ranges:
         return query + IN_RANGES, {"skip": None, **params, **survey.params}
 
     def _check(self, now: float) -> None:
-        [(held, self._mark, server)] = self._read("horizon", {"mark": self._mark})
+        [(held, self._mark, server, connections)] = self._read("horizon", {"mark": self._mark})
         if server != self._server:  # a crash undoes the latest claims, and their transaction ids are used again
             self._server = server
             self._drop()
         self._check_at = now + _CHECK_INTERVAL
+        self._calls_until_check = connections // _CONNECTIONS_PER_CALL
         self._held_since = min(self._held_since, now) if held else math.inf
         if held:
             self._needed_until = max(self._needed_until, self._check_at + min(now - self._held_since, _MAX_LINGER))

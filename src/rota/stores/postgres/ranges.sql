@@ -5,14 +5,16 @@
 
 -- name: horizon
 -- Whether a transaction, a standby or a replication slot has kept dead rows since the transaction id `mark`, or for very many
--- transactions. Then the next mark, and a value that changes when the server is restarted or replaced, or recovers from a crash.
+-- transactions. Then the next mark, a value that changes when the server is restarted or replaced, or recovers from a crash,
+-- and the number of connections.
 select coalesce(greatest(
            max(greatest(age(backend_xmin), age(backend_xid)))
                filter (where usesysid is not null and (datname is null or datname = current_database())),
            (select max(age(xmin)) from pg_replication_slots)
        ) > least(age(:mark::xid8::xid), 10000), false),
        pg_snapshot_xmax(pg_current_snapshot())::text,
-       {server}
+       {server},
+       count(*)
 from pg_stat_activity
 
 -- fragment: server
