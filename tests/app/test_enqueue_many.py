@@ -26,6 +26,7 @@ def counting(app: Rota) -> Any:
     return count
 
 
+@pytest.mark.slow
 def test_a_hundred_thousand_jobs_come_from_a_generator(app: Rota) -> None:
     jobs = counting(app).enqueue_many((number,) for number in range(MANY))
     assert len({job.id for job in jobs}) == MANY

@@ -17,6 +17,7 @@ def test_promises_hold(workload: str, seed: int) -> None:
     World(workload, seed).check(chaos)
 
 
+@pytest.mark.slow
 def test_a_seed_replays_exactly_in_another_process() -> None:
     trace = World("mixed", 1).run(chaos).trace
     program = "from simulation.world import World, chaos; print(*World('mixed', 1).run(chaos).trace, sep='\\n')"

@@ -42,10 +42,13 @@ def test_the_rules_name_existing_files() -> None:
         *tiers.STORE_TESTS,
         *tiers.ALL_STORES,
         *tiers.CONTRACT,
+        *tiers.DRIVER_TESTS,
     )
     assert [path for path in paths if not (tiers.TESTS / path).exists()] == []
-    modules = (*tiers.CONTRACT_IN_MEMORY, *tiers.CONTRACT_ON_SQLITE)
+    modules = (*tiers.CONTRACT_IN_MEMORY, *tiers.CONTRACT_ON_SQLITE, *tiers.CONTRACT_SLOW_ON_POSTGRES)
     assert [name for name in modules if not find_spec(f"rota.testing.contract.{name}")] == []
+    tests = (key.split("::") for key in tiers.FEWER_CASES)
+    assert [name for path, name in tests if f"def {name}(" not in (tiers.TESTS / path).read_text("utf-8")] == []
 
 
 @pytest.mark.parametrize(
@@ -57,6 +60,7 @@ def test_the_rules_name_existing_files() -> None:
     ],
     ids=["quick", "slow", "full"],
 )
+@pytest.mark.slow
 def test_markers_choose_the_stores_of_each_tier(tmp_path: Path, options: list[str], expected: str) -> None:
     (tmp_path / "test_sample.py").write_text(SAMPLE)
     command = [sys.executable, "-m", "pytest", "-p", "support.tiers", "--collect-only", "-q", *options]

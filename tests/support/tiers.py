@@ -7,6 +7,7 @@ The rules here add those markers. Paths are prefixes, relative to `tests/`.
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Iterator
 from pathlib import Path
 from zlib import crc32
@@ -29,7 +30,7 @@ PROCESS_TESTS = (
 """These start and kill processes. They are slow, except those with the `smoke` marker."""
 
 LONG_TESTS = (
-    "admin/transfer/",
+    "admin/",
     "app/test_import.py",
     "cli/test_app_loading.py",
     "cli/test_changes.py",
@@ -45,9 +46,7 @@ LONG_TESTS = (
     "cli/test_top.py",
     "cli/test_worker.py",
     "codec/test_round_trips.py",
-    "dashboard/test_incidents.py",
-    "dashboard/test_large_values.py",
-    "dashboard/test_mounting.py",
+    "dashboard/",
     "django_backend/test_core_checks.py",
     "django_backend/test_dashboard.py",
     "django_backend/test_user_tests.py",
@@ -56,9 +55,8 @@ LONG_TESTS = (
     "docs/test_examples.py",
     "execution/test_inline_isolated.py",
     "guestbook/",
-    "mail/test_connections.py",
-    "mail/test_queueing.py",
-    "mail/test_server_faults.py",
+    "mail/",
+    "released/test_json_output.py",
     "stores/postgres/test_migrate.py",
     "stores/postgres/test_plans.py",
     "stores/postgres/test_ranges.py",
@@ -67,6 +65,7 @@ LONG_TESTS = (
     "stores/redis/repair/",
     "stores/redis/test_search.py",
     "stores/redis/test_versions.py",
+    "stores/sql/test_claim_costs.py",
     "stores/sql/test_dropped_tables.py",
     "stores/sql/test_finished_counts.py",
     "stores/sql/test_newer_schema.py",
@@ -88,6 +87,7 @@ LONG_TESTS = (
     "worker/embedded/test_embedded_worker.py",
     "worker/test_blocked_loop.py",
     "worker/test_blocked_loop_release.py",
+    "worker/test_django_connections.py",
     "worker/test_history.py",
     "worker/test_open_transactions.py",
     "worker/test_process_startup.py",
@@ -110,6 +110,38 @@ BROWSER_TESTS = (
 )
 """These import Playwright, which `make test` does not install. They are slow, and the quick tier does not collect them."""
 
+FEWER_CASES = {
+    "admin/transfer/test_interrupted.py::test_a_move_that_is_killed_at_any_time_ends_with_the_same": "redis-sqlite",
+    "admin/transfer/test_transfer.py::test_memory_stays_bounded": "postgres-redis",
+    "app/test_outbox.py::test_a_worker_killed_after_it_handed_a_job_on_queues_none_twice": "sqlite-still|postgres-has",
+    "cli/test_move.py::test_a_move_that_is_killed_goes_on_and_ends_with_the_same": "postgres-moved|-redis-checked",
+    "dashboard/test_browser.py::test_a_signal_is_corrected_and_the_job_is_retried_from_a_step": "phone",
+    "dashboard/test_browser.py::test_empty_pages_are_accessible": "phone",
+    "dashboard/test_browser.py::test_full_pages_are_accessible": "desktop",
+    "django_backend/test_core_backend.py::test_worker_runs_every_kind_of_task": "postgres",
+    "faults/test_connection_faults.py::test_sigterm_ends_a_worker_on_a_silent_network": "postgres-working|redis-s",
+    "faults/test_killed.py::test_a_job_that_kills_its_process_ends_failed_and_the_next_one_runs": "sqlite",
+    "faults/test_killed.py::test_twenty_kills_during_two_thousand_jobs_lose_none": "postgres|redis",
+    "faults/test_older_worker.py::test_it_exits_with_an_error_when_the_schema_becomes_too_new": "sqlite",
+    "faults/test_outage.py::test_an_outage_is_waited_out_quietly": "postgres",
+    "faults/test_redis_lost_keys.py::test_a_whole_key_that_is_deleted_under_load_costs_no_job": "default|leases|running",
+    "faults/test_redis_lost_keys.py::test_what_a_limit_goes_by_is_deleted_under_load_and_it_holds_again": "^room:",
+    "faults/test_schedules_once.py::test_each_second_of_the_stores_clock_has_one_job": "sqlite",
+    "faults/test_schedules_once.py::test_saves_pauses_deletes_and_kills_give_one_job_for_each_run": "postgres|redis",
+    "faults/test_terminated.py::test_a_signal_at_any_call_of_the_store_loses_nothing": "sqlite-before|postgres-after",
+    "faults/test_transactional_completion.py::test_two_thousand_transfers_under_thirty_kills_are_each_made_once": "postgres",
+    "released/test_gate.py::test_a_busy_worker_releases_its_job_and_cannot_start_again": "sqlite|redis",
+    "stores/test_state_machine.py::test_limits_hold_whatever_happens_and_keep_nobody_for_nothing": "15-50",
+    "stores/test_state_machine.py::test_random_operations_do_to_a_store_what_they_do_to_the_reference": "30-40",
+    "tasks/test_random_steps.py::test_a_job_with_steps_has_the_effects_of_a_straight_run": "-25|sqlite",
+    "worker/test_store_calls.py::test_a_call_that_fails_once_loses_nothing": "before|StoreUnavailable|postgres",
+}
+"""Long tests whose cases differ little. Without `--full`, only the cases whose ids match the pattern run."""
+
+MAIN_SQLALCHEMY = ("SQLAlchemy Session, sqlite3", "SQLAlchemy Connection, psycopg", "SQLAlchemy AsyncSession, asyncpg")
+"""Without `--full`, the other ways of using SQLAlchemy run only in `DRIVER_TESTS`."""
+DRIVER_TESTS = ("stores/transactions/test_connections.py", "stores/transactions/test_drivers.py")
+
 STORE_TESTS = ("released/", "stores/")
 """The store is their subject: they are marked `all_stores(quick=True)`."""
 
@@ -128,6 +160,11 @@ CONTRACT_ON_SQLITE = (
     *("many_queues", "queries", "search", "stats", "transfer", "transfer_lock", "workflow_transfer"),
 )
 """The contract's modules that the quick tier runs only on SQLite."""
+CONTRACT_SLOW_ON_POSTGRES = (
+    *("current_outcomes", "dependencies", "dependency_ends", "deploys", "expiry"),
+    *("pausing", "pruning", "repeats", "restarts", "schedules"),
+)
+"""The contract's modules that the quick tier runs on SQLite, whose SQL Postgres mostly shares, and on Redis."""
 CONTRACT_IN_MEMORY = ("lifetime", "races", "limit_races", "wakeups")
 """The contract's modules in which `memory://` differs from a SQLite file."""
 STOCK_SAMPLE = 8
@@ -159,8 +196,9 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         if path.startswith(STORE_TESTS + ALL_STORES):
             module = item.function.__module__.rpartition(".")[2] if path in CONTRACT else None
             quick = path.startswith(STORE_TESTS) and module not in CONTRACT_ON_SQLITE
+            quick &= not (module in CONTRACT_SLOW_ON_POSTGRES and "postgres" in _words(item))
             item.add_marker(pytest.mark.all_stores(quick=quick, memory=module in CONTRACT_IN_MEMORY))
-        if _is_repetition(item, path):
+        if _is_repetition(item, path) or _is_variant(item, path):
             item.add_marker(pytest.mark.full)
         if _is_slow(item, path):
             item.add_marker(pytest.mark.slow)
@@ -191,6 +229,17 @@ def _is_repetition(item: pytest.Item, path: str) -> bool:
     if "memory" in _words(item):
         return not _asks_for(item, "memory")
     return not item.get_closest_marker("all_stores")
+
+
+def _is_variant(item: pytest.Item, path: str) -> bool:
+    """Return whether `FEWER_CASES` or `MAIN_SQLALCHEMY` leaves the case out."""
+    if not hasattr(item, "callspec"):
+        return False
+    if pattern := FEWER_CASES.get(f"{path}::{item.originalname}"):
+        return not re.search(pattern, item.callspec.id)
+    if not path.startswith("stores/transactions/") or path in DRIVER_TESTS:
+        return False
+    return "SQLAlchemy" in item.callspec.id and not any(name in item.callspec.id for name in MAIN_SQLALCHEMY)
 
 
 def _is_slow(item: pytest.Item, path: str) -> bool:

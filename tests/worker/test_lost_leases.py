@@ -96,6 +96,7 @@ def test_a_worker_that_stood_still_right_after_a_heartbeat_does_not_take_itself_
 
 
 @pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
+@pytest.mark.slow
 def test_no_worker_is_taken_for_lost_when_the_machines_clock_is_set_forward(
     store_url: str, ledger: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

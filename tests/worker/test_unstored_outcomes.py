@@ -49,6 +49,7 @@ def test_the_problem_outlasts_a_worker_that_exits_because_of_it(refusing, monkey
     assert "no room at the inn" in text
 
 
+@pytest.mark.slow
 def test_a_worker_that_cannot_prune_is_a_problem_until_it_can(tmp_path, monkeypatch):
     monkeypatch.setattr(pruning, "MIN_INTERVAL", 0.05)
     monkeypatch.setattr(pruning, "MAX_INTERVAL", 0.05)

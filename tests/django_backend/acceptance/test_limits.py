@@ -53,6 +53,7 @@ def unlimited():
 
 
 @pytest.mark.parametrize("store", kinds("postgres", "sqlite", "redis"))
+@pytest.mark.full
 def test_six_processes_never_exceed_a_limit_of_two(store: str, request: pytest.FixtureRequest, tmp_path: Path) -> None:
     project = Project(django_environments.python("django-6.1"), tmp_path)
     project.run("django-admin", "startproject", "shop", ".")

@@ -24,6 +24,7 @@ def test_the_backends_tests_pass(version: str, pytestconfig: pytest.Config) -> N
     _run_tests(python, *(["--full"] if pytestconfig.getoption("full") else ["-k", "test_core_"]))
 
 
+@pytest.mark.full
 def test_the_backends_tests_pass_with_the_lowest_versions(pytestconfig: pytest.Config) -> None:
     python = django_environments.python("django-lowest")
     assert subprocess.check_output([python, "-m", "django", "version"], text=True).strip() == "5.2"

@@ -28,6 +28,7 @@ def store_url(postgres_server: PostgresServer) -> Iterator[str]:
         yield url
 
 
+@pytest.mark.slow
 def test_an_insert_after_the_server_came_back_meets_no_stale_connection() -> None:
     server = PostgresServer()
     server.start()

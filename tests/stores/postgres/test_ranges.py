@@ -431,7 +431,8 @@ def test_checks_are_rarer_with_more_connections_until_a_snapshot_is_found(rig: R
     rig.other.execute("select pg_current_xact_id()")  # the snapshot is now older than the first check
     found.update()
     [(held, _, _, connections)] = checks
-    assert not held and connections > 2
+    assert not held
+    assert connections > 2
     for _ in range(connections - 1):
         found.update()
     assert len(checks) == 1

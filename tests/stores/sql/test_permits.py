@@ -39,6 +39,7 @@ def notes(url: str) -> int:
 
 
 @pytest.mark.parametrize(("size", "jobs", "enough"), [(40, 600, 4), (1_000_000, 1_500, 70)])
+@pytest.mark.slow
 def test_notes_do_not_grow_with_the_jobs_that_ran(store: Store, shared_url: str, size: int, jobs: int, enough: int) -> None:
     limits, worker = mail(concurrency=size), join_worker(store)
     put(store, *(job() for _ in range(jobs)))

@@ -201,6 +201,7 @@ def test_a_full_disk_refuses_clearly_and_loses_nothing(store: Store) -> None:
     assert len(store.finish(me, ends).counted) == 10
 
 
+@pytest.mark.slow
 def test_the_log_shrinks_again_after_a_reader_that_held_it(path: Path, store: Store) -> None:
     reader = sqlite3.connect(path, isolation_level=None)
     reader.execute("begin")

@@ -63,6 +63,7 @@ def test_so_do_those_of_one_that_a_task_function_ended_with_status_zero(yard: Ya
 
 
 @pytest.mark.slow
+@pytest.mark.full
 def test_a_job_that_kills_its_process_ends_failed_and_the_next_one_runs(yard: Yard, app: Rota) -> None:
     deadly = app.named("die").using(max_attempts=3).enqueue()
     parent = yard.start("--processes", "2", "--concurrency", "1")
