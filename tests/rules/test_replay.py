@@ -52,7 +52,7 @@ def test_an_error_in_a_mark_counts_until_it_is_forgotten() -> None:
     failed = mark("a", error=ERROR)
     assert history(failed).errors == {ended("a", 0): StoredError(ERROR, failed[0])}
     found = history(mark(began={began("a", 0): None}), failed, mark("", 1, forgotten=[failed[0]], strict=True))
-    assert (found.errors, found.retried_at, found.overtaken, found.strict) == ({}, (2,), {began("a", 0)}, True)
+    assert (found.errors, found.retried_at, found.overtaken, found.strict) == ({}, {ended("a", 0): (2,)}, {began("a", 0)}, True)
 
 
 def test_a_value_takes_the_place_of_its_forgotten_error() -> None:
@@ -95,7 +95,7 @@ def test_an_error_keeps_its_place_if_the_steps_that_it_names_are_gone() -> None:
 
 def test_only_a_mark_that_forgets_errors_lets_steps_overtake() -> None:
     found = history(mark(began={began("a", 0): None}))
-    assert (found.retried_at, found.overtaken) == ((-1,), set())
+    assert (found.retried_at, found.overtaken) == ({}, set())
 
 
 def test_a_forgotten_error_also_drops_an_earlier_mark_of_its_try() -> None:

@@ -62,6 +62,45 @@ def test_a_race_keeps_its_winner_whatever_the_task_awaits_before_the_step(timed)
     assert finish(timed, order.enqueue()).result() == ["fast"]
 
 
+def test_a_race_between_two_retried_steps_keeps_its_winner(timed):
+    runs, called = [], []
+
+    def call(name: str, fails: bool = False) -> str:
+        called.append(name)
+        if fails and called.count(name) == 1:
+            raise ConnectionError
+        return name
+
+    @timed.task(keep_result=True, retry=0)
+    async def order() -> str:
+        job = current_job()
+        runs.append(job.attempt)
+
+        async def leg(name: str, delay: float) -> str:
+            await asyncio.sleep(delay)
+            return await job.astep(name, call, name)
+
+        async def fail_once(name: str) -> None:
+            steps = job.astep(name, call, name, fails=True), job.astep(f"beside {name}", asyncio.sleep, 0.01)
+            error, _ = await asyncio.gather(*steps, return_exceptions=True)
+            if isinstance(error, Exception):
+                raise error
+
+        await fail_once("before")
+        delays = {"winner": 0, "loser": 60} if len(runs) == 2 else {"winner": 0.1, "loser": 0}
+        tasks = [asyncio.create_task(leg(name, delay)) for name, delay in delays.items()]
+        done, rest = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+        for task in rest:
+            task.cancel()
+        await asyncio.gather(*rest, return_exceptions=True)
+        await fail_once("after")
+        return done.pop().result()
+
+    job = finish(timed, order.enqueue())
+    assert (job.result(), warnings(job)) == ("winner", [])
+    assert called == ["before", "before", "winner", "after", "after"]
+
+
 def test_a_race_in_threads_keeps_its_winner(timed):
     won = threading.Event()
 

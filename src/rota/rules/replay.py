@@ -82,8 +82,8 @@ class History:
     seconds: float | None = None
     """Set if steps ran concurrently: the longest time that a run took to begin one."""
     strict: bool = False
-    retried_at: Position = (-1,)
-    """Where errors were last forgotten. The events before it are from runs in which those steps failed."""
+    retried_at: dict[str, Position] = field(default_factory=dict)
+    """By `ended` event, where its error was last forgotten. The events before that are from runs in which the step failed."""
     overtaken: set[str] = field(default_factory=set)
     """The `began` events of those runs."""
 
@@ -123,7 +123,7 @@ def read_history(saved: Iterable[tuple[str, str]]) -> History:
     reader = _Reader()
     links = list(saved)
     marks = {name: _decode_mark(text) or Mark(waits=True) for name, text in links if split_name(name)[1] == SEEN}
-    forgotten = {name for mark in marks.values() for name in mark.forgotten}
+    forgotten = {each: index for index, (name, _) in enumerate(links) if name in marks for each in marks[name].forgotten}
     for index, (name, text) in enumerate(links):
         step, tag = split_name(name)
         if tag in ("", SIGNAL, *TYPES):
@@ -133,7 +133,7 @@ def read_history(saved: Iterable[tuple[str, str]]) -> History:
         elif tag == SEEN and not step:
             reader.run(index, marks[name])
         elif tag == SEEN:
-            reader.end(index, name, marks[name], forgotten=name in forgotten)
+            reader.end(index, name, marks[name], forgotten_at=forgotten.get(name))
     return reader.finish()
 
 
@@ -168,15 +168,16 @@ class _Reader:
         history.skipped.update(mark.skipped)
         history.strict |= mark.strict
         if mark.forgotten:
-            history.retried_at, history.overtaken = (index,), {each for each in self._events if split_name(each)[1] == _BEGAN}
+            history.overtaken = {each for each in self._events if split_name(each)[1] == _BEGAN}
 
-    def end(self, index: int, name: str, mark: Mark, *, forgotten: bool) -> None:
+    def end(self, index: int, name: str, mark: Mark, *, forgotten_at: int | None) -> None:
         event, before = ended(split_name(name)[0], mark.tries), self._events.get(mark.before or "")
-        if forgotten:
+        if forgotten_at is not None:
             self._history.errors.pop(event, None)
+            self._history.retried_at[event] = (forgotten_at,)
         elif mark.error is not None:
             self._failed(event, StoredError(mark.error, name))
-        if not (forgotten and mark.waits):  # a wait that begins anew ends later than it did
+        if forgotten_at is None or not mark.waits:  # a wait that begins anew ends later than it did
             self._events.setdefault(event, (index, math.inf) if before is None else just_before(before, index))
         if not mark.waits:
             self._marked.add(event)

@@ -13,7 +13,7 @@ from rota.execution.steps.journal import Journal
 from rota.execution.steps.order import Goal, Order, Waiter
 from rota.execution.steps.run import Call, Run
 from rota.model import NewJob
-from rota.rules.replay import FailedTry, Mark, began
+from rota.rules.replay import FailedTry, Mark, Position, began
 from rota.rules.steps import retry_from, split_name
 
 _PATIENCE = 4.0
@@ -34,8 +34,8 @@ class Replay:
         self._began: dict[str, str | None] = {}
         """The `began` events that no mark holds yet."""
         self._began_at = 0.0
-        self._retries = False
-        """Whether the run has come to a step whose error was forgotten, so that new steps may follow before saved ones."""
+        self._retried_at: Position = (-1,)
+        """Where the errors of the steps that this run has come to were forgotten. New steps may pass the events before that."""
         self._patience: float | None = None
         self._warned = False
 
@@ -65,7 +65,8 @@ class Replay:
             has_error = call.ended in history.errors
             if order.has(call.ended):
                 call.event = call.ended
-                self._retries |= not (has_error or call.waits)
+                if not (has_error or call.waits):
+                    self._retried_at = max(self._retried_at, history.retried_at.get(call.ended, (-1,)))
             elif stored is not None and order.has(stored) and not (call.waits or has_error):
                 call.event = stored
             order.arrive(call.flow, call.event)
@@ -85,7 +86,7 @@ class Replay:
         with self._run.lock:
             order = self._order(call.scope)
             # It may hold a thread or a semaphore that the saved steps need, and that the failed try gave back at this point.
-            follows_retry = self._retries and order.is_before(order.head(), self._journal.history.retried_at)
+            follows_retry = order.is_before(order.head(), self._retried_at)
         was_overtaken = began(call.step, call.tries) in self._journal.history.overtaken
         if not follows_retry or was_overtaken or call.flow is self._run.attempt.flow:
             await self._wait(call, Goal.REPLAYED, f"began the new step {call.step!r}")
