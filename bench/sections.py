@@ -235,7 +235,8 @@ SECTIONS = (
     ),
     Section(
         "Large fleets on PostgreSQL",
-        "The server's statements and CPU time with 4 and with 64 idle worker processes. Five events arrive per second.\n"
+        "The server's statements and CPU time with 4 and with 64 idle worker processes. Five events arrive per second,\n"
+        "or 50 for jobs due in an hour, whose cost is too small to measure otherwise.\n"
         "An event's cost runs from its enqueue to its completion, without what the idle workers cost anyway.",
         "fleet",
         rota_only=(
@@ -384,7 +385,8 @@ SECTIONS = (
         "One task on three primaries",
         "One task gets 500 jobs a second, one at a time, on a cluster of three primaries with replicas and three workers.\n"
         "Its jobs go to one store, or by a key to three stores on different primaries.\n"
-        "Each figure is the load of the busiest primary, divided by the jobs of all stores. Commands include those in scripts.",
+        "Each figure is the load of the busiest primary, divided by the jobs of all stores. Commands include scripts' own.\n"
+        "A server that sleeps between jobs spends more CPU time on each. The last row leaves that effect out.",
         "shards",
         rota_only=(
             Figure("CPU time, one store", "shards cpu one", MICROSECONDS),
@@ -393,6 +395,7 @@ SECTIONS = (
             Figure("Commands, one store", "shards commands one", "{:.1f}"),
             Figure("Commands, three stores", "shards commands three", "{:.1f}"),
             Figure("Commands, three stores over one", "shards commands share", RATIO),
+            Figure("CPU time, one of three stores over a lone store with a third of the jobs", "shards cpu overhead", RATIO),
         ),
         unit="Per job",
     ),

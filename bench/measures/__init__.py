@@ -48,7 +48,7 @@ MEASURES: tuple[Measure, ...] = (
     fair.MEASURE,
     batches.MEASURE,
     herd.MEASURE,
-    fleet.MEASURE,
+    *fleet.MEASURES,
     heavy.MEASURE,
     prune.MEASURE,
     schedules.MEASURE,

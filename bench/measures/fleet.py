@@ -6,6 +6,7 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
 from dataclasses import replace
+from functools import partial
 
 import psycopg
 
@@ -19,28 +20,26 @@ from bench.workers import Run, Workers, prepared
 from rota import Rota
 
 SIZES = (4, 64)
-PER_SECOND = 5
 SETTLE = 5
 """Seconds that end each window without an enqueue. The last jobs run in them."""
 WINDOW = 60
 """Workers prune once a minute. A shorter window would charge that to some events and not to the idle workers."""
 
-EVENTS: dict[str, tuple[Callable[[Rota], object], int]] = {
-    "due job": (lambda app: app.send("empty"), 1),
-    "job due in a second": (lambda app: app.named("empty").using(delay=1).enqueue(), 1),
-    "job with a retry": (lambda app: app.send("flaky"), 1),
-    "batch of three": (lambda app: app.named("empty").enqueue_many([()] * 3), 3),
-    "job due in an hour": (lambda app: app.named("empty").using(delay=3600).enqueue(), 0),
+EVENTS: dict[str, tuple[Callable[[Rota], object], int, int]] = {
+    "due job": (lambda app: app.send("empty"), 1, 5),
+    "job due in a second": (lambda app: app.named("empty").using(delay=1).enqueue(), 1, 5),
+    "job with a retry": (lambda app: app.send("flaky"), 1, 5),
+    "batch of three": (lambda app: app.named("empty").enqueue_many([()] * 3), 3, 5),
+    "job due in an hour": (lambda app: app.named("empty").using(delay=3600).enqueue(), 0, 50),
 }
-"""How each event is caused, and how many jobs then succeed."""
+"""How each event is caused, how many jobs then succeed, and how many such events arrive per second."""
 
 
-def act(session: Session, contender: Contender) -> None:
+def act(size: int, session: Session, contender: Contender) -> None:
     worker = tuple(part.replace("peer_rota:", "peer_rota_fleet:") for part in contender.worker)
     contender = replace(contender, adapter="peer_rota_fleet", worker=worker)
-    for size in SIZES:
-        with _place() as place, prepared(contender, place) as run, Rota(place.url) as app:
-            _measure(session, run, app, size)
+    with _place() as place, prepared(contender, place) as run, Rota(place.url) as app:
+        _measure(session, run, app, size)
 
 
 @contextmanager
@@ -62,27 +61,35 @@ def _measure(session: Session, run: Run, app: Rota, size: int) -> None:
         app.named("flaky").enqueue_many([()] * 5 * size)
         run.wait_for_jobs(5 * size, workers)
         time.sleep(11)  # workers write the history of those jobs
-        idle = _window(run, workers, seconds, lambda: None, 0)
-        for unit, cost in idle.items():
-            session.note(run.contender, f"fleet idle {unit} {size}", cost / (seconds + SETTLE) / size)
-        for event, (cause, jobs) in EVENTS.items():
+        before, windows = _window(run, workers, seconds, lambda: None, 0), {}
+        for event, (cause, jobs, per_second) in EVENTS.items():
             if not jobs:
                 time.sleep(11)  # the history of earlier jobs would outweigh an event that runs none
-            for unit, cost in _window(run, workers, seconds, lambda cause=cause: cause(app), jobs).items():  # type: ignore[misc]
-                session.note(run.contender, f"fleet {event} {unit} {size}", (cost - idle[unit]) / (seconds * PER_SECOND))
+            windows[event, seconds * per_second] = _window(run, workers, seconds, partial(cause, app), jobs, per_second)
+        after = _window(run, workers, seconds, lambda: None, 0)
+    for unit in before:
+        idle = (before[unit] + after[unit]) / 2
+        session.note(run.contender, f"fleet idle {unit} {size}", idle / (seconds + SETTLE) / size)
+        for (event, events), costs in windows.items():
+            session.note(run.contender, f"fleet {event} {unit} {size}", (costs[unit] - idle) / events)
 
 
-def _window(run: Run, workers: Workers, seconds: int, cause: Callable[[], object], jobs: int) -> dict[str, float]:
+def _window(
+    run: Run, workers: Workers, seconds: int, cause: Callable[[], object], jobs: int, per_second: int = 1
+) -> dict[str, float]:
     """Cause events evenly for `seconds`, and return the statements and the microseconds of CPU time until they have settled."""
     pid, count = server_pid(run.place) or 0, "select sum(calls)::bigint from pg_stat_statements"
-    expected = run.started() + seconds * PER_SECOND * jobs
+    expected = run.started() + seconds * per_second * jobs
     statements, cpu, start = run.place.ask(count), cpu_seconds(pid), time.monotonic()
-    for number in range(seconds * PER_SECOND):
-        time.sleep(max(0, start + number / PER_SECOND - time.monotonic()))
+    for number in range(seconds * per_second):
+        time.sleep(max(0, start + number / per_second - time.monotonic()))
         cause()
     time.sleep(max(0, start + seconds + SETTLE - time.monotonic()))
     run.wait_for_jobs(expected, workers)
     return {"cpu": (cpu_seconds(pid) - cpu) * 1e6, "statements": run.place.ask(count) - statements - 1}
 
 
-MEASURE = Measure("fleet", act, lambda contender: is_rota(contender) and contender.store == "postgres", rounds=1)
+MEASURES = tuple(
+    Measure("fleet", partial(act, size), lambda contender: is_rota(contender) and contender.store == "postgres", rounds=1)
+    for size in SIZES
+)

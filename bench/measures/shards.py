@@ -30,15 +30,20 @@ def act(session: Session, contender: Contender) -> None:
             others = str(app.store.vitals().facts["free_prefixes"]).split(", ")
         one = _busiest(session, contender, cluster, ["one"])
         three = _busiest(session, contender, cluster, ["three", *others])
+        third = _busiest(session, contender, cluster, ["third"], share=3)
+    session.note(contender, "shards cpu overhead", 3 * three["cpu"] / third["cpu"])
     for figure in one:
         session.note(contender, f"shards {figure} one", one[figure])
         session.note(contender, f"shards {figure} three", three[figure])
         session.note(contender, f"shards {figure} share", three[figure] / one[figure])
 
 
-def _busiest(session: Session, rota: Contender, cluster: RedisCluster, prefixes: list[str]) -> dict[str, float]:
-    """Return the microseconds of CPU time and the commands of the busiest primary, per job of all stores."""
-    jobs = session.size(4_000, 1_000)
+def _busiest(session: Session, rota: Contender, cluster: RedisCluster, prefixes: list[str], share: int = 1) -> dict[str, float]:
+    """Return the microseconds of CPU time and the commands of the busiest primary, per job of all stores.
+
+    The rate of jobs and the number of workers are divided by `share`.
+    """
+    jobs = session.size(4_000, 1_000) // share
     primaries = [cluster.shard(prefix)[0] for prefix in prefixes]
     pids = [int(primary.info("server")["process_id"]) for primary in primaries]
 
@@ -51,10 +56,10 @@ def _busiest(session: Session, rota: Contender, cluster: RedisCluster, prefixes:
     with ExitStack() as stack:
         place = RedisPlace(cluster.url(), stack.enter_context(primaries[0].client()), primaries[0].port or 0)
         run = stack.enter_context(prepared(contender, place))
-        shards = [str(number % len(prefixes)) for number in range(WORKERS)]
+        shards = [str(number % len(prefixes)) for number in range(WORKERS // share)]
         workers = [worker for shard in shards for worker in stack.enter_context(run.workers(BENCH_SHARD=shard))]
-        run.answers("await_workers", WORKERS)
-        with run.start("trickle", WARM_UP + jobs, JOBS_PER_SECOND) as client:
+        run.answers("await_workers", len(shards))
+        with run.start("trickle", WARM_UP + jobs, JOBS_PER_SECOND // share) as client:
             first = run.wait_for_jobs(WARM_UP, workers)
             before = counters()
             last = run.wait_for_jobs(WARM_UP + jobs, workers)
