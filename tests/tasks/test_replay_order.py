@@ -101,6 +101,38 @@ def test_a_race_between_two_retried_steps_keeps_its_winner(timed):
     assert called == ["before", "before", "winner", "after", "after"]
 
 
+def test_a_race_beside_a_retried_step_does_not_succeed_with_another_winner(timed, impatient):
+    runs = []
+
+    def flaky() -> None:
+        if len(runs) == 1:
+            raise ConnectionError
+
+    @timed.task(keep_result=True, retry=0)
+    async def order() -> str:
+        job = current_job()
+        runs.append(job.attempt)
+
+        async def leg(name: str, delay: float) -> str:
+            await asyncio.wait([beside])
+            await asyncio.sleep(delay)
+            return await job.astep(name, str, name)
+
+        beside = asyncio.create_task(job.astep("beside", flaky))
+        delays = {"winner": 0, "loser": 60} if len(runs) == 1 else {"winner": 60, "loser": 0}
+        tasks = [asyncio.create_task(leg(name, delay)) for name, delay in delays.items()]
+        done, rest = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+        for task in rest:
+            task.cancel()
+        await asyncio.gather(*rest, return_exceptions=True)
+        await beside
+        return done.pop().result()
+
+    job = finish(timed, order.enqueue())
+    assert job.status == "failed", job.result()
+    assert "skipped the saved step 'winner'" in job.reason
+
+
 def test_a_race_in_threads_keeps_its_winner(timed):
     won = threading.Event()
 

@@ -54,7 +54,7 @@ class Mark(Struct, frozen=True, omit_defaults=True):
     forgotten: list[str] = []
     """The marks whose errors the task did not catch. Their steps are tried again."""
     strict: bool = False
-    """Whether the task had gone on after one of those, so that it may have acted on it."""
+    """Whether a skipped step fails the job: the task went on after one of those, or a new step passed saved ones."""
     skipped: list[str] = []
     """The steps that a run went on without."""
 

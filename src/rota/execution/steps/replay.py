@@ -90,6 +90,11 @@ class Replay:
         was_overtaken = began(call.step, call.tries) in self._journal.history.overtaken
         if not follows_retry or was_overtaken or call.flow is self._run.attempt.flow:
             await self._wait(call, Goal.REPLAYED, f"began the new step {call.step!r}")
+            return
+        with self._run.lock:  # it may instead be the loser of a race, which would now win
+            if not self._journal.history.strict:
+                self._journal.history.strict = True
+                self._journal.mark("", Mark(strict=True))
 
     async def before_return(self, call: Call) -> None:
         await self._wait(call, Goal.REPLAYED, "returned")
