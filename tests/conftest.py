@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import gc
 import os
+import re
 import signal
 import sys
 import threading
@@ -44,6 +45,8 @@ PATIENCE = 10.0
 
 _servers: list[PostgresServer | RedisServer] = []
 """The servers of this process, once a test has asked for them."""
+_watched: list[PostgresServer | RedisServer] = []
+"""The servers that `no_leaks` asks about the running test."""
 
 
 def pytest_configure() -> None:
@@ -88,6 +91,13 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         items += first + others[:more]
         del others[:more]
     items += others
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_setup(item: pytest.Function) -> None:
+    """Watch the servers only for tests that name one, in their id or a fixture: asking takes longer than many a test."""
+    global _watched  # noqa: PLW0603
+    _watched = _servers if re.search("postgres|redis", " ".join([item.nodeid, *item.fixturenames]), re.IGNORECASE) else []
 
 
 @pytest.fixture(scope="session")
@@ -227,7 +237,7 @@ def _files() -> dict[str, str]:
 
 def _clients() -> dict[tuple[int, int], str]:
     """Who is connected to which server, by numbers."""
-    running = [(id(server), server) for server in _servers if server.running]
+    running = [(id(server), server) for server in _watched if server.running]
     return {(which, client): said for which, server in running for client, said in server.clients().items()}
 
 

@@ -28,6 +28,7 @@ from rota.stores.sql.store import SqlStore
 from rota.stores.sqlite import filesystem, transfer_lock
 from rota.stores.sqlite.database import SqliteDatabase
 from rota.stores.sqlite.engine import FileEngine
+from rota.stores.sqlite.memory import MemoryEngine
 from rota.testing.contract.channel_helpers import notified
 from support.workers import eventually, working
 
@@ -259,6 +260,16 @@ def test_the_printed_schema_makes_tables_that_need_nothing_more(path: Path) -> N
             connection.executescript(text)
     assert store.migrate() == []
     store.close()
+
+
+def test_a_store_in_memory_has_the_tables_indexes_and_triggers_of_a_file(path: Path, store: Store) -> None:
+    def contents(connection: sqlite3.Connection) -> list[object]:
+        schema = connection.execute("select type, name, sql from sqlite_master order by name").fetchall()
+        return schema + connection.execute("select version, name, needs from rota_migrations").fetchall()
+
+    with closing(sqlite3.connect(path)) as file, closing(MemoryEngine()) as memory:
+        assert memory.ready(auto_migrate=True) == [name for _, name, _ in queries.migrations("sqlite")]
+        assert memory.read_transaction(lambda cursor: contents(cursor._connection)) == contents(file)
 
 
 def test_a_migration_reports_what_it_ran_also_where_opening_ran_it(path: Path) -> None:

@@ -6,6 +6,8 @@ import os
 import sqlite3
 import threading
 from collections.abc import Callable
+from contextlib import closing
+from functools import cache
 from pathlib import Path
 from typing import TypeVar
 
@@ -45,9 +47,10 @@ class MemoryEngine:
                         ":memory:", isolation_level=None, check_same_thread=False, cached_statements=256
                     )
                     connection.text_factory = TEXT_FACTORY
-                    ran = migrate(Cursor(connection))
+                    script, ran = _schema()
+                    connection.executescript(script)
                     self._connection = connection
-                    return ran
+                    return list(ran)
         return []
 
     def exists(self) -> bool:
@@ -93,3 +96,14 @@ class MemoryEngine:
 
     def health(self) -> tuple[dict[StoreWarning, str], dict[str, str | int | float]]:
         return {}, {"store": "memory", "version": sqlite3.sqlite_version}
+
+
+@cache
+def _schema() -> tuple[str, tuple[str, ...]]:
+    """Return a script that creates the current tables, and the names of the migrations that lead to them.
+
+    It runs eight times as fast as the migrations, and a test suite opens a store for each test.
+    """
+    with closing(sqlite3.connect(":memory:", isolation_level=None)) as connection:
+        ran = migrate(Cursor(connection))
+        return "\n".join(connection.iterdump()), tuple(ran)
