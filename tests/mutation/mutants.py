@@ -142,7 +142,7 @@ def _lua(text: str) -> Iterator[Edit]:
                 for first, last in zip([start, *(cut + len(word) + 2 for cut in cuts)], [*cuts, end], strict=True):
                     yield from terms(first, first + len(text[first:last].rstrip()), (neutral,))
                 return
-        if text[start:end].startswith(("(", "not (")) and text[outside[-1]] == "(":
+        if text[start : outside[-1] + 1] in ("(", "not ("):
             yield from terms(outside[-1] + 1, end - 1, ("true", "false"))
         else:
             yield from ((start, end, value, _LUA_WHEN[value]) for value in values)
