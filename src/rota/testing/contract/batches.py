@@ -81,3 +81,25 @@ class Batches:
         [second] = claim(store, worker)
         assert len(_take(store, worker, own=(second.id,), limit=2)) == 2
         assert (claim(store, worker), state(store, second.id)) == ([], State.RUNNING)
+
+    def test_a_call_takes_no_more_than_its_limit_after_passing_over_an_item(self, store: Store) -> None:
+        store, large = having(store, "claim_items"), replace(_GROUP, size=100)
+        put(store, _item(large, queue="other"), *(items := [_item(large) for _ in range(3)]))
+        taken = _take(store, join(store), NOW + MINUTE, group=large, limit=2)
+        assert [(job.id, job.due) for job in taken] == [(job.id, NOW + _WAIT) for job in items[:2]]
+
+    def test_a_retried_item_does_not_fill_a_batch(self, store: Store) -> None:
+        store = having(store, "claim_items")
+        put(store, _item())
+        [retried] = _take(store, worker := join(store))
+        finish(store, worker, retried, Again(BROKEN, 0))
+        assert store.count_items(_GROUP, NOW) == 0
+
+    def test_a_full_batch_does_not_start_a_delayed_or_snoozed_item_early(self, store: Store) -> None:
+        store = having(store, "claim_items")
+        worker = join(store)
+        put(store, _item(), _item(), _item(), _item())
+        [leader] = claim(store, worker)
+        finish(store, worker, leader, Snoozed(SECOND))
+        put(store, delayed := _item(delay=MINUTE))
+        assert state(store, leader.id) == state(store, delayed.id) == State.SCHEDULED

@@ -89,6 +89,11 @@ class Handovers:
         assert _hand_over(store, worker, running).claimed == []
         assert ids(admit_all(store, worker, ONE))[0] == urgent.id
 
+    def test_a_handover_does_not_overtake_a_newer_job_that_was_due_earlier(self, store: Store) -> None:
+        worker, running, _ = _one_running(store)
+        put(store, job("other"), now=NOW - 1)
+        assert _hand_over(store, worker, running).claimed == []
+
     def test_running_and_scheduled_jobs_do_not_stop_a_handover(self, store: Store) -> None:
         worker, running, held = _one_running(store)
         put(store, job("other", priority=1), job("other", priority=1, delay=SECOND))
@@ -121,6 +126,14 @@ class Handovers:
         first, second = admit_all(store, worker, TWO)
         store.set_limit(MAIL, Concurrency(1), now=NOW)
         assert [len(_hand_over(store, worker, [each], size=2).claimed) for each in (first, second)] == [0, 1]
+
+    def test_a_released_and_a_held_job_do_not_both_get_the_last_permit(self, store: Store) -> None:
+        worker = join_worker(store)
+        put(store, *(jobs := [job() for _ in range(4)]))
+        first, second = admit_all(store, worker, TWO)
+        succeed(store, worker, first)
+        admit(store, worker, TWO, queues=("elsewhere",))
+        assert ids(_hand_over(store, worker, [second], size=1).claimed) == [jobs[2].id]
 
     def test_a_handover_obeys_a_cooldown(self, store: Store) -> None:
         worker, running, held = _one_running(store)

@@ -47,6 +47,18 @@ class JobSteps:
         assert [link.name for link in store.links(job.id, 10, after=("a é\"'", 0))] == ["m", "z"]
         assert store.waiting([job.id]) == {}
 
+    def test_step_with_a_thousand_children_that_is_saved_again_adds_none(self, store: Store) -> None:
+        store = having(store, "save_step")
+        job = running(store, worker := join(store))
+        children = [new() for _ in range(1_001)]
+        assert store.save_step(worker, job.id, job.claim, "parts", None, children, NOW)
+        assert store.save_step(worker, job.id, job.claim, "plain", "1", now=NOW)
+        others = [new() for _ in range(2_001)]
+        for name, again in (("parts", children), ("parts", others), ("plain", others)):
+            assert store.save_step(worker, job.id, job.claim, name, None, again, NOW)
+        assert store.waiting([job.id]) == {job.id: Waiting(total=1_001, succeeded=0, failed=0, open=1_001)}
+        assert store.get([others[0].id, others[-1].id]) == []
+
     def test_step_is_fenced_by_worker_and_claim(self, store: Store) -> None:
         store = having(store, "save_step")
         dead = join(store)
