@@ -96,7 +96,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_setup(item: pytest.Function) -> None:
     """Watch the servers only for tests that name one, in their id or a fixture: asking takes longer than many a test."""
-    global _watched  # noqa: PLW0603
+    global _watched
     _watched = _servers if re.search("postgres|redis", " ".join([item.nodeid, *item.fixturenames]), re.IGNORECASE) else []
 
 
