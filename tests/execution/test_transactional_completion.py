@@ -5,7 +5,7 @@ from __future__ import annotations
 import logging
 import sqlite3
 from collections.abc import Iterator
-from contextlib import closing
+from contextlib import closing, suppress
 from pathlib import Path
 
 import pytest
@@ -168,3 +168,17 @@ def test_items_that_are_emitted_in_the_transaction_are_stored_with_the_success(a
     job = pay.enqueue()
     app.drain()
     assert (list(job.stream("log")), job.status) == ([(1, 0), (2, 1), (3, 2)], State.SUCCEEDED)
+
+
+def test_a_task_that_has_swallowed_its_suspension_cannot_finish_its_job(app: Rota, store_url: str) -> None:
+    @app.task(name="pay")
+    def pay() -> None:
+        with suppress(BaseException):
+            current_job().sleep("cooling-off", 3600)
+        with transaction(store_url) as own:
+            note_effect(own, current_job().id)
+            current_job().finish_within(own)
+
+    job = pay.enqueue()
+    app.run_one()
+    assert (job.refresh().status, effects(store_url)) == (State.SCHEDULED, [])

@@ -154,6 +154,7 @@ def test_times(text: str) -> None:
     [
         ("01/02/2030 09:00", "order of day and month"),
         ("2030-02-30 09:00", "day .* range"),
+        ("2030-01-31 13:00 am", "hour must be"),
         ("2030-01-31T09.30Z", "not a timestamp"),
         ("2030-01-31+01:00", "not a timestamp"),
         ("1801011200000", "not a timestamp"),

@@ -165,6 +165,32 @@ CONTRACT_SLOW_ON_POSTGRES = (
     *("pausing", "pruning", "repeats", "restarts", "schedules"),
 )
 """The contract's modules that the quick tier runs on SQLite, whose SQL Postgres mostly shares, and on Redis."""
+CONTRACT_GUARDS = {
+    "postgres": (
+        "test_a_history_swap_that_expects_another_version_changes_nothing",
+        "test_claims_from_many_queues_are_in_order",
+        "test_each_state_has_its_own_age_and_those_without_one_stay",
+        "test_outcome_is_kept_until_the_last_follower_is_gone",
+        "test_the_id_of_a_different_job_is_refused",
+    ),
+    "redis": (
+        "test_a_claim_does_what_the_table_says",
+        "test_a_failure_keeps_any_text",
+        "test_a_held_job_is_queued_and_held_again_while_there_is_no_room",
+        "test_a_history_swap_that_expects_another_version_changes_nothing",
+        "test_all_of_a_load_arrive_or_none",
+        "test_calls_during_the_run_give_one_more_run",
+        "test_every_move_does_what_the_table_says",
+        "test_imported_jobs_go_on_waiting",
+        "test_keys_hold_where_they_arrived",
+        "test_only_a_job_that_did_not_succeed_gets_other_arguments",
+        "test_only_jobs_in_the_states_asked_for_are_edited",
+        "test_the_id_of_a_different_job_is_refused",
+        "test_the_same_move_changes_its_seal_and_another_does_not",
+        "test_what_is_there_stays_and_is_not_counted",
+    ),
+}
+"""Tests of those modules that stay quick on a server: no other quick test notices when a guard of that store is removed."""
 CONTRACT_IN_MEMORY = ("lifetime", "races", "limit_races", "wakeups")
 """The contract's modules in which `memory://` differs from a SQLite file."""
 STOCK_SAMPLE = 8
@@ -197,6 +223,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
             module = item.function.__module__.rpartition(".")[2] if path in CONTRACT else None
             quick = path.startswith(STORE_TESTS) and module not in CONTRACT_ON_SQLITE
             quick &= not (module in CONTRACT_SLOW_ON_POSTGRES and "postgres" in _words(item))
+            quick |= path == CONTRACT[0] and any(item.originalname in CONTRACT_GUARDS.get(word, ()) for word in _words(item))
             item.add_marker(pytest.mark.all_stores(quick=quick, memory=module in CONTRACT_IN_MEMORY))
         if _is_repetition(item, path) or _is_variant(item, path):
             item.add_marker(pytest.mark.full)

@@ -226,6 +226,13 @@ def test_assertions_compare_both_options(shop: Shop) -> None:
         assert_not_enqueued(shop.note.using(**other), 1)
 
 
+@ONE_STORE
+def test_turning_off_a_debounce_drops_its_max_delay(shop: Shop) -> None:
+    plain = shop.note.using(key="k", delay=5, replace=True, max_delay=60).using(replace=False)
+    assert plain.enqueue(1) == plain.enqueue(2)
+    assert_enqueued(shop.note, 1)
+
+
 def test_eager_mode_cancels_an_expired_job_and_runs_every_debounced_call() -> None:
     shop = Shop("memory://", eager=True)
     job = shop.note.using(expires=PAST).enqueue(1)

@@ -6,9 +6,10 @@ import threading
 from contextlib import suppress
 
 import pytest
+from msgspec.structs import replace
 
 from rota import current_job
-from rota.execution.attempt import SHUTDOWN
+from rota.execution.attempt import CANCELLED, SHUTDOWN, TIMED_OUT, Attempt
 from rota.execution.steps.run import Call
 from rota.rules.replay import ended
 from rota.tasks.current_job import attempt_of
@@ -167,6 +168,47 @@ def test_a_shutdown_uses_no_attempt_although_the_task_raises_a_saved_error(memor
     job = order.enqueue()
     memory.run_one()
     assert (job.refresh().status.final, job.row.excused) == (False, 1)
+
+
+def test_the_error_of_a_step_that_saw_a_shutdown_is_not_handed_to_the_task(memory):
+    log = []
+
+    def charge() -> None:
+        if not log:
+            log.append("stopped")
+            attempt_of(current_job()).request_stop(SHUTDOWN)
+            assert current_job().should_stop
+            decline()
+        log.append("charged")
+
+    @memory.task
+    def order() -> None:
+        with suppress(DeclinedError):
+            current_job().step("charge", charge)
+
+    job = order.enqueue()
+    memory.drain()
+    assert (job.refresh().status, log) == ("succeeded", ["stopped", "charged"])
+
+
+@pytest.mark.parametrize(("reason", "is_final"), [(SHUTDOWN, False), (TIMED_OUT, True), (CANCELLED, True)])
+def test_a_last_attempt_resumes_only_after_a_shutdown(memory, parts, reason, is_final):
+    attempt = Attempt(replace(parts().run.job, max_attempts=1), memory.task(lambda: None, name="last"))
+    attempt.request_stop(reason)
+    assert attempt.stops_for_good is is_final
+
+
+def test_a_run_that_a_step_has_failed_begins_no_wait(memory):
+    @memory.task
+    def order() -> None:
+        current_job().step("charge", int)
+        with suppress(BaseException):
+            current_job().step("charge", int)
+        current_job().sleep("settle", 60)
+
+    job = order.enqueue()
+    memory.run_one()
+    assert (job.refresh().status, [step.name for step in job.steps()]) == ("failed", ["charge"])
 
 
 def test_a_suspension_forgets_no_unread_error(clocked, clock):

@@ -3,12 +3,14 @@
 import asyncio
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from datetime import timedelta
 from decimal import Decimal
 
 import pytest
 
 from rota import StoreUnavailable, WaitTimeout, current_job
 from rota.execution.attempt import SHUTDOWN, Attempt, classify_error
+from rota.execution.steps.run import Run
 from rota.model.control import Suspend
 from rota.rules.outcomes import Interrupted, Raised
 from rota.rules.steps import SEEN, stored_name
@@ -64,6 +66,29 @@ def test_an_outage_suspends_only_a_job_that_may_run_again(memory, parts, at_most
     outage = Suspend(1, "the store is unavailable")
     outage.__cause__ = StoreUnavailable("down")
     assert type(classify_error(attempt, outage)) is end
+
+
+def test_a_job_that_runs_at_most_once_waits_out_an_outage_of_its_reads(memory, parts, monkeypatch):
+    run = Run(Attempt(parts().run.job, memory.task(lambda: None, name="reader", at_most_once=True)))
+    steps = memory.store.steps
+
+    def fail_once(*args):
+        monkeypatch.setattr(memory.store, "steps", steps)
+        raise StoreUnavailable("down")
+
+    monkeypatch.setattr(memory.store, "steps", fail_once)
+    assert list(run.reader().steps(run.job.id)) == []
+
+
+def test_a_timeout_may_be_a_date(clocked, clock):
+    until = clock() + timedelta(hours=1)
+    job = clocked.task(lambda: current_job().receive("paid", timeout=until), name="order", max_attempts=1).enqueue()
+    clocked.run_one()
+    clock.forward(3599)
+    assert clocked.run_one() is None
+    clock.forward(1)
+    clocked.run_one()
+    assert job.refresh().status == "failed"
 
 
 @pytest.mark.parametrize(("stopped", "status"), [(False, "cancelled"), (True, "queued")])

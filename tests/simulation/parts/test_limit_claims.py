@@ -7,7 +7,7 @@ import pytest
 from rota import Limit
 from rota._utils.clock import SECOND, monotonic
 from rota.execution.attempt import MISSED, SHUTDOWN, Attempt, Reservation
-from rota.model import SUCCEEDED, Completion, FinishResult, Released, Reserved
+from rota.model import SUCCEEDED, Charge, Completion, FinishResult, Released, Reserved
 from rota.worker.dispatch.fetcher import PendingRequest
 from rota.worker.dispatch.limit_claims import LimitClaims
 from rota.worker.dispatch.limit_prefetch import PrefetchCheck
@@ -53,6 +53,14 @@ def test_a_claim_is_due_when_a_freed_permit_was_not_passed_on(parts, permits):
     sent = PendingRequest([], [Completion("id", 1, SUCCEEDED, places=permits)], None, worker.id, 0)
     Claims(worker).handle_reply(sent, FinishResult(frozenset(), []))
     assert worker.poller.should_claim == bool(permits)
+
+
+def test_a_claim_is_due_when_a_job_has_corrected_its_cost(parts):
+    worker = parts(concurrency=1)
+    worker.poller.should_claim = False
+    refund = Completion("id", 1, SUCCEEDED, charges=(Charge("tokens", "", -5, 1),))
+    Claims(worker).handle_reply(PendingRequest([], [refund], None, worker.id, 0), FinishResult(frozenset(), []))
+    assert worker.poller.should_claim
 
 
 @pytest.mark.parametrize("channel", [CHANNEL, object()], ids=["current", "of an earlier release"])

@@ -350,6 +350,7 @@ def test_a_claim_that_is_rolled_back_hides_no_job(rig: Rig) -> None:
     assert rig.claim() == [job]
 
 
+@pytest.mark.smoke
 def test_scheduled_and_expiring_jobs_that_are_committed_late_are_found(rig: Rig) -> None:
     rig.store.insert([new(delay=3600 * SECOND, expires=SECOND)])
     caller = rig.connect()

@@ -57,6 +57,7 @@ def test_only_a_later_job_of_a_generator_has_links(postgres_shop: Shop) -> None:
 
 
 @pytest.mark.parametrize("ends", ["before the commit", "after it and is not kept", "before it and is pruned after it"])
+@pytest.mark.smoke
 def test_an_open_transaction_does_not_delay_the_parent(postgres_shop: Shop, ends: str) -> None:
     store = postgres_shop.app.store
     worker = join(store)

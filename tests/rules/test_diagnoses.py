@@ -1,0 +1,65 @@
+"""The thresholds and figures behind the reports of hung jobs, failing tasks and backlogs."""
+
+import pytest
+from msgspec.structs import replace
+
+from rota._utils.clock import SECOND
+from rota.model import Activity, Count, JobRow, LimitRow, State
+from rota.rules.forecasts import time_to_admit
+from rota.rules.hangs import has_moved, is_overlong
+from rota.rules.health import due_counts, failing_tasks, is_paused
+from rota.rules.limit_sizes import read_size
+from rota.rules.limit_status import limit_status
+from rota.rules.pauses import pause_name
+
+NOW = 1_900_000_000 * SECOND
+HOUR = 3_600 * SECOND
+
+
+@pytest.mark.parametrize(
+    ("ran", "progress", "hangs"),
+    [
+        (HOUR - 1, None, False),
+        (HOUR, None, True),
+        (9 * HOUR, f'{{"at": {NOW - HOUR + 1}}}', False),
+        (9 * HOUR, f'{{"at": {NOW - HOUR}}}', True),
+        (SECOND, f'{{"at": {NOW - HOUR}}}', False),
+        (24 * HOUR - 1, "{}", False),
+        (24 * HOUR, "{}", True),
+    ],
+)
+def test_a_job_hangs_after_a_long_time_without_progress_in_this_attempt(ran, progress, hangs):
+    job = JobRow("id", "ship", "goods", State.RUNNING, 0, 0, 0, 1, 0, 5, args="{}", claimed_at=NOW - ran, progress=progress)
+    assert is_overlong(job, None, None, NOW) is hangs
+
+
+def test_a_queue_whose_jobs_were_only_released_or_lost_has_not_moved():
+    activity = Activity(released=2, lost=1)
+    assert (has_moved(activity), has_moved(replace(activity, succeeded=1))) == (False, True)
+
+
+def test_a_task_is_failing_although_its_failed_jobs_are_gone():
+    recent = {"ship": Activity(failed=50), "pack": Activity(failed=1), "bill": Activity(failed=50, succeeded=1)}
+    assert [problem.task for problem in failing_tasks([], [], recent, NOW)] == ["ship"]
+
+
+def test_a_scheduled_job_waits_from_its_due_time_unless_its_task_or_queue_is_paused():
+    due, later = (Count("goods", "ship", State.SCHEDULED, 1, at) for at in (NOW, NOW + 1))
+    assert due_counts([due, later], NOW) == [due]
+    assert [is_paused(due, {name}) for name in ("goods", pause_name("ship"), "ship")] == [True, True, False]
+
+
+@pytest.mark.parametrize(
+    ("size", "facts", "seconds"),
+    [
+        ("2", {}, 4 * 10),
+        ("2", {"running": 2}, 5 * 10),
+        ("2", {"closed_until": NOW + 7 * SECOND}, 7 + 4 * 10),
+        ("1/s", {}, 9),
+        ("1/s", {"opens_at": NOW + 3 * SECOND}, 3 + 9),
+        ("1/s", {"left": 4}, 6),
+    ],
+)
+def test_the_time_until_a_limit_has_started_ten_jobs_of_ten_seconds(size, facts, seconds):
+    idle = limit_status(LimitRow("dock", "", 0, 0), ["ship"], read_size(size), None, NOW)
+    assert time_to_admit(replace(idle, **facts), 10, 10 * SECOND, NOW) == seconds * SECOND

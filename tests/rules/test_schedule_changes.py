@@ -1,0 +1,56 @@
+"""What adding, editing and deleting make of a stored schedule."""
+
+import pytest
+from msgspec.structs import replace
+
+from rota import ConfigError, Cron
+from rota._utils.clock import SECOND
+from rota.model import NewJob, ScheduleRecords
+from rota.rules.schedule_changes import ScheduleForm, add, delete, edit, purge
+from rota.rules.schedule_options import inherited
+from rota.rules.schedules import new_schedule
+
+NOW = 1_900_000_000 * SECOND
+NIGHTLY = Cron("0 3 * * *", zone="Europe/Berlin", name="nightly")
+NONE = ScheduleRecords(None, None)
+STORED = add(NIGHTLY, NewJob("", "report", "reports", "{}", priority=3, key="old"), None, NONE, NOW)
+DECLARED = ScheduleRecords(new_schedule("report", NIGHTLY, "", NOW), None)
+BOTH = replace(STORED, declared=DECLARED.declared)
+
+
+def edited(found=STORED, **fields):
+    return edit("report", "nightly", ScheduleForm(**fields), None, found, NOW + SECOND).stored
+
+
+def test_an_edit_changes_only_the_given_fields():
+    old, new = STORED.stored, edited(priority=9)
+    assert (new.state, new.catch_up, new.job) == (old.state, old.catch_up, replace(old.job, id=new.job.id, priority=9))
+    assert [edited(key=key).job.key for key in ("new", "")] == ["new", None]
+    assert (edited(when="0 4 * * *").state.zone, edited(when="@every 5min").state.zone) == ("Europe/Berlin", "UTC")
+
+
+def test_an_option_is_inherited_until_it_is_given():
+    follows = edited(inherit=("queue", "priority"))
+    assert set(inherited(edited(replace(NONE, stored=follows), priority=1).job)) == {"queue"}
+
+
+@pytest.mark.parametrize(
+    ("change", "message"),
+    [
+        (lambda: add(NIGHTLY, STORED.stored.job, None, STORED, NOW), "already has a schedule"),
+        (lambda: edited(NONE), "has no stored schedule"),
+        (lambda: edited(DECLARED), "declared in code"),
+        (lambda: edited(when="@every 5min", zone="Asia/Tokyo"), "has no time zone"),
+        (lambda: edited(queue="other", inherit=("queue",)), "both given and inherited"),
+        (lambda: delete("report", "nightly", NIGHTLY, NONE, NOW), "declared in code"),
+        (lambda: purge("report", "nightly", NIGHTLY, DECLARED, NOW), "still declared"),
+        (lambda: purge("report", "nightly", None, STORED, NOW), "omit --removed"),
+    ],
+)
+def test_a_change_that_contradicts_the_records_is_refused(change, message):
+    with pytest.raises(ConfigError, match=message):
+        change()
+
+
+def test_a_stored_and_a_declared_schedule_of_one_name_are_deleted_separately():
+    assert (delete("report", "nightly", NIGHTLY, BOTH, NOW), purge("report", "nightly", None, BOTH, NOW)) == (DECLARED, STORED)
