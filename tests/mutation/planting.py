@@ -6,7 +6,7 @@ import builtins
 import gc
 import re
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from functools import cache
 from importlib import import_module
@@ -62,8 +62,8 @@ class Planter:
             self.restore(mutant.path)
 
     @contextmanager
-    def probing(self, servers: Sequence[Any]) -> Iterator[Callable[[], set[Mark]]]:
-        """Yield a function that returns the marks since its last call. Lua writes its marks to the log of its server."""
+    def probing(self) -> Iterator[Callable[[Iterable[Any]], set[Mark]]]:
+        """Yield a function that returns the marks since its last call. Lua's are read from the logs of the given servers."""
         marks: set[Mark] = set()
         read: dict[Path, int] = defaultdict(int)
 
@@ -72,9 +72,9 @@ class Planter:
                 marks.add(number)
             return value
 
-        def take() -> set[Mark]:
+        def take(servers: Iterable[Any]) -> set[Mark]:
             for server in servers:
-                if "Redis" in type(server).__name__:
+                if type(server).__name__ == "RedisServer":  # an import would load the package, not its copy
                     with (log := server.directory / "log").open("rb") as lines:
                         lines.seek(read[log])
                         marks.update(map(int, re.findall(rb"probe (\d+)", lines.read())))

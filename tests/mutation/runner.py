@@ -39,6 +39,7 @@ class Runner:
         self._kills: dict[int, list[Mutant]] = defaultdict(list)
         self._child: tuple[int, Connection] | None = None
         self._on_failure: Callable[[], None] = lambda: None
+        self._before_teardown: Callable[[pytest.Function], None] = lambda _: None
         self._failed = False
         self._started: set[str] = set()
         self.unusable: list[str] = []
@@ -48,6 +49,11 @@ class Runner:
         if report.failed and not self._failed:
             self._failed = True
             self._on_failure()
+
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_runtest_teardown(self, item: pytest.Function) -> None:
+        """A test's own server, and its log, go with its fixtures."""
+        self._before_teardown(item)
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtestloop(self, session: pytest.Session) -> bool:
@@ -123,11 +129,15 @@ class Runner:
     def _survey(self) -> tuple[dict[int, set[Mark]], dict[int, float]]:
         config = self._session.config
         conftest: Any = config.pluginmanager.get_plugin(str(config.rootpath / "tests/conftest.py"))
-        with self._planter.probing(conftest._servers) as take:
+        marks: set[Mark] = set()
+        with self._planter.probing() as take:
+            self._before_teardown = lambda item: marks.update(take(item.funcargs.values()))
             for test in range(len(self._session.items)):
-                start, passed, marks = monotonic(), self._passes(test), take()
+                start, passed = monotonic(), self._passes(test)
+                marks |= take(conftest._servers)
                 if passed:
-                    self._marks[test], self._seconds[test] = marks, monotonic() - start
+                    self._marks[test], self._seconds[test] = marks.copy(), monotonic() - start
+                marks.clear()
         return self._marks, self._seconds
 
     def _try(self, number: int, parent: Connection) -> None:

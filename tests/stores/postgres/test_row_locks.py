@@ -13,6 +13,7 @@ import pytest
 from psycopg.sql import SQL, Identifier
 
 from rota.model import ClaimRequest, Completion, Handover, HistoryRow, Report, Rotation, State, Succeeded, Transition
+from rota.testing.contract.batches import _item, _take
 from rota.testing.contract.channel_helpers import next_result, open_channel
 from rota.testing.contract.helpers import (
     LEASE,
@@ -159,6 +160,24 @@ def test_a_claim_passes_over_jobs_that_changed_after_its_snapshot(store, rival, 
     rival.takes(taken.id)
     rival.run("update rota_jobs set state = 'scheduled' where id = %s", [postponed.id])
     assert ids(rival.commits_during(CLAIMS[how], store, worker)) == [free.id]
+
+
+def test_a_batch_skips_a_taken_item_and_waits_for_its_worker(store, rival):
+    worker, other = join(store), join(store)
+    put(store, taken := _item(), free := _item())
+    rival.takes(taken.id)
+    assert ids(rival.does_not_delay(_take, store, worker)) == [free.id]
+    rival.commit()
+    put(store, _item())
+    rival.run("delete from rota_workers where id = %s", [other])
+    assert rival.commits_during(_take, store, other) == []
+
+
+def test_a_batch_does_not_wait_for_the_item_that_would_lead_the_next(store, rival):
+    put(store, _item(), taken := _item(), _item(), _item(), _item())
+    [leader] = claim(store, worker := join(store))
+    rival.takes(taken.id)
+    assert len(rival.does_not_delay(lambda: _take(store, worker, own=(leader.id,), limit=1))) == 1
 
 
 def test_a_run_skips_a_schedule_that_is_being_changed(store, rival):
