@@ -98,6 +98,26 @@ def test_a_task_function_that_takes_longer_than_the_grace_is_released_without_an
     go.set()
 
 
+def test_ctrl_c_at_the_very_start_of_a_stop_releases_the_jobs(app: Rota, caplog: pytest.LogCaptureFixture) -> None:
+    began, interrupts = threading.Event(), [KeyboardInterrupt()]
+
+    @app.task
+    async def linger() -> None:
+        began.set()
+        await asyncio.Event().wait()
+
+    def interrupt(record: logging.LogRecord) -> bool:
+        if record.getMessage().startswith("stopping") and interrupts:
+            raise interrupts.pop()
+        return True
+
+    job = linger.enqueue()
+    caplog.set_level(logging.INFO, "rota")
+    with caplog.filtering(interrupt), pytest.raises(KeyboardInterrupt), app.beside(shutdown_timeout=600):
+        assert began.wait(PATIENCE)
+    assert (job.refresh().status, app.workers()) == (State.QUEUED, [])
+
+
 def test_beginning_waits_for_no_store_and_neither_does_the_end(caplog: pytest.LogCaptureFixture) -> None:
     away = Rota("postgresql://nobody@/none?host=/nowhere")
 

@@ -54,10 +54,10 @@ class Restarter:
     def stop(self, release_in: float) -> None:
         """Stop the worker and wait for it, at most a few seconds longer than `release_in`.
 
-        If the wait is interrupted, running jobs are released immediately and the interrupt is raised again.
+        If it is interrupted, running jobs are released immediately and the interrupt is raised again.
         """
-        self.request_stop(release_in)
         try:
+            self.request_stop(release_in)
             ended = self._ended.wait(release_in + _STOP_GRACE)
         except BaseException:
             self.request_stop(0.0)
