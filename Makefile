@@ -20,9 +20,11 @@ PIP := $(BIN)/python -m pip install --quiet --disable-pip-version-check $(addpre
 # Dependency groups need pip 25.1. `--editable .` makes the groups' `rota[...]` mean this checkout.
 install_group = $(PIP) 'pip>=25.1' && $(PIP) --editable . --group $(1)
 
-# Two test processes more than there are processors, for tests mostly wait, but at most four: each starts servers of its own.
-# They start hundreds of processes, which are not to compile Rota each time, even where Python is told to keep no bytecode.
-WORKERS ?= $(shell $(PYTHON) -c 'import os; print(min(4, 2 + (os.cpu_count() or 1)))')
+# A test process for each of up to two processors, and spare ones, for tests mostly wait. Each starts servers of its own.
+SPARE := 2
+test-slow: SPARE := 3
+WORKERS ?= $(shell $(PYTHON) -c 'import os; print(min(2, os.cpu_count() or 1) + $(SPARE))')
+# Tests start hundreds of processes, which are not to compile Rota each time, even where Python is told to keep no bytecode.
 PYTEST = $(BIN)/python -m compileall -q src examples tests && $(BIN)/python -m pytest --numprocesses $(WORKERS) --dist worksteal --durations 20
 
 .DEFAULT_GOAL := help
