@@ -85,7 +85,7 @@ def test_a_timeout_may_be_a_date(clocked, clock):
     job = clocked.task(lambda: current_job().receive("paid", timeout=until), name="order", max_attempts=1).enqueue()
     clocked.run_one()
     clock.forward(3599)
-    assert clocked.run_one() is None
+    assert (clocked.run_one(), job.refresh().status) == (None, "scheduled")
     clock.forward(1)
     clocked.run_one()
     assert job.refresh().status == "failed"
@@ -252,3 +252,14 @@ def test_a_stop_request_while_a_step_waits_to_begin_keeps_its_function_from_bein
     for _ in range(2):
         memory.run_one()
     assert (calls, job.refresh().row.claim) == ([], 2)
+
+
+def test_a_run_that_must_stop_saves_no_type_of_a_signal(memory):
+    @memory.task
+    def order() -> None:
+        attempt_of(current_job()).request_stop(SHUTDOWN)
+        current_job().receive("paid", int)
+
+    job = order.enqueue()
+    memory.run_one()
+    assert memory.store.steps(job.id) == []

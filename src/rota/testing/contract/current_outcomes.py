@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import pytest
+from msgspec.structs import replace
 
 from rota._utils.clock import SECOND
-from rota.model import Claimed, Count, Failed, KeptOutcome, Outcome, State, Succeeded, Transition
+from rota.model import Claimed, Count, Failed, KeptOutcome, Outcome, Snoozed, State, Succeeded, Transition
 from rota.rules.dependencies import CAUGHT, MISSING, RESTARTED
 from rota.stores.base import ExtendedStore, Store
 from rota.testing.contract.helpers import (
@@ -141,6 +142,42 @@ class CurrentOutcomes:
         last = queued(store, after=after(follower), sequence="s")
         change(store, Transition.RETRY, parent.id)
         assert run_all(store, worker) == [[follower], [last], [parent.id]]
+
+    def test_follower_does_not_wait_for_a_parent_that_is_behind_it_through_another(self, store: Store) -> None:
+        store = having(store, "save_step", "kept_outcome")
+        worker = join(store)
+        first = job_in(store, State.FAILED, worker, sequence="s")
+        parent = queued(store, after=after(first.id))
+        settle(store)
+        follower = queued(store, after=after(parent, strict=False))
+        last = queued(store, after=after(follower), sequence="s")
+        change(store, Transition.RETRY, first.id)
+        change(store, Transition.RETRY, parent)
+        assert run_all(store, worker) == [[follower], [last], [first.id], [parent]]
+
+    def test_job_keeps_its_deadline_when_its_child_is_retried(self, store: Store) -> None:
+        store = having(store, "save_step", "kept_outcome", "signal")
+        worker = join(store)
+        job, children = running(store, worker), [new(), new(queue="other")]
+        store.save_step(worker, job.id, job.claim, "parts", None, children, NOW)
+        finish(store, worker, _next(store, worker, children[0].id), Failed(BROKEN))
+        settle(store)
+        finish(store, worker, job, Snoozed(MINUTE, listens=True))
+        due = row(store, job.id).due
+        change(store, Transition.RETRY, children[0].id)
+        assert row(store, job.id).due == due <= NOW + MINUTE
+
+    def test_long_error_of_a_parent_reaches_its_follower_and_outlasts_the_parent(self, store: Store) -> None:
+        store = having(store, "save_step", "kept_outcome")
+        worker = join(store)
+        parent = running(store, worker)
+        follower = queued(store, after=after(parent.id, strict=False))
+        finish(store, worker, parent, Failed(replace(BROKEN, message="x" * 3_000)))
+        settle(store)
+        reason = row(store, parent.id).reason
+        _prune(store, State.FAILED)
+        assert [link.reason for link in store.links(follower, 9)] == [reason]
+        assert store.kept_outcome(parent.id) == KeptOutcome(parent.id, parent.task, State.FAILED, None, reason)
 
     @pytest.mark.parametrize("first", [Succeeded("1"), _DROPPED, Failed(BROKEN)], ids=["other", "dropped", "failed"])
     @pytest.mark.parametrize("then", ["running", "kept", "not kept"])
