@@ -1,7 +1,10 @@
 """A running job shows where it is, on request and in the traceback of its timeout."""
 
 import asyncio
+import subprocess
+import sys
 import threading
+from pathlib import Path
 
 import pytest
 
@@ -81,6 +84,10 @@ def test_a_timeouts_traceback_is_the_stack_at_that_moment(app, function, innermo
         released.set()
     assert f"in {innermost}" in attempt.failure.trace
     assert attempt.failure.trace.endswith("TimeoutError: timed out after 0.2 s")
+
+
+def test_a_garbage_collection_while_stacks_are_read_neither_deadlocks_nor_crashes():
+    subprocess.run([sys.executable, "-P", Path(__file__).with_name("collecting_stacks.py")], check=True, timeout=60)
 
 
 @pytest.mark.slow

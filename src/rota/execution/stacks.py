@@ -2,19 +2,62 @@
 
 from __future__ import annotations
 
+import gc
 import sys
 import threading
 from collections.abc import Iterator
+from contextlib import ContextDecorator
 from contextvars import Context
 from types import FrameType
 from typing import Any
 
+from rota._utils.fork import in_child
 from rota.codec.failures import format_stack
 from rota.tasks.current_job import entered
 
 _MAX_DEPTH = 10_000
 
 
+class _GcPause(ContextDecorator):
+    """Keeps the garbage collector off while any thread is inside.
+
+    Python 3.11 may collect while it creates the object for a frame. If that is another thread's frame, the process can
+    deadlock in `sys._current_frames` (CPython's gh-106883) or crash in `f_back`.
+    """
+
+    def __init__(self) -> None:
+        self._was_enabled = False
+        self._reset()
+        in_child(self._reset)
+
+    def __enter__(self) -> None:
+        with self._lock:
+            self._entered += 1
+            self._was_enabled |= gc.isenabled()
+            gc.disable()
+
+    def __exit__(self, *_: object) -> None:
+        with self._lock:
+            self._entered -= 1
+            if not self._entered:
+                self._resume()
+
+    def _reset(self) -> None:
+        self._lock = threading.RLock()
+        self._entered = 0
+        self._resume()
+
+    def _resume(self) -> None:
+        if self._was_enabled:
+            gc.enable()
+            self._was_enabled = False
+
+
+gc_paused = _GcPause()
+"""Decorates every function that reads the frames of another thread."""
+
+
+@gc_paused
 def stack_of(job: str, flow: object) -> str | None:
     """Return the stack of the thread or asyncio task that runs a job, outermost call first, or `None` if it has ended."""
     threads = {ident: _outermost_first(frame) for ident, frame in sys._current_frames().items()}
@@ -47,6 +90,7 @@ def job_in_executor(frame: FrameType) -> str | None:
     return None if job is None else job.id
 
 
+@gc_paused
 def jobs_in_executors() -> set[str]:
     """Return the ids of the jobs for which a thread is working in `asyncio.to_thread`, which cancellation does not stop."""
     frames = (frame for last in sys._current_frames().values() for frame in _outermost_first(last))

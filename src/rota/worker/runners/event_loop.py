@@ -16,6 +16,7 @@ from types import CodeType, FrameType
 from rota._utils.clock import monotonic
 from rota._utils.loops import ThreadLoop
 from rota.execution.attempt import SHUTDOWN, Attempt, aperform, failed_to_run
+from rota.execution.stacks import gc_paused
 from rota.model import Again, Failed, Outcome, Released
 from rota.tasks.current_job import entered
 from rota.tasks.environment import Environment
@@ -221,6 +222,7 @@ class Loop:
         return blocker is not None or self._environment.serves_requests  # a script may be polling for its jobs
 
 
+@gc_paused
 def _waits_for_job(thread: threading.Thread) -> bool:
     frame = sys._current_frames().get(thread.ident or 0)
     while frame is not None and frame.f_code is not Job.wait.__code__:
@@ -228,6 +230,7 @@ def _waits_for_job(thread: threading.Thread) -> bool:
     return frame is not None
 
 
+@gc_paused
 def find_blocking_task(thread: threading.Thread, attempts: Sequence[Attempt]) -> tuple[Attempt | None, str]:
     """Return the attempt that a loop's thread is executing, if it can be identified, and its formatted stack."""
     by_id = {attempt.job.id: attempt for attempt in attempts}
