@@ -36,7 +36,7 @@ if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
 if signal.getsignal(signal.SIGHUP) is signal.SIG_IGN:
     signal.signal(signal.SIGHUP, lambda *_: None)
 
-pytest_plugins = ["support.browser", "support.tiers"]
+pytest_plugins = ["support.browser", "support.tiers", "support.watchdog"]
 
 PAIRS = (("sqlite", "postgres"), ("postgres", "redis"), ("redis", "sqlite"))
 """Each kind that processes can share, once on either side."""
