@@ -11,6 +11,7 @@ WITH_SLOW := .venv/.installed-slow
 WITH_STATIC := .venv/.installed-static
 WITH_DOCS := .venv/.installed-docs
 INSTALLED := .venv/.installed-dev
+INCLUDED_dev := $(WITH_TEST) $(WITH_SLOW) $(WITH_STATIC) $(WITH_DOCS)
 # The versions to install. `make LOCK=` takes the newest ones in a new .venv.
 LOCK ?= constraints.txt
 MERMAID := docs/assets/mermaid.min.js
@@ -24,8 +25,8 @@ install_group = $(PIP) 'pip>=25.1' && $(PIP) --editable . --group $(1)
 SPARE := 2
 test-slow: SPARE := 3
 WORKERS ?= $(shell $(PYTHON) -c 'import os; print(min(2, os.cpu_count() or 1) + $(SPARE))')
-# Tests start hundreds of processes, which are not to compile Rota each time, even where Python is told to keep no bytecode.
-PYTEST = $(BIN)/python -m compileall -q src examples tests && $(BIN)/python -m pytest --numprocesses $(WORKERS) --dist worksteal --durations 20
+# Compiling first keeps that time out of the tests that measure how long a process takes.
+PYTEST = $(BIN)/python -m compileall -q -j0 src && $(BIN)/python -m pytest --numprocesses $(WORKERS) --dist worksteal --durations 20
 
 .DEFAULT_GOAL := help
 .PHONY: help docs setup demo dashboard guestbook test test-slow test-full mutate static lock bench bench-all clean
@@ -101,4 +102,4 @@ $(WITH_DASHBOARD): $(WITH_ROTA)
 
 $(WITH_GUESTBOOK) $(WITH_TEST) $(WITH_SLOW) $(WITH_STATIC) $(WITH_DOCS) $(INSTALLED): .venv/.installed-%: $(WITH_ROTA)
 	$(call install_group,$*)
-	@touch $@
+	@touch $@ $(INCLUDED_$*)

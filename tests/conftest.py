@@ -25,9 +25,10 @@ if TYPE_CHECKING:
     from support.postgres_servers import PostgresServer
     from support.redis_servers import RedisServer
 
-# pytest rewrites the asserts of every module, in each of its processes and at each run, unless it may keep what it made. That
-# takes as long as a thousand tests.
+# Without bytecode, pytest rewrites the asserts of every module at each run, and each process that a test starts compiles its
+# imports again.
 sys.dont_write_bytecode = False
+os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
 
 # A shell has what it starts in the background ignore Ctrl+C, and so would every process that a test starts.
 if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:

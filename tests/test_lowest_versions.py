@@ -41,7 +41,7 @@ def environment(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
     folder = tmp_path_factory.mktemp("lowest")
     run(*UV, "venv", "--python", sys.executable, folder)
     # Only requirements that uv reads from the file count as direct: those of a package to install get their highest versions.
-    install = (*UV, "pip", "install", "--python", folder / "bin" / "python", "--compile-bytecode")
+    install = (*UV, "pip", "install", "--python", folder / "bin" / "python")
     run(*install, "--resolution", "lowest-direct", "--all-extras", "--requirements", ROOT / "pyproject.toml", cwd=folder)
     run(*install, "--no-deps", ROOT, cwd=folder)
     yield folder / "bin"

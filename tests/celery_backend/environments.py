@@ -32,7 +32,7 @@ def python(version: str) -> Path:
 
     def make(work: Path) -> Path:
         _run(*UV, "venv", "--relocatable", "--python", sys.executable, work / "venv")
-        install = (*UV, "pip", "install", "--python", work / "venv" / "bin" / "python", "--compile-bytecode")
+        install = (*UV, "pip", "install", "--python", work / "venv" / "bin" / "python")
         _run(*install, "--editable", f"{ROOT}[celery,postgres,redis]", f"celery=={VERSIONS[version]}", *PACKAGES)
         return work / "venv"
 

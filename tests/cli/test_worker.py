@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import os
 import signal
 import subprocess
 import sys
@@ -203,13 +202,9 @@ def test_a_worker_does_not_import_what_it_does_not_use(tmp_path: Path) -> None:
     )
     with Rota(f"sqlite:///{tmp_path / 'jobs.db'}") as app:
         app.send("shop.loaded")
-    modules = set(run("worker", "--app", "shop:app", cwd=tmp_path, env=environment(**os_variables())).stdout.split())
+    modules = set(run("worker", "--app", "shop:app", cwd=tmp_path, env=environment()).stdout.split())
     assert "rota.worker.worker" in modules
     assert not modules & {"rich", "asyncio", "psycopg", "rota.cli.demo", "rota.cli.commands.jobs.list"}
-
-
-def os_variables() -> dict[str, str]:
-    return {"PYTHONDONTWRITEBYTECODE": "1"} if os.environ.get("PYTHONDONTWRITEBYTECODE") else {}
 
 
 FORKED = """

@@ -21,6 +21,7 @@ def installed(tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
     # Whole lines, as on a terminal: unbuffered, the words of a `print` would mix with another thread's log line.
     (python / "sitecustomize.py").write_text("import sys\nsys.stdout.reconfigure(line_buffering=True)\n")
     environment |= {"PYTHONPATH": str(python), "NO_PROXY": "127.0.0.1", "no_proxy": "127.0.0.1"}
+    environment["PIP_COMPILE"] = "0"  # most installed modules are never imported
     # Of the tests' own environment only Python is on the path, so that a missing installation shows.
     (python / "python3").symlink_to(Path(sys.executable).resolve())
     others = [folder for folder in os.get_exec_path() if Path(folder) != Path(sys.prefix, "bin")]
