@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from functools import cache
 from importlib import import_module
+from importlib.util import cache_from_source
 from pathlib import Path
 from types import CodeType, FunctionType
 from typing import Any
@@ -101,6 +102,8 @@ class Planter:
     def _write(self, path: str, text: str) -> None:
         (self._package / path).write_text(text, "utf-8")
         if path.endswith(".py"):
+            # Bytecode stays valid for a file of the same size that is written in the same second.
+            Path(cache_from_source(str(self._package / path))).unlink(missing_ok=True)
             self._replace_code(path, text)
         for cached in self._caches.get(Path(path).suffix, ()):
             cached.cache_clear()
