@@ -1,6 +1,7 @@
 """A pytest plugin that ends a process of pytest-xdist whose interpreter has deadlocked, and prints its stacks.
 
-pytest-timeout needs the GIL, so it cannot. pytest-xdist then fails the test and starts another process.
+pytest-xdist then fails the test and starts another process. pytest-timeout cannot do this, because it needs the GIL, and
+pytest's `faulthandler_timeout` is one value for all tests, which would have to outlast the longest.
 """
 
 import faulthandler

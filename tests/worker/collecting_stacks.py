@@ -1,10 +1,11 @@
 """A program that reads the stack of a busy thread while the garbage collector runs as often as it can."""
 
 import gc
+import os
 import threading
 import time
 
-from rota.execution.stacks import jobs_in_executors, stack_of
+from rota.execution.stacks import gc_paused, jobs_in_executors, stack_of
 from rota.worker.runners.event_loop import _waits_for_job, find_blocking_task
 
 
@@ -42,6 +43,13 @@ read()
 other.join()
 gc.callbacks.clear()
 assert gc.isenabled()
+
+with gc_paused:
+    jobs_in_executors()
+    assert not gc.isenabled(), "one reader's end resumed the collector under another"
+    if (child := os.fork()) == 0:
+        os._exit(not gc.isenabled())
+assert os.waitpid(child, 0)[1] == 0, "a fork during a read left the child without a collector"
 
 gc.disable()
 read()
