@@ -1,5 +1,6 @@
 """`Branches` holds a wait while other branches go on, and decides when and until when the job is suspended."""
 
+import asyncio
 import threading
 import types
 from contextlib import nullcontext
@@ -184,6 +185,29 @@ def test_all_waits_look_again_together_when_the_first_may_be_over(job, suspends,
     assert pause(job.park("again", signal())) == pytest.approx(1)
 
 
+def test_a_cancelled_wait_does_not_delay_the_look_of_another(job):
+    job.enter("endless")
+    short, cancelled = job.park("short", sleep(0.3)), job.park("cancelled", signal())
+    pause(short)
+    pause(cancelled)
+    cancelled.close()
+    assert pause(short) == pytest.approx(0.3)
+
+
+@pytest.mark.parametrize(("is_ready", "turns"), [(False, 0), (None, 50), (True, 1000)])
+def test_a_wait_yields_to_the_jobs_coroutines_while_they_may_be_ready(job, monkeypatch, is_ready, turns):
+    monkeypatch.setattr("rota.execution.steps.branches.has_ready_callback", lambda *_: is_ready)
+    wait, pauses = job.park("wait", signal()), []
+    job.stopwatch.seconds += 0.1
+
+    async def on_a_loop():
+        pauses.extend(pause(wait) for _ in range(2000))
+
+    with pytest.raises(Suspend):
+        asyncio.run(on_a_loop())
+    assert pauses == [0] * turns
+
+
 def test_the_first_wait_is_woken_by_all_that_can_change_its_decision(job):
     step, first, second = job.enter("step"), job.park("first", signal()), job.park("second", signal())
     pause(first)
@@ -344,3 +368,29 @@ def test_a_step_that_comes_after_the_end_of_the_run_gets_a_warning(job):
     with pytest.raises(Suspend):
         job.branches.refuse(job.enter("late", threading.Thread()), suspend)
     assert (job.suspension, len(job.warnings)) == ((0, True, True), 1)
+
+
+def test_code_that_handles_a_suspension_neither_waits_again_nor_gets_another_run(job):
+    job.branches.suspend(job.enter("wait", threading.Thread()), suspend := signal())
+    call = job.enter("clean up", threading.Thread())
+    try:
+        raise suspend
+    except Suspend:
+        with pytest.raises(Suspend):
+            job.branches.check_may_wait(call, is_new=False)
+        with pytest.raises(Suspend):
+            job.branches.refuse(call, suspend)
+    assert job.suspension == (0, True, True)
+
+
+@pytest.mark.parametrize(("turns", "runs_again"), [(40, False), (60, True)])
+def test_a_coroutines_step_right_after_a_suspension_counts_as_a_reaction_to_it(job, turns, runs_again):
+    async def sibling():
+        job.branches.suspend(job.enter("wait"), suspend := signal())
+        for _ in range(turns):
+            await asyncio.sleep(0)
+        with pytest.raises(Suspend):
+            job.branches.refuse(job.enter("late", asyncio.current_task()), suspend)
+
+    asyncio.run(sibling())
+    assert ("too late" in str(job.branches.last_halt())) == runs_again

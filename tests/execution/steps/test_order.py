@@ -178,3 +178,78 @@ def test_the_wait_that_was_over_first_goes_first_once_none_is_looking():
     assert order.pause(early) is not None
     order.looking.clear()
     assert (order.pause(late) is None, order.pause(early) is None) == (False, True)
+
+
+def test_a_new_outcome_goes_before_the_first_saved_one_that_is_still_expected():
+    order = order_of("abc")
+    order.withdraw("a")
+    assert order.append("x") == "b"
+    assert not order.is_stalled
+    assert pass_all(order) == "xbc"
+
+
+def test_a_saved_step_that_gets_a_new_outcome_no_longer_belongs_to_the_replay():
+    order = order_of("a")
+    order.passed("a")
+    order.append("a")
+    assert order.is_replayed
+
+
+def test_a_withdrawn_step_must_be_called_again():
+    order = order_of("ab")
+    order.arrive(object(), "a")
+    order.withdraw("a")
+    order.withdraw("a")
+    order.passed("unknown")
+    assert (order.is_replayed, order.skip(), order.is_replayed, order.is_stalled) == (False, ["b"], True, False)
+
+
+def test_passing_a_skipped_event_brings_back_the_others():
+    order = order_of("ab", skipped="ab")
+    order.passed("b")
+    assert pass_all(order) == "a"
+
+
+def test_the_time_for_a_missing_step_restarts_when_another_becomes_the_next(stopwatch):
+    order, restarts = order_of("abcd", skipped="a"), []
+    for change in (lambda: order.passed("d"), lambda: order.passed("b"), lambda: order.arrive(object(), "a")):
+        stopwatch.seconds += 1
+        change()
+        restarts.append(order.moved_at == stopwatch.seconds)
+    assert restarts == [False, True, True]
+
+
+def test_a_step_is_woken_when_its_turn_comes():
+    order, woken = order_of("ab"), []
+    waiting(order, "b").wake = lambda: woken.append("b")
+    order.passed("a")
+    assert woken == ["b"]
+
+
+def test_the_next_wait_is_woken_when_the_one_before_it_has_gone():
+    order, woken = order_of(""), []
+    first, second = waiting(order, goal=Goal.QUIET), waiting(order, goal=Goal.QUIET)
+    first.rank, second.rank, second.wake = (1,), (2,), lambda: woken.append("second")
+    order.remove(first)
+    assert (woken, order.pause(second)) == (["second"], None)
+
+
+def test_new_steps_begin_only_when_the_task_has_had_time_to_act_on_the_last_saved_outcome(stopwatch):
+    order, woken = order_of("a"), []
+    first, second = waiting(order, goal=Goal.REPLAYED), waiting(order, goal=Goal.REPLAYED)
+    second.wake = lambda: woken.append("second")
+    order.hand_to(threading.current_thread(), replayed=True)
+    order.passed("a")
+    assert (order.pause(first), order.pause(second), woken) == (pytest.approx(0.002), 1, [])
+    stopwatch.seconds += 0.03
+    assert order.pause(first) is None
+    order.remove(first)
+    assert (woken[-1:], order.pause(second)) == (["second"], None)
+
+
+def test_a_new_step_does_not_take_the_turn_of_a_saved_one():
+    order = order_of("ab")
+    new, saved = waiting(order, goal=Goal.REPLAYED), waiting(order, "b", flow=threading.current_thread())
+    order.hand_to(saved.flow, replayed=True)
+    order.passed("a")
+    assert (order.pause(new), order.pause(saved)) == (1, None)
