@@ -41,7 +41,7 @@ def report(client: Client) -> StoreHealth:
 def _warnings(client: Client, info: Mapping[str, str]) -> dict[StoreWarning, str]:
     warnings = {}
     policy, maxmemory = info.get("maxmemory_policy", "noeviction"), int(info.get("maxmemory", 0))
-    # The volatile policies evict only keys that expire, and none of Rota's does.
+    # The volatile policies evict only keys that expire. No job does, and the memory warning comes before a Celery value goes.
     if policy != "noeviction" and not policy.startswith("volatile-"):
         warnings[StoreWarning.EVICTION] = (
             f"maxmemory-policy is {policy}: the server silently evicts jobs when memory runs out; set it to noeviction, so "
