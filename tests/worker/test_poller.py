@@ -242,7 +242,107 @@ def test_a_claim_is_due_when_a_limit_next_admits_a_job(rig):
     rig.poller.claim_again()
     request = replace(rig.poller.claim_request(10, finishing=False), slots=8)
     rig.poller.after_admission(request, AdmissionResult([], {}, held=1, reserved=False, more=False, next_in=5_000))
-    assert not rig.poller.should_claim
+    rig.poller.promote()
+    rig.poller.update()
+    assert (rig.poller.should_claim, rig.poller.next_at() - rig.seconds()) == (False, pytest.approx(0.005, abs=1e-5))
     rig.clock.move(seconds=0.006)
     rig.poller.update()
     assert rig.poller.should_claim
+    assert rig.poller.next_at() > rig.seconds()
+
+
+@pytest.fixture
+def idle(rig):
+    """The worker has been asleep for so long that only a notification or a poll wakes it."""
+    for _ in range(4):
+        rig.fall_asleep()
+        rig.clock.move(seconds=1.1)
+        rig.poller.update()
+        rig.poller.check_pauses(jobs_wait=False)
+    rig.poller.promote()
+    assert not rig.poller.should_claim
+    return rig
+
+
+def notified(rig):
+    rig.poller.notify()
+    rig.poller.update()
+    rig.fall_asleep()
+
+
+def test_a_notification_for_a_new_queue_leads_to_a_claim_at_once(idle):
+    idle.queues.discover()
+    job = idle.task.using(queue="new").enqueue()
+    notified(idle)
+    assert job.refresh().status == "running"
+
+
+def test_a_notification_for_a_delayed_job_sets_the_timer_at_once(idle):
+    idle.task.using(delay=0.3).enqueue()
+    notified(idle)
+    idle.poller.promote()
+    assert idle.promoter.due_at - idle.seconds() == pytest.approx(0.3)
+
+
+def test_a_notification_has_delayed_jobs_and_pauses_read_within_a_second_whatever_its_claim_finds(idle):
+    idle.poller.notify()
+    idle.poller.update()
+    assert max(idle.promoter.due_at, idle.queues.pauses_due_at) <= idle.seconds() + 1
+
+
+def test_the_first_claim_includes_a_queue_that_no_task_declares(rig):
+    job = rig.task.using(queue="new").enqueue()
+    assert [each.id for each in rig.claim()] == [job.id]
+
+
+def test_a_backlog_hides_no_new_queue(rig):
+    rig.task.enqueue_many([()] * 9)
+    rig.claim(2)
+    rig.task.using(queue="new").enqueue()
+    rig.clock.move(seconds=1.1)
+    rig.claim(2)
+    assert rig.queues.names == ("default", "new")
+
+
+def test_handovers_hide_no_new_queue(idle):
+    idle.task.using(queue="new").enqueue()
+    assert (idle.poller.served_queues(), idle.poller.should_claim) == (("default", "new"), True)
+
+
+def test_a_rescan_finds_a_job_that_was_released_behind_the_cursor(rig):
+    rig.task.enqueue_many([()] * 5)
+    rig.claim(2)
+    rig.poller.rescan()
+    assert rig.poller.claim_request(2, finishing=False).behind == {}
+
+
+def test_a_claim_is_prepared_for_a_notification_only_by_an_idle_worker_with_a_free_slot(rig):
+    assert rig.poller.request_on_notify(1) is None
+    rig.fall_asleep()
+    assert [rig.poller.request_on_notify(size) is None for size in (0, 1)] == [True, False]
+
+
+def test_no_claim_takes_the_jobs_of_a_paused_task(rig):
+    rig.app.pause_task("task")
+    rig.task.enqueue()
+    assert rig.poller.claim_request(10, finishing=False).skip_tasks == {"default": ("task",)}
+    rig.fall_asleep()
+    assert rig.poller.request_on_notify(1) is None
+
+
+@pytest.mark.parametrize("jobs_wait", [False, True])
+def test_a_pause_is_read_without_a_notification_while_prefetched_jobs_wait(idle, jobs_wait):
+    idle.app.pause("default")
+    idle.clock.move(seconds=1.1)
+    idle.poller.check_pauses(jobs_wait)
+    assert ("default" in idle.queues.paused) == jobs_wait
+
+
+@pytest.mark.parametrize(("jobs", "more", "again"), [(1, False, False), (1, True, True), (2, False, True)])
+def test_an_admission_that_fills_the_slots_or_stops_early_is_followed_by_another(idle, jobs, more, again):
+    idle.task.enqueue_many([()] * jobs)
+    idle.poller.claim_again()
+    request = replace(idle.poller.claim_request(10, finishing=False), slots=2)
+    claimed = idle.app.store.claim(request, idle.app.now())
+    idle.poller.after_admission(request, AdmissionResult(claimed, {}, held=0, reserved=False, more=more, next_in=None))
+    assert idle.poller.should_claim == again
