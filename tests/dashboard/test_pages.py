@@ -13,7 +13,7 @@ import pytest
 from werkzeug.test import Client
 
 from dashboard.shop import PAGES, Shop, client_of, elements, fill, follow, listed, text
-from rota import Limit, Rota
+from rota import Limit, Rota, Snooze
 from rota.admin import search
 from rota.stores import open_store
 from rota.stores.base import Store
@@ -59,6 +59,17 @@ def test_charts_and_forecasts_come_from_the_history(clock: Clock) -> None:
         assert "Growing" in text(client.get("/queues"))
         throughput = next(json.loads(each["data-chart"]) for _, each in elements(client.get("/")) if "data-chart" in each)
         assert [value for value in throughput["series"][0]["values"] if value] == [20]
+
+
+def test_the_failure_rate_names_the_attempts_that_it_is_a_share_of(memory: Rota) -> None:
+    @memory.task(max_attempts=1)
+    def work(outcome: str) -> None:
+        if outcome != "succeeds":
+            raise Snooze(600) if outcome == "snoozes" else ValueError
+
+    work.enqueue_many([("succeeds",), ("fails",), ("snoozes",)])
+    memory.drain()
+    assert "Failure rate 50% of 2 attempts" in text(client_of(memory).get("/"))
 
 
 def test_the_tasks_page_counts_held_jobs_as_waiting(client: Client) -> None:
