@@ -36,6 +36,8 @@ def texts(job, attempt=None):
 
 
 def command(app, *arguments):
+    if app.url == "memory://":
+        pytest.skip("a command cannot open another app's store in memory")
     result = CliRunner().invoke(logs, [*arguments, "--url", app.url], catch_exceptions=False)
     assert result.exit_code == 0, result.output
     return result.stdout
@@ -224,11 +226,12 @@ def test_a_job_succeeds_although_its_log_cannot_be_saved(app, monkeypatch, caplo
     def full(*_):
         raise StoreError("out of memory")
 
-    monkeypatch.setattr(type(app.store), "save_logs", full)
+    owner = next(each for each in type(app.store).__mro__ if "save_logs" in vars(each))
+    monkeypatch.setattr(owner, "save_logs", full)
     with working(app):
         assert app.task(name="greet")(lambda: log.warning("hello")).enqueue().wait().status == "succeeded"
     assert "the logs of jobs cannot be saved, and may be lost: out of memory" in caplog.text
-    monkeypatch.delattr(type(app.store), "save_logs")
+    monkeypatch.delattr(owner, "save_logs")
     for start in (app.drain, lambda: Worker(app)):
         with pytest.raises(NotSupported, match="omit `job_logs`"):
             start()
