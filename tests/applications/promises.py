@@ -122,8 +122,8 @@ class Promises:
         ancestors = [parent for job in jobs for parent in job.parents]
         others = [each for each in self.jobs.values() if each.task == first.task and each not in (*jobs, *ancestors)]
         if all(each.status == "scheduled" and each.group for each in others):  # otherwise it may have been full once
-            is_due = self.now >= min(job.ready for job in jobs) + spec["wait"]
-            self.check(is_due, "a batch that is not full waits", first)
+            ends = [job.ready + min(spec["wait"], (job.expiry - job.ready) / 2 if job.parents else NEVER) for job in jobs]
+            self.check(self.now >= min(ends), "a batch that is not full waits", first)
 
     def check_limits(self, job: Record, value: str) -> None:
         spec, partition = self.specs[job.task], self.partition(job.task, value)

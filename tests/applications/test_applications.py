@@ -12,6 +12,7 @@ from applications.plans import Plan, draw, shrink
 from applications.world import World
 from rota import Rota
 from rota.testing import emptied, fresh_store
+from support.stores import kinds
 
 
 def played(plan: Plan, url: str | None) -> World:
@@ -28,10 +29,14 @@ def played(plan: Plan, url: str | None) -> World:
 
 
 def broken_by(plan: Plan, url: str | None = None) -> tuple[str, str] | None:
-    """Return the first promise that a plan breaks, with details. On a server, its jobs must also end as they do on SQLite."""
+    """Return the first promise that a plan breaks, with details.
+
+    On a server, its jobs must also end as they do on SQLite, unless the stores have divided its batches differently.
+    """
     worlds = [played(plan, each) for each in dict.fromkeys([None, url])]
     ends = [sorted((job.value, job.status, job.results) for job in each.jobs.values() if job.ours) for each in worlds]
-    unlike = ("the stores end alike", str(ends)) if ends[0] != ends[-1] else None
+    is_comparable = worlds[0].item_choices == worlds[-1].item_choices
+    unlike = ("the stores end alike", str(ends)) if is_comparable and ends[0] != ends[-1] else None
     return next((broken for each in worlds for broken in each.promises.broken), unlike)
 
 
@@ -61,6 +66,7 @@ def test_promises_hold(seeds: range) -> None:
 
 
 @pytest.mark.all_stores
+@pytest.mark.parametrize("store_url", kinds("sqlite", "postgres", "redis"), indirect=True)
 @pytest.mark.parametrize("seeds", blocks(5, quick=0, slow=5, full=300))
 def test_every_store_ends_alike(store_url: str, seeds: range) -> None:
     check(seeds, store_url)

@@ -46,6 +46,8 @@ class World:
         self.handles: dict[int, Job[Any]] = {}
         """By the plan's numbers."""
         self.child_scripts: dict[str, list[str]] = {}
+        self.item_choices: list[object] = []
+        """The items of each batch call, and those that an operator picked. They depend on which item a store queues first."""
         self._apps = ExitStack()
 
     def play(self) -> None:
@@ -72,6 +74,8 @@ class World:
         rows = self.promises.rows
         if ids := [id for id, row in rows.items() if row.status == status] or list(rows):
             id = ids[-n % len(ids)]
+            if "size" in self.promises.specs[self.jobs[id].task]:
+                self.item_choices.append(self.jobs[id].value)
             with suppress(MoveRefused):
                 getattr(self, verb)(self.app.get(id), self.jobs[id], **options)
 
@@ -81,10 +85,12 @@ class World:
 
         def batch(value: list[str]) -> list[str | Exception]:
             jobs = self._begin(current_job().batch, value)
+            self.item_choices.append(sorted(value))
             self._meanwhile(jobs[0], value[0])
             if any(job.script[:1] == ["crash"] for job in jobs):
                 for job in jobs:
-                    self._end(job, "crash")
+                    is_split = len(jobs) > 1 and 0 < job.attempts == job.max_attempts - 1
+                    self._end(job, "split" if is_split else "crash")
                 raise ERRORS["crash"]()
             return [self._end(job) for job in jobs]
 
@@ -164,6 +170,9 @@ class World:
             job.ended = "succeeded"
             job.results.append(f"{job.value}#{len(job.results)}")
             return job.results[-1]
+        if how == "split":  # it gets its last attempt again, alone
+            job.ended, job.earliest, job.latest = "cancelled" if job.cancelling else None, now, now
+            return OSError()
         job.attempts += how != "snooze"
         pause = PAUSE if how in ("retry", "snooze") else self.promises.specs[job.task].get("retry", 5)
         if how == "abandon" or pause is None or (how != "snooze" and job.attempts >= job.max_attempts):
