@@ -257,7 +257,7 @@ class World:
         if "delay" in options:
             due = self.promises.now + options["delay"]
             job.earliest = due
-            job.latest = NEVER if self.promises.may_be_suspended(job) else due
+            job.latest = NEVER if self.promises.may_be_suspended(job) else due + self.promises.slack(job)
 
     def signal(self, handle: Job[Any], job: Record) -> None:
         for name in SIGNALS:
