@@ -253,3 +253,26 @@ def test_an_error_does_not_free_the_name_of_a_replayed_step(memory):
     job = order.enqueue()
     memory.drain()
     assert "uses the step name 'book' twice" in job.refresh().reason
+
+
+def test_an_error_that_a_step_makes_of_an_inner_suspension_does_not_reach_the_task(clocked, clock):
+    def wrapping() -> str:
+        try:
+            current_job().sleep("inner", "1h")
+        except BaseException as error:
+            raise ValueError from error
+        return "slept"
+
+    @clocked.task(keep_result=True)
+    def task() -> str:
+        try:
+            return current_job().step("outer", wrapping)
+        except ValueError:
+            handled.append(True)
+            return "failed"
+
+    handled, job = [], task.enqueue()
+    clocked.drain()
+    clock.forward(7200)
+    clocked.drain()
+    assert (job.refresh().result(), handled) == ("slept", [])
