@@ -42,6 +42,7 @@ from rota.rules.options import (
 )
 from rota.rules.retry import DEFAULT
 from rota.rules.settings import DAY, MAX_PAYLOAD, StrictSteps, ages, check_strict_steps, settings
+from rota.rules.versions import check_version
 from rota.rules.times import timestamp_of
 from rota.stores.base import Store
 from rota.stores.lazy import LazyStore
@@ -192,6 +193,7 @@ class Rota:
         fair: Callable[..., object] | None = None,
         strict_steps: StrictSteps = False,
         job_logs: LogMode | None = None,
+        version: int = 1,
     ) -> TaskDecorator: ...
     @hint_keywords("declaration")
     def task(
@@ -215,6 +217,7 @@ class Rota:
         fair: Callable[..., object] | None = None,
         strict_steps: StrictSteps = False,
         job_logs: LogMode | None = None,
+        version: int = 1,
     ) -> Any:
         """Declare a function as a task, with `@app.task` or `@app.task(queue="mail")`.
 
@@ -237,6 +240,8 @@ class Rota:
           `"arguments"` also fails one that calls a saved step with other arguments. `False` takes the app's setting, and
           `"off"` only warns whatever that is.
         - `job_logs`: which attempts keep their log: `"all"`, `"failed"` or `"off"`. The default is the app's setting.
+        - `version`: raise it when a deploy changes the steps of waiting jobs. `current_job().version` is the one that a job
+          began with, and a worker with a lower one leaves the job to others.
 
         Raises `ConfigError` for an invalid option or a duplicate name.
         """
@@ -262,6 +267,7 @@ class Rota:
         check_flag("isolated", isolated)
         check_strict_steps(strict_steps)
         check_mode(job_logs)
+        check_version(version)
 
         def declare(function: Callable[..., Any]) -> Task[..., Any, Any]:
             check_function(function)
@@ -285,6 +291,7 @@ class Rota:
                 fair=None if fair is None else FairKey(task_name, function, fair),
                 strict_steps=strict_steps,
                 job_logs=job_logs,
+                version=version,
             )
             self._register(task)
             return task
@@ -308,8 +315,8 @@ class Rota:
         The function returns `None`, or a list with a result or an exception for each item, in their order. If it raises, the
         items are retried in smaller batches, and at their last attempt alone.
 
-        The other options are those of `task`, except `at_most_once` and `strict_steps`. Limits count calls. The functions of
-        `fair` and of a `Limit` take one item. Raises `ConfigError` for an invalid option.
+        The other options are those of `task`, except `at_most_once`, `strict_steps` and `version`. Limits count calls. The
+        functions of `fair` and of a `Limit` take one item. Raises `ConfigError` for an invalid option.
 
         >>> app = Rota("memory://")
         >>> @app.batch(size=2, wait=5, keep_result=True)

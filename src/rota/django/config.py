@@ -24,6 +24,7 @@ TASK_OPTIONS = (
     "fair",
     "strict_steps",
     "job_logs",
+    "version",
 )
 APP_OPTIONS = ("keep_succeeded", "keep_failed", "keep_cancelled", "max_payload", "history", "job_logs", "strict_steps")
 DASHBOARD_OPTIONS = ("trusted_origins", "redact", "title", "links", "refresh", "max_wait", "max_pause", "ignore")

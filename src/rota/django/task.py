@@ -38,6 +38,7 @@ class RotaTask(Task):  # type: ignore[misc]
     fair: Any = UNSET
     strict_steps: Any = UNSET
     job_logs: Any = UNSET
+    version: Any = UNSET
 
     def using(
         self,

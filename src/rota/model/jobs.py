@@ -170,6 +170,8 @@ class JobRow(Struct, frozen=True):
     """Whether its last run ended in a wait that a signal or one of its children can end before `due`."""
     fair: str | None = None
     """The fairness key."""
+    version: int | None = None
+    """The version of its task that the job began with. `None` means 1, or that it has not begun."""
 
     @property
     def halted(self) -> bool:

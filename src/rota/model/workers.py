@@ -208,6 +208,8 @@ class Claimed(Struct, frozen=True, gc=False):
     """The fairness key."""
     losses: int = 0
     """How many of its attempts were lost with their worker, if the store counts them. See `rota.rules.crashes`."""
+    version: int | None = None
+    """As in `JobRow`."""
 
     @property
     def attempt(self) -> int:

@@ -37,6 +37,7 @@ C_co = TypeVar("C_co", covariant=True)
 _REFUSED = {
     "at_most_once": "a batch finds a bad item by running the others again; pass max_attempts=1 for no retries",
     "strict_steps": "a batch has no steps",
+    "version": "a batch has no steps",
 }
 
 

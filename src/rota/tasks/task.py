@@ -391,6 +391,7 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
         fair: FairKey | None = None,
         strict_steps: StrictSteps = False,
         job_logs: LogMode | None = None,
+        version: int = 1,
     ) -> None:
         super().__init__(self, options)
         self._client = desk
@@ -411,6 +412,7 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
         self.at_most_once = at_most_once
         self._strict_steps = strict_steps
         self.job_logs: LogMode | None = job_logs
+        self.version = version
         self.is_coroutine = is_coroutine
         self.limits = limits
         self.fair = fair
