@@ -1,7 +1,6 @@
-"""The digest of a step's arguments: what changes it, what does not, and what it gives away."""
+"""The digest of a step's arguments: what changes it, what does not, and how those of 0.2.0 are compared."""
 
 import math
-from collections import Counter
 from dataclasses import dataclass, field, make_dataclass
 from datetime import UTC, date, datetime, timedelta, timezone
 from decimal import Decimal
@@ -14,7 +13,7 @@ import msgspec
 import pydantic
 import pytest
 
-from rota.codec.step_arguments import digest_of
+from rota.codec.step_arguments import StepArguments, split_digest, with_digest
 
 NOON = datetime(2030, 1, 1, 12, tzinfo=UTC)
 Color = Enum("Color", ["RED", "BLUE"])
@@ -40,12 +39,14 @@ class Slotted:
 
 
 def digest(*args, **kwargs):
-    return digest_of(print, args, kwargs)
+    return StepArguments(print, args, kwargs).digest
 
 
 def test_the_digest_that_stores_hold_never_changes():
     values = [None, True, -7, 0.1, Decimal("1.50"), "é\ud800", b"x", UUID(int=5), NOON, NOON.date(), timedelta(1), Color.RED]
-    assert digest(values, {"a", "b", "c", "d"}, {"z": Order(1), 2: object()}, to="ann") == 13518698
+    arguments = StepArguments(print, [values, {"a", "b", "c", "d"}, {"z": Order(1), 2: object()}], {"to": "ann"})
+    assert arguments.digest == "2360fb1202688760378828b7f22ee25e"
+    assert [arguments.match(old) for old in (13518698, 13518699)] == [True, False]
 
 
 @pytest.mark.parametrize(
@@ -53,6 +54,17 @@ def test_the_digest_that_stores_hold_never_changes():
     [
         (100, 900),
         (1, "1"),
+        (1, 240),
+        (Decimal("19.99"), Decimal("22.38")),
+        (0.1, Decimal("0.1")),
+        (2, 5),
+        (10, 0.5),
+        (Decimal("1e999999999999999999"), Decimal("1e999999999999999761")),
+        pytest.param(10**5000, 10**5000 + 239, id="long"),
+        ("a", "\0a"),
+        ("a", b"a"),
+        (["a,b"], ["a", "b"]),
+        (timedelta.max, timedelta.max - timedelta.resolution),
         (Decimal("0.10"), Decimal("-0.10")),
         (math.inf, math.nan),
         (["ann", "bob"], ["bob", "ann"]),
@@ -66,19 +78,26 @@ def test_the_digest_that_stores_hold_never_changes():
 def test_other_values_have_another_digest(one, other):
     assert digest(one) != digest(other)
     assert digest(x=one) != digest(x=other)
-    assert digest_of(partial(print, one), (), {}) != digest_of(partial(print, other), (), {})
+    assert StepArguments(partial(print, one), (), {}).digest != StepArguments(partial(print, other), (), {}).digest
 
 
 @pytest.mark.parametrize(
     ("one", "other"),
     [
         (2.5, Decimal("2.50")),
+        (-0.0, Decimal("0e999999999999999999")),
+        (-1250, Decimal("-1.25e3")),
+        (5e-324, Decimal.from_float(5e-324)),
+        (-math.inf, Decimal("-inf")),
+        pytest.param(10**5000, Decimal("1e5000"), id="long"),
+        (UUID(int=5), str(UUID(int=5))),
         ((1, 2), [1, 2]),
         ({"a": 1, "b": 2}, {"b": 2, "a": 1}),
         (NOON, NOON.astimezone(timezone(timedelta(hours=2)))),
         (Order(1, "a"), Order(1, "b")),
         (Order(1), make_dataclass("Order", [("amount", int), ("currency", str, "EUR")])(1)),
         (pydantic.SecretStr("1234"), pydantic.SecretStr("9999")),
+        ({"pin": pydantic.SecretBytes(b"1234")}, {"pin": pydantic.SecretBytes(b"9999")}),
     ],
 )
 def test_equal_and_opaque_values_have_the_same(one, other):
@@ -99,7 +118,30 @@ def test_what_cannot_be_compared_is_left_untouched():
     assert list(numbers) == [1, 2]
 
 
-def test_dozens_of_pins_fit_all_the_digests_that_were_made_of_one():
-    pins = [f"{number:04}" for number in range(10_000)]
-    alike = Counter((digest(pin), digest("ann", pin=pin), digest(f"Your PIN is {pin}.")) for pin in pins)
-    assert min(alike.values()) >= 30
+def test_no_two_amounts_share_a_digest():
+    amounts = [Decimal(cents).scaleb(-2) for cents in range(-2_000, 2_000)]
+    assert len(set(map(digest, amounts))) == len(amounts)
+
+
+def test_a_keyword_cannot_pass_for_two():
+    assert digest(a=None, b=None) != digest(**{"a=None,b": None})
+    assert digest(a=None, b=None) != digest(**{"61=None,62": None})
+
+
+def test_an_old_digest_is_not_held_against_an_argument_that_changed_after_the_call():
+    values = [1]
+    arguments = StepArguments(print, [values], {})
+    assert not arguments.match(0)
+    values.append(2)
+    assert arguments.match(0)
+    assert not arguments.match(digest(values))
+
+
+@pytest.mark.parametrize("saved", ["00" * 16, "ff" * 16])
+def test_a_value_with_a_digest_is_the_same_json(saved):
+    text = with_digest("[1]", saved)
+    assert (msgspec.json.decode(text), split_digest(text)) == ([1], ("[1]", saved))
+
+
+def test_a_value_of_0_2_0_keeps_its_digest():
+    assert split_digest("[1]\n" + " " * 21 + "\t \t") == ("[1]", 5)

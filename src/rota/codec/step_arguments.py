@@ -1,10 +1,9 @@
 """A digest of the plain values that a step is called with, and its place beside the step's value.
 
-Whoever reads the store can test guesses against a digest, and Rota has no key outside the store. So each string or number first
-shrinks to its remainder modulo a small prime, like the check digits of an IBAN: about 40 PINs of four digits share each one.
-There is no salt, because each new salt would rule out more of them. The price is that 1 in 239 changes of one value is missed.
+The digest is a hash without a key, so whoever reads the store can test guesses against it. Secrets belong in the types that it
+leaves out, such as `SecretStr`.
 
-Digests are stored. Other rules for them need another `_MARKER`, and another field in `FailedTry`.
+Digests are stored. Other rules for them need another marker, and another field in `FailedTry`.
 """
 
 from __future__ import annotations
@@ -27,63 +26,84 @@ import msgspec
 
 from rota.codec.dates import Real
 
-_PRIME = 239
 _MAX_VALUES = 10_000
 """In one argument. A loop may pass the same large object to each of its steps."""
 _MAX_DEPTH = 50
 _OPAQUE = "?"
-_BITS = 24
-_MARKER = "\n"
+_MARKER, _BITS = "\r", 128
+_OLD_MARKER, _OLD_BITS, _OLD_PRIME = "\n", 24, 239
 _TO_BLANKS, _FROM_BLANKS = str.maketrans("01", " \t"), str.maketrans(" \t", "01")
 
+Digest = str | int
+"""A hash in hexadecimal, or the number that Rota 0.2.0 saved."""
 
-def digest_of(function: Callable[..., Any], args: Sequence[Any], kwargs: Mapping[str, Any]) -> int:
-    """Return a digest that is the same in every process for equal arguments, including those of a `partial`. Never raises.
 
-    >>> digest_of(print, [100, {"a": 1, "b": 2}], {}) == digest_of(print, [100.0, {"b": 2, "a": 1}], {})
-    True
-    >>> digest_of(print, [100], {}) == digest_of(print, [900], {})
-    False
+class StepArguments:
+    """The arguments of a step's function, including those of a `partial`. Never raises.
+
+    >>> digest = StepArguments(print, [100, {"a": 1, "b": 2}], {}).digest
+    >>> StepArguments(print, [100.0, {"b": 2, "a": 1}], {}).match(digest), StepArguments(print, [900], {}).match(digest)
+    (True, False)
     """
-    while isinstance(function, partial):
-        args, kwargs = (*function.args, *args), {**function.keywords, **kwargs}
-        function = function.func
-    outlines = [*map(_outline, args), *(f"{name}={_outline(kwargs[name])}" for name in sorted(kwargs))]
-    return int.from_bytes(blake2b(",".join(outlines).encode(errors="surrogatepass"), digest_size=_BITS // 8).digest())
+
+    def __init__(self, function: Callable[..., Any], args: Sequence[Any], kwargs: Mapping[str, Any]) -> None:
+        while isinstance(function, partial):
+            args, kwargs = (*function.args, *args), {**function.keywords, **kwargs}
+            function = function.func
+        self._args, self._kwargs = args, kwargs
+        self.digest = self._hash(_Outliner, _BITS)
+        """Of the arguments as they are now. It is the same in every process for equal ones."""
+
+    def match(self, saved: Digest) -> bool:
+        """Return whether a step with this digest may have been called with these arguments."""
+        if isinstance(saved, str):
+            return saved == self.digest
+        # If another branch has changed an argument since the call, its old digest can no longer be known.
+        return saved == int(self._hash(_OldOutliner, _OLD_BITS), 16) or self._hash(_Outliner, _BITS) != self.digest
+
+    def _hash(self, outliner: type[_Outliner], bits: int) -> str:
+        outlines = [outliner().argument(each) for each in self._args]
+        outlines += (f"{outliner.name(name)}={outliner().argument(self._kwargs[name])}" for name in sorted(self._kwargs))
+        return blake2b(_utf8(",".join(outlines)), digest_size=bits // 8).hexdigest()
 
 
-def with_digest(text: str, digest: int | None) -> str:
+def with_digest(text: str, digest: str | None) -> str:
     """Append a digest to a value's JSON as white space. Every store saves it with the value, and every release reads past it.
 
-    >>> split_digest(with_digest("[1]", 7)), split_digest("[1]")
-    (('[1]', 7), ('[1]', None))
+    >>> split_digest(with_digest("[1]", "07" * 16)), split_digest("[1]")
+    (('[1]', '07070707070707070707070707070707'), ('[1]', None))
     """
-    return text if digest is None else text + _MARKER + f"{digest:0{_BITS}b}".translate(_TO_BLANKS)
+    return text if digest is None else text + _MARKER + f"{int(digest, 16):0{_BITS}b}".translate(_TO_BLANKS)
 
 
-def split_digest(text: str) -> tuple[str, int | None]:
+def split_digest(text: str) -> tuple[str, Digest | None]:
     """Return the JSON of a saved value, and its digest if it has one."""
-    tail = text[-_BITS - 1 :]
-    if len(tail) <= _BITS or tail.rstrip(" \t") != _MARKER:
-        return text, None
-    return text[: -_BITS - 1], int(tail[1:].translate(_FROM_BLANKS), 2)
+    if (number := _tail(text, _MARKER, _BITS)) is not None:
+        return text[: -_BITS - 1], f"{number:0{_BITS // 4}x}"
+    if (number := _tail(text, _OLD_MARKER, _OLD_BITS)) is not None:
+        return text[: -_OLD_BITS - 1], number
+    return text, None
 
 
-def _outline(argument: object) -> str:
-    try:
-        return _Outliner().outline(argument, 0)
-    except Exception:  # noqa: BLE001  # it is too large, contains itself, or has a field that cannot be read
-        return _OPAQUE
+def _tail(text: str, marker: str, bits: int) -> int | None:
+    tail = text[-bits - 1 :]
+    return int(tail[1:].translate(_FROM_BLANKS), 2) if len(tail) > bits and tail.rstrip(" \t") == marker else None
 
 
 class _Outliner:
-    """Writes the structure of one argument, with remainders in place of its values.
+    """Writes the structure of one argument. No value can pass for punctuation, or for a value of another kind.
 
     It asks for `type(value)` and uses the methods of built-in classes, so that no lazy object is loaded.
     """
 
     def __init__(self) -> None:
         self._left = _MAX_VALUES
+
+    def argument(self, value: object) -> str:
+        try:
+            return self.outline(value, 0)
+        except Exception:  # noqa: BLE001  # it is too large, contains itself, or has a field that cannot be read
+            return _OPAQUE
 
     def outline(self, value: Any, depth: int) -> str:
         self._left -= 1
@@ -93,9 +113,9 @@ class _Outliner:
         if value is None or kind is bool:
             return str(value)
         if issubclass(kind, str):
-            return _text(str.encode(value, errors="surrogatepass"))
+            return self.text(value)
         if issubclass(kind, (int, float, Decimal)):
-            return _number(value)
+            return _not_finite(value) or self.number(value)
         if issubclass(kind, dict):
             items = (f"{self.outline(key, depth)}:{self.outline(each, depth)}" for key, each in list(dict.items(value)))
             return "{" + ",".join(sorted(items)) + "}"
@@ -105,7 +125,48 @@ class _Outliner:
                 return "[" + ",".join(members if base in (list, tuple) else sorted(members)) + "]"
         if issubclass(kind, Enum):
             return self.outline(value.value, depth)
-        return _scalar(value) or self._record(value, depth)
+        return self._scalar(value) or self._record(value, depth)
+
+    @staticmethod
+    def name(name: str) -> str:
+        return _utf8(name).hex()
+
+    def text(self, value: str) -> str:
+        return "'" + self.binary(_utf8(value))
+
+    def binary(self, value: bytes) -> str:
+        return "b" + blake2b(value, digest_size=_BITS // 8).hexdigest()
+
+    def number(self, value: int | float | Decimal) -> str:
+        """Equal numbers of any type have the same powers of 2 and 5, and the same rest. No exponent is multiplied out."""
+        if isinstance(value, Decimal):
+            rest, twos = _coefficient_and_exponent(value)
+            fives = twos
+        else:
+            rest, denominator = value.as_integer_ratio()
+            twos, fives = 1 - denominator.bit_length(), 0
+        if rest == 0:
+            return "#0"
+        zeros = (rest & -rest).bit_length() - 1
+        rest, more_fives = _divide_out(rest >> zeros, 5)
+        return f"#{rest:x}*{twos + zeros}*{fives + more_fives}"
+
+    def duration(self, value: timedelta) -> str:
+        return self.number(Decimal(f"{value // timedelta.resolution}e-6"))
+
+    def _scalar(self, value: Any) -> str | None:
+        kind = type(value)
+        if issubclass(kind, (bytes, bytearray)):
+            return self.binary(bytes(value))
+        if issubclass(kind, timedelta):
+            return self.duration(value)
+        if issubclass(kind, Real.datetime) and value.utcoffset() is not None:
+            return self.text(value.astimezone(UTC).isoformat())
+        if issubclass(kind, (Real.date, time)):
+            return self.text(value.isoformat())
+        if issubclass(kind, (UUID, PurePath)):
+            return self.text(str(value))
+        return None
 
     def _record(self, value: object, depth: int) -> str:
         """A field that has its default is left out, so that a deploy may add one."""
@@ -115,8 +176,32 @@ class _Outliner:
             if isdatadescriptor(declared) and type(declared) is not MemberDescriptorType:
                 continue  # reading an ORM's attribute may run a query
             if (outline := self.outline(getattr(value, name, default), depth)) != self.outline(default, depth):
-                fields.append(f"{name}={outline}")
+                fields.append(f"{self.name(name)}={outline}")
         return "(" + ",".join(sorted(fields)) + ")" if fields else _OPAQUE
+
+
+class _OldOutliner(_Outliner):
+    """The rule of Rota 0.2.0, which kept only the remainder of each value modulo a small prime."""
+
+    @staticmethod
+    def name(name: str) -> str:
+        return name
+
+    def text(self, value: str) -> str:
+        return self.binary(_utf8(value))
+
+    def binary(self, value: bytes) -> str:
+        return f"'{int.from_bytes(value) % _OLD_PRIME}"
+
+    def number(self, value: int | float | Decimal) -> str:
+        if isinstance(value, Decimal):
+            coefficient, exponent = _coefficient_and_exponent(value)
+            return str(coefficient * pow(10, exponent, _OLD_PRIME) % _OLD_PRIME)
+        numerator, denominator = value.as_integer_ratio()
+        return str(numerator * pow(denominator, -1, _OLD_PRIME) % _OLD_PRIME)
+
+    def duration(self, value: timedelta) -> str:
+        return self.number(value.total_seconds())
 
 
 def _fields(kind: Any) -> Iterator[tuple[str, object]]:
@@ -137,33 +222,24 @@ def _plain_default(default: object) -> object:
     return msgspec.NODEFAULT if type(default).__module__.partition(".")[0] == "attr" else default
 
 
-def _scalar(value: Any) -> str | None:
-    kind = type(value)
-    if issubclass(kind, (bytes, bytearray)):
-        return _text(bytes(value))
-    if issubclass(kind, timedelta):
-        return _number(value.total_seconds())
-    if issubclass(kind, Real.datetime) and value.utcoffset() is not None:
-        return _text(value.astimezone(UTC).isoformat().encode())
-    if issubclass(kind, (Real.date, time)):
-        return _text(value.isoformat().encode())
-    if issubclass(kind, (UUID, PurePath)):
-        return _text(str(value).encode(errors="surrogatepass"))
-    return None
+def _utf8(text: str) -> bytes:
+    return str.encode(text, errors="surrogatepass")
 
 
-def _text(data: bytes) -> str:
-    return f"'{int.from_bytes(data) % _PRIME}"
-
-
-def _number(value: int | float | Decimal) -> str:
-    """Equal numbers of any type have the same remainder."""
-    if isinstance(value, Decimal):
-        sign, digits, exponent = value.as_tuple()
-        if isinstance(exponent, int):
-            return str(int(Decimal((sign, digits, 0))) * pow(10, exponent, _PRIME) % _PRIME)
+def _not_finite(value: int | float | Decimal) -> str | None:
+    if isinstance(value, Decimal) and not value.is_finite():
         value = math.nan if value.is_nan() else float(value)
-    if isinstance(value, float) and not math.isfinite(value):
-        return str(float(value))
-    numerator, denominator = value.as_integer_ratio()
-    return str(numerator * pow(denominator, -1, _PRIME) % _PRIME)
+    return str(float(value)) if isinstance(value, float) and not math.isfinite(value) else None
+
+
+def _coefficient_and_exponent(value: Decimal) -> tuple[int, int]:
+    sign, digits, exponent = value.as_tuple()
+    return int(Decimal((sign, digits, 0))), int(exponent)
+
+
+def _divide_out(number: int, factor: int) -> tuple[int, int]:
+    """Return what is left of a number without this factor, and how often it had that. Squaring keeps the divisions few."""
+    if number % factor:
+        return number, 0
+    number, pairs = _divide_out(number, factor * factor)
+    return (number, 2 * pairs) if number % factor else (number // factor, 2 * pairs + 1)

@@ -27,8 +27,10 @@ class FailedTry(SavedError, frozen=True, omit_defaults=True):
 
     outcomes: dict[int, tuple[State, str | None]] = msgspec.field(default_factory=dict)
     """For a gather, how its jobs that had not succeeded had ended when it raised, and why, by their numbers."""
+    arguments: str | None = None
+    """The digest of the arguments that the step's function was called with."""
     digest: int | None = None
-    """Of the arguments that the step's function was called with."""
+    """What Rota 0.2.0 saves in place of `arguments`."""
 
 
 class Mark(Struct, frozen=True, omit_defaults=True):

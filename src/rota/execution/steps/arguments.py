@@ -22,8 +22,8 @@ class Arguments:
 
     def check(self, call: Call, saved: StoredError | tuple[str, str]) -> None:
         """Record a warning, or fail the job, if this error or value is of a call with other arguments."""
-        digest = saved.error.digest if isinstance(saved, StoredError) else split_digest(saved[1])[1]
-        if digest is None or digest == call.digest or self._run.halt is not None:
+        digest = (saved.error.arguments or saved.error.digest) if isinstance(saved, StoredError) else split_digest(saved[1])[1]
+        if digest is None or call.arguments is None or call.arguments.match(digest) or self._run.halt is not None:
             return
         problem = f"the step {call.step!r} was saved with other arguments than this run passes"
         advice = "compute its arguments in a step, and in a loop name it by the item's id"

@@ -12,6 +12,7 @@ from typing import Any, NoReturn, Protocol, TypeVar, cast
 from rota._utils.clock import SECOND, Micros, machine_now, monotonic
 from rota._utils.threads import SerialThread, current_flow, interruptible_sleep, sleep
 from rota.codec import Signature
+from rota.codec.step_arguments import StepArguments
 from rota.errors import StoreError, StoreUnavailable
 from rota.execution.steps.basis import Basis
 from rota.model import AFTER, Claimed, Link
@@ -86,8 +87,8 @@ class Call:
     """Whether a step inside it has ended the run."""
     over_at: Micros | None = None
     """For a sleep or a timeout that is over, its deadline."""
-    digest: int | None = None
-    """Of the arguments for a step's function, before that could change them."""
+    arguments: StepArguments | None = None
+    """Those for a step's function, with their digest from before that could change them."""
     inner_tries: dict[str, int] = field(default_factory=dict)
     unsuccessful: Sequence[Link] = ()
     """For a gather that raises, the links to the jobs that have not succeeded."""

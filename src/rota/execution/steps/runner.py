@@ -18,7 +18,7 @@ from rota._utils.clock import Duration, monotonic
 from rota._utils.loops import running_loop
 from rota._utils.threads import in_new_thread, run_to_end, sleep
 from rota.codec import Signature
-from rota.codec.step_arguments import digest_of
+from rota.codec.step_arguments import StepArguments
 from rota.errors import ConfigError, RotaError, StoreError
 from rota.execution.inputs import each_link, suspended_if_unavailable
 from rota.execution.steps.arguments import Arguments
@@ -75,7 +75,7 @@ class Steps:
     ) -> Any:
         codec, scope = result_codec(self._run, name, function), self._run.client.step_scope(connection, is_async=False)
         with self._using(name, blocking=True) as call:
-            call.digest = digest_of(function, args, kwargs)
+            call.arguments = StepArguments(function, args, kwargs)
             if (saved := run_to_end(self._begin_step(call, scope))) is not None:
                 return self._replayed(call, codec, saved)
             try:
@@ -95,7 +95,7 @@ class Steps:
     ) -> Any:
         codec, scope = result_codec(self._run, name, function), self._run.client.step_scope(connection, is_async=True)
         with self._using(name, blocking=False) as call, self._cancellable(call):
-            call.digest = digest_of(function, args, kwargs)
+            call.arguments = StepArguments(function, args, kwargs)
             if (saved := await self._begin_step(call, scope)) is not None:
                 return self._replayed(call, codec, saved)
             try:

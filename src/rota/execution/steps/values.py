@@ -73,7 +73,7 @@ class NewStep:
         self._replay = replay
         self._call = call
         self._name, text = _encode(run, call.step, codec, value)
-        self._text = with_digest(text, call.digest)
+        self._text = with_digest(text, call.arguments.digest if call.arguments else None)
         self._is_postponed = False
         self.value = decode_value(run, codec, self._name, text)
         """The value as a replay will get it."""
