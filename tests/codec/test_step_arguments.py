@@ -13,6 +13,7 @@ import msgspec
 import pydantic
 import pytest
 
+from rota.codec.previews import Cut, cut
 from rota.codec.step_arguments import StepArguments, split_digest, with_digest
 
 NOON = datetime(2030, 1, 1, 12, tzinfo=UTC)
@@ -141,6 +142,12 @@ def test_an_old_digest_is_not_held_against_an_argument_that_changed_after_the_ca
 def test_a_value_with_a_digest_is_the_same_json(saved):
     text = with_digest("[1]", saved)
     assert (msgspec.json.decode(text), split_digest(text)) == ([1], ("[1]", saved))
+
+
+def test_a_preview_that_ends_in_the_digest_has_the_whole_value():
+    text = with_digest("[1,2]", "0f" * 16)
+    previews = [split_digest(cut(text, length))[0] for length in (3, 6, 100)]
+    assert [(each, isinstance(each, Cut)) for each in previews] == [("[1,", True), ("[1,2]", False), ("[1,2]", False)]
 
 
 def test_a_value_of_0_2_0_keeps_its_digest():

@@ -193,7 +193,7 @@ def retry_edited(bulk: BulkChange, job: JobRow, args: str, names: list[str], *, 
     elif fresh is None and extended(previews(store)).steps(job.id):
         raise MoveRefused(
             "the job has steps that were saved with its old arguments: retry from the first one that they affect, "
-            "or choose to start over or to keep them"
+            "which runs it and all later steps again, or choose to start over or to keep them"
         )
     edited = f"edited the arguments {names!r} of job {job.id}"
     bulk.change, bulk.description = replace(bulk.change, fresh=bool(fresh)), f"{edited} and retried it"

@@ -25,6 +25,7 @@ from uuid import UUID
 import msgspec
 
 from rota.codec.dates import Real
+from rota.codec.previews import Cut
 
 _MAX_VALUES = 10_000
 """In one argument. A loop may pass the same large object to each of its steps."""
@@ -82,6 +83,8 @@ def split_digest(text: str) -> tuple[str, Digest | None]:
         return text[: -_BITS - 1], f"{number:0{_BITS // 4}x}"
     if (number := _tail(text, _OLD_MARKER, _OLD_BITS)) is not None:
         return text[: -_OLD_BITS - 1], number
+    if isinstance(text, Cut) and (start := text.rstrip(" \t")).endswith(_MARKER):  # the preview lacks only part of the digest
+        return start.removesuffix(_MARKER), None
     return text, None
 
 

@@ -324,7 +324,7 @@ class _Restorer:
         if found:
             for module, name in saved.classes[1:]:
                 if (base := at_path(module, name)) is not None and not issubclass(found[0], base):
-                    part.halt(f"cannot be replayed, because {saved.classes[0][1]} is no longer a {name}")
+                    part.halt(f"cannot be replayed, because {saved.classes[0][1]} is no longer a {name}", by_deploy=True)
             return found, found
         # No `except` clause can name a class that is not loaded, but it can name any of its bases.
         bases: list[type] = []
@@ -338,14 +338,14 @@ class _Restorer:
         problem = f"cannot be replayed, because its class {module}.{name}"
         if position not in saved.pathless and (kind := at_path(module, name)) is not None:
             if not issubclass(kind, BaseException):
-                part.halt(f"{problem} is no longer an exception")
+                part.halt(f"{problem} is no longer an exception", by_deploy=True)
             return [kind]
         found = namesakes(module, name, BaseException, self._function)
         if len(found) > 1 and not is_defined_in(self._function, module, name):
             part.halt(f"{problem} is one of {len(found)} with that name", _CATCH)
         had_path = saved.text is not None and position not in saved.pathless
         if not found and (had_path if sys.modules.get(module) else _has_moved(saved, position)):
-            part.halt(f"{problem} was renamed, moved or removed", "keep the old name as an alias, or ")
+            part.halt(f"{problem} was renamed, moved or removed, and no alias has the old name", by_deploy=True)
         return found  # if several, each run of the task has defined one, and can name only its own
 
     def _guards(self, saved: SavedError, part: Part, bases: list[type], *, is_loaded: bool) -> dict[str, Any]:

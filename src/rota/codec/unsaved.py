@@ -9,6 +9,7 @@ from msgspec import Struct
 
 from rota.codec.failures import is_reporting
 from rota.model.control import Abandon, Halt
+from rota.model.step_advice import mismatch, retry_from
 
 _OPERATORS = "add sub mul truediv floordiv mod pow and or xor lshift rshift matmul divmod".split()  # noqa: SIM905
 _USES = (  # noqa: SIM905
@@ -30,7 +31,8 @@ class Part(Struct, frozen=True):
         """Fail the job, because the task uses this part. To Rota's own reports it is merely missing."""
         if is_reporting():
             raise AttributeError(f"{self.path} was not saved")
-        self.halt(f"was saved without {self.path}, which the task uses", "read that inside the step's function, and ")
+        remedy = "read that inside the step's function, and "
+        self.halt(f"was saved without {self.path}, which the task uses", remedy, by_deploy=True)
 
     def text(self, shown: str | None = None) -> str:
         """Like `fail`, but return a text to Rota's own reports."""
@@ -38,10 +40,11 @@ class Part(Struct, frozen=True):
             self.fail()
         return f"<{self.path}, which was not saved>" if shown is None else shown
 
-    def halt(self, problem: str, remedy: str = "") -> NoReturn:
+    def halt(self, problem: str, remedy: str = "", *, by_deploy: bool = False) -> NoReturn:
+        """Fail the job. With `by_deploy`, other code may replay the error, so the reason suggests that first."""
         step = f"the step {self.step!r}" if self.step else "a step"
-        option = f"from_step={self.step!r}" if self.step else "from_step"
-        reason = f"the error of {step} {problem}: {remedy}retry the job from that step ({option}, --from-step)"
+        problem, advice = f"the error of {step} {problem}", remedy + retry_from(self.step)
+        reason = mismatch(problem, advice) if by_deploy else f"{problem}: {advice}"
         raise Halt(reason, Abandon(reason))
 
 

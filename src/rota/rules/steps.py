@@ -90,11 +90,6 @@ def number_in(stored: str) -> int:
     return int(stored.rpartition(_SEPARATOR)[2])
 
 
-def retry_from(step: str) -> str:
-    """Return the advice for a job that cannot get past a saved step."""
-    return f"retry the job from that step (from_step={step!r}, --from-step)"
-
-
 class Match(NamedTuple):
     """How the calls of a gather relate to its jobs."""
 

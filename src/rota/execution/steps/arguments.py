@@ -5,8 +5,8 @@ from __future__ import annotations
 from rota.codec.step_arguments import split_digest
 from rota.execution.steps.journal import Journal
 from rota.execution.steps.run import Call, Run
+from rota.model.step_advice import mismatch, mismatch_warning, retry_from
 from rota.rules.replay import StoredError
-from rota.rules.steps import retry_from
 
 _MAX_WARNINGS = 10
 """In one run. A loop may pass the current time to each of its steps."""
@@ -28,9 +28,9 @@ class Arguments:
         problem = f"the step {call.step!r} was saved with other arguments than this run passes"
         advice = "compute its arguments in a step, and in a loop name it by the item's id"
         if self._run.attempt.task.strict_steps == "arguments":
-            self._run.abandon(f"{problem}: {advice}; to call it with the new ones, {retry_from(call.step)}")
+            self._run.abandon(mismatch(problem, f"{advice}; to call it with the new ones, {retry_from(call.step)}"))
         with self._run.lock:
             self._warnings += 1
             if self._warnings > _MAX_WARNINGS:
                 return
-        self._journal.warn(f"{problem}, and the task got the outcome for the old ones: {advice}")
+        self._journal.warn(mismatch_warning(f"{problem}, and the task got the outcome for the old ones", advice))

@@ -23,8 +23,9 @@ from rota.execution.steps.journal import Journal
 from rota.execution.steps.replay import Replay
 from rota.execution.steps.run import Call, Run
 from rota.model.control import Halt
+from rota.model.step_advice import mismatch, retry_from
 from rota.rules.replay import FailedTry, Mark, StoredError
-from rota.rules.steps import ERROR, retry_from, wait_mark, wait_name
+from rota.rules.steps import ERROR, wait_mark, wait_name
 
 CANCELLED = [("", "CancelledError")]
 """The classes of a saved cancellation."""
@@ -123,10 +124,8 @@ class Errors:
 
     def raise_again(self, call: Call, stored: StoredError) -> NoReturn:
         if stored.error.classes == CANCELLED:
-            self._run.abandon(
-                f"the step {call.step!r} was cancelled in an earlier run and the task went on, but this run does not cancel "
-                f"it: {retry_from(call.step)}"
-            )
+            problem = "was cancelled in an earlier run and the task went on, but this run does not cancel it"
+            self._run.abandon(mismatch(f"the step {call.step!r} {problem}", retry_from(call.step)))
         try:
             error = restore_error(stored.error, call.step, self._run.attempt.task.function)
         except Halt as halt:

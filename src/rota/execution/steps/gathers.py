@@ -20,10 +20,11 @@ from rota.execution.steps.run import Call, Run
 from rota.execution.steps.waits import Waits
 from rota.model import Link, State, Transition, Waiting
 from rota.model.control import Abandon, Suspend
+from rota.model.step_advice import mismatch, retry_from
 from rota.rules.dependencies import AT_MOST_ONCE, LEADS_TO_ONCE, MISSING
 from rota.rules.options import check_flag
 from rota.rules.replay import FailedTry
-from rota.rules.steps import GATHER, ONCE, Match, call_keys, match_calls, retry_from, stored_name
+from rota.rules.steps import GATHER, ONCE, Match, call_keys, match_calls, stored_name
 from rota.stores.base.gates import SIGNALS
 from rota.stores.fallback import extended, implements
 from rota.tasks.children import Children, children_of
@@ -183,15 +184,11 @@ class Gathers:
                 match = Match(positions)
         # Without results, a call that has dropped out, perhaps because its job did its work, misleads nobody.
         if match is None or (len(values) < count and children.keeps_result is not False):
-            self._run.abandon(
-                f"the step {name!r} enqueued {count:,} calls, and this run passes {len(values):,} that are not the same: "
-                f"{advice}, and {retry_from(name)}"
-            )
+            problem = f"the step {name!r} enqueued {count:,} calls, and this run passes {len(values):,} that are not the same"
+            self._run.abandon(mismatch(problem, f"{advice}, and {retry_from(name)}"))
         if match.changed:
-            self._replay.depart(
-                f"an argument of the step {name!r} has changed in every call, and the results are for the old values; {advice}",
-                name,
-            )
+            problem = f"an argument of the step {name!r} has changed in every call, and the results are for the old values"
+            self._replay.depart(problem, name, advice)
         return match.positions
 
 

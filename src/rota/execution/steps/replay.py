@@ -11,8 +11,9 @@ from rota.execution.steps.journal import Journal
 from rota.execution.steps.order import Goal, Order, Waiter
 from rota.execution.steps.run import Call, Run
 from rota.model import NewJob
+from rota.model.step_advice import mismatch, mismatch_warning, retry_from
 from rota.rules.replay import FailedTry, Mark, Position, began
-from rota.rules.steps import retry_from, split_name
+from rota.rules.steps import split_name
 
 _BASE_TIMEOUT = 4.0
 """Seconds that a replay waits for a saved step that the task has not called, besides the time that earlier runs took."""
@@ -200,11 +201,12 @@ class Replay:
             replay_state.skipped.update(names)
             self._journal.mark("", Mark(skipped=names))
 
-    def depart(self, message: str, step: str) -> None:
+    def depart(self, problem: str, step: str, advice: str | None = None) -> None:
         """Record that the run departs from the saved steps, or fail the job if it must not."""
         if self._strict or self._journal.replay_state.strict:
-            self._run.abandon(f"{message}: make the task take the same path in every run, or {retry_from(step)}")
-        self._journal.warn(message)
+            advice = advice or "make the task take the same path in every run"
+            self._run.abandon(mismatch(problem, f"{advice}, or {retry_from(step)}"))
+        self._journal.warn(problem if advice is None else mismatch_warning(problem, advice))
 
     def _report(self, steps: list[str], what: str) -> None:
         more = f" and {len(steps) - _MAX_LISTED:,} more" if len(steps) > _MAX_LISTED else ""

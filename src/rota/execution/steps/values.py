@@ -21,8 +21,9 @@ from rota.execution.steps.replay import Replay
 from rota.execution.steps.run import Call, Run
 from rota.execution.steps.waits import MIN_SLEEP
 from rota.model.control import Suspend
+from rota.model.step_advice import mismatch, retry_from
 from rota.model.workflows import Joined
-from rota.rules.steps import ERROR, retry_from, split_name, stored_name
+from rota.rules.steps import ERROR, split_name, stored_name
 
 _MAX_CODECS = 16
 """A codec keeps its function alive, and a loop may make a new closure for every step."""
@@ -59,9 +60,7 @@ def decode_value(run: Run, codec: Signature, stored: str, text: str) -> Any:
     try:
         return msgspec.json.decode(text, type=TYPES[tag]) if tag else codec.decode_result(text)
     except ArgumentsError as error:
-        run.abandon(
-            f"the saved value of the step {name!r} cannot be read: {error}; restore the type that it had, or {retry_from(name)}"
-        )
+        run.abandon(mismatch(f"the saved value of the step {name!r} cannot be read: {error}", retry_from(name)))
 
 
 class NewStep:

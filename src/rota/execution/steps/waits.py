@@ -19,8 +19,9 @@ from rota.execution.steps.replay import Replay
 from rota.execution.steps.run import Call, Run
 from rota.model import NEVER, Link, State
 from rota.model.control import Abandon, Suspend
+from rota.model.step_advice import mismatch, retry_from
 from rota.rules.replay import ended
-from rota.rules.steps import EXPECTS, REJECTED, retry_from, split_name, stored_name, wait_mark, wait_name
+from rota.rules.steps import EXPECTS, REJECTED, split_name, stored_name, wait_mark, wait_name
 from rota.rules.times import time_or_duration
 from rota.stores.base.extended import Locked
 from rota.stores.base.gates import SIGNALS
@@ -86,7 +87,7 @@ class Waits:
             return decode(signal.result)
         except ArgumentsError as error:
             if self._journal.went_on_after(stored):  # it has fitted, and the job may have acted on it
-                run.abandon(f"{error}; restore the type that it had, or {retry_from(name)} and send it again")
+                run.abandon(mismatch(str(error), f"{retry_from(name)}, and send the signal again"))
             self._journal.add(wait_mark(stored, REJECTED), "null")
             self._journal.flush()
             run.abandon(f"{error}; retry the job, which drops this signal, and send it again")
@@ -115,7 +116,8 @@ class Waits:
     def _check_may_wait_again(self, call: Call, deadline: Micros) -> None:
         run, journal, name, previous = self._run, self._journal, call.step, wait_name(call.step, call.tries - 1)
         if previous not in journal.saved:
-            run.abandon(f"the saved error of {name!r} belongs to no wait: give each step its own name, or {retry_from(name)}")
+            advice = f"give each step its own name, or {retry_from(name)}"
+            run.abandon(mismatch(f"the saved error of {name!r} belongs to no wait", advice))
         outer = split_name(journal.replay_state.inside.get(ended(name, call.tries - 1), ""))[0]
         if outer and journal.value(outer):  # a replay skips that wait, and would take this one for it
             run.abandon(

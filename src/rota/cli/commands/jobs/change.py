@@ -82,7 +82,7 @@ def _change_options(command: Callable[..., None]) -> Callable[..., None]:
 @click.option(
     "--stranded", is_flag=True, help="Select the cancelled jobs whose parent has been retried since. Implies --followers."
 )
-@click.option("--from-step", metavar="NAME", help="Make one job forget this step and the later ones, and keep the earlier.")
+@click.option("--from-step", metavar="NAME", help="Run this step of one job and all later steps again. Keep the earlier.")
 @click.option("--keep-signals", is_flag=True, help="With --from-step, keep the signals that the forgotten steps received.")
 @click.option("--fresh", is_flag=True, help="Drop all the jobs' saved steps, so that every step runs again.")
 @click.option(
@@ -152,7 +152,7 @@ def _retry_one(
     if fresh is None and from_step is None and steps_of(app.store, job)[0]:
         raise click.UsageError(
             "the job has steps that were saved with its old arguments: "
-            "pass --from-step NAME to repeat those from NAME on, or else --fresh or --keep-steps"
+            "pass --from-step NAME to run NAME and all later steps again, or else --fresh or --keep-steps"
         )
     if from_step is not None and dry_run:
         preview_from_step(app, job, from_step, followers=followers, keep_signals=keep_signals, as_json=as_json)
