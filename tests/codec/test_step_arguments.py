@@ -142,6 +142,7 @@ def test_an_old_digest_is_not_held_against_an_argument_that_changed_after_the_ca
 def test_a_value_with_a_digest_is_the_same_json(saved):
     text = with_digest("[1]", saved)
     assert (msgspec.json.decode(text), split_digest(text)) == ([1], ("[1]", saved))
+    assert "\n" not in text  # 0.2.0 would take what follows for a digest of its own
 
 
 def test_a_preview_that_ends_in_the_digest_has_the_whole_value():

@@ -3,6 +3,7 @@
 import asyncio
 import sqlite3
 from contextlib import closing, suppress
+from decimal import Decimal
 from uuid import UUID
 
 import pytest
@@ -128,6 +129,25 @@ def test_a_function_may_change_its_arguments_and_a_failed_step_may_get_others(me
     with replay_after_each_step(memory):
         memory.drain()
     assert (job.refresh().status, len(tries) > 2, job.steps()[0].value) == ("succeeded", True, UUID(int=2))
+
+
+@pytest.mark.parametrize("accept", [True, False])
+def test_an_amount_that_0_2_0_took_for_the_same_is_noticed(memory, accept):
+    def approve(amount: Decimal) -> None:
+        if not accept:
+            raise PermissionError
+
+    @memory.task(retry=0, strict_steps="arguments")
+    def pay() -> None:
+        with suppress(PermissionError):
+            current_job().step("ask", approve, Decimal("19.99" if current_job().attempt == 1 else "22.38"))
+        current_job().step("note", int)
+        raise ConnectionError
+
+    job = pay.enqueue()
+    memory.drain()
+    assert CHANGED in job.refresh().reason
+    assert not any('"digest"' in link.result for link in memory.store.steps(job.id))  # 0.2.0 would compare it by its rule
 
 
 def test_a_step_that_a_release_saved_is_not_checked(memory):
