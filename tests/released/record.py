@@ -139,9 +139,10 @@ def record_redis() -> None:
 
 
 def fill(kind: str, url: str) -> None:
-    from released import FIRST, SECOND, THIRD
+    from released import FIRST, FOURTH, SECOND, THIRD
 
-    program = {FIRST: "shop:Shop", SECOND: "workshop:Workshop", THIRD: "agency:Agency"}.get(COMMIT, "bureau:Bureau")
+    programs = {FIRST: "shop:Shop", SECOND: "workshop:Workshop", THIRD: "agency:Agency", FOURTH: "bureau:Bureau"}
+    program = programs.get(COMMIT, "studio:Studio")
     shop = pkgutil.resolve_name(f"released.{program}")(url, Path("outbox"))
     with closing(shop.app):
         write(f"{kind}-contents", {"ids": shop.fill(), "contents": shop.contents()})
