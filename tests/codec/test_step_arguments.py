@@ -88,7 +88,7 @@ def test_other_values_have_another_digest(one, other):
         (2.5, Decimal("2.50")),
         (-0.0, Decimal("0e999999999999999999")),
         (-1250, Decimal("-1.25e3")),
-        (5e-324, Decimal.from_float(5e-324)),
+        (2.0**-20, Decimal("9.5367431640625e-7")),
         (-math.inf, Decimal("-inf")),
         pytest.param(10**5000, Decimal("1e5000"), id="long"),
         (UUID(int=5), str(UUID(int=5))),

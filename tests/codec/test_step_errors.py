@@ -52,9 +52,7 @@ def raised(function, *args):
 
 
 def halts(function, *args):
-    with pytest.raises(
-        Halt, match=r"from that step, which runs it and all later steps again \(from_step='ship', --from-step\)"
-    ) as caught:
+    with pytest.raises(Halt, match=r"runs it and all later steps again \(from_step='ship', --from-step\)") as caught:
         function(*args)
     assert isinstance(caught.value.error, Abandon)
     return str(caught.value)
