@@ -162,3 +162,13 @@ def test_a_built_in_store_has_the_whole_extension_and_is_not_wrapped(store_url: 
 def test_a_store_that_inherits_a_released_role_gains_only_that_feature() -> None:
     store = type("Custom", (import_module("rota.stores.base.queries").JobCounter,), {})()
     assert [feature for feature in Feature if supports(store, feature)] == [Feature.FAST_COUNTS]
+
+
+@EACH_STORE
+def test_versions_are_refused_by_name(make_app: MakeApp, roles: tuple[Feature, ...]) -> None:
+    app = make_app(*roles)
+    app.task(name="new", version=2)(lambda: None)
+    with pytest.raises(NotSupported, match="does not support the `version` of tasks"):
+        app.drain()
+    with pytest.raises(NotSupported, match="does not support the `version` of tasks"), working(app):
+        pass

@@ -22,6 +22,7 @@ from rota.rules.hangs import TaskTraits
 from rota.rules.limit_status import LimitStatus
 from rota.rules.occupancy import Occupancy, able_workers, occupancy
 from rota.rules.stalls import Stall
+from rota.rules.versions import is_newer
 from rota.stores.base import Store
 from rota.stores.fallback import extended
 from rota.stores.previews import previews, whole_call
@@ -52,9 +53,10 @@ def explanation(
     pause = next((pause for pause in active_pauses(pauses, current) if pause.queue == job.queue), of_task)
     locked = job.key is not None and job.state is not State.RUNNING and bool(extended(store).locked_jobs(job.id))
     workers = store.workers()
-    stalls = [] if lock is not None or locked or job.blocked else _stalls(store, job, workers, current)
+    able = [worker for worker in workers if not is_newer(job, worker.version_of(job.task))]
+    stalls = [] if lock is not None or locked or job.blocked else _stalls(store, job, able, current)
     needs_slot = job.state is State.QUEUED and not (lock or pause or locked or stalls or partition)
-    load = _occupancy(store, job, workers, pauses, current) if needs_slot else None
+    load = _occupancy(store, job, able, pauses, current) if needs_slot else None
     wait, items = wait_of(store, job, current), _waiting_items(store, job, current)
     alone = job.state is State.RUNNING and is_alone(store, job)
     return explain(

@@ -119,6 +119,7 @@ def check(
         locked=locked,
         stored=[] if ProblemKind.SCHEDULE in ignore else [*due_stored(store, _MAX_DUE, now), *stored_samples(store)],
         stalls=[] if lock is not None or ProblemKind.STALLED in ignore else stalled_workers(store, counts, workers, current),
+        versions=[] if ProblemKind.TASK_VERSION in ignore else extended(store).version_counts(),
     )
     return [problem for problem in found if problem.name not in ignore]
 

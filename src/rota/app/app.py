@@ -42,8 +42,8 @@ from rota.rules.options import (
 )
 from rota.rules.retry import DEFAULT
 from rota.rules.settings import DAY, MAX_PAYLOAD, StrictSteps, ages, check_strict_steps, settings
-from rota.rules.versions import check_version
 from rota.rules.times import timestamp_of
+from rota.rules.versions import check_version
 from rota.stores.base import Store
 from rota.stores.lazy import LazyStore
 from rota.stores.transactions import check_known

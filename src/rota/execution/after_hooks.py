@@ -144,4 +144,4 @@ def _claimed(job: Lost, row: JobRow | None) -> Claimed:
     if row is None:
         return Claimed(job.id, job.task, job.queue, "{}", job.attempt, 0, job.attempt)
     known = (row.max_attempts, row.priority, row.due, row.key, 0, row.context, row.created_at)
-    return Claimed(job.id, job.task, job.queue, row.args, job.attempt, 0, *known)
+    return Claimed(job.id, job.task, job.queue, row.args, job.attempt, 0, *known, version=row.version)

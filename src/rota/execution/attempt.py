@@ -37,13 +37,16 @@ from rota.execution.inputs import filled_arguments
 from rota.execution.log_capture import AttemptLog
 from rota.execution.stacks import stack_of
 from rota.execution.steps import Steps
+from rota.execution.versions import pin
 from rota.model import SUCCEEDED, Again, Cancelled, Claimed, Completion, Failed, Failure, Link, Outcome, Permits, Succeeded
 from rota.model.control import Abandon, Halt, JobControl, Retry, Snooze, Suspend, find_job_control
 from rota.model.jobs import EXPIRED
+from rota.model.workflows import version_link
 from rota.rules.batches import is_last_retry, is_reordered, item_failure, shared_outcome, split
 from rota.rules.limit_sizes import Rate
 from rota.rules.options import timeout_in
 from rota.rules.outcomes import End, Interrupted, Raised, Stopped, decide
+from rota.rules.versions import is_newer, newer_job_outcome
 from rota.stores.base import WorkflowStore
 from rota.tasks.current_job import CurrentJob, enter
 from rota.tasks.events import Event, log_event, log_failed_attempt
@@ -360,6 +363,20 @@ class Attempt:
         """Give an overdue attempt more time to end."""
         self.deadline = until
 
+    def settle_version(self) -> Outcome | None:
+        """Give the job its version, if it needs one. Return its outcome if this task must not run it. May block."""
+        if is_newer(self.job, self.task.version):
+            return newer_job_outcome(self.job, self.task.version)
+        if self.needs_version and self.stop is None:
+            if not isinstance(pinned := pin(self.job, self.task, self.worker), int):
+                return pinned
+            self.job = replace(self.job, version=pinned)
+        return None
+
+    @property
+    def needs_version(self) -> bool:
+        return self.job.version is None and self.task.version > 1
+
     def may_run(self) -> bool:
         """Enter the phase `RUNNING` and return true, or return false if the attempt has a stop request."""
         with self._lock:
@@ -500,6 +517,8 @@ class Attempt:
                 self.result = value
             case "first":
                 self.count_as_first()
+            case "unstarted":
+                self.did_not_run()
             case "basis":
                 self.build_on(*value)
             case "waited_at":
@@ -527,6 +546,9 @@ class Attempt:
         with _attempts_lock:
             if self._steps is None:
                 self._steps = Steps(self)
+                if (version := self.job.version or 1) > 1 and not self.task.client.app.eager:
+                    # If a failover took the version and left the claim, the new steps would count as those of version 1.
+                    self._steps._run.basis.add([version_link(self.job.id, version)])
             return self._steps
 
     @property
@@ -711,13 +733,15 @@ async def aperform(attempt: Attempt, *, blocking: bool = False) -> Outcome:
     With `blocking`, the function is synchronous and this never yields. It is called from this frame, because its
     `StopIteration` could not leave a nested coroutine.
     """
+    task = attempt.task
+    if (task.version > 1 or attempt.job.version) and (refusal := await _settle_version(attempt, blocking)) is not None:
+        return refusal
     if not attempt.may_run():
         return conclude(attempt, not_started(attempt))
     if not attempt.begin():
         return Cancelled(EXPIRED)
     if attempt.start_error is not None:
         return fail_before_start(attempt, attempt.start_error)
-    task = attempt.task
     try:
         if (text := attempt.job.args).startswith(PENDING_PREFIX):
             fill = partial(filled_arguments, task.client, attempt.job)
@@ -751,6 +775,15 @@ async def aperform(attempt: Attempt, *, blocking: bool = False) -> Outcome:
     except BaseException as error:  # noqa: BLE001  # a task's SystemExit or cancellation must not stop the worker
         return _failed(attempt, error)
     return _succeeded(attempt, value) if task.batching is None else _settled(batch, value)
+
+
+async def _settle_version(attempt: Attempt, blocking: bool) -> Outcome | None:
+    try:
+        if blocking or not attempt.needs_version:
+            return attempt.settle_version()
+        return await in_new_thread(attempt.settle_version)
+    except BaseException as error:  # noqa: BLE001  # such as the cancellation of a coroutine
+        return _failed(attempt, error)
 
 
 def _batch_call(attempt: Attempt, kwargs: dict[str, Any]) -> tuple[BatchCall, tuple[Any, ...], dict[str, Any]]:

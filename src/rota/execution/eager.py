@@ -137,6 +137,7 @@ def _cancelled_row(new: NewJob, reason: str, now: Micros) -> JobRow:
 def _run(new: NewJob, task: Task[..., Any, Any], now: Micros) -> tuple[JobRow, list[AttemptRow]]:
     claimed = Claimed(new.id, new.task, new.queue, new.args, 1, 0, new.max_attempts, new.priority, now, new.key, 0, new.context)
     claimed = replace(claimed, created_at=now, expires_in=None if new.expires_at is None else new.expires_at - now)
+    claimed = replace(claimed, version=task.version if task.version > 1 else None)
     attempt = Attempt(claimed, task)
     outcome = perform_inline(attempt)
     if attempt.finishing and isinstance(outcome, Succeeded):
@@ -173,6 +174,7 @@ def _row(new: NewJob, attempt: Attempt, outcome: Outcome, event: Event, now: Mic
         progress=attempt.progress,
         key_waiting=new.key_waiting,
         context=new.context,
+        version=attempt.job.version,
     )
 
 

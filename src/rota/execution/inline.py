@@ -28,6 +28,7 @@ from rota.execution.limit_changes import PermitBackfill, requeue_held
 from rota.execution.log_capture import capturing_prints
 from rota.execution.log_saver import LogSaver, save_call, uses_logs
 from rota.execution.rescuer import Rescuer
+from rota.execution.versions import task_versions
 from rota.model import (
     Again,
     Claimed,
@@ -272,6 +273,8 @@ def _run_job(
         return Attempt.unknown(job, worker), decide(end, job, Polynomial(), 0.0)
     attempt = Attempt(job, task, worker, started_at=config.clocks.override)
     key_error = None if config.limits is None else config.limits.key_errors.pop(job.id, None)
+    if (refusal := attempt.settle_version()) is not None:
+        return attempt, refusal
     if key_error is not None:
         return attempt, fail_before_start(attempt, key_error)
     if task.batching is not None:
@@ -423,4 +426,5 @@ def _worker_row(config: InlineConfig) -> WorkerRow:
         version=__version__,
         limits=[] if config.limits is None else config.limits.concurrency_limits,
         records_starts=implements(config.store, "record_starts"),
+        task_versions=task_versions(config.tasks.values()),
     )

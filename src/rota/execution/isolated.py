@@ -101,6 +101,8 @@ class Child:
         `on_start` is called when the task function starts, so process startup and imports do not count as the job's time. They
         are limited to `START_TIMEOUT` or the task's timeout, whichever is longer, and a stop request ends them at once.
         """
+        if (refusal := attempt.settle_version()) is not None:
+            return refusal
         if not attempt.may_run():
             return conclude(attempt, not_started(attempt))
         if not attempt.begin():

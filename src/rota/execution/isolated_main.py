@@ -257,6 +257,8 @@ def _perform(
         attempt.log.flush()
     if attempt.batch is not None:
         send("items", job.id, attempt.batch.outcomes)
+    if not (attempt.may_have_run or attempt.wrapped):  # the code that this process has loaded may be of another version
+        send("unstarted", job.id, None)
     if attempt.wrapped:
         send("wrapped", job.id, None)
     if attempt.raised is not None:

@@ -19,7 +19,9 @@ from rota.tasks.task import Task
 
 
 def check_store(store: Store, tasks: Collection[Task[..., Any, Any]]) -> None:
-    """Raise `NotSupported` if the store cannot fill a task's batches, or record the starts of one that runs at most once."""
+    """Raise `NotSupported` if the store lacks what a task needs: batches, versions, or starts for `at_most_once`."""
+    if any(task.version > 1 for task in tasks):
+        extended(store, needs="pin_version")
     if any(task.batching is not None for task in tasks):
         extended(store, needs="claim_items")
     if not implements(store, "record_starts") and (name := next((task.name for task in tasks if task.at_most_once), None)):

@@ -59,6 +59,7 @@ JOB = record(
     sequence=nullable(TEXT),
     halt=BOOLEAN,
     fair=nullable(TEXT),
+    version=INTEGER,
 )
 
 _PROBLEM = record(type=TEXT, title=TEXT, status=INTEGER, detail=TEXT)

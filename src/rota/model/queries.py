@@ -19,6 +19,17 @@ class UnfinishedCount(Count, frozen=True):
     """How many of the scheduled jobs are already due. 0 in other states."""
 
 
+class VersionCount(Struct, frozen=True):
+    """The number of waiting jobs with one queue, task and version, the due time of the oldest, and the id of any."""
+
+    queue: str
+    task: str
+    version: int
+    jobs: int
+    oldest: Micros
+    job: str
+
+
 class FailedJob(Struct, frozen=True, gc=False):
     """A job whose last attempt failed, without its arguments and traceback."""
 

@@ -62,6 +62,8 @@ class WorkerRow(Struct, frozen=True):
     """Whether it calls `record_starts` before the last attempt of every job."""
     excluded: list[str] = []
     """The queues that it leaves out although `queues` is `None`."""
+    task_versions: dict[str, int] = {}
+    """The versions of those of its tasks that have one above 1."""
 
     @property
     def crashed(self) -> bool:
@@ -91,6 +93,10 @@ class WorkerRow(Struct, frozen=True):
     def serves(self, queue: str) -> bool:
         """Return whether the worker claims jobs from this queue."""
         return queue not in self.excluded if self.queues is None else queue in self.queues
+
+    def version_of(self, task: str) -> int:
+        """Return its version of a task that it knows."""
+        return self.task_versions.get(task, 1)
 
 
 class ResourceUsage(Struct, frozen=True):
@@ -197,7 +203,7 @@ class Claimed(Struct, frozen=True, gc=False):
     due: Micros = 0
     key: str | None = None
     looks: int = 0
-    """How many times in a row it was released because the worker did not know its task."""
+    """How many times in a row it was released because the worker did not know its task, or had too low a version."""
     context: str | None = None
     """The context variables captured at enqueue time, as a JSON object by name."""
     created_at: Micros | None = None

@@ -15,6 +15,8 @@ NEVER: Micros = 253_370_764_800 * SECOND
 
 AFTER = ""
 """The name of the links that a job gets when it is enqueued. A step's name is never empty."""
+VERSION_LINK = "\x1fversion"
+"""The name under which a job's version reads as a link; see `version_link`. No such link is stored."""
 
 
 class Dependency(Struct, frozen=True, gc=False):
@@ -102,3 +104,8 @@ class Joined(Enum):
     """The step was saved before, so the transaction repeats its writes."""
     LOST = auto()
     """The attempt no longer owns the job."""
+
+
+def version_link(job: str, version: int) -> Link:
+    """Return a job's version as a link, so that a run's writes can depend on it as they do on its earlier steps."""
+    return Link(job, VERSION_LINK, 0, outcome=State.SUCCEEDED, result=str(version))

@@ -23,6 +23,7 @@ from rota.rules.pauses import describe_pause, resume_command
 from rota.rules.phrases import format_duration, format_jobs, format_runtime, format_time
 from rota.rules.prefetch import is_starting
 from rota.rules.stalls import Stall
+from rota.rules.versions import highest_version, is_newer
 from rota.rules.waits import Wait, wait_sentences
 
 _MAX_LISTED = 10
@@ -329,6 +330,11 @@ def _unserved(job: JobRow, now: Micros, workers: Sequence[WorkerRow]) -> str:
         return f"No live worker serves queue {job.queue!r}: start one with --queues {quote(job.queue)}."
     if not any(job.task in worker.tasks for worker in serving):
         return f"No live worker of its queue knows task {job.task!r}: deploy its code, or delete the job."
+    if is_newer(job, highest := highest_version(job.queue, job.task, [each for each in serving if not each.crashed]) or 1):
+        return (
+            f"It needs version {job.version} of {job.task}, and the live workers of its queue have version {highest} at most: "
+            f"deploy that version, or start the job over with rota jobs retry {job.id} --fresh, which repeats its steps."
+        )
     return ""
 
 

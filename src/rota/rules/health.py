@@ -29,11 +29,12 @@ from rota.model import (
     WorkerRow,
 )
 from rota.model.jobs import EXPIRED
-from rota.model.queries import FailedJob
+from rota.model.queries import FailedJob, VersionCount
 from rota.rules.history import OTHER
 from rota.rules.pauses import describe_pause, pause_name, paused_task, resume_command
 from rota.rules.schedules import overdue
 from rota.rules.stalls import Stall
+from rota.rules.versions import highest_version
 
 _DUE = frozenset({State.QUEUED, State.HELD})
 _MAX_LISTED = 10
@@ -83,6 +84,8 @@ class ProblemKind(StrEnum):
     """A worker cannot delete the finished jobs that are past their retention."""
     UNKNOWN_TASK = "unknown-task"
     """Jobs are waiting whose task no live worker of their queue has registered."""
+    TASK_VERSION = "task-version"
+    """Jobs are waiting that began with a higher version of their task than any live worker of their queue has."""
     UNSERVED_QUEUE = "unserved-queue"
     """Jobs are waiting in a queue that no live worker serves."""
     FALLEN = "fallen"
@@ -229,6 +232,7 @@ def problems(
     locked: Mapping[tuple[str, str], Sequence[Micros]] | None = None,
     stalls: Sequence[Stall] = (),
     stored: Sequence[StoredSchedule] = (),
+    versions: Sequence[VersionCount] = (),
 ) -> list[Problem]:
     """Return all problems, the most serious kind first.
 
@@ -254,6 +258,7 @@ def problems(
     found += _unserved_queues(waiting, live, now)
     # A job with an unknown task is released repeatedly with backoff, so between claims it is scheduled.
     found += _unknown_tasks([count for count in counts if count.state in _DUE or count.state is State.SCHEDULED], live, now)
+    found += _awaited_versions([count for count in versions if not is_paused(count, paused)], live, now)
     found += _overdue_schedules(schedules, declared, live, now)
     found += _unserved_schedules(stored, live, now)
     if max_wait is not None:
@@ -430,7 +435,7 @@ def due_counts(counts: Sequence[Count], now: Micros) -> list[Count]:
     return [count for count in counts if count.state in _DUE or (count.state is State.SCHEDULED and count.oldest <= now)]
 
 
-def is_paused(count: Count, paused: Container[str]) -> bool:
+def is_paused(count: Count | VersionCount, paused: Container[str]) -> bool:
     """Return whether the queue or the task of these jobs is among the names of pauses."""
     return count.queue in paused or pause_name(count.task) in paused
 
@@ -567,6 +572,25 @@ def _unknown_tasks(unfinished: Sequence[Count], live: Sequence[WorkerRow], now: 
         )
         for task, number in sorted(jobs.items())
     ]
+
+
+def _awaited_versions(counts: Sequence[VersionCount], live: Sequence[WorkerRow], now: Micros) -> list[Problem]:
+    awaiting: dict[str, list[VersionCount]] = {}
+    for count in counts:
+        # An unserved queue and an unknown task are problems of their own.
+        if (highest := highest_version(count.queue, count.task, live)) is not None and highest < count.version:
+            awaiting.setdefault(count.task, []).append(count)
+    found = []
+    for task, own in sorted(awaiting.items()):
+        first = min(own, key=lambda count: count.oldest)
+        text = (
+            f"jobs of {task}, such as {first.job}, began with a version that no live worker of their queue has: "
+            f"deploy version {max(count.version for count in own)} or later"
+        )
+        severity = Severity.of(outage=first.oldest < now + _MAX_DEPLOY_DURATION)
+        jobs = sum(count.jobs for count in own)
+        found.append(Problem(ProblemKind.TASK_VERSION, text, jobs, task=task, job=first.job, severity=severity))
+    return found
 
 
 def _overdue_schedules(

@@ -2,14 +2,40 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from rota._utils.text import safe_repr
 from rota.errors import ConfigError
+from rota.model import Claimed, JobRow, Released, WorkerRow
+from rota.rules.options import MAX_INT32
+from rota.rules.outcomes import unknown_task_backoff
 
-_MAX_VERSION = 2**31 - 1
+_MAX_LOOKS = 10
+"""The number of releases from which the backoff no longer grows."""
 
 
 def check_version(version: int) -> int:
     """Validate and return a task's version. Raises `ConfigError`."""
-    if type(version) is not int or not 1 <= version <= _MAX_VERSION:
-        raise ConfigError(f"version={safe_repr(version)}: pass a whole number from 1 to {_MAX_VERSION}")
+    if type(version) is not int or not 1 <= version <= MAX_INT32:
+        raise ConfigError(f"version={safe_repr(version)}: pass a whole number from 1 to {MAX_INT32}")
     return version
+
+
+def is_newer(job: Claimed | JobRow, version: int) -> bool:
+    """Return whether the job began with a higher version of its task than this, whose code therefore must not run it."""
+    return job.version is not None and job.version > version
+
+
+def newer_job_outcome(job: Claimed, version: int) -> Released:
+    """Return the outcome for a job that is newer than the worker's task. It backs off like one of an unknown task.
+
+    It never fails: its version may return with any deploy.
+    """
+    looks = min(job.looks, _MAX_LOOKS)
+    reason = f"it needs version {job.version} of {job.task}, and this worker has version {version}"
+    return Released(reason, unknown_task_backoff(looks) or 0, min(looks + 1, _MAX_LOOKS))
+
+
+def highest_version(queue: str, task: str, live: Iterable[WorkerRow]) -> int | None:
+    """Return the highest version of the task among those of these workers that serve the queue. `None` if none knows it."""
+    return max((worker.version_of(task) for worker in live if worker.serves(queue) and task in worker.tasks), default=None)

@@ -117,6 +117,11 @@ class CurrentJob(StepMethods):
         return self._claimed.excused
 
     @property
+    def version(self) -> int:
+        """The task's `version` when this job first ran. It stays the same until a retry makes the job start over."""
+        return self._claimed.version or 1
+
+    @property
     def enqueued_at(self) -> datetime:
         """When the job was enqueued, by the store's clock. For a debounced job, that is its first call."""
         return self.run_at if self._claimed.created_at is None else to_datetime(self._claimed.created_at)

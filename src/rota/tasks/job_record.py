@@ -48,6 +48,7 @@ def job_record(row: JobRow) -> Record:
         "sequence": row.sequence,
         "halt": row.halt,
         "fair": row.fair,
+        "version": row.version or 1,
     }
 
 

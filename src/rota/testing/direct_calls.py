@@ -15,17 +15,23 @@ from rota._utils.ids import new_id
 from rota.errors import ConfigError, NotSupported, WaitTimeout
 from rota.model import Claimed
 from rota.model.jobs import Progress
+from rota.rules.versions import check_version
 from rota.tasks.current_job import CurrentJob, as_current
 
 
 @contextmanager
 def fake_job(
-    *, task: str = "test", attempt: int = 1, max_attempts: int = 5, signals: Mapping[str, object] | None = None
+    *,
+    task: str = "test",
+    attempt: int = 1,
+    max_attempts: int = 5,
+    signals: Mapping[str, object] | None = None,
+    version: int = 1,
 ) -> Iterator[FakeJob]:
     """Provide `current_job()` in this block, and record what a task that is called directly reports. No store is used.
 
     Steps call their function, `sleep` returns at once, and `receive` returns the value of that name in `signals`, or times
-    out. `gather`, `after` and `steps()` need a store and raise `NotSupported`.
+    out. `gather`, `after` and `steps()` need a store and raise `NotSupported`. `version` is `current_job().version`.
 
     >>> from rota import current_job
     >>> def load(rows: list[str]) -> None:
@@ -39,7 +45,9 @@ def fake_job(
     """
     if not 1 <= attempt <= max_attempts:
         raise ConfigError(f"attempt={attempt!r}: must be from 1 to max_attempts, which is {max_attempts!r}")
-    claimed = Claimed(new_id(), task, "default", "{}", attempt, 0, max_attempts, due=machine_now())
+    claimed = Claimed(
+        new_id(), task, "default", "{}", attempt, 0, max_attempts, due=machine_now(), version=check_version(version)
+    )
     record = FakeJob(claimed.id)
     with as_current(CurrentJob(claimed, _Attempt(claimed, record, signals or {}))):
         yield record

@@ -7,7 +7,7 @@ import math
 import os
 import re
 import socket
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 import msgspec
 
@@ -32,6 +32,7 @@ class Registration:
         lease: Micros,
         version: str,
         excluded: Sequence[str] = (),
+        task_versions: Mapping[str, int] | None = None,
     ) -> None:
         host = socket.gethostname()
         self.row = WorkerRow(
@@ -46,6 +47,7 @@ class Registration:
             version=version,
             limits=list(limits),
             excluded=list(excluded),
+            task_versions=dict(task_versions or {}),
         )
         self.needs_rejoin = False
         """Whether the store no longer knows this worker, so that the heartbeat thread must rejoin."""

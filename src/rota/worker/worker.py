@@ -30,6 +30,7 @@ from rota.execution.log_capture import capturing_prints
 from rota.execution.log_saver import uses_logs
 from rota.execution.rescuer import Rescuer
 from rota.execution.starts import check_store
+from rota.execution.versions import task_versions
 from rota.model import Rotation, WorkerRow
 from rota.rules.options import MAX_INT32
 from rota.rules.queue_choice import QueuesOption, choose_queues
@@ -130,7 +131,15 @@ class Worker(Generic[AppT]):
         self._wakeup = primitives.wakeup()
         limits = [] if app.limit_registry is None else app.limit_registry.concurrency_limits
         self._registration = Registration(
-            name, self.queues, list(app.tasks), limits, concurrency, check_lease(lease), __version__, self._choice.excluded
+            name,
+            self.queues,
+            list(app.tasks),
+            limits,
+            concurrency,
+            check_lease(lease),
+            __version__,
+            self._choice.excluded,
+            task_versions(app.tasks.values()),
         )
         self._slots = Slots(concurrency, self._wakeup, self._start, self._registration.owns)
         self._poll = poll_seconds
@@ -142,7 +151,7 @@ class Worker(Generic[AppT]):
             with app.lazy_store.borrow() as store:
                 if not implements(store, "backlogs"):
                     raise NotSupported(f"the store {store.url} does not support queue weights: omit them, or use another store")
-        if any(task.at_most_once for task in app.tasks.values()):
+        if any(task.at_most_once or task.version > 1 for task in app.tasks.values()):
             with app.lazy_store.borrow() as store:
                 check_store(store, app.tasks.values())
         self._keeps_logs = app.settings.job_logs != "off" or uses_logs(app.tasks.values())

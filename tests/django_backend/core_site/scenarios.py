@@ -210,6 +210,11 @@ def options():
         assert (misfit.status, misfit.attempts, app.tasks["shop.tasks.count_orders"].at_most_once) == ("FAILED", 1, True)
     assert "contradicts" in raises(api.InvalidTask, api.task_with_options(at_most_once=True, retry=5), tasks.echo.func)
 
+    changed = {"tasks": {"shop.tasks.echo": {"version": 2}}}
+    with override_settings(TASKS={"default": {"BACKEND": "rota.django.RotaBackend", "OPTIONS": changed}}):
+        assert app.get(drained(tasks.echo.enqueue()).id).row.version == 2
+    assert "whole number" in raises(api.InvalidTask, api.task_with_options(version=0), tasks.echo.func)
+
     quota = Limit("1/d", name="quota", burst=9, cost=lambda customer: len(customer))
     changed = {"tasks": {"shop.tasks.hourly": {"rate": quota, "fair": lambda customer: customer}}}
     with override_settings(TASKS={"default": {"BACKEND": "rota.django.RotaBackend", "OPTIONS": changed}}):

@@ -24,11 +24,17 @@ def _start(store, at_most_once):
     store.record_starts(worker, [Start(job.id, job.claim, at_most_once)])
 
 
+def _pin(store):
+    job = running(store, worker := join(store))
+    store.pin_version(worker, job.id, job.claim, 2)
+
+
 USES: dict[str, tuple[Callable[[Any], object], int]] = {
     "expires": (lambda store: queued(store, expires=MINUTE), gates.EXPIRY.layout),
     "expires_at": (lambda store: queued(store, expires_at=NOW + MINUTE), gates.EXPIRY.layout),
     "fair": (lambda store: queued(store, fair="tenant"), gates.FAIR_SHARE.layout),
     "at most once": (lambda store: _start(store, True), gates.AT_MOST_ONCE.layout),
+    "version": (_pin, gates.TASK_VERSIONS.layout),
     "no new feature": (lambda store: (_start(store, False), queued(store, key="k")), 1),
 }
 

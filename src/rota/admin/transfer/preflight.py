@@ -20,6 +20,7 @@ _FEATURES: dict[str, tuple[str, Callable[[ExportedJob], object]]] = {
     "backlogs": ("fairness keys", lambda each: each.job.fair),
     "cancel_expired": ("expiry", lambda each: each.job.expires_at),
     "debounce": ("debounce", lambda each: each.job.replaced is not None),
+    "pin_version": ("versions of tasks", lambda each: each.job.version),
     "save_logs": ("the logs of jobs", lambda each: each.logs),
     "record_starts": ("at_most_once", lambda each: each.start and each.start.at_most_once),
 }

@@ -36,7 +36,7 @@ from rota.model import (
 )
 from rota.model.batches import Group, ItemClaim
 from rota.model.logs import LogRow
-from rota.model.queries import FailedJob, UnfinishedCount
+from rota.model.queries import FailedJob, UnfinishedCount, VersionCount
 from rota.model.signal_waits import SignalWait
 from rota.model.workflows import Appended, Restart
 from rota.rules.admission import Costs
@@ -395,6 +395,23 @@ class ExtendedStore(Store, HistoryStore, JournalStore, Protocol):
 
     def reset_attempts(self, worker: str, job: str, claim: int) -> None:
         """Count the running attempt as the job's first. Changes nothing unless the worker holds this claim."""
+        ...
+
+    def pin_version(self, worker: str, job: str, claim: int, version: int) -> int | None:
+        """Give a running job this version unless it has one, and return its version. Durable on return.
+
+        Returns `None`, and changes nothing, unless the worker holds this claim. A store with this method follows these rules.
+
+        - Claims and rows report the version, also of a finished job, and `dump` and `load` transfer it.
+        - A debounced call clears it. So does a retry that drops steps, if the job has none afterwards. Other retries keep it.
+        - `links` with the name `VERSION_LINK` returns it as a `version_link`, which may be among the `known` links of a write.
+        - `workers` reports `WorkerRow.task_versions`.
+        - The first version shuts out older workers (`require`).
+        """
+        ...
+
+    def version_counts(self) -> list[VersionCount]:
+        """Count the waiting jobs that have a version above 1. Reads no job unless a version has ever been stored."""
         ...
 
     def halted_job(self, sequence: str) -> JobRow | None:

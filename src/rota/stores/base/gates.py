@@ -20,3 +20,4 @@ AT_MOST_ONCE = Gate(schema=17, layout=4)
 SIGNALS = Gate(schema=24, layout=5)
 """Signals, streams, gathers that can end early, and sequences that halt."""
 FAIR_SHARE = Gate(schema=25, layout=6)
+TASK_VERSIONS = Gate(schema=32, layout=7)

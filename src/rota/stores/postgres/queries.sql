@@ -161,7 +161,7 @@ where before < :max_bytes
 -- fragment: claimed_columns
 -- The fields of `Claimed`.
 id, task, queue, args, claim, excused, max_attempts, priority, due, key, looks, context, created_at, expires_at - (select :now),
-fair, losses
+fair, losses, version
 
 -- name: claim
 -- Claim the first queued jobs for a registered worker, with an index scan per queue. The worker's row is locked first, so that
@@ -605,7 +605,8 @@ select name, key from rota_rooms as r where {partition_is_due} order by look_at 
 -- fragment: candidate_columns
 -- What `claimed_columns` reads, as it will be after the claim, and the partition that last held the job.
 id, task, queue, args, claim + 1 as claim, excused, max_attempts, priority, due,
-case when key_waiting then null else key end as key, looks, context, created_at, expires_at, fair, losses, held_limit, held_key
+case when key_waiting then null else key end as key, looks, context, created_at, expires_at, fair, losses, version,
+held_limit, held_key
 
 -- name: candidates
 -- The first queued jobs of these queues, as they will be once claimed, and the partition that last held each. The columns are

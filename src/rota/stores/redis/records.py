@@ -31,6 +31,7 @@ from rota.model import (
     WorkerRow,
 )
 from rota.model.batches import Group, group_in
+from rota.model.queries import VersionCount
 from rota.stores.shared.chunks import BASIC_FIELDS, has_only
 
 
@@ -78,6 +79,7 @@ class Fields(Struct, array_like=True, frozen=True, gc=False):
     fair: str | None = None
     batch: str | None = None
     losses: int | None = None
+    version: int | None = None
 
 
 Texts = list[str] | None
@@ -110,7 +112,10 @@ _job_reply = msgpack.Decoder(JobReply).decode
 _jobs = msgpack.Decoder(list[JobReply]).decode
 _Worker = tuple[str, str, int, list[str] | None, list[str], int, Micros, str, Micros, str | None]
 """[name, host, pid, queues, tasks, concurrency, lease, version, started at, trouble]"""
-_workers = msgpack.Decoder(list[tuple[str, _Worker, Micros, bool, list[tuple[str, str]] | None, bool, list[str]]]).decode
+_Registered = tuple[str, _Worker, Micros, bool, list[tuple[str, str]] | None, bool, list[str], dict[str, int] | None]
+"""[id, row, lease until, asleep, limits, records starts, excluded, task versions]"""
+_workers = msgpack.Decoder(list[_Registered]).decode
+_version_counts = msgpack.Decoder(list[tuple[str, str, int, int, float, str]]).decode
 _heartbeat = msgpack.Decoder(tuple[bool, list[str], list[str], int | None]).decode
 _Rescued = tuple[str, str, str, int, str, State, str]
 """[id, task, queue, attempt, worker, state, worker's name]"""
@@ -311,6 +316,7 @@ def claimed(reply: JobReply) -> Claimed:
         None if job.expires_at is None else job.expires_at - (job.claimed_at or 0),
         job.fair,
         job.losses or 0,
+        job.version,
     )
 
 
@@ -359,6 +365,7 @@ def row(reply: JobReply) -> JobRow:
         halt=bool(job.halt),
         listening=bool(job.listening),
         fair=job.fair,
+        version=job.version,
     )
     if reply.claim is None:
         return row
@@ -397,10 +404,18 @@ def attempt_row(values: Attempt) -> AttemptRow:
 def workers(reply: bytes) -> list[WorkerRow]:
     """Decode workers, oldest first."""
     rows = [
-        WorkerRow(id, *values[:9], lease_until, asleep, values[9], limits, starts, excluded)
-        for id, values, lease_until, asleep, limits, starts, excluded in _workers(reply)
+        WorkerRow(id, *values[:9], lease_until, asleep, values[9], limits, starts, excluded, versions or {})
+        for id, values, lease_until, asleep, limits, starts, excluded, versions in _workers(reply)
     ]
     return sorted(rows, key=lambda worker: (worker.started_at, worker.id))
+
+
+def version_counts(reply: bytes) -> list[VersionCount]:
+    """Decode the reply of `version_counts.lua`."""
+    return [
+        VersionCount(queue, task, version, total, int(oldest), canonical_id(id))
+        for queue, task, version, total, oldest, id in _version_counts(reply)
+    ]
 
 
 def heartbeat(reply: bytes) -> tuple[bool, frozenset[str], frozenset[str], int | None]:

@@ -63,9 +63,9 @@ from rota.model import (
 )
 from rota.model.batches import Group, ItemClaim
 from rota.model.logs import LogRow
-from rota.model.queries import FailedJob, UnfinishedCount
+from rota.model.queries import FailedJob, UnfinishedCount, VersionCount
 from rota.model.signal_waits import SignalWait
-from rota.model.workflows import Appended, Restart
+from rota.model.workflows import VERSION_LINK, Appended, Restart, version_link
 from rota.rules.admission import Costs
 from rota.rules.limit_partitions import Partition
 from rota.rules.limit_sizes import Size
@@ -214,6 +214,7 @@ class RedisStore:
             redis_migrate.VERSION,
             worker.records_starts,
             worker.excluded or None,
+            worker.task_versions or None,
         )
         added = msgpack.decode(self._ready().run("register_worker", *values, now=now))
         if not isinstance(added, bool):
@@ -441,6 +442,8 @@ class RedisStore:
         return backlogs(self._ready(), queue, limit)
 
     def links(self, job: str, limit: int, name: str | None = None, after: tuple[str, int] | None = None) -> list[Link]:
+        if name == VERSION_LINK:
+            return [version_link(job, row.version) for row in self.get([job]) if row.version is not None]
         return workflows.links(self._ready(), job, limit, name, after)
 
     def steps(self, job: str) -> list[Link]:
@@ -547,6 +550,13 @@ class RedisStore:
 
     def reset_attempts(self, worker: str, job: str, claim: int) -> None:
         self._ready().run("reset_attempts", worker, records.compact_id(job), claim)
+
+    def pin_version(self, worker: str, job: str, claim: int, version: int) -> int | None:
+        pinned: int | None = msgpack.decode(self._ready().run("pin_version", worker, records.compact_id(job), claim, version))
+        return pinned
+
+    def version_counts(self) -> list[VersionCount]:
+        return records.version_counts(self._ready().run("version_counts"))
 
     def kept_outcome(self, parent: str) -> KeptOutcome | None:
         return next(iter(workflows.kept_outcomes(self._ready(), [parent])), None)

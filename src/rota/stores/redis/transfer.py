@@ -97,7 +97,7 @@ def _encode_job(exported: ExportedJob) -> tuple[object, ...]:
             *(exported.places or None, records.exact_digits(job.due), job.expires_at, job.replaced, job.max_due),
             *(job.waits, job.not_before, job.sequence, bool(exported.links) or None),
             *((None, None) if start is None else (start.claim, start.at_most_once or None)),
-            *(job.halt or None, job.listening or None, None, job.fair),
+            *(job.halt or None, job.listening or None, None, job.fair, None, None, job.version),
         ),
         [_attempt(each) for each in exported.attempts],
         workflows.encode_links(exported),

@@ -8,13 +8,13 @@ case when worker is null then state else 'running' end
 id, task, queue, {job_state} as state, priority, due, created_at, claim, excused, max_attempts, {args}, key, worker, claimed_at,
 cast(null as bigint) as finished_at, cast(null as bigint) as took, cast(null as text) as result, reason, progress, cancelling,
 case when state = 'held' then held_limit end, case when state = 'held' then held_key end, key_waiting, {context}, expires_at,
-replaced, max_due, waits, not_before, sequence, halt, listening, fair
+replaced, max_due, waits, not_before, sequence, halt, listening, fair, version
 
 -- fragment: finished_columns
 -- The same for a row of rota_history.
 id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, {args}, key, worker, claimed_at,
 finished_at, took, {result}, reason, progress, false as cancelling, null, null, key_waiting, {context}, cast(null as bigint),
-cast(null as integer), cast(null as bigint), cast(null as integer), cast(null as bigint), sequence, halt, false, fair
+cast(null as integer), cast(null as bigint), cast(null as integer), cast(null as bigint), sequence, halt, false, fair, version
 
 -- fragment: attempt_columns
 claim, attempt, worker, ended_at, outcome, took, error_type, error_message, error_trace
@@ -54,9 +54,9 @@ worker = :worker, claim = claim + 1, claimed_at = (select :now), key = case when
 -- fragment: insert_finished
 -- Copies the job `j` to the table of finished jobs. Its state, due time, finish time, duration, result and reason must follow.
 insert into rota_history (id, task, queue, priority, created_at, claim, excused, max_attempts, args, key, key_waiting, worker,
-                          claimed_at, progress, context, halt, ticket, fair, state, due, finished_at, took, result, reason)
+                          claimed_at, progress, context, halt, ticket, fair, version, state, due, finished_at, took, result, reason)
 select j.id, j.task, j.queue, j.priority, j.created_at, j.claim, j.excused, j.max_attempts, j.args, j.key, j.key_waiting, j.worker,
-       j.claimed_at, j.progress, j.context, j.halt, j.ticket, j.fair,
+       j.claimed_at, j.progress, j.context, j.halt, j.ticket, j.fair, j.version,
 
 -- fragment: own_due
 -- The due time that a job would have if it did not wait for other jobs.
@@ -69,9 +69,10 @@ halt and state = 'failed'
 -- fragment: requeue_finished
 -- A halted job returns to its place, where its successor's link is still open.
 insert into rota_jobs (id, task, queue, args, priority, due, state, max_attempts, key, key_waiting, created_at, claim,
-                       excused, reason, context, fair, halt, sequence, ticket, awaited)
+                       excused, reason, context, fair, version, halt, sequence, ticket, awaited)
 select id, task, queue, args, priority, :now, 'queued', max_attempts, key, key_waiting, created_at, claim, claim, reason, context,
-       fair, halt, case when {is_halted} then sequence end, case when {is_halted} then ticket end, case when {is_halted} then true end
+       fair, version, halt, case when {is_halted} then sequence end,
+       case when {is_halted} then ticket end, case when {is_halted} then true end
 from rota_history
 where id in :ids
 on conflict do nothing

@@ -170,10 +170,11 @@ def retry_finished(
 
 
 def delete_steps(run: Run, ids: list[str]) -> None:
-    """Delete the steps, signals and items of these jobs."""
+    """Delete the steps, signals, items and versions of these jobs."""
     if ids:
         run("delete_steps", {"ids": ids} | TAGS)
         run("clear_streams", {"ids": ids} | TAGS)
+        run("forget_versions", {"ids": ids})
 
 
 def forget(run: Run, ids: list[str], restart: Restart) -> None:
@@ -186,6 +187,7 @@ def forget(run: Run, ids: list[str], restart: Restart) -> None:
             run("keep_signal", {"job_id": id, "name": name, "result": value})
         for name, first, last in restart.items:
             run("clear_items", {"job_id": id, "name": name, "number": first, "until": last})
+    run("forget_versions", {"ids": ids})
 
 
 def reopen_followers(run: Run, retried: list[str]) -> list[str]:

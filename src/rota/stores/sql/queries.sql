@@ -69,9 +69,9 @@ select name, queue, priority, max_attempts, expires, at_most_once from rota_task
 -- name: join
 -- Register a worker. Adds nothing if its id exists.
 insert into rota_workers (id, name, host, pid, queues, tasks, concurrency, lease, version, started_at, lease_until, trouble, limits,
-                          supports, records_starts, excluded)
+                          supports, records_starts, excluded, task_versions)
 values (:id, :name, :host, :pid, :served, :tasks, :concurrency, :lease, :version, :now, :now + :lease, :trouble, :limits, :supports,
-        :records_starts, :excluded)
+        :records_starts, :excluded, :task_versions)
 on conflict do nothing
 returning id
 
@@ -82,7 +82,7 @@ update rota_workers set queues = '[]' where id = :worker
 -- name: workers
 -- Every registered worker, oldest first.
 select id, name, host, pid, queues, tasks, concurrency, lease, version, started_at, lease_until, asleep, trouble, limits,
-       records_starts, excluded
+       records_starts, excluded, task_versions
 from rota_workers
 order by started_at, id
 
@@ -191,7 +191,7 @@ set args = :args, context = :context, fair = :fair, queue = :queue, priority = :
     due = case when waits > 0 then due else :run_at end, not_before = case when waits > 0 then :run_at end,
     state = case when :run_at > :now or waits > 0 then 'scheduled' else 'queued' end, expires_at = :expires_at, max_due = :max_due,
     replaced = coalesce(replaced, 0) + :number, excused = claim, looks = 0, losses = 0, reason = null,
-    held_limit = null, held_key = null
+    version = null, held_limit = null, held_key = null
 where id = :job_id
 
 -- name: queues
@@ -497,23 +497,23 @@ select id, started, at_most_once from rota_jobs where id in :ids and (at_most_on
 -- Import unfinished jobs.
 insert into rota_jobs (id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, args, key, worker,
                        claimed_at, reason, progress, cancelling, held_limit, held_key, key_waiting, context, expires_at,
-                       replaced, max_due, waits, not_before, sequence, looks, ticket, halt, listening, fair)
+                       replaced, max_due, waits, not_before, sequence, looks, ticket, halt, listening, fair, version)
 select {row.id}, {row.task}, {row.queue}, case {row.state} when 'running' then 'queued' else {row.state} end, {row.priority},
        {row.due}, {row.created_at}, {row.claim}, {row.excused}, {row.max_attempts}, {row.args}, {row.key}, {row.worker},
        {row.claimed_at}, {row.reason}, {row.progress}, {row.cancelling}, {held_by}, {row.key_waiting}, {row.context},
        {row.expires_at}, {row.replaced}, {row.max_due}, {row.waits}, {row.not_before}, {row.sequence}, {row.looks}, {row.ticket},
-       nullif({row.halt}, false), nullif({row.listening}, false), {row.fair}
+       nullif({row.halt}, false), nullif({row.listening}, false), {row.fair}, {row.version}
 from {each_job}
 
 -- name: load_finished
 -- Import finished jobs.
 insert into rota_history (id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, args, key, worker,
                           claimed_at, finished_at, took, result, reason, progress, key_waiting, context, sequence, halt, ticket,
-                          fair)
+                          fair, version)
 select {row.id}, {row.task}, {row.queue}, {row.state}, {row.priority}, {row.due}, {row.created_at}, {row.claim}, {row.excused},
        {row.max_attempts}, {row.args}, {row.key}, {row.worker}, {row.claimed_at}, {row.finished_at}, {row.took}, {row.result},
        {row.reason}, {row.progress}, {row.key_waiting}, {row.context}, {row.sequence}, nullif({row.halt}, false), {row.ticket},
-       {row.fair}
+       {row.fair}, {row.version}
 from {each_job}
 
 -- name: load_start

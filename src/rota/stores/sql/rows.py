@@ -52,7 +52,7 @@ _COMMON_COLUMNS = 24
 """The columns of a job that both tables have, up to its context."""
 _NUMERIC_FIELDS = (
     *("priority", "due", "created_at", "claim", "excused", "max_attempts", "claimed_at", "finished_at", "took"),
-    *("expires_at", "replaced", "max_due", "waits", "not_before"),
+    *("expires_at", "replaced", "max_due", "waits", "not_before", "version"),
 )
 _numbers = attrgetter(*_NUMERIC_FIELDS)
 _NO_ID = "00000000-0000-0000-0000-000000000000"
@@ -284,9 +284,9 @@ def find_params(where: Filter, limit: int, before: str | None) -> Params:
 def job(row: Row) -> JobRow:
     *fields, cancelling, limit, key, key_waiting, context = row[:_COMMON_COLUMNS]
     fields[3] = State(row[3])
-    *rest, halt, listening, fair = row[_COMMON_COLUMNS:]
+    *rest, halt, listening, fair, version = row[_COMMON_COLUMNS:]
     fields += [bool(cancelling), None if limit is None else (limit, key), bool(key_waiting), context, *rest]
-    fields += [bool(halt), bool(listening), fair]
+    fields += [bool(halt), bool(listening), fair, version]
     return JobRow(*fields)
 
 
@@ -331,6 +331,7 @@ def worker_params(worker: WorkerRow, now: Micros | None) -> Params:
         "limits": None if worker.limits is None else as_json(worker.limits),
         "records_starts": worker.records_starts,
         "excluded": as_json(worker.excluded) if worker.excluded else None,
+        "task_versions": as_json(worker.task_versions) if worker.task_versions else None,
         "now": now,
     }
 
@@ -346,6 +347,7 @@ def worker(row: Row) -> WorkerRow:
     fields[13] = None if row[13] is None else msgspec.json.decode(row[13], type=list[tuple[str, str]])
     fields[14] = bool(row[14])
     fields[15] = msgspec.json.decode(row[15] or "[]")
+    fields[16] = msgspec.json.decode(row[16] or "{}")
     return WorkerRow(*fields)
 
 

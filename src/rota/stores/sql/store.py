@@ -64,9 +64,9 @@ from rota.model import (
 )
 from rota.model.batches import Group, ItemClaim
 from rota.model.logs import MAX_RUNS, LogRow
-from rota.model.queries import MAX_ERROR_LENGTH, FailedJob, UnfinishedCount
+from rota.model.queries import MAX_ERROR_LENGTH, FailedJob, UnfinishedCount, VersionCount
 from rota.model.signal_waits import SignalWait
-from rota.model.workflows import Appended, Restart
+from rota.model.workflows import VERSION_LINK, Appended, Restart
 from rota.rules import dependencies
 from rota.rules.admission import Costs
 from rota.rules.limit_partitions import Partition
@@ -74,7 +74,7 @@ from rota.rules.limit_sizes import Size, read_size
 from rota.stores.base import Limits
 from rota.stores.base.dialect import Call, Dialect
 from rota.stores.base.extended import LockedJob
-from rota.stores.base.gates import AT_MOST_ONCE, Gate
+from rota.stores.base.gates import AT_MOST_ONCE, TASK_VERSIONS, Gate
 from rota.stores.base.key_values import KeyValues
 from rota.stores.base.waiter import Waiter
 from rota.stores.shared.waiters import Waiters
@@ -486,6 +486,8 @@ class SqlStore:
         return [Backlog(*row) for row in self._database.read("backlogs", {"queue": queue, "limit": limit})]
 
     def links(self, job: str, limit: int, name: str | None = None, after: tuple[str, int] | None = None) -> list[Link]:
+        if name == VERSION_LINK:
+            return workflows.version_links(self._database.read, job)
         return SqlReader(self._database).links(job, limit, name, after)
 
     def steps(self, job: str) -> list[Link]:
@@ -570,6 +572,14 @@ class SqlStore:
 
     def reset_attempts(self, worker: str, job: str, claim: int) -> None:
         self._database.transaction(lambda run: run("reset_attempts", workflows.claim_params(worker, job, claim)))
+
+    def pin_version(self, worker: str, job: str, claim: int, version: int) -> int | None:
+        return self._database.transaction(lambda run: workflows.pin_version(run, worker, job, claim, version))
+
+    def version_counts(self) -> list[VersionCount]:
+        [[needs]] = self._database.read("needs", {})
+        found = self._database.read("version_counts", {}) if needs >= TASK_VERSIONS.schema else []
+        return [VersionCount(queue, task, version, jobs, rows.number(due), id) for queue, task, version, jobs, due, id in found]
 
     def kept_outcome(self, parent: str) -> KeptOutcome | None:
         return next(map(workflows.kept_outcome, self._database.read("kept_outcomes", {"ids": [parent]})), None)

@@ -11,7 +11,7 @@ from rota.model import FINAL, AttemptRow, ExportedJob, Failure, LimitState, Link
 from rota.model.logs import LogRow
 from rota.rules.dependencies import parent_ids, uncounted, uses_signals
 from rota.stores.base.dialect import Params, Row
-from rota.stores.base.gates import AT_MOST_ONCE, EXPIRY, FAIR_SHARE, SIGNALS, WORKFLOWS
+from rota.stores.base.gates import AT_MOST_ONCE, EXPIRY, FAIR_SHARE, SIGNALS, TASK_VERSIONS, WORKFLOWS
 from rota.stores.sql import rows
 from rota.stores.sql.database import Run, run_steps
 from rota.stores.sql.gate import require_steps
@@ -94,6 +94,8 @@ def load(run: Run, jobs: Sequence[ExportedJob], now: Micros | None) -> int:
         run_steps(run, require_steps(EXPIRY))
     if any(exported.job.fair is not None for exported in new.values()):
         run_steps(run, require_steps(FAIR_SHARE))
+    if any(exported.job.version is not None for exported in new.values()):
+        run_steps(run, require_steps(TASK_VERSIONS))
     if linked := [exported for exported in new.values() if exported.links or exported.job.sequence is not None]:
         for batch in batches([entry for exported in linked for entry in _links(exported)]):
             run("load_links", {"entries": as_json(batch)})

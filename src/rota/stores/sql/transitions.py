@@ -195,6 +195,8 @@ def _retry(
             forget(run, linked, restart)
         for query in ("count_waits", "release_linked"):
             run(query, {"ids": linked, "now": now})
+    if drops_steps and waiting:
+        run("forget_versions", {"ids": waiting})  # also of those without links
     if waiting:
         run("retry_waiting", {"ids": waiting, "now": now})
     retried = retry_finished(run, finished, now, fresh=fresh, restart=restart)

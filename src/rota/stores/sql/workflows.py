@@ -7,10 +7,10 @@ from functools import partial
 
 from rota._utils.clock import Micros
 from rota.model import KeptOutcome, Link, NewJob, State
-from rota.model.workflows import Appended, Joined
+from rota.model.workflows import VERSION_LINK, Appended, Joined, version_link
 from rota.rules.dependencies import AT_MOST_ONCE, DELETED, LEADS_TO_ONCE, MISSING
 from rota.stores.base.dialect import Params, Row, Steps
-from rota.stores.base.gates import WORKFLOWS
+from rota.stores.base.gates import TASK_VERSIONS, WORKFLOWS
 from rota.stores.base.journal import has_links
 from rota.stores.shared.chunks import chunked
 from rota.stores.sql.database import Run, Send, run_steps
@@ -60,8 +60,21 @@ def refusal(run: Run, worker: str, job: str, claim: int, known: Sequence[Link]) 
 
 
 def _named(run: Run, job: str, limit: int, name: str, after: tuple[str, int] | None) -> list[Link]:
+    if name == VERSION_LINK:
+        return version_links(run, job)
     params = {"job_id": job, "name": name, "number": -1 if after is None else after[1], "limit": limit}
     return list(map(link, run("named_links", params)))
+
+
+def pin_version(run: Run, worker: str, job: str, claim: int, version: int) -> int | None:
+    if not (found := run("pin_version", {**claim_params(worker, job, claim), "job_version": version})):
+        return None
+    run_steps(run, require_steps(TASK_VERSIONS))
+    return int(found[0][0])
+
+
+def version_links(run: Run, job: str) -> list[Link]:
+    return [version_link(job, version) for (version,) in run("job_version", {"ids": [job]}) if version is not None]
 
 
 def replace_children(

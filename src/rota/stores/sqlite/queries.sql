@@ -115,7 +115,7 @@ from (select rowid from rota_jobs where queue = :queue and state = 'queued' and 
 -- fragment: claimed_columns
 -- The fields of `Claimed`, for a job that is about to be claimed. Large arguments are left to `large_args`.
 id, task, queue, case when length(args) < :max_inline then args end, claim + 1, excused, max_attempts, priority, due,
-case when key_waiting then null else key end, looks, context, created_at, expires_at - :now, fair, losses
+case when key_waiting then null else key end, looks, context, created_at, expires_at - :now, fair, losses, version
 
 -- name: claim
 -- Claim the jobs with these row ids, which were found in this transaction, if the worker is registered.

@@ -70,6 +70,7 @@ from rota.testing.contract.transfer import Transfers
 from rota.testing.contract.transfer_lock import TransferLocks
 from rota.testing.contract.turns import FairShare
 from rota.testing.contract.unique_keys import Keys
+from rota.testing.contract.versions import TaskVersions
 from rota.testing.contract.wakeups import Wakeups
 from rota.testing.contract.workers import Workers
 from rota.testing.contract.workflow_transfer import WorkflowTransfers
@@ -116,6 +117,7 @@ class StoreContract(
     EditingHeld,
     Pausing,
     RollingDeploys,
+    TaskVersions,
     Schedules,
     StoredSchedules,
     Pruning,

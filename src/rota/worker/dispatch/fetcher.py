@@ -13,6 +13,7 @@ from rota.execution.host import host_of
 from rota.model import Claimed, ClaimRequest, Completion, Handover, Permits, PlainOnly, Released
 from rota.rules.outcomes import unknown_task_outcome
 from rota.rules.prefetch import MAX_WAIT_SECONDS, Prefetch
+from rota.rules.versions import is_newer, newer_job_outcome
 from rota.tasks.app_protocol import App
 from rota.worker.dispatch.completer import EndedAttempt
 from rota.worker.dispatch.durations import TaskDurations
@@ -28,6 +29,7 @@ _MIN_PIPELINED_BATCH = 100
 """Outcomes needed to send a request while another is pending. A smaller batch costs more than it gains."""
 _TOO_LATE = Released("it would have waited too long for a slot", keeps_position=True)
 _FOREIGN = Released("it was left to a worker that knows its task", keeps_position=True)
+_NEWER = Released("it was left to a worker with a higher version of its task", keeps_position=True)
 
 
 class PendingRequest(Struct, frozen=True):
@@ -164,7 +166,7 @@ class Fetcher:
         self._slots.wake_after = at
 
     def begin(self, claimed: list[Claimed], worker: str, permits: Mapping[str, Permits]) -> list[EndedAttempt]:
-        """Start claimed jobs. Return those to release: jobs that are unknown, quarantined or would overtake released ones.
+        """Start claimed jobs. Return those to release: jobs that are unknown, newer, quarantined or would overtake others.
 
         `permits` is keyed by job id.
         """
@@ -172,6 +174,8 @@ class Fetcher:
         known = self.attempts(claimed, worker, permits)
         rejected: list[EndedAttempt] = []
         has_unknown = len(known) < len(claimed)
+        if newer := [each for each in known if each.job.version and is_newer(each.job, each.task.version)]:
+            known = [each for each in known if not is_newer(each.job, each.task.version)]
         if not self._released:
             known, rejected = self.quarantine.screen(known, self._slots.start_deferred)
         if self._released:
@@ -191,7 +195,16 @@ class Fetcher:
             for job in unknown:
                 outcome = _FOREIGN if foreign.covers(job.queue, job.task) else unknown_task_outcome(job, tasks, remedy)
                 rejected.append((Attempt.unknown(job, worker), outcome))
-        return rejected
+        return rejected + self._leave_newer(newer) if newer else rejected
+
+    def _leave_newer(self, attempts: list[Attempt]) -> list[EndedAttempt]:
+        """Return the outcomes of jobs that need a higher version of their task."""
+        foreign = self._poller.foreign
+        foreign.learn([each.job for each in attempts])
+        return [
+            (each, _NEWER if foreign.covers(each.job.queue, each.job.task) else newer_job_outcome(each.job, each.task.version))
+            for each in attempts
+        ]
 
     def release_overdue(self) -> None:
         """Release all waiting jobs if the first has waited too long for a slot."""

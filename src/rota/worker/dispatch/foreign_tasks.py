@@ -1,4 +1,4 @@
-"""Tracks the tasks that this worker does not know and another live worker does, so that claims leave their jobs alone."""
+"""Tracks the tasks that another live worker knows and this one lacks, or has in a lower version, so that claims skip them."""
 
 from __future__ import annotations
 
@@ -16,16 +16,16 @@ log = logging.getLogger("rota")
 _REFRESH_INTERVAL = 2.0
 """Seconds for which the list of workers is reused. Rescues remove dead workers from it when their lease expires."""
 _REFRESH_ON_UNKNOWN = 0.1
-"""The same when a job of an unknown task has been claimed: its worker may have just started."""
+"""The same when such a job has been claimed: its worker may have just started."""
 
 
 class ForeignTasks:
-    """Used only by the dispatcher thread. It costs nothing until the worker claims a job of an unknown task."""
+    """Used only by the dispatcher thread. It costs nothing until the worker claims a job that it cannot run."""
 
     def __init__(self, store: Store, registration: Registration) -> None:
         self._store = store
         self._supported = supports(store, Feature.ROLLING_DEPLOYS)
-        self._known = frozenset(registration.row.tasks)
+        self._known = {task: registration.row.version_of(task) for task in registration.row.tasks}
         self._workers: Sequence[WorkerRow] = ()
         self._read_at = -math.inf
         self.by_queue: Mapping[str, tuple[str, ...]] = {}
@@ -50,7 +50,10 @@ class ForeignTasks:
         before = self.by_queue
         self._select({*before, *(job.queue for job in unknown)})
         for queue in self.by_queue.keys() - before.keys():
-            log.info("queue %r: leaving the jobs of tasks that this worker does not know to the workers that do", queue)
+            if self._known.keys() >= set(self.by_queue[queue]):
+                log.info("queue %r: leaving the jobs of tasks to the workers that have a higher version of them", queue)
+            else:
+                log.info("queue %r: leaving the jobs of tasks that this worker does not know to the workers that do", queue)
 
     def covers(self, queue: str, task: str) -> bool:
         """Return whether claims skip such jobs."""
@@ -61,8 +64,8 @@ class ForeignTasks:
         self._read_at = monotonic()
 
     def _select(self, queues: set[str]) -> None:
-        self.by_queue = {
-            queue: tuple(sorted(tasks))
-            for queue in queues
-            if (tasks := {task for worker in self._workers if worker.serves(queue) for task in worker.tasks} - self._known)
-        }
+        self.by_queue = {queue: tuple(sorted(tasks)) for queue in queues if (tasks := self._foreign_in(queue))}
+
+    def _foreign_in(self, queue: str) -> set[str]:
+        serving = (worker for worker in self._workers if worker.serves(queue))
+        return {task for worker in serving for task in worker.tasks if worker.version_of(task) > self._known.get(task, 0)}

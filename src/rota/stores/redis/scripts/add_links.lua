@@ -6,7 +6,7 @@ local worker, id, claim, links, known = unpack(input, 2, 6)
 
 local job = load(id)
 if not (job and job[STATE] == 'running' and job[WORKER] == worker and job[CLAIM] == claim) then return done(pack('lost')) end
-if not Links.has_all(id, known) then return done(pack('diverged')) end
+if not Links.has_all(id, job, known) then return done(pack('diverged')) end
 require_version(SIGNALS_VERSION)
 for _, each in ipairs(links) do
   local name, n, outcome, result = unpack(each, 1, 4)

@@ -46,6 +46,7 @@ for _, each in ipairs(jobs) do
     if job[EXPIRES] then require_version(EXPIRY_VERSION) end
     if uses_signals then require_version(SIGNALS_VERSION) end
     if job[FAIR] then require_version(FAIR_SHARE_VERSION) end
+    if job[TASK_VERSION] then require_version(TASK_VERSIONS_VERSION) end
     if job[AT_MOST_ONCE] then require_version(AT_MOST_ONCE_VERSION) end
     for _, field in ipairs({ARGS, CONTEXT, RESULT, REASON, PROGRESS}) do set_text(id, job, field, job[field]) end
     if not FINAL[job[STATE]] then acquire_key(id, job) end

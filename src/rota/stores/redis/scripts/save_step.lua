@@ -7,7 +7,7 @@ local worker, id, claim, name, result, children, offset, known, first_child = un
 
 local job = load(id)
 if not (job and job[STATE] == 'running' and job[WORKER] == worker and job[CLAIM] == claim) then return done(pack('lost')) end
-if not Links.has_all(id, known) then return done(pack('diverged')) end
+if not Links.has_all(id, job, known) then return done(pack('diverged')) end
 if offset == 0 then
   local saved = Links.load(id, Links.field(name, 0))
   if saved then return done(pack(saved[LINK_RESULT] == result and 'saved' or 'diverged')) end

@@ -4,6 +4,8 @@ local AT_MOST_ONCE_VERSION = 4
 
 local FAIR_SHARE_VERSION = 6
 
+local TASK_VERSIONS_VERSION = 7
+
 local function required_version() return tonumber(call('HGET', VERSION, 'needs')) or 1 end
 
 -- A layout 1 worker checks the required version only when its process opens the store, and not when it restarts inside it. It

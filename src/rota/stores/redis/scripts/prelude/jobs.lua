@@ -20,7 +20,7 @@ end
 -- Whether a job's success can be appended to it. A fairness key and a batch matter only until it is claimed.
 local function runs_plain(job)
   return not (job[KEY] or job[PARTITION] or job[PERMITS])
-    and not (job[EXPIRES] or job[REPLACED] or job[LINKED] or job[SEQUENCE] or job[START_CLAIM])
+    and not (job[EXPIRES] or job[REPLACED] or job[LINKED] or job[SEQUENCE] or job[START_CLAIM] or job[TASK_VERSION])
     and job[ARGS] ~= true and job[CONTEXT] ~= true and job[REASON] ~= true and job[PROGRESS] ~= true
 end
 
@@ -91,12 +91,26 @@ end
 -- Return the name of a held job's waitlist. It includes the queue and task, so that these can be read separately in order.
 local function held_waitlist(job) return job[QUEUE] .. '\0' .. job[TASK] .. '\0' .. Partitions.name(job[PARTITION]) end
 
+-- Add a job that has a version to its group in VERSION_GROUPS, or remove it.
+local function index_version(id, job, waiting)
+  if job[TASK_VERSION] == 1 then return end
+  local group = job[QUEUE] .. '\0' .. job[TASK] .. '\0' .. job[TASK_VERSION]
+  local key = version_group_key(group)
+  if waiting then
+    call('ZADD', key, job[DUE], id)
+    call('SADD', VERSION_GROUPS, group)
+  elseif call('ZREM', key, id) == 1 and call('EXISTS', key) == 0 then
+    call('SREM', VERSION_GROUPS, group)
+  end
+end
+
 -- Remove a job from its state index; `index_job` adds it to the index of its new state. Between the two calls its state, due
--- time, priority, queue, worker and partition may change. Save the job afterwards.
+-- time, priority, queue, worker, version and partition may change. Save the job afterwards.
 local function unindex_job(id, job)
   if indexed[id] then flush() end
   local state = job[STATE]
   count(job, -1)
+  if job[TASK_VERSION] then index_version(id, job, false) end
   if job[EXPIRES] then remove(EXPIRING, id) end
   if job[BATCH] then remove(items_key(job[BATCH], job[CLAIM] - job[EXCUSED]), id) end
   if state == 'queued' or state == 'held' then Turns.leave(id, job) end
@@ -123,6 +137,7 @@ local function index_job(id, job)
   indexed[id] = true
   local state = job[STATE]
   count(job, 1)
+  if job[TASK_VERSION] then index_version(id, job, state ~= 'running' and not FINAL[state]) end
   if job[EXPIRES] and state ~= 'running' then add(EXPIRING, job[EXPIRES], id) end
   if job[BATCH] and state ~= 'running' and not FINAL[state] then
     add(items_key(job[BATCH], job[CLAIM] - job[EXCUSED]), job[DUE], id)

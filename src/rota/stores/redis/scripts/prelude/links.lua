@@ -18,6 +18,9 @@ function Links.holds_place(job) return not FINAL[job[STATE]] or Links.is_halted(
 -- shared result is an array of its digest.
 local PARENT, STRICT, OUTPUT, OUTCOME, LINK_RESULT, LINK_REASON = 1, 2, 3, 4, 5, 6
 
+-- See `rota.model.workflows.VERSION_LINK`.
+local VERSION_LINK = '\31version'
+
 function Links.key(id) return base .. ':links:' .. id end
 
 -- For each name of a job's links: the name, NUL and `order` (of steps), `last` (number), `total`, `succeeded` or `failed`. The
@@ -64,15 +67,23 @@ end
 function Links.save(id, field, link) call('HSET', Links.key(id), field, record(unpack(link, 1, LINK_REASON))) end
 
 -- Return whether a job has each of these links, as [name, n, outcome, digest]. Without a digest, any result will do.
-function Links.has_all(id, known)
+function Links.has_all(id, job, known)
   for _, each in ipairs(known) do
     local name, n, outcome, digest = unpack(each, 1, 4)
     local link = Links.load(id, Links.field(name, n))
+    if name == VERSION_LINK and job[TASK_VERSION] then link = {nil, false, false, 'succeeded', tostring(job[TASK_VERSION])} end
     if not link or link[OUTCOME] ~= outcome then return false end
     local result = link[LINK_RESULT] or ''
     if digest and digest ~= (type(result) == 'table' and result[1] or redis.sha1hex(result)) then return false end
   end
   return true
+end
+
+function Links.has_steps(id)
+  for _, field in ipairs(call('HKEYS', Links.counts_key(id))) do
+    if field:sub(-6) == '\0order' then return true end
+  end
+  return false
 end
 
 -- Return one of a job's text fields, wherever it is stored.

@@ -37,6 +37,7 @@ local function retry_job(id, job, fresh, restart)
       Dependencies.drop_steps(id, job)
     end
   end
+  if job[TASK_VERSION] and (fresh or restart or state == 'succeeded') and not Links.has_steps(id) then job[TASK_VERSION] = nil end
   waiting = waiting and job[WAITS] ~= nil
   if not waiting then job[NOT_BEFORE], job[LISTENING] = nil, nil end
   if FINAL[state] then

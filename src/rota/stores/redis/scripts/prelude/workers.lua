@@ -12,6 +12,9 @@ local WORKER_STARTS = base .. ':worker_starts'
 -- The queues that workers of all queues leave out.
 local WORKER_EXCLUSIONS = base .. ':worker_exclusions'
 
+-- The versions above 1 of each worker's tasks.
+local WORKER_TASK_VERSIONS = base .. ':worker_task_versions'
+
 -- Clean up a running job whose key was deleted, using the copy in the worker's running hash.
 local function drop_missing_running(worker, id)
   job_cache[id] = call('HGET', running_key(worker), id)
@@ -66,6 +69,7 @@ local function delete_worker(worker)
   call('HDEL', WORKER_VERSIONS, worker)
   call('HDEL', WORKER_STARTS, worker)
   call('HDEL', WORKER_EXCLUSIONS, worker)
+  call('HDEL', WORKER_TASK_VERSIONS, worker)
   call('ZREM', LEASES, worker)
   call('SREM', IDLE_WORKERS, worker)
   call('HDEL', OFFERS, worker)

@@ -1,0 +1,14 @@
+-- flags: none
+-- Give a running job a version unless it has one: [now, worker, id, claim, version]. Returns its version, or nil unless the
+-- worker holds the claim.
+
+local worker, id, claim, version = unpack(input, 2, 5)
+
+local job = load(id)
+if not (job and job[STATE] == 'running' and job[WORKER] == worker and job[CLAIM] == claim) then return done(pack(nil)) end
+if not job[TASK_VERSION] then
+  require_version(TASK_VERSIONS_VERSION)
+  job[TASK_VERSION] = version
+  save(id, job)
+end
+return done(pack(job[TASK_VERSION]))

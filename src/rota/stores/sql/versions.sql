@@ -1,0 +1,25 @@
+-- The named queries for the versions of jobs.
+
+-- name: pin_version
+-- Give a running job a version unless it has one, and return its version.
+update rota_jobs set version = coalesce(version, :job_version) where id in :ids and worker = :worker and claim = :number
+returning version
+
+-- name: job_version
+-- A job's version.
+select version from rota_jobs where id in :ids
+union all
+select version from rota_history where id in :ids
+
+-- name: forget_versions
+-- Take the version from those of these jobs that have no steps.
+update rota_jobs set version = null
+where id in :ids and version is not null
+  and (select true from rota_links where job = rota_jobs.id and position is not null limit 1) is null
+
+-- name: version_counts
+-- The waiting jobs with a version above 1, by queue, task and version.
+select queue, task, version, count(*), min(due), min(cast(id as text))
+from rota_jobs
+where version > 1 and worker is null
+group by queue, task, version

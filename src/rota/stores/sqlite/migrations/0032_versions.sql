@@ -1,0 +1,9 @@
+-- Older processes go on: the first job with a version stops their workers.
+
+-- The version of its task that a job began with. Null means 1, or that it has not begun.
+alter table rota_jobs add column version integer;
+
+alter table rota_history add column version integer;
+
+-- The versions above 1 of a worker's tasks, as a JSON object by name.
+alter table rota_workers add column task_versions text;
