@@ -12,6 +12,7 @@ import msgspec
 from rota._utils.clock import machine_now
 from rota._utils.ids import is_id
 from rota._utils.lazy_modules import LazyModule
+from rota._utils.write_guard import check_may_write
 from rota.app.batcher import AsyncBatcher
 from rota.app.defaults import TaskDefaults
 from rota.app.together import Together, parents_together
@@ -84,6 +85,7 @@ class Client:
 
     def enqueue(self, jobs: Iterable[NewJob], connection: object = None, batch: Batch | None = None) -> list[Job[Any]]:
         """Enqueue a list of one job, or the jobs of an `enqueue_many` call that `batch` describes."""
+        check_may_write("enqueues a job")
         if self.hooks.has_enqueue and batch is not None:
             with HookedEnqueue(self.hooks, self.max_payload, *batch, many=True) as hooked:
                 return _reported(hooked, self._enqueue(hooked.stamp_all(jobs), connection))
@@ -93,6 +95,7 @@ class Client:
         return self._enqueue(jobs, connection)
 
     async def aenqueue(self, job: NewJob, connection: object = None) -> Job[Any]:
+        check_may_write("enqueues a job")
         if not self.hooks.has_enqueue:
             return await self._aenqueue(job, connection)
         with HookedEnqueue(self.hooks, self.max_payload, job.task, job) as hooked:
@@ -102,6 +105,7 @@ class Client:
         self, jobs: Iterable[NewJob], connection: object = None, batch: Batch | None = None
     ) -> list[Job[Any]]:
         """Enqueue many jobs. `jobs` is iterated in another thread, or on this loop if there is an async connection."""
+        check_may_write("enqueues a job")
         keyed = batch is not None and (batch[1].key is not None or batch[1].sequence is not None)
         if not self.hooks.has_enqueue or batch is None:
             return await self._aenqueue_many(jobs, connection, keyed)
@@ -172,10 +176,12 @@ class Client:
             self.app._add_schedule(Entry(timing_of(when), job))
 
     def save_schedule(self, timing: Timing, job: NewJob, connection: object) -> None:
+        check_may_write("saves a schedule")
         warn_of_oversized_step(job.task, timing)
         schedules.ScheduleEdit.save(self, timing, job, connection).apply()
 
     async def asave_schedule(self, timing: Timing, job: NewJob, connection: object) -> None:
+        check_may_write("saves a schedule")
         warn_of_oversized_step(job.task, timing)
         await schedules.ScheduleEdit.save(self, timing, job, connection).aapply()
 
@@ -342,10 +348,12 @@ class Client:
         return self.eager_workflows if self.app.eager else extended(self.app.store)
 
     def signal(self, id: str, name: str, value: object, connection: object, keep: bool = False) -> bool:
+        check_may_write("sends a signal")
         self._check_not_inserting()
         return signals.Signal(self, id, name, value, self.joined_connection(connection), keep).send()
 
     async def asignal(self, id: str, name: str, value: object, connection: object, keep: bool = False) -> bool:
+        check_may_write("sends a signal")
         return await signals.Signal(self, id, name, value, self.joined_connection(connection), keep).asend()
 
     def waiting(self, id: str) -> Waiting | None:
@@ -435,6 +443,7 @@ class Client:
         return eager.run_eagerly(self, new, task, machine_now() if now is None else now)
 
     def _check_can_change(self) -> None:
+        check_may_write("changes a job")
         if self.app.eager:
             raise NotSupported("eager mode stores no jobs, so there is nothing to change: use an app without eager=True")
         self._check_not_inserting()

@@ -14,6 +14,7 @@ from msgspec.structs import replace
 
 from rota._utils.clock import MAX_TIMEOUT, SECOND, machine_now, to_datetime, to_duration
 from rota._utils.ids import new_id
+from rota._utils.write_guard import check_may_write
 from rota.app import Rota
 from rota.codec.values import brief
 from rota.errors import ConfigError, DriverMissing, PayloadTooLarge
@@ -159,6 +160,7 @@ class Mailer:
         Raises `MessageRefused` for an invalid message, before contacting the server. If no recipient was accepted, raises
         `DeliveryFailed` for a permanent failure and `DeliveryPutOff` for a temporary one.
         """
+        check_may_write("sends mail")
         return _require_accepted(self._transport.send(self.letter(message)))
 
     async def adeliver(self, message: EmailMessage | RenderedMessage) -> Delivery:

@@ -20,12 +20,14 @@ if TYPE_CHECKING:
     from rota.testing.clock import Clock
     from rota.testing.direct_calls import FakeJob, fake_job
     from rota.testing.drain import adrain_through, drain_through
+    from rota.testing.rehearsal import RehearsedJob, rehearse
     from rota.testing.replays import replay_after_each_step
     from rota.testing.stores import emptied, fresh_store
 
 __all__ = [
     "Clock",
     "FakeJob",
+    "RehearsedJob",
     "aassert_enqueued",
     "aassert_not_enqueued",
     "aassert_nothing_enqueued",
@@ -39,6 +41,7 @@ __all__ = [
     "enqueued",
     "fake_job",
     "fresh_store",
+    "rehearse",
     "replay_after_each_step",
 ]
 
@@ -51,6 +54,8 @@ _MODULES = {
     "fresh_store": "stores",
     "emptied": "stores",
     "replay_after_each_step": "replays",
+    "RehearsedJob": "rehearsal",
+    "rehearse": "rehearsal",
 }
 """The module of each name that is not an assertion."""
 

@@ -11,7 +11,7 @@ Each module owns one part of the state:
 - `waits` and `gathers`: sleeps, signals and gathered jobs.
 - `values` and `streams`: the value of a new step, and emitted items.
 
-`runner.Steps` combines them.
+`runner.Steps` combines them. `rehearsal.RehearsedSteps` replays with them, but calls no step and writes nothing.
 """
 
 from rota.execution.steps.gathers import GatherFailed

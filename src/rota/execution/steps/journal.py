@@ -30,7 +30,7 @@ _PROGRESS = ("", SIGNAL, GATHER, *TYPES)
 """The tags of the links by which a job gets further."""
 
 
-class _Entry(NamedTuple):
+class Entry(NamedTuple):
     name: str
     text: str
     children: Sequence[NewJob]
@@ -55,7 +55,7 @@ class Journal:
         self._unreached: str | None = None
         """The step that earlier runs saved last, until this run comes to it."""
         self._numbers: Counter[tuple[str, str]] = Counter()
-        self._queue: deque[_Entry] = deque()
+        self._queue: deque[Entry] = deque()
         self._written = self._last_warning = 0
         self._writing = threading.Lock()
 
@@ -93,7 +93,7 @@ class Journal:
         """Queue an entry."""
         with self._run.lock:
             self.saved[name] = text
-            self._queue.append(_Entry(name, text, children))
+            self._queue.append(Entry(name, text, children))
 
     def add_numbered(self, step: str, tag: str, text: str) -> str:
         """Queue an entry under the lowest number that is free, and return its stored name."""
@@ -167,7 +167,7 @@ class Journal:
     def _read(self, store: WorkflowStore) -> dict[str, str]:
         return {link.name: link.result or "null" for link in store.steps(self._run.job.id)}
 
-    def _write(self, entry: _Entry) -> None:
+    def _write(self, entry: Entry) -> None:
         run = self._run
         if run.stopped is not None and isinstance(run.stopped.error, StoreError):
             raise run.stopped  # the entry has had its time

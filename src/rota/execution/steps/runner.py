@@ -57,7 +57,7 @@ class Steps:
         self._run = run = Run(attempt)
         self._replays_always = run.client.replays_always
         self.streams = Streams(run)
-        self._journal = Journal(run, self.streams.flush)
+        self._journal = self._new_journal(run)
         self._replay = Replay(run, self._journal, strict=bool(attempt.task.strict_steps) or self._replays_always)
         self._waits = Waits(run, self._journal, self._replay)
         self._gathers = Gathers(run, self._journal, self._replay, self._waits)
@@ -69,6 +69,9 @@ class Steps:
         """The steps that were replayed in a transaction, which the task may repeat after an error."""
         self._loading: set[Call] = set()
         self._numbers: Counter[str] = Counter()
+
+    def _new_journal(self, run: Run) -> Journal:
+        return Journal(run, self.streams.flush)
 
     def step(
         self, name: str, function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any], connection: object = None
@@ -269,6 +272,11 @@ class Steps:
                 self._replayed_in_block.add(call.step)
             await self._saved_turn(call)
             return saved
+        await self._begin_new_step(call, scope, locked=locked)
+        return None
+
+    async def _begin_new_step(self, call: Call, scope: StepScope, *, locked: bool) -> None:
+        """Return when the function of a step that has no saved outcome may be called."""
         self._check_may_begin(call)
         await self._replay.before_new(call)
         if call.outer is None and not scope.in_block:
@@ -279,7 +287,6 @@ class Steps:
         scope.check() if call.blocking else await scope.acheck()
         self._numbers[call.step] += 1
         call.number = self._numbers[call.step]
-        return None
 
     async def _saved_turn(self, call: Call) -> None:
         """Wait for the turn of a saved outcome. The task got it before, so a timeout around the step must not prevent that."""

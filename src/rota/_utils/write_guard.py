@@ -1,0 +1,33 @@
+"""Lets a rehearsal refuse what task code asks Rota to write or send, whichever app or mailer it asks."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
+from typing import NoReturn
+
+Refuse = Callable[[str], NoReturn]
+"""Takes what the code tried, such as "enqueues a job"."""
+
+refusal: ContextVar[Refuse | None] = ContextVar("rota_refusal", default=None)
+"""Set in the context of a rehearsed job. It outlasts the rehearsal in a task that hangs."""
+_elsewhere: list[Refuse] = []
+
+
+def check_may_write(action: str) -> None:
+    """Raise during a rehearsal."""
+    if (refuse := refusal.get()) is not None:
+        refuse(action)
+    for refuse in _elsewhere:
+        refuse(action)
+
+
+@contextmanager
+def refusing_in_all_threads(refuse: Refuse) -> Iterator[None]:
+    """Also refuse writes outside the job's context, which a thread that the task starts does not inherit."""
+    _elsewhere.append(refuse)
+    try:
+        yield
+    finally:
+        _elsewhere.remove(refuse)

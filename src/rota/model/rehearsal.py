@@ -1,0 +1,43 @@
+"""What a rehearsal finds out about an unfinished job."""
+
+from __future__ import annotations
+
+from enum import StrEnum
+from typing import NamedTuple
+
+from msgspec import Struct
+
+from rota._utils.dataclass_view import like_dataclass
+
+
+class Verdict(StrEnum):
+    """What the rehearsed code would make of a job."""
+
+    OK = "ok"
+    """Its arguments and saved steps fit."""
+    WARNS = "warns"
+    """It would go on with a warning."""
+    FAILS = "fails"
+    STRANDED = "stranded"
+    """It has a higher version than the task, so it would wait for another worker."""
+    UNJUDGED = "unjudged"
+    """The rehearsal could not find out."""
+
+
+class Finding(NamedTuple):
+    verdict: Verdict
+    reason: str | None = None
+
+
+@like_dataclass
+class RehearsedJob(Struct, frozen=True):
+    """An unfinished job, and what the rehearsed code would make of it."""
+
+    id: str
+    task: str
+    version: int | None
+    """The version that it began with, or `None` if it has not begun."""
+    verdict: Verdict
+    """`ok`, `warns`, `fails`, `stranded` or `unjudged`."""
+    reason: str | None = None
+    """Why, unless the verdict is `ok`."""
