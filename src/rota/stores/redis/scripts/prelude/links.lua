@@ -71,7 +71,7 @@ function Links.has_all(id, job, known)
   for _, each in ipairs(known) do
     local name, n, outcome, digest = unpack(each, 1, 4)
     local link = Links.load(id, Links.field(name, n))
-    if name == VERSION_LINK and job[TASK_VERSION] then link = {nil, false, false, 'succeeded', tostring(job[TASK_VERSION])} end
+    if name == VERSION_LINK and job[TASK_VERSION] then link = {nil, false, false, 'succeeded', job[TASK_VERSION] .. ''} end
     if not link or link[OUTCOME] ~= outcome then return false end
     local result = link[LINK_RESULT] or ''
     if digest and digest ~= (type(result) == 'table' and result[1] or redis.sha1hex(result)) then return false end
