@@ -19,6 +19,7 @@ from rota import Rota, current_job
 
 if TYPE_CHECKING:
     from support.postgres_servers import PostgresServer
+    from support.redis_servers import RedisServer
 
 APP = """
 from rota import Rota, current_job
@@ -131,3 +132,21 @@ def test_a_role_that_may_only_select_is_enough(postgres_server: PostgresServer, 
         finally:
             owner.execute("drop owned by rehearser")
             owner.execute("drop role rehearser")
+
+
+def test_a_redis_user_that_may_not_write_is_enough(redis_server: RedisServer, code: Any) -> None:
+    rights = "on >secret ~{rehearsed}* -@all +@read +@scripting +@connection -@dangerous +info +time"
+
+    def url(**user: str) -> str:
+        base = redis_server.url(**user)
+        return f"{base}{'&' if '?' in base else '?'}prefix=rehearsed"
+
+    fill(url())
+    with redis_server.client() as admin:
+        admin.execute_command("ACL", "SETUSER", "rehearser", *rights.split())
+        try:
+            report = Call().json(*code(url(user="rehearser", password="secret"), "Welcome!"), status=1)
+            assert (report["ok"], report["fails"]) == (2, 2)
+        finally:
+            admin.execute_command("ACL", "DELUSER", "rehearser")
+            admin.delete(*admin.scan_iter("{rehearsed}*"))

@@ -219,6 +219,35 @@ def test_it_predicts_branches_and_races(release: Releases, flow: Any, change: st
     assert real_verdicts(app) == predicted
 
 
+@pytest.mark.slow
+def test_it_predicts_a_branch_that_was_removed(release: Releases) -> None:
+    def branches(*names: str) -> Callable[[], Any]:
+        async def flow() -> None:
+            job = current_job()
+            await asyncio.gather(job.asleep("rest", "1d"), *(job.astep(name, asyncio.sleep, 0) for name in names))
+
+        return flow
+
+    release.waiting(branches("a", "b"))
+    app = release(branches("b"))
+    assert only(app)[0] == "fails"
+    assert list(real_verdicts(app).values()) == ["fails"]
+
+
+def test_a_branch_that_is_to_be_retried_is_not_called(release: Releases) -> None:
+    calls: list[str] = []
+
+    async def fail() -> None:
+        calls.append("fail")
+        raise ConnectionError
+
+    async def flow() -> None:
+        job = current_job()
+        await asyncio.gather(job.astep("fail", fail), job.astep("other", asyncio.sleep, 0.01))
+
+    assert (only(release.waiting(flow)), calls) == (("ok", ""), ["fail"])
+
+
 def test_it_counts_by_version_and_finds_the_jobs_that_a_rollback_strands(release: Releases) -> None:
     old = release.waiting(onboarding("", []), 1)
     new = release.waiting(onboarding("insert", [], versioned=True), 2, version=2)

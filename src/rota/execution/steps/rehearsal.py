@@ -12,7 +12,6 @@ from rota._utils.loops import running_loop
 from rota.execution.inputs import suspended_if_unavailable
 from rota.execution.steps.gathers import Gather, GatherFailed, Gathers
 from rota.execution.steps.journal import Entry, Journal
-from rota.execution.steps.order import Goal
 from rota.execution.steps.run import Call, Run, StepAttempt
 from rota.execution.steps.runner import Steps
 from rota.execution.steps.waits import SignalTimeout, Waits
@@ -119,7 +118,7 @@ class RehearsedSteps(Steps):
     async def _hold(self, call: Call, what: str) -> NoReturn:
         """Keep a branch from going on, until the others have come to their saved steps."""
         self._checking.discard(call)
-        await self._replay._wait(call, Goal.REPLAYED, what)
+        await self._replay.before_end(call, what)
         if not (call.blocking and running_loop() is not None):
             await self._run.pause_while(call, lambda _wake: _POLL if self._checking and self._run.halt is None else None)
         self._suspend_if_complete()

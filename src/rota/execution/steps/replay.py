@@ -97,8 +97,9 @@ class Replay:
                 self._journal.replay_state.strict = True
                 self._journal.mark("", Mark(strict=True))
 
-    async def before_return(self, call: Call) -> None:
-        await self._wait(call, Goal.REPLAYED, "returned")
+    async def before_end(self, call: Call, what: str) -> None:
+        """Let the run come to all the saved steps. `what` is how it ends, such as "returned", for a report of skipped ones."""
+        await self._wait(call, Goal.REPLAYED, what)
 
     @contextmanager
     def running(self, call: Call) -> Iterator[None]:

@@ -229,7 +229,7 @@ class Steps:
         if not self._journal.is_loaded and self._run.job.claim > 1:  # the task may have skipped all its steps
             with suppress(Suspend, RotaError):  # an outage must not repeat a task that has none
                 await self._run.io(call, lambda: self._journal.load(patient=False))
-        await self._replay.before_return(call)
+        await self._replay.before_end(call, "returned")
         self._replay_if_asked()
 
     async def _arrive(self, call: Call, stored: Callable[[], str | None], *, locked: bool = False) -> StoredError | None:

@@ -25,6 +25,10 @@ from rota.model.rehearsal import RehearsedJob, Verdict
 from rota.rules.suggestions import did_you_mean
 from rota.stores.fallback import extended
 
+_NOTICE = (
+    "Rota calls no step and writes nothing. Code outside steps runs, as in every replay, and also behind a job's last saved "
+    "step or wait if the new code lacks that."
+)
 _UNJUDGED_STATUS = 3
 _PROGRESS_FROM = 200
 """The number of jobs from which progress is shown."""
@@ -68,7 +72,7 @@ def rehearse(ctx: click.Context, tasks: tuple[str, ...], as_json: bool) -> None:
                 total = _count(app, tasks)
             tally = _Tally(records if as_json else None)
             if total:
-                echo("Code outside steps runs now, as in every replay. Rota calls no step and writes nothing.", err=True)
+                echo(_NOTICE, err=True)
             with progress(["rehearsed"]) as show:
 
                 def report(job: RehearsedJob) -> None:
