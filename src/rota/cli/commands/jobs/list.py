@@ -32,6 +32,7 @@ from rota.cli.commands.jobs import change
 from rota.cli.commands.jobs.explain import explain
 from rota.cli.commands.jobs.filters import filter_options, given_filters, needs_search, resolve_id, search_of
 from rota.cli.commands.jobs.logs import logs
+from rota.cli.commands.jobs.rehearse import rehearse
 from rota.cli.commands.jobs.signal import signal
 from rota.cli.commands.jobs.stack import stack
 from rota.cli.commands.jobs.wait import wait
@@ -272,6 +273,8 @@ def _print_job(row: JobRow, warnings: list[str], names: Mapping[str, str], now: 
         _print_field("", f"and {len(warnings) - MAX_WARNINGS} more: see --json")
     _print_field("id", row.id)
     _print_field("queue", f"{row.queue}, priority {row.priority}")
+    if (row.version or 1) > 1:
+        _print_field("version", str(row.version))
     if row.key is not None:
         _print_field("key", row.key)
     if row.replaced is not None:
@@ -415,6 +418,6 @@ def _print_attempt(row: AttemptRow, names: Mapping[str, str]) -> None:
         echo(f"  {line}")
 
 
-for _command in (explain, logs, stack, wait, signal):
+for _command in (explain, logs, rehearse, stack, wait, signal):
     jobs.add_command(_command)
 change.add_to(jobs)
