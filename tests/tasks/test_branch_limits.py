@@ -1,11 +1,13 @@
 """What a job does about branches that Rota cannot see, and how it explains several waits."""
 
 import asyncio
-from concurrent.futures import ThreadPoolExecutor, wait
+from concurrent.futures import ThreadPoolExecutor
+from queue import SimpleQueue
 
 import pytest
 
 from rota import Rota, current_job
+from rota.execution.steps import run
 from rota.execution.steps.replay import Replay
 from rota.testing import Clock
 
@@ -26,23 +28,29 @@ def test_explain_names_the_sleep_that_ends_first(app):
     assert "It sleeps in the step '1h'." in str(job.explain())
 
 
-def test_a_thread_that_stays_too_slow_gets_one_more_run_and_a_warning_and_its_sleep_counts(app, monkeypatch):
+def test_a_thread_that_rota_cannot_see_gets_one_more_run_and_a_warning_and_its_sleep_counts(app, monkeypatch):
     monkeypatch.setattr(Replay, "timeout", 0.05)
 
     @app.task
     def order() -> None:
-        job = current_job()
-        with ThreadPoolExecutor(3) as pool:
-            waiting = pool.submit(job.receive, "webhook")
-            pool.submit(lambda: (wait([waiting]), job.step("request", pytest.fail)))
-            pool.submit(lambda: (wait([waiting]), job.sleep("nap", "1h")))
+        jobs = SimpleQueue()
+        with ThreadPoolExecutor(2) as pool:
+            pool.submit(lambda: jobs.get().step("request", pytest.fail))
+            pool.submit(lambda: jobs.get().sleep("nap", "1h"))
+            try:
+                current_job().receive("webhook")
+            finally:
+                jobs.put(current_job())
+                jobs.put(current_job())
 
     job = order.enqueue()
     assert [event.wait for event in app.drain()] == [0, 3600 * 10**6]
-    assert ["looked idle" in step.error for step in job.steps() if step.kind == "warning"] == [True]
+    assert ["until the job wakes" in step.error for step in job.steps() if step.kind == "warning"] == [True]
 
 
-def test_a_coroutine_that_spins_does_not_keep_the_job_from_suspending(app):
+def test_a_coroutine_that_spins_does_not_keep_the_job_from_suspending(app, monkeypatch):
+    monkeypatch.setattr(run, "_BUSY_SECONDS", 0.1)
+
     async def spin():
         while True:  # noqa: ASYNC110
             await asyncio.sleep(0)

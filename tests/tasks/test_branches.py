@@ -207,7 +207,7 @@ def test_a_gather_ends_while_a_step_runs(store_url, monkeypatch):
             assert order.enqueue().wait(timeout=20).result() == [4, 9]
 
 
-def test_a_branch_that_only_looked_idle_gets_another_run(app, effects):
+def test_the_task_goes_on_beside_a_wait_before_it_has_called_a_step(app, effects):
     @app.task(strict_steps=True)
     async def order() -> None:
         webhook = asyncio.create_task(current_job().areceive("webhook"))

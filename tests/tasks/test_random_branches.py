@@ -1,7 +1,7 @@
 """Each effect of random concurrent branches happens once, at the time at which its branch alone would cause it.
 
 Branches have steps, sleeps, signals, gathers, races and errors. The job meets kills, a deploy and a time without workers.
-Only steps take real time. To replay a failure, pass its seed: `--full -k seed17-`.
+Only steps, and the reads between them, take real time. To replay a failure, pass its seed: `--full -k seed17-`.
 """
 
 import asyncio
@@ -12,6 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from contextvars import copy_context
 from dataclasses import dataclass
+from functools import partial
 
 import anyio
 import pytest
@@ -114,6 +115,7 @@ class World:
         self.branches, self.kills = plan.branches, set(plan.kills)
         self.effects, self.children, self.failed, self.killed = [], [], set(), []
         self.refusals, self.lock = {}, threading.Lock()
+        self.reads = random.Random(plan.random.random())
 
         @app.task(keep_result=True)
         def child(name: str, seconds: int) -> str:
@@ -166,6 +168,10 @@ class World:
             self.effects = [(each, at, run) for each, at, run in self.effects if run is not job or each in saved]
         raise Killed
 
+    def read(self):
+        """Return the seconds of a read outside steps. They differ from run to run."""
+        return self.reads.choice([0, 0, 0, 0.001, 0.03]) if self.reads.random() < 0.95 else 0.15
+
     def act(self, name: str, kind: str) -> str:
         with self.lock:
             if kind == "caught":  # it is repeated if the run fails before its branch has gone on, but never later
@@ -213,6 +219,7 @@ class World:
     def run(self, branch):
         outcomes = {}
         for action in branch:
+            time.sleep(self.read())
             self.kill_once(action.name)
             outcomes[action.name] = "refused" if action.kind == "caught" else "timed out"
             with suppress(Refused, WaitTimeout):
@@ -222,6 +229,8 @@ class World:
     async def arun(self, branch):
         outcomes = {}
         for action in branch:
+            if seconds := self.read():
+                await self.reads.choice([asyncio.sleep, partial(asyncio.to_thread, time.sleep)])(seconds)
             self.kill_once(action.name)
             outcomes[action.name] = "refused" if action.kind == "caught" else "timed out"
             with suppress(Refused, WaitTimeout):
@@ -272,6 +281,7 @@ def test_each_effect_happens_once_and_when_its_branch_alone_would_cause_it(seed)
         world.live()
         added = {} if plan.deploy is None else {"added": "added"}
         assert world.job.result() == plan.outcomes | added
+        assert [step.error for step in world.job.steps() if step.kind == "warning"] == []
     effects = {}
     for name, at, _ in world.effects:
         effects.setdefault(name, []).append(at)

@@ -19,6 +19,7 @@ from hypothesis import HealthCheck, Phase, given, settings
 from hypothesis import strategies as st
 
 from rota import current_job
+from rota.execution.steps import run
 from rota.execution.steps.replay import Replay
 from rota.testing import replay_after_each_step
 
@@ -160,6 +161,7 @@ def test_a_job_with_concurrent_steps_decides_as_it_did_or_fails(memory, monkeypa
         # A semaphore may be acquired in another order, and a slow replay may start a hedge that the task then awaits.
         may_fail = any(kind == "jittered semaphore" or (kind == "hedge" and width % 2 == 0) for kind, width in statements)
         monkeypatch.setattr(Replay, "timeout", 0.3 if may_fail else 10)
+        monkeypatch.setattr(run, "_BUSY_SECONDS", 0.3 if may_fail else 60)
         current.update(world=(world := World(seed)), program=statements)
         job = program.enqueue()
         with replay_after_each_step(memory) if always else nullcontext():

@@ -60,7 +60,7 @@ gc_paused = _GcPause()
 @gc_paused
 def stack_of(job: str, flow: object) -> str | None:
     """Return the stack of the thread or asyncio task that runs a job, outermost call first, or `None` if it has ended."""
-    threads = {ident: _outermost_first(frame) for ident, frame in sys._current_frames().items()}
+    threads = {ident: outermost_first(frame) for ident, frame in sys._current_frames().items()}
     if isinstance(flow, threading.Thread):
         frames = threads.get(flow.ident or 0, [])
         # The thread may belong to the application, as in `drain`.
@@ -93,11 +93,11 @@ def job_in_executor(frame: FrameType) -> str | None:
 @gc_paused
 def jobs_in_executors() -> set[str]:
     """Return the ids of the jobs for which a thread is working in `asyncio.to_thread`, which cancellation does not stop."""
-    frames = (frame for last in sys._current_frames().values() for frame in _outermost_first(last))
+    frames = (frame for last in sys._current_frames().values() for frame in outermost_first(last))
     return {job for frame in frames if (job := job_in_executor(frame)) is not None}
 
 
-def _outermost_first(frame: FrameType | None) -> list[FrameType]:
+def outermost_first(frame: FrameType | None) -> list[FrameType]:
     frames = []
     while frame is not None:
         frames.append(frame)

@@ -116,11 +116,12 @@ def test_a_wait_without_company_suspends_at_once(job):
     assert job.seconds_held("wait", signal(), flow=job.run.attempt.flow) == 0
 
 
-@pytest.mark.parametrize(("flow", "grace"), [(Flow, 0.02), (threading.Thread, 0.1)])
-def test_an_idle_branch_has_a_moment_for_its_next_call(job, flow, grace):
-    job.branches.leave(job.enter("step", flow()))
-    job.stopwatch.seconds += 10
-    assert job.seconds_held("wait", signal()) == pytest.approx(grace, abs=0.001)
+@pytest.mark.parametrize(("timeout", "held"), [(None, 60), (1000, 60), (20, 18)])
+def test_a_busy_branch_holds_a_wait_for_a_minute_or_until_shortly_before_the_timeout(job, timeout, held):
+    job.run.attempt.deadline = timeout and job.stopwatch.seconds + timeout
+    job.run.attempt.flow = threading.current_thread()
+    assert job.seconds_held("wait", signal()) == pytest.approx(held, abs=0.11)
+    assert ["busy outside steps" in each for each in job.warnings] == [True]
 
 
 def test_a_wait_is_held_for_a_saved_step_that_the_task_has_yet_to_call(begin):
@@ -194,20 +195,6 @@ def test_a_cancelled_wait_does_not_delay_the_look_of_another(job):
     assert pause(short) == pytest.approx(0.3)
 
 
-@pytest.mark.parametrize(("is_ready", "turns"), [(False, 0), (None, 50), (True, 1000)])
-def test_a_wait_yields_to_the_jobs_coroutines_while_they_may_be_ready(job, monkeypatch, is_ready, turns):
-    monkeypatch.setattr("rota.execution.steps.branches.has_ready_callback", lambda *_: is_ready)
-    wait, pauses = job.park("wait", signal()), []
-    job.stopwatch.seconds += 0.1
-
-    async def on_a_loop():
-        pauses.extend(pause(wait) for _ in range(2000))
-
-    with pytest.raises(Suspend):
-        asyncio.run(on_a_loop())
-    assert pauses == [0] * turns
-
-
 def test_the_first_wait_is_woken_by_all_that_can_change_its_decision(job):
     step, first, second = job.enter("step"), job.park("first", signal()), job.park("second", signal())
     pause(first)
@@ -244,6 +231,7 @@ def test_the_job_is_suspended_until_the_earliest_of_its_waits(job, suspends, sus
     waits = [job.park(f"wait {number}", suspend) for number, suspend in enumerate(suspends)]
     for wait in waits:
         pause(wait)
+    assert pause(waits[0]) == 0  # it looks at the branches twice
     job.stopwatch.seconds += 0.1
     job.woken.clear()
     for wait, suspend in zip(waits, suspends, strict=True):
@@ -325,15 +313,12 @@ def test_after_the_tasks_own_error_only_steps_inside_running_ones_begin(job, has
     assert (pause(job.start(job.branches.admit(job.enter("next")))) is not None) == held
 
 
-@pytest.mark.parametrize(
-    ("caller", "is_new", "seconds", "raises"),
-    [("main", True, 0.09, True), ("main", False, 0.09, False), ("main", True, 0.11, False), ("other", True, 0, False)],
-)
-def test_the_main_thread_begins_no_wait_right_after_a_suspension_that_it_has_not_read(job, caller, is_new, seconds, raises):
+@pytest.mark.parametrize(("caller", "is_new", "raises"), [("main", True, True), ("main", False, False), ("other", True, False)])
+def test_the_main_thread_begins_no_wait_after_a_suspension_that_it_has_not_read(job, caller, is_new, raises):
     job.run.attempt.flow = threading.current_thread()
     job.branches.suspend(job.enter("first", unread := Flow()), sleep(HOUR))
     unread._log_traceback = True
-    job.stopwatch.seconds += seconds
+    job.stopwatch.seconds += HOUR
     call = job.enter("second", job.run.attempt.flow if caller == "main" else threading.Thread())
     with pytest.raises(Suspend) if raises else nullcontext():
         job.branches.check_may_wait(call, is_new=is_new)
@@ -347,7 +332,6 @@ def test_the_main_thread_begins_no_wait_right_after_a_suspension_that_it_has_not
         (lambda: sleep(0), "sibling", False),
         (outage, "sibling", False),
         (signal, "waiter", False),
-        (signal, "main", False),
     ],
 )
 def test_a_step_that_comes_too_late_gets_another_run_only_if_a_wait_of_another_branch_holds_it_up(
@@ -383,14 +367,21 @@ def test_code_that_handles_a_suspension_neither_waits_again_nor_gets_another_run
     assert job.suspension == (0, True, True)
 
 
-@pytest.mark.parametrize(("turns", "runs_again"), [(40, False), (60, True)])
-def test_a_coroutines_step_right_after_a_suspension_counts_as_a_reaction_to_it(job, turns, runs_again):
-    async def sibling():
-        job.branches.suspend(job.enter("wait"), suspend := signal())
-        for _ in range(turns):
-            await asyncio.sleep(0)
+@pytest.mark.parametrize(("waits_for_it", "runs_again"), [(True, False), (False, True)])
+def test_a_late_step_is_a_reaction_to_the_suspension_if_its_branch_was_waiting_for_the_wait(job, waits_for_it, runs_again):
+    suspend = signal()
+
+    async def wait():
+        job.branches.suspend(job.enter("wait", asyncio.current_task()), suspend)
+        raise suspend
+
+    async def main():
+        job.run.attempt.flow = asyncio.current_task()
+        waiting = asyncio.create_task(wait())
+        await (asyncio.wait([waiting]) if waits_for_it else asyncio.sleep(0))
         with pytest.raises(Suspend):
             job.branches.refuse(job.enter("late", asyncio.current_task()), suspend)
+        waiting.exception()
 
-    asyncio.run(sibling())
+    asyncio.run(main())
     assert ("too late" in str(job.branches.last_halt())) == runs_again

@@ -157,17 +157,18 @@ def test_a_thread_gives_a_coroutine_its_whole_pause_although_that_has_called_a_s
     assert order.pause(waiter) is not None
 
 
-@pytest.mark.parametrize("hides", [False, True])
-def test_coroutines_pause_only_on_a_loop_that_hides_its_callbacks(monkeypatch, hides):
+@pytest.mark.parametrize(("hides", "turns"), [(False, 0), (True, 100)])
+def test_coroutines_get_turns_and_no_pause_on_a_loop_that_hides_its_callbacks(monkeypatch, hides, turns):
     if hides:
         monkeypatch.setattr("rota.execution.steps.order.has_ready_callback", lambda *_: None)
 
-    async def pause():
+    async def pauses():
         order = order_of("b")
         order.hand_to(object(), replayed=True)
-        return order.pause(waiting(order, "b"))
+        waiter = waiting(order, "b")
+        return list(iter(lambda: order.pause(waiter), None))
 
-    assert asyncio.run(pause()) == (0.002 if hides else None)
+    assert asyncio.run(pauses()) == [0] * turns
 
 
 def test_the_wait_that_was_over_first_goes_first_once_none_is_looking():

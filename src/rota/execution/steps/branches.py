@@ -4,28 +4,30 @@ from __future__ import annotations
 
 import math
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Container, Iterator
+from contextlib import suppress
 from contextvars import Context
 from dataclasses import dataclass
+from functools import partial
 from typing import Any, NoReturn
 
 from rota._utils.clock import SECOND, Micros, monotonic
-from rota._utils.loops import has_ready_callback, running_loop
+from rota._utils.loops import running_loop
+from rota.execution.steps.activity import Survey
 from rota.execution.steps.errors import Errors, Raised
 from rota.execution.steps.journal import Journal
 from rota.execution.steps.replay import Replay
 from rota.execution.steps.run import Call, Run
 from rota.model.control import Halt, Suspend
-from rota.tasks.current_job import is_in_running_job
 
 _LOOK_INTERVAL = 1.0
 """Seconds after which parked waits look again. Many of them look less often."""
 _MAX_LINGER = 600.0
 """Seconds for which steps may run, without any of them ending, before a run that has no timeout ends without them."""
-_LOOP_GRACE, _THREAD_GRACE = 0.02, 0.1
-"""Seconds that a coroutine or thread has for its next call. Nothing shows whether it is going to make one."""
-_HOPS, _MAX_HOPS = 50, 1_000
-"""Turns of an event loop in which the job's coroutines act on an outcome, and the most if one of them stays ready."""
+_MAX_TRANSIT = 5.0
+"""Seconds that a pool's thread has to wake up and show whether its new work is the job's."""
+_MIN_POLL, _MAX_POLL = 0.001, 0.1
+"""Seconds between two looks at a busy branch."""
 
 
 @dataclass(eq=False)
@@ -50,21 +52,23 @@ class Branches:
         """The parked waits, and the steps around them."""
         self._moved_at = monotonic()
         self._look_at = math.inf
-        self._hops = 0
-        self._has_threads = False
-        self._has_given_up = False
+        self._survey: Survey | None = None
+        """The last survey, unless a call has begun or ended since."""
+        self._turning: set[Any] = set()
+        self._has_given_up = self._has_warned = False
         self._suspended: dict[Call, tuple[Raised, Micros]] = {}
         """The suspensions that end the run, each with the time at which it ends."""
-        self._suspended_at = 0.0
-        self._is_settled = False
-        """Whether the job's coroutines have had time to act on the suspension."""
+        self._waiting: Container[object] | None = None
+        """The branches that waited when the job was suspended, if that holds up the others."""
+        self._peers: Container[object] = ()
+        """The asyncio tasks that existed then."""
         self._runs_again = False
         self._is_ending = self._is_closed = self._has_failed = False
 
     def enter(self, call: Call) -> None:
         with self._run.lock:
             self._calls.add(call)
-            self._has_threads |= call.in_thread
+            self._run.activity.note_caller(call.flow)
             self._moved()
 
     def leave(self, call: Call) -> None:
@@ -93,7 +97,7 @@ class Branches:
                 parked.raises = suspend
             elif next(iter(self._parked), None) is call and not self._is_ending:
                 if self._replay.is_concurrent and not was_concurrent:
-                    return None  # so that the wait learns that it has company
+                    return None  # the wait must record that it is pending beside other steps
                 if (seconds := self._decide()) is not None:
                     return seconds
             return _LOOK_INTERVAL if call in self._parked and parked.raises is None else None
@@ -118,8 +122,9 @@ class Branches:
             if self._is_ending and not (at_end or self._suspended):
                 return
             if not self._suspended:
-                self._run.suspension, self._suspended_at = suspend, monotonic()
-                self._settle_after(_HOPS)
+                self._run.suspension = suspend
+                if _holds_up(suspend) and not at_end:
+                    self._note_branches(call)
                 for other, parked in self._parked.items():  # the task may cancel them now, but the job must wake for them
                     self._note(other, parked.suspend, parked.until)
                 self._wake_first()
@@ -144,25 +149,24 @@ class Branches:
     def check_may_wait(self, call: Call, *, is_new: bool) -> None:
         """Raise the suspension in code that has seen it, or may have taken the wait that raised it for over."""
         with self._run.lock:
+            main = self._run.attempt.flow
             for raised, _ in self._suspended.values():
-                if raised.was_caught(call, self._run.attempt.flow) or (is_new and not self._is_sibling(call)):
+                if raised.was_caught(call, main) or (is_new and (call.flow is main or not self._is_sibling(call))):
                     raise raised.error
 
     def refuse(self, call: Call, halt: Halt | Suspend) -> NoReturn:
-        """Keep a step from beginning in a run that is over. If its branch only looked idle, the next run waits for it, once."""
+        """Keep a step from beginning in a run that is over. If it is no reaction to that, the next run waits for it, once."""
         main = self._run.attempt.flow
         with self._run.lock:
             has_seen = any(each.call.flow is call.flow or each.was_caught(call, main) for each, _ in self._suspended.values())
-            # A job that runs again at once, as under `replay_after_each_step`, holds up no branch.
-            waits = isinstance(halt, Suspend) and halt.__cause__ is None and (halt.parked or halt.wait > 0)
-            if waits and not has_seen and self._is_sibling(call):
+            if _holds_up(halt) and not has_seen and self._is_sibling(call):
                 if not (call.was_begun or self._is_closed):
                     self._replay.expect(call)
                     self._runs_again = True
                 else:
-                    self._journal.warn(
-                        f"the step {call.step!r} cannot begin until the job wakes, because its branch looked idle when another "
-                        "began to wait: put slow work, such as I/O, into steps"
+                    self._warn(
+                        f"the step {call.step!r} cannot begin until the job wakes, because the job was suspended before its "
+                        "branch came to it: pass the job to a thread as an argument, and put slow work into steps"
                     )
         raise halt
 
@@ -207,12 +211,11 @@ class Branches:
 
     def _linger(self) -> float | None:
         """Return how much longer the run waits for the calls in progress, or `None` if it does not."""
-        attempt, deadline = self._run.attempt, self._run.deadline
+        attempt = self._run.attempt
         busy = next((call for call in self._calls if call not in self._blocked), None)
         if busy is None or self._has_given_up or attempt.interrupted or attempt.ended is not None:
             return None
-        bound = _MAX_LINGER if deadline is None else _less_margin(deadline - self._moved_at)
-        if (left := self._moved_at + bound - monotonic()) > 0:
+        if (left := (self._run.latest_end(self._moved_at) or self._moved_at + _MAX_LINGER) - monotonic()) > 0:
             return left
         self._has_given_up = True
         self._journal.warn(
@@ -222,33 +225,66 @@ class Branches:
         return None
 
     def _until_idle(self, now: float) -> float | None:
-        """Return how much longer the branches that make no call have to make one."""
-        if not self._replay.is_concurrent:
-            grace = 0.0
-        elif not self._replay.has_passed({call.scope for call in self._blocked}):
-            grace = self._replay.timeout_from(self._moved_at)
-        else:
-            grace = _THREAD_GRACE if self._has_threads else _LOOP_GRACE
-        if (left := self._moved_at + grace - now) > 0:
-            return left
-        if (loop := running_loop()) is not None:
-            is_ready = has_ready_callback(loop, is_in_running_job)
-            self._hops += 1
-            if is_ready is not False and self._hops <= (_MAX_HOPS if is_ready else _HOPS):
-                return 0.0
+        """Return the seconds after which to look at the branches again, or `None` if the job suspends."""
+        run, since = self._run, self._moved_at
+        is_replayed = not self._replay.is_concurrent or self._replay.has_passed({call.scope for call in self._blocked})
+        if not is_replayed and (left := since + self._replay.timeout_from(since) - now) > 0:
+            return left  # for a thread that no survey finds
+        pause = min(_MAX_POLL, _MIN_POLL + (now - since) / 10)
+        if any(loop.is_running() for loop in self._turning) and run.is_patient(since):
+            return pause
+        earlier, survey = self._survey, run.activity.survey({call.flow for call in self._parked})
+        self._survey = survey
+        if survey.busy_at is None:
+            if survey.in_transit and now < since + _MAX_TRANSIT and run.is_patient(since):
+                return pause
+            if survey == earlier or (len(survey.idle) <= 1 and not survey.loops):
+                return None
+            self._await_turns(survey)
+            return pause if survey.loops else 0.0
+        with suppress(Halt):  # the busy branch must not sleep as long as the waits because of a shutdown
+            run.check_not_stopped()
+            if run.is_patient(since):
+                return pause
         return None
+
+    def _await_turns(self, survey: Survey) -> None:
+        """Hold the next survey until each loop has run the callbacks that were due, or being scheduled, during this one."""
+        turning = self._turning = set(survey.loops)
+
+        def turned(loop: Any) -> None:
+            with self._run.lock:
+                turning.discard(loop)
+                self._wake_first()
+
+        for loop in survey.loops:
+            with suppress(RuntimeError):  # it is closed
+                loop.call_soon_threadsafe(partial(loop.call_soon, turned, loop), context=Context())
+
+    def _note_branches(self, call: Call) -> None:
+        """Remember which branches wait as the job suspends, and warn of one that is busy outside steps."""
+        waiting = {each.flow for each in (call, *self._parked)}
+        stepping = {each.flow for each in self._calls if each not in self._blocked} - waiting
+        survey = self._survey
+        if survey is None or survey.busy_at is not None or call not in self._parked:
+            survey = self._run.activity.survey(waiting | stepping, whole=True)
+        self._waiting, self._peers = survey.idle - stepping, self._errors.peers()
+        if survey.busy_at is not None:
+            advice = (
+                "put slow work into a step, and end background work before the job waits"
+                if call in self._parked
+                else f"call {call.step!r} outside transactions, and in a coroutine with its async form"
+            )
+            self._warn(f"the job was suspended while a branch was busy outside steps, at {survey.busy_at}: {advice}")
+
+    def _warn(self, message: str) -> None:
+        if not self._has_warned:
+            self._has_warned = True
+            self._journal.warn(message)
 
     def _is_sibling(self, call: Call) -> bool:
         """Return whether a call comes from a branch that went on by itself, and not in reaction to the suspension."""
-        if not call.in_thread:
-            return self._is_settled
-        return call.flow is not self._run.attempt.flow or monotonic() > self._suspended_at + _THREAD_GRACE
-
-    def _settle_after(self, hops: int) -> None:
-        if hops and (loop := running_loop()) is not None:
-            loop.call_soon(self._settle_after, hops - 1, context=Context())
-        else:
-            self._is_settled = True
+        return self._waiting is not None and call.flow not in self._waiting and (call.in_thread or call.flow in self._peers)
 
     def _note(self, call: Call, suspend: Suspend, until: Micros) -> None:
         self._suspended[call] = Raised(suspend, call, self._errors.peers()), until
@@ -263,7 +299,7 @@ class Branches:
             self._look_at = math.inf
 
     def _moved(self) -> None:
-        self._moved_at, self._hops = monotonic(), 0
+        self._moved_at, self._survey = monotonic(), None
         self._wake_first()
 
     def _wake_first(self) -> None:
@@ -271,9 +307,9 @@ class Branches:
             next(iter(self._parked.values())).wake()
 
 
-def _less_margin(seconds: float) -> float:
-    """Return how much of the remaining timeout steps may use. The rest is for suspending the job before it times out."""
-    return seconds - min(seconds / 2, max(1.0, seconds / 10))
+def _holds_up(halt: Halt | Suspend) -> bool:
+    """Return whether the other branches must wait too. After an outage or `replay_after_each_step`, the job soon runs again."""
+    return isinstance(halt, Suspend) and halt.__cause__ is None and (halt.parked or halt.wait > 0)
 
 
 def _with_outer(call: Call | None) -> Iterator[Call]:

@@ -23,7 +23,7 @@ _REPLAY_PAUSE = 0.025
 _PAUSE = 0.002
 """The same for a new outcome. Those rarely end together."""
 _MAX_YIELDS = 100
-"""How often a waiter yields to the job's other coroutines, of which one may spin for ever."""
+"""How often a waiter yields to the job's other coroutines. One may spin for ever, and uvloop hides whether any is ready."""
 
 
 class Goal(Enum):
@@ -192,9 +192,9 @@ class Order:
         shorter once it has ended or called its next step.
         """
         recipient, loop = self._recipient, running_loop()
-        if loop is not None and (busy := has_ready_callback(loop, is_in_running_job)) is not None:
+        if loop is not None:
             waiter.yields += 1
-            if busy and waiter.yields <= _MAX_YIELDS:
+            if has_ready_callback(loop, is_in_running_job) is not False and waiter.yields <= _MAX_YIELDS:
                 return 0.0
             if recipient is not None and recipient.loop is loop:
                 return None

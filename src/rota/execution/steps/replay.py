@@ -270,6 +270,8 @@ class Replay:
             since = max(order.moved_at, waiter.since)
             if (left := since + self.timeout_from(since) - monotonic()) > 0:
                 return min(pause, left)
+            if self._shortened_timeout is None and self._run.expects_call(since):
+                return pause
             self._shortened_timeout = min(self.timeout_from(since) / 2, 1.0)  # so that a run that has lost the order still ends
             self.check_skipped(call.scope, what)
         return pause

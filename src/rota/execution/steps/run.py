@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import threading
 import time
 from collections.abc import Callable, Sequence
@@ -14,6 +15,7 @@ from rota._utils.threads import SerialThread, current_flow, interruptible_sleep,
 from rota.codec import Signature
 from rota.codec.step_arguments import StepArguments
 from rota.errors import StoreError, StoreUnavailable
+from rota.execution.steps.activity import Activity
 from rota.execution.steps.basis import Basis
 from rota.model import AFTER, Claimed, Link
 from rota.model.control import Abandon, Halt, Suspend
@@ -28,6 +30,8 @@ _SAVE_SECONDS = 30.0
 """How long saving a step is retried while the store is locked or full. Its function has already run by then."""
 _OUTAGE_SECONDS = 3600.0
 """The same while the store cannot be read either."""
+_BUSY_SECONDS = 60.0
+"""How long a run waits for a branch that is busy outside steps."""
 
 
 class StepAttempt(Protocol):
@@ -114,6 +118,7 @@ class Run:
         self.client = attempt.task.client
         self.job = attempt.job
         self.basis = Basis(attempt.job.id, lambda: cast(JournalStore, attempt.task.client.workflow_store()))
+        self.activity = Activity(attempt)
         self.lock = threading.RLock()
         """Guards the state of all parts. It is never held during I/O."""
         self.stopped: Halt | None = None
@@ -146,6 +151,21 @@ class Run:
             return attempt.started / 1e9 + attempt.timeout / SECOND
         return attempt.deadline
 
+    def latest_end(self, since: float) -> float | None:
+        """Return when a wait that began at this time must end, to leave time for suspending the job before it times out."""
+        if (deadline := self.deadline) is None:
+            return None
+        return deadline - min((deadline - since) / 2, max(1.0, (deadline - since) / 10))
+
+    def is_patient(self, since: float) -> bool:
+        """Return whether the run still waits for a branch that has been busy outside steps since this time."""
+        return monotonic() < min(since + _BUSY_SECONDS, self.latest_end(since) or math.inf)
+
+    def expects_call(self, since: float) -> bool:
+        """Return whether a busy branch may yet make the call for which the run has waited since this time."""
+        with self.lock:
+            return self.is_patient(since) and self.activity.survey(self.activity.paused.copy()).busy_at is not None
+
     def now(self) -> Micros:
         """The job was due, so the store's clock has passed that time even if this machine's has not."""
         return max(self.client.app.now() or machine_now(), self.job.due)
@@ -157,16 +177,17 @@ class Run:
     async def pause_while(self, call: Call, pause: Callable[[Callable[[], object]], float | None]) -> None:
         """Sleep for the seconds that `pause` returns, until that is `None`. It runs under the lock, and gets a waker."""
         woken = threading.Event()
-        while True:
-            pause_for, wake = (None, woken.set) if call.blocking else interruptible_sleep()
-            with self.lock:
-                woken.clear()
-                if (seconds := pause(wake)) is None:
-                    return
-            if pause_for is None:
-                woken.wait(seconds)
-            else:
-                await (pause_for if seconds else sleep)(seconds)
+        with self.activity.pausing(call.flow):
+            while True:
+                pause_for, wake = (None, woken.set) if call.blocking else interruptible_sleep()
+                with self.lock:
+                    woken.clear()
+                    if (seconds := pause(wake)) is None:
+                        return
+                if pause_for is None:
+                    woken.wait(seconds)
+                else:
+                    await (pause_for if seconds else sleep)(seconds)
 
     def reader(self) -> WorkflowStore:
         """Return the store to read. A job that runs at most once cannot be suspended for an outage, so it waits."""

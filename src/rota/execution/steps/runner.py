@@ -299,11 +299,12 @@ class Steps:
 
     async def _await_cancellation(self, call: Call, stored: StoredError) -> None:
         """Replay a step that the task cancelled: wait until it does so again. Return if that does not come."""
-        left = 0.0 if call.blocking else self._replay.timeout + stored.error.seconds
-        while left > 0 and not self._run.attempt.must_stop():
-            began = monotonic()
-            await sleep(min(left, 0.25))
-            left -= (monotonic() - began) * self._replay.is_next(call)
+        left, since = self._replay.timeout + stored.error.seconds, monotonic()
+        with self._run.activity.pausing(call.flow):
+            while not (call.blocking or self._run.attempt.must_stop()) and (left > 0 or self._run.expects_call(since)):
+                began = monotonic()
+                await sleep(0.25)
+                left -= (monotonic() - began) * self._replay.is_next(call)
 
     def _replayed(self, call: Call, codec: Signature, saved: StoredError | tuple[str, str]) -> Any:
         if isinstance(saved, StoredError):
@@ -378,7 +379,7 @@ class Steps:
 
     def _may_park(self, call: Call) -> bool:
         """A wait that blocks the event loop, or keeps a transaction open, would hold up the other branches."""
-        if call.blocking and (running_loop() is not None or not self._replay.is_concurrent):
+        if call.blocking and running_loop() is not None:
             return False
         return not self._run.client.step_scope(None, is_async=not call.blocking).in_block
 

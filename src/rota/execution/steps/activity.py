@@ -1,0 +1,211 @@
+"""Finds the branches of a run, and whether one of them is busy: it waits neither for Rota nor for another branch."""
+
+from __future__ import annotations
+
+import sys
+import sysconfig
+import threading
+from collections import Counter
+from collections.abc import Collection, Iterator
+from contextlib import contextmanager, suppress
+from contextvars import Context
+from dataclasses import dataclass, field
+from functools import cached_property
+from itertools import chain
+from types import FrameType
+from typing import Any, Protocol, cast
+from weakref import WeakKeyDictionary
+
+from rota.execution.stacks import gc_paused, outermost_first
+from rota.execution.steps import blocking
+from rota.tasks.current_job import CurrentJob, attempt_of, entered
+from rota.tasks.task import Task
+
+Frames = tuple[FrameType, ...]
+
+
+class _Attempt(Protocol):
+    flow: object
+    task: Task[..., Any, Any]
+
+
+@dataclass
+class Survey:
+    """The state of a run's branches at one time. If two surveys in a row are equal and find none busy, none can go on."""
+
+    busy_at: str | None = None
+    """The line at which a busy branch stands."""
+    idle: set[object] = field(default_factory=set)
+    """The asyncio tasks and threads that are not busy, and the futures and locks that they wait for."""
+    loops: set[Any] = field(default_factory=set)
+    """The event loops of those tasks. A future's callbacks run only in the next turn of its loop."""
+    in_transit: bool = False
+    """Whether a pool has given work to a thread that has not woken yet. Nothing shows whose it is."""
+
+
+class Activity:
+    """A branch is an asyncio task or a thread that has the job or its context, or that another branch waits for.
+
+    The caller holds the run's lock.
+    """
+
+    def __init__(self, attempt: _Attempt) -> None:
+        self._attempt = attempt
+        self._callers: WeakKeyDictionary[Any, None] = WeakKeyDictionary()
+        """The branches that have made calls, the latest last."""
+        self.paused: set[object] = set()
+        """The asyncio tasks and threads that Rota holds up."""
+
+    def note_caller(self, flow: object) -> None:
+        """Call it in the flow. A pool's thread is a branch only while it works for its present future."""
+        if flow is not self._attempt.flow:
+            in_thread = isinstance(flow, threading.Thread)
+            branch = (in_thread and blocking.served_future(outermost_first(sys._getframe()))) or flow
+            self._callers.pop(branch, None)
+            self._callers[branch] = None
+
+    @contextmanager
+    def pausing(self, flow: object) -> Iterator[None]:
+        self.paused.add(flow)
+        try:
+            yield
+        finally:
+            self.paused.discard(flow)
+
+    @gc_paused
+    def survey(self, waiting: Collection[object], *, whole: bool = False) -> Survey:
+        """Look at the branches, of which these wait for Rota. Unless `whole`, stop at the first that is busy."""
+        walk = _Walk(self._attempt, waiting, sys._getframe(1))
+        for branch in chain([self._attempt.flow], reversed(list(self._callers)), walk.threads(), walk.tasks()):
+            walk.visit(branch)
+            if walk.survey.busy_at is not None and not whole:
+                break
+        return walk.close()
+
+
+class _Walk:
+    """Makes one survey, by following what each branch waits for."""
+
+    def __init__(self, attempt: _Attempt, waiting: Collection[object], caller: FrameType) -> None:
+        self._caller = caller
+        self.survey = Survey()
+        self._attempt = attempt
+        self._package = (getattr(attempt.task.function, "__module__", None) or "").partition(".")[0]
+        self._waiting = waiting
+        self._visited: set[object] = set()
+
+    def visit(self, branch: object) -> None:
+        left: list[tuple[Any, Frames]] = [(branch, ())]
+        while left:
+            each, outer = left.pop()
+            if each in self._visited or _has_ended(each):
+                continue
+            self._visited.add(each)
+            frames, awaited = self._frames(each), None
+            with suppress(AttributeError, LookupError, RuntimeError, TypeError, ValueError):  # it has moved on meanwhile
+                awaited = self._awaited(each, frames)
+            if awaited is None:
+                self.survey.busy_at = self.survey.busy_at or self._line((*outer, *frames))
+            else:
+                self.survey.idle.add(each)
+                left += [(other, frames or outer) for other in awaited]
+
+    def close(self) -> Survey:
+        """Return the survey. The frames that were read refer to this object, and would keep the task's variables alive."""
+        survey = self.survey
+        vars(self).clear()
+        return survey
+
+    def threads(self) -> Iterator[object]:
+        """Yield the threads, and the futures of pools, that were given the job or its context."""
+        pools = blocking.pool_threads()
+        queued = [item for queue in set(pools.values()) for item in blocking.queued_items(queue)]  # first, as they move on
+        taken = {thread: blocking.taken_item(self._stack(thread)) for thread in pools}
+        free = Counter(blocking.pool_of(self._stack(thread)) for thread, item in taken.items() if item is None)
+        self.survey.in_transit = any(blocking.idle_threads(pool) < count for pool, count in free.items() if pool is not None)
+        items = (*queued, *filter(None, taken.values()))
+        yield from (item.future for item in items if item.future not in self._visited and self._has_job(item))
+        others = (each for each in threading.enumerate() if each not in pools and not each.name.startswith("rota-"))
+        yield from filter(self._has_job, others)
+
+    def tasks(self) -> Iterator[object]:
+        """Yield the asyncio tasks that run in the job's context."""
+        for loop in list(self.survey.loops):
+            yield from (task for task in sys.modules["asyncio"].all_tasks(loop) if self._is_job(blocking.context_of(task)))
+
+    def _has_job(self, work: object) -> bool:
+        return any(map(self._is_job, blocking.nearby(work)))
+
+    def _is_job(self, value: Any) -> bool:
+        job = entered(value) if type(value) is Context else value
+        return type(job) is CurrentJob and attempt_of(job) is cast(object, self._attempt)
+
+    def _frames(self, each: Any) -> Frames:
+        if hasattr(each, "get_coro"):
+            self.survey.loops.add(each.get_loop())
+            return tuple(blocking.task_frames(each))
+        if not isinstance(each, threading.Thread) or each in self._waiting:
+            return ()
+        frames = self._stack(each)
+        # The thread may belong to the application, as in `drain`.
+        entries = [at for at, frame in enumerate(frames) if frame.f_globals.get("__name__") == "rota.execution.attempt"]
+        return tuple(frames[entries[-1] if entries and each is self._attempt.flow else 0 :])
+
+    def _awaited(self, each: Any, frames: Frames) -> list[Any] | None:
+        """Return what must be idle for this to be idle, or `None` if it is busy."""
+        if each in self._waiting or not (isinstance(each, threading.Thread) or hasattr(each, "done")):
+            return []  # the latter is the lock on which a thread waits for futures
+        if isinstance(each, threading.Thread):
+            return blocking.joined_by_thread(frames)
+        if not hasattr(each, "get_coro"):
+            return blocking.joined_by_future(each) or self._threads_for(each)
+        if (waiter := each._fut_waiter) is None or waiter.done():
+            return None
+        self.survey.idle.add(waiter)
+        return blocking.joined_by_task(frames) or [waiter]
+
+    def _threads_for(self, future: object) -> list[object] | None:
+        """Return the thread that works for a future, or all those of the full pool in which it is queued."""
+        if future in self._servers:
+            return [self._servers[future]]
+        return list(self._queued[future]._threads) if future in self._queued else None
+
+    def _stack(self, thread: threading.Thread) -> list[FrameType]:
+        return outermost_first(self._caller if thread is threading.current_thread() else self._innermost.get(thread.ident or 0))
+
+    @cached_property
+    def _innermost(self) -> dict[int, FrameType]:
+        return sys._current_frames()
+
+    @cached_property
+    def _servers(self) -> dict[object, threading.Thread]:
+        """By future, the thread that works for it."""
+        served = ((blocking.served_future(self._stack(each)), each) for each in threading.enumerate())
+        return {future: thread for future, thread in served if future is not None}
+
+    @cached_property
+    def _queued(self) -> dict[object, Any]:
+        """By future, the pool that has no thread left for it."""
+        working = set(self._servers.values())
+        pools = {blocking.pool_of(self._stack(thread)) for thread in working} - {None}
+        full = [pool for pool in pools if len(working & pool._threads) >= pool._max_workers]
+        return {item.future: pool for pool in full for item in blocking.queued_items(pool._work_queue)}
+
+    def _line(self, frames: Frames) -> str:
+        """Return the innermost line of the application, or else the outermost."""
+        libraries = tuple(map(sysconfig.get_path, ("stdlib", "purelib", "platlib")))
+        frames = tuple(each for each in frames if _package(each) not in ("rota", "threading", "concurrent"))
+        own = [each for each in frames if _package(each) == self._package or not each.f_code.co_filename.startswith(libraries)]
+        if (frame := own[-1] if own else next(iter(frames), None)) is None:
+            return "an unknown line"
+        return f"{frame.f_code.co_filename}, line {frame.f_lineno}, in {frame.f_code.co_name}"
+
+
+def _package(frame: FrameType) -> str:
+    return str(frame.f_globals.get("__name__")).partition(".")[0]
+
+
+def _has_ended(each: Any) -> bool:
+    if isinstance(each, threading.Thread):
+        return not each.is_alive()
+    return hasattr(each, "done") and (each.done() or (hasattr(each, "get_coro") and not each.get_loop().is_running()))

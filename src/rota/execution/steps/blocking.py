@@ -1,0 +1,189 @@
+"""Reads what an asyncio task, a thread or a future is blocked on, and what a thread works on.
+
+Python has no public API for that. So each function recognises a few forms of waiting for other work, and returns `None` for
+all else. A change in Python or in a library then makes a branch count as busy, which costs time and never a result.
+"""
+
+from __future__ import annotations
+
+import gc
+import sys
+import threading
+from collections.abc import Iterator, Sequence, Sized
+from contextvars import Context
+from itertools import islice, takewhile
+from types import FrameType, FunctionType, ModuleType
+from typing import Any, cast
+
+_POOL = "concurrent.futures.thread"
+_ANYIO = "anyio._backends._asyncio"
+_JOINS = {
+    ("asyncio.tasks", "_wait"): "fs",
+    ("asyncio.tasks", "wait_for"): "fut",
+    ("asyncio.tasks", "_AsCompletedIterator._wait_for_one"): "self._todo",
+    ("asyncio.taskgroups", "TaskGroup.__aexit__"): "self._tasks",
+    ("asyncio.taskgroups", "TaskGroup._aexit"): "self._tasks",
+    (_ANYIO, "TaskGroup.__aexit__"): "self._tasks",
+    ("anyio._core._tasks", "TaskHandle.wait"): "self._cancel_scope._host_task",
+    ("anyio._core._tasks", "TaskHandle.__await__"): "self._cancel_scope._host_task",
+}
+"""The coroutines that wait for futures, each with the variable that holds those."""
+_THREAD_JOINS = {
+    ("concurrent.futures._base", "Future.result"): "self",
+    ("concurrent.futures._base", "Future.exception"): "self",
+    ("concurrent.futures._base", "wait"): "fs",
+    ("concurrent.futures._base", "as_completed"): "pending",
+}
+_RUNNERS = {
+    (_POOL, "_WorkItem.run"): "self.future",
+    (_ANYIO, "WorkerThread.run"): "future",
+    ("asgiref.current_thread_executor", "_WorkItem.run"): "self.future",
+    ("rota.tasks.sync_wrappers", "SyncWrapper._run"): "result",
+}
+"""The functions in which a thread works for a future."""
+_LOOPS = {("asyncio.runners", "Runner.run"): "task", ("asyncio.base_events", "BaseEventLoop.run_until_complete"): "future"}
+"""The functions in which a thread runs an event loop until a future is done."""
+_PRIMITIVES = ("asyncio.locks", "asyncio.queues", _ANYIO)
+_COLLECTIONS = (list, tuple, set, frozenset, dict)
+_MAX_NEARBY = 100
+_SHARED, _SHARED_PACKAGES = (type, ModuleType, FrameType, Context), ("asyncio", "_asyncio", "uvloop", "rota")
+"""What leads from one piece of work to all the others of the process."""
+
+
+def context_of(task: Any) -> Context | None:
+    if hasattr(task, "get_context"):
+        return task.get_context()  # type: ignore[no-any-return]
+    own = getattr(task, "_context", None)  # Python 3.11, whose C tasks show it only to the garbage collector
+    return own or next((each for each in gc.get_referents(task) if type(each) is Context), None)
+
+
+def task_frames(task: Any) -> list[FrameType]:
+    """Return the frames of a task's coroutines, outermost first."""
+    frames, coroutine = [], task.get_coro()
+    while (frame := getattr(coroutine, "cr_frame", None) or getattr(coroutine, "gi_frame", None)) is not None:
+        frames.append(frame)
+        coroutine = getattr(coroutine, "cr_await", None) or getattr(coroutine, "gi_yieldfrom", None)
+    return frames
+
+
+def joined_by_task(frames: Sequence[FrameType]) -> list[Any] | None:
+    """Return the futures for which a suspended task waits in `asyncio.wait`, a task group or the like."""
+    for frame in reversed(frames):
+        if _name(frame) == ("asyncio.tasks", "as_completed.<locals>._wait_for_one"):
+            return _as_completed(frame)
+        if (found := _lookup(frame, _JOINS)) is not None:
+            return _listed(found)
+        if _name(frame)[0] not in _PRIMITIVES:
+            break
+    return None
+
+
+def joined_by_future(future: Any) -> list[Any] | None:
+    """Return the futures that will end an asyncio future of `gather`, `shield`, `run_in_executor` or `wrap_future`."""
+    if (children := getattr(future, "_children", None)) is not None:
+        return list(children)
+    if (inner := _in_callbacks(future, "shield.<locals>._outer_done_callback", "inner")) is not None:
+        return [inner]
+    source = _in_callbacks(future, "_chain_future.<locals>._call_check_cancel", "source")
+    return None if source is None or source.done() else [source]
+
+
+def joined_by_thread(frames: Sequence[FrameType]) -> list[Any] | None:
+    """Return the thread, the task or the futures for which a thread waits. The futures follow the lock that blocks it."""
+    for frame in reversed(frames):
+        if (task := _lookup(frame, _LOOPS)) is not None:
+            return None if task.done() else [task]
+    inner = list(takewhile(lambda frame: _name(frame)[0] == "threading", reversed(frames)))
+    for frame in inner:
+        if _name(frame)[1] == "Thread.join":
+            return [thread] if (thread := _read(frame, "self")).is_alive() else None
+    if inner and (futures := _lookup(frames[-len(inner) - 1], _THREAD_JOINS)) is not None:
+        lock = _read(inner[0], "waiter")
+        if lock in list(_read(inner[0], "self._waiters")):  # it is removed when it is released
+            return [lock, *_listed(futures)]
+    return None
+
+
+def served_future(frames: Sequence[FrameType]) -> Any:
+    """Return the future for which a thread works, if any."""
+    return next((future for frame in reversed(frames) if (future := _lookup(frame, _RUNNERS)) is not None), None)
+
+
+def pool_of(frames: Sequence[FrameType]) -> Any:
+    """Return the `ThreadPoolExecutor` that a thread belongs to, if any."""
+    references = (_read(frame, "executor_reference") for frame in frames if _name(frame) == (_POOL, "_worker"))
+    return next((reference() for reference in references if reference is not None), None)
+
+
+def pool_threads() -> dict[threading.Thread, Any]:
+    """Return the threads of every `ThreadPoolExecutor`, each with the queue of its pool."""
+    queues = getattr(sys.modules.get(_POOL), "_threads_queues", {})
+    return {thread: queue for thread in threading.enumerate() if (queue := queues.get(thread)) is not None}
+
+
+def idle_threads(pool: Any) -> float:
+    """Return how many threads of a pool it has no work for, by its own count. That may be too low until its next `submit`."""
+    return float(getattr(getattr(pool, "_idle_semaphore", None), "_value", "inf"))
+
+
+def queued_items(queue: Any) -> list[Any]:
+    """Return the work items in a pool's queue. Each has a `future`."""
+    found = gc.get_referents(queue)  # a `SimpleQueue` cannot be iterated
+    items = (item for each in found for item in (each.copy() if type(each) is list else [each]))
+    return [item for item in items if hasattr(item, "future")]
+
+
+def taken_item(frames: Sequence[FrameType]) -> Any:
+    """Return the work item that a pool's thread has taken, if any."""
+    return next((_read(frame, "work_item") for frame in frames if _name(frame) == (_POOL, "_worker")), None)
+
+
+def nearby(work: object) -> Iterator[object]:
+    """Yield what a thread or a work item has in its arguments, closures and attributes, the nearest first."""
+    found = [work]
+    for each in islice(found, _MAX_NEARBY):
+        yield each
+        kind = type(each)
+        if kind is FunctionType:
+            found += [cast(FunctionType, each).__closure__, cast(FunctionType, each).__defaults__]
+        elif kind in _COLLECTIONS and len(cast(Sized, each)) > _MAX_NEARBY:
+            continue
+        elif not issubclass(kind, _SHARED) and str(kind.__module__).partition(".")[0] not in _SHARED_PACKAGES:
+            found += filter(gc.is_tracked, gc.get_referents(each))
+
+
+def _listed(found: Any) -> list[Any]:
+    return list(found) if type(found) in _COLLECTIONS else [found]
+
+
+def _as_completed(frame: FrameType) -> list[Any] | None:
+    """Before Python 3.13, only the callbacks of its futures know them all."""
+    if (getters := _read(frame, "done._getters")) and (tasks := sys.modules["asyncio"].all_tasks(getters[0].get_loop())):
+        for task in tasks:
+            if _in_callbacks(task, "as_completed.<locals>._on_completion", "done") is _read(frame, "done"):
+                return list(_in_callbacks(task, "as_completed.<locals>._on_completion", "todo"))
+    return None
+
+
+def _in_callbacks(future: Any, function: str, variable: str) -> Any:
+    """Return a variable in the closure of one of a future's callbacks."""
+    for callback, _ in list(getattr(future, "_callbacks", None) or ()):
+        if (code := getattr(callback, "__code__", None)) and code.co_qualname == function and variable in code.co_freevars:
+            return callback.__closure__[code.co_freevars.index(variable)].cell_contents
+    return None
+
+
+def _lookup(frame: FrameType, table: dict[tuple[str, str], str]) -> Any:
+    return None if (path := table.get(_name(frame))) is None else _read(frame, path)
+
+
+def _read(frame: FrameType, path: str) -> Any:
+    variable, *attributes = path.split(".")
+    value = frame.f_locals.get(variable)
+    for attribute in attributes:
+        value = getattr(value, attribute, None)
+    return value
+
+
+def _name(frame: FrameType) -> tuple[str, str]:
+    return frame.f_globals.get("__name__") or "", frame.f_code.co_qualname
