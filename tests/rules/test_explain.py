@@ -147,7 +147,11 @@ def test_a_finished_job_reports_when_and_how(state: State, facts: dict[str, Any]
     ended = job(state, finished_at=NOW - 300 * SECOND, **facts)
     told, *then = explain(ended, NOW).sentences
     assert told == said.format("5 min ago, at 2030-03-17 17:41:40+00:00")
-    assert then == ([f"Fix the cause, then run it again with rota jobs retry {ended.id}."] if state is State.FAILED else [])
+    assert then == (
+        [f"Fix the cause. Unless the error calls for other options, run it again with rota jobs retry {ended.id}."]
+        if state is State.FAILED
+        else []
+    )
 
 
 def test_a_queued_job_reports_that_its_limit_is_full_already() -> None:

@@ -90,6 +90,10 @@ def renamed_error(job, new):
         job.step("first", decline, "a")
 
 
+def step_becomes_a_sleep(job, new):
+    job.sleep("first", 1) if new else job.step("first", do, "a")
+
+
 def step_becomes_a_signal(job, new):
     with suppress(Declined):
         job.step("first", decline, "a")
@@ -115,6 +119,7 @@ job_tasks = {}
         gathered_calls,
         renamed_error,
         step_becomes_a_signal,
+        step_becomes_a_sleep,
     ],
 )
 def test_a_plain_retry_after_a_rollback_repeats_nothing(change):

@@ -176,7 +176,8 @@ def _sentences(
             return [_running(job, now, workers), "Its cancellation was requested." if job.cancelling else ""]
         case State.FAILED:
             halts = f"It halts the sequence {job.sequence!r} until it is retried or deleted." if job.halted else ""
-            return [_finished(job, now), halts, f"Fix the cause, then run it again with rota jobs retry {job.id}."]
+            advice = f"Fix the cause. Unless the error calls for other options, run it again with rota jobs retry {job.id}."
+            return [_finished(job, now), halts, advice]
         case State.CANCELLED if job.reason == EXPIRED:
             return [_finished(job, now), f"It did not start in time. To run it anyway, use rota jobs retry {job.id}."]
         case State.CANCELLED if (cause := first_cause(job)) is not None:

@@ -452,8 +452,8 @@ class Job(Generic[R_co]):
         A job that waits for other jobs keeps waiting. With `followers`, the jobs that were cancelled because of this one are
         retried too, through all levels; otherwise a warning is logged if there are any. With `fresh`, the job starts over: its
         steps are dropped, and the unfinished jobs that it gathers are cancelled. With `from_step`, that applies only to this
-        step and those saved after it, with their errors, signals and stream items. Add `keep_signals` if those signals will
-        not be sent again: the job then receives them a second time.
+        step and those saved after it, with their errors, signals and stream items, so they all run again. Add `keep_signals` if
+        those signals will not be sent again: the job then receives them a second time.
 
         Raises `MoveRefused` if it is running, or if another unfinished job has its unique key. Raises `ConfigError` if it has
         not saved `from_step`.

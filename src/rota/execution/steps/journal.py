@@ -17,6 +17,7 @@ from rota.errors import StoreError
 from rota.execution.inputs import suspended_if_unavailable
 from rota.execution.steps.run import Run
 from rota.model import Link, NewJob
+from rota.model.step_advice import mismatch
 from rota.model.workflows import Appended
 from rota.rules.replay import Mark, ReplayState, read_mark, read_replay_state
 from rota.rules.steps import GATHER, SEEN, SIGNAL, SKIPPED, split_name, stored_name, timeouts_before
@@ -82,7 +83,7 @@ class Journal:
         with suppress(msgspec.MsgspecError):
             fields = msgspec.json.decode(self.saved[name], type=dict[str, int])
         if required not in fields:
-            self._run.abandon(f"the saved step {name!r} is not a {kind}: give a changed step a new name")
+            self._run.abandon(mismatch(f"the saved step {name!r} is not a {kind}", "give the changed step a new name"))
         return fields
 
     def reached(self, step: str) -> None:
