@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import threading
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import cached_property, partial
@@ -31,6 +32,7 @@ from rota.stores.transactions import arun_steps, async_adapter, run_steps, sync_
 from rota.stores.transactions.locks import aconnection_lock, connection_lock
 from rota.stores.transactions.scope import ConnectionScope
 from rota.tasks.app_protocol import App
+from rota.tasks.current_job import running_job
 from rota.tasks.enqueue_hooks import HookedEnqueue
 from rota.tasks.enqueuer import Batch
 from rota.tasks.hooks import AnyHook, When, checked_hook
@@ -41,7 +43,7 @@ from rota.tasks.schedules import Entry, warn_of_oversized_step
 
 if TYPE_CHECKING:
     from rota import admin
-    from rota.app import schedules, signals
+    from rota.app import messages, schedules, signals
     from rota.app import step_scope as step_scopes
     from rota.execution import eager
     from rota.execution import eager_workflows as workflows
@@ -49,6 +51,7 @@ if TYPE_CHECKING:
     from rota.stores.transactions import enqueue as on_connection
 else:
     admin = LazyModule("rota.admin")
+    messages = LazyModule("rota.app.messages")
     schedules = LazyModule("rota.app.schedules")
     signals = LazyModule("rota.app.signals")
     step_scopes = LazyModule("rota.app.step_scope")
@@ -56,6 +59,8 @@ else:
     workflows = LazyModule("rota.execution.eager_workflows")
     transactional = LazyModule("rota.stores.sql.transactional")
     on_connection = LazyModule("rota.stores.transactions.enqueue")
+
+log = logging.getLogger("rota")
 
 T = TypeVar("T")
 
@@ -74,6 +79,7 @@ class Client:
         """Set by `rota.testing.replay_after_each_step`."""
         self.batcher = AsyncBatcher(self._insert_batch, partial(self._insert_batch, again=True))
         self._inserting = threading.local()
+        self._warned_of_key: set[str] = set()
         self._defaults = TaskDefaults(app, self.in_thread)
 
     @cached_property
@@ -152,6 +158,8 @@ class Client:
             # Not batched with other calls: an unknown parent would fail them too, and a locked sequence would delay them.
             return (await self.ainsert_now([job], connection))[0]
         inserted = await self.batcher.insert(job)
+        if inserted.existed:
+            self._warn_of_own_key([inserted])
         return Job(self, inserted.id, None, inserted.existed)
 
     async def _aenqueue_many(self, jobs: Iterable[NewJob], connection: object, keyed: bool) -> list[Job[Any]]:
@@ -356,6 +364,15 @@ class Client:
         check_may_write("sends a signal")
         return await signals.Signal(self, id, name, value, self.joined_connection(connection), keep).asend()
 
+    def post(self, job: str, name: str, value: object, id: str | None, connection: object) -> bool:
+        check_may_write("posts a message")
+        self._check_not_inserting()
+        return messages.Post(self, job, name, value, id, self.joined_connection(connection)).send()
+
+    async def apost(self, job: str, name: str, value: object, id: str | None, connection: object) -> bool:
+        check_may_write("posts a message")
+        return await messages.Post(self, job, name, value, id, self.joined_connection(connection)).asend()
+
     def waiting(self, id: str) -> Waiting | None:
         if not is_id(id):
             return None
@@ -393,7 +410,22 @@ class Client:
         return admin.explain.explanation(self.app.store, self.app.limit_registry, rows[0], self.app.now(), self.app.tasks)
 
     def _handles(self, inserted: list[Inserted]) -> list[Job[Any]]:
+        if running_job() is not None:
+            self._warn_of_own_key(inserted)
         return [Job(self, each.id, None, each.existed) for each in inserted]
+
+    def _warn_of_own_key(self, inserted: list[Inserted]) -> None:
+        """A job that enqueues its successor under its own key gets itself back. Some rely on that to stop a loop."""
+        job = running_job()
+        if job is not None and job.task not in self._warned_of_key and any(each.id == job.id for each in inserted):
+            self._warned_of_key.add(job.task)
+            log.warning(
+                "job %s (%s) enqueued its task under its own key %r, which it still holds, so no job was added. To run again, "
+                'call current_job().continue_as_new(…), or enqueue every job of the loop with key_until="started"',
+                job.id,
+                job.task,
+                job.key,
+            )
 
     def _insert(self, jobs: Iterable[NewJob], connection: object) -> list[Inserted]:
         if connection is not None:

@@ -129,7 +129,7 @@ class Signal:
 
 
 class DeferredSignal:
-    """An `on_commit` callback that sends a signal whose transaction is in another database."""
+    """An `on_commit` callback that sends a signal or message whose transaction is in another database."""
 
     def __init__(self, send: Callable[[], bool]) -> None:
         self._send: Callable[[], bool] | None = send
@@ -140,4 +140,4 @@ class DeferredSignal:
             if send is not None:
                 send()
         except (JobNotFound, MoveRefused, PayloadTooLarge) as error:  # raising would make Django skip the later callbacks
-            log.warning("the transaction committed, but its signal was not sent: %s", error)
+            log.warning("the transaction committed, but its signal or message was not sent: %s", error)

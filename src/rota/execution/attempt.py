@@ -38,8 +38,21 @@ from rota.execution.log_capture import AttemptLog
 from rota.execution.stacks import stack_of
 from rota.execution.steps import Steps
 from rota.execution.versions import pin
-from rota.model import SUCCEEDED, Again, Cancelled, Claimed, Completion, Failed, Failure, Link, Outcome, Permits, Succeeded
-from rota.model.control import Abandon, Halt, JobControl, Retry, Snooze, Suspend, find_job_control
+from rota.model import (
+    SUCCEEDED,
+    Again,
+    Cancelled,
+    Claimed,
+    Completion,
+    Failed,
+    Failure,
+    Link,
+    Outcome,
+    Permits,
+    Snoozed,
+    Succeeded,
+)
+from rota.model.control import Abandon, Halt, JobControl, Retry, Snooze, Suspend, find_job_control, is_continue
 from rota.model.jobs import EXPIRED
 from rota.model.workflows import version_link
 from rota.rules.batches import is_last_retry, is_reordered, item_failure, shared_outcome, split
@@ -763,14 +776,19 @@ async def aperform(attempt: Attempt, *, blocking: bool = False) -> Outcome:
             if not blocking:
                 value = await value
         except BaseException as error:
-            if attempt._steps is not None and (blocking or not isinstance(error, GeneratorExit)):
+            if attempt._steps is None or (isinstance(error, GeneratorExit) and not blocking):
+                raise
+            if not is_continue(error):
                 await attempt._steps.finish(error, blocking=blocking)
-            raise
+                raise
+            value = None
         finally:
             if copies is not None:
                 copies.__exit__(*sys.exc_info())
-        if attempt.may_have_steps:
-            await attempt.steps().finish(None, blocking=blocking)
+        if attempt.may_have_steps and (continuation := await attempt.steps().finish(None, blocking=blocking)) is not None:
+            _check_returned(attempt, value)
+            attempt.stop_clock()
+            return Snoozed(0, reason="continues as new", continuation=continuation)
         _check_returned(attempt, value)
     except BaseException as error:  # noqa: BLE001  # a task's SystemExit or cancellation must not stop the worker
         return _failed(attempt, error)
@@ -960,7 +978,12 @@ def _wrapped(attempt: Attempt, job: CurrentJob, args: tuple[Any, ...], kwargs: d
 
     def call() -> object:
         _check_not_stopped(attempt)
-        value = (attempt.task.entry_point or attempt.task.function)(*args, **kwargs)
+        try:
+            value = (attempt.task.entry_point or attempt.task.function)(*args, **kwargs)
+        except BaseException as error:
+            if is_continue(error):  # a hook's transaction must commit
+                return None
+            raise
         _check_returned(attempt, value)
         return value
 
@@ -971,7 +994,12 @@ def _wrapped(attempt: Attempt, job: CurrentJob, args: tuple[Any, ...], kwargs: d
 async def _awrapped(attempt: Attempt, job: CurrentJob, args: tuple[Any, ...], kwargs: dict[str, Any]) -> object:
     async def call() -> object:
         _check_not_stopped(attempt)
-        value = await (attempt.task.entry_point or attempt.task.function)(*args, **kwargs)
+        try:
+            value = await (attempt.task.entry_point or attempt.task.function)(*args, **kwargs)
+        except BaseException as error:
+            if is_continue(error):  # a hook's transaction must commit
+                return None
+            raise
         _check_returned(attempt, value)
         return value
 

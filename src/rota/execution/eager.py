@@ -32,6 +32,7 @@ from rota.model import (
 )
 from rota.model.logs import LogRow
 from rota.rules.explain import Explanation, explain
+from rota.rules.messages import NO_MESSAGES
 from rota.stores.base.waiter import Waiter
 from rota.tasks.events import Event, ended
 from rota.tasks.job import Job
@@ -103,6 +104,12 @@ class EagerJobClient:
 
     async def asignal(self, id: str, name: str, value: object, connection: object, keep: bool = False) -> bool:
         return self.signal(id, name, value, connection, keep)
+
+    def post(self, job: str, name: str, value: object, id: str | None, connection: object) -> bool:
+        raise NotSupported(NO_MESSAGES)
+
+    async def apost(self, job: str, name: str, value: object, id: str | None, connection: object) -> bool:
+        return self.post(job, name, value, id, connection)
 
     def stack(self, id: str, timeout: float) -> str:
         raise MoveRefused(f"job {id} ran eagerly and has finished, so it has no stack")

@@ -81,6 +81,15 @@ class Halt(BaseException):
         self.error = error
 
 
+class Continue(BaseException):
+    """Raised by `continue_as_new`, to leave the task function. `except Exception` does not catch it."""
+
+
+def is_continue(error: BaseException) -> bool:
+    """Return whether the error is `Continue`, or a group that contains only those."""
+    return all(map(is_continue, error.exceptions)) if isinstance(error, BaseExceptionGroup) else isinstance(error, Continue)
+
+
 def find_job_control(error: BaseException) -> JobControl | Suspend | None:
     """Return the error if it is a control-flow exception, or the first member of a group that contains only those.
 

@@ -6,6 +6,7 @@ from msgspec import Struct
 
 from rota._utils.clock import Micros
 from rota._utils.dataclass_view import like_dataclass
+from rota.model.workflows import Continuation
 
 
 @like_dataclass
@@ -70,6 +71,8 @@ class Snoozed(Struct, frozen=True):
     """What a suspended job waits for. It is logged, and not stored."""
     listens: bool = False
     """Whether a signal, a child that fails or its last child ends the wait early. If it is `parked`, nothing else does."""
+    continuation: Continuation | None = None
+    """Set if the job continues as new. See `ExtendedStore.take_message`."""
 
 
 class Released(Struct, frozen=True):

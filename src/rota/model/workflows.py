@@ -86,6 +86,41 @@ class Restart(Struct, frozen=True):
     """The signals that are kept: one of `names`, and the name under which its signal, if it has one, is stored anew."""
 
 
+class Continuation(Struct, frozen=True, array_like=True):
+    """What changes when a job continues as new. It loses all its steps, with their signals and the links to their children."""
+
+    args: str
+    names: tuple[str, ...] = ()
+    """The stored names of further links that are deleted."""
+    signals: tuple[tuple[str, str], ...] = ()
+    """The signals that are kept: the stored name of a wait, and the name under which its signal, if it has one, is stored."""
+    streams: tuple[tuple[str, int], ...] = ()
+    """The stored name of a stream, and the number of the item that loses its value. Those before it are deleted."""
+    mark: str | None = None
+    """The new result of link 1 of the tag `CONTINUED`."""
+
+
+class Message(Struct, frozen=True):
+    """A message that is being posted."""
+
+    job: str
+    inbox: str
+    """The stored name of the job's unread messages with its name."""
+    value: str
+    max_size: int
+    """The most that those may take, with this one."""
+    posted: str | None = None
+    """The stored name of the link that records its id, if it has one."""
+
+
+class Posted(Enum):
+    """The result of posting a message."""
+
+    ADDED = "added"
+    DUPLICATE = "duplicate"
+    FULL = "full"
+
+
 class Appended(Enum):
     """The result of a write that builds on links that the run knows."""
 

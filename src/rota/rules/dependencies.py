@@ -7,7 +7,7 @@ from collections.abc import Iterable
 
 from rota.errors import JobNotFound, MoveRefused
 from rota.model import ExportedJob, JobRow, Link, State
-from rota.rules.steps import ERROR, GATHER, ONCE, REJECTED, SIGNAL, STREAM, split_name, stored_name, wait_mark
+from rota.rules.steps import ERROR, GATHER, INBOX, ONCE, REJECTED, SIGNAL, STREAM, split_name, stored_name, wait_mark
 
 DELETED = "deleted"
 """The reason in a link whose parent was deleted before it finished."""
@@ -90,7 +90,7 @@ def parent_ids(links: Iterable[Link]) -> list[str]:
 
 def uses_signals(exported: ExportedJob) -> bool:
     """Return whether a job needs the features of `rota.stores.base.extended.SignalStore`."""
-    return exported.job.halt or any(split_name(link.name)[1] in (SIGNAL, GATHER, STREAM) for link in exported.links)
+    return exported.job.halt or any(split_name(link.name)[1] in (SIGNAL, GATHER, STREAM, INBOX) for link in exported.links)
 
 
 def uncounted(exported: ExportedJob) -> list[Link]:
@@ -103,5 +103,7 @@ def uncounted(exported: ExportedJob) -> list[Link]:
     parents = [link for link in exported.links if link.parent is not None]
     ended = [link for link in parents if link.outcome is not None]
     ended.sort(key=lambda link: (not link.strict or link.outcome is State.SUCCEEDED, link.n))
-    signals = [link for link in exported.links if exported.job.listening and link.n and split_name(link.name)[1] == SIGNAL]
+    signals = [
+        link for link in exported.links if exported.job.listening and link.n and split_name(link.name)[1] in (SIGNAL, INBOX)
+    ]
     return signals + ended[: max(0, (exported.job.waits or 0) - (len(parents) - len(ended)))]

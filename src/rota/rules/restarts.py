@@ -30,7 +30,6 @@ def forgotten(links: Sequence[Link], step: str) -> list[Link]:
 def restart(claim: int, links: Sequence[Link], items: Iterable[tuple[Link, str | None]], keep_signals: bool = False) -> Restart:
     """Return what goes with these `forgotten` links. `items` are in the order of each stream, with their steps."""
     names = [link.name for link in links]
-    marks = [name + mark for name in names if not split_name(name)[1] for mark in (AT_MOST_ONCE, LEADS_TO_ONCE)]
     steps = {split_name(name)[0] for name in names}
     ranges: list[tuple[str, int, int]] = []
     for item, step in items:
@@ -44,10 +43,17 @@ def restart(claim: int, links: Sequence[Link], items: Iterable[tuple[Link, str |
             waits.setdefault(split_name(name)[0], []).append(name)
     signals: list[tuple[str, str]] = []
     for signal, each in waits.items():
-        marks.append(late := wait_name(signal, timeouts_before(each[-1]) + 1))
+        late = wait_name(signal, timeouts_before(each[-1]) + 1)
         if keep_signals and wait_mark(each[-1], REJECTED) not in names:
             signals += [(each[-1], each[0]), (late, each[0])]
-    return Restart(claim, tuple(names + marks), tuple(ranges), tuple(signals))
+    return Restart(claim, (*names, *marks_of(names)), tuple(ranges), tuple(signals))
+
+
+def marks_of(names: Sequence[str]) -> tuple[str, ...]:
+    """Return the names of the links that go with these saved steps without being steps: marks, and signals that came late."""
+    marks = [name + mark for name in names if not split_name(name)[1] for mark in (AT_MOST_ONCE, LEADS_TO_ONCE)]
+    last = {split_name(name)[0]: name for name in names if split_name(name)[1] == SIGNAL}
+    return (*marks, *(wait_name(signal, timeouts_before(wait) + 1) for signal, wait in last.items()))
 
 
 def check_from_step(step: str | None, fresh: bool, keep_signals: bool = False) -> None:

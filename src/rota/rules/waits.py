@@ -13,6 +13,8 @@ from rota._utils.clock import Micros
 from rota._utils.dataclass_view import like_dataclass
 from rota.model import Link, Waiting
 from rota.model.workflows import NEVER
+from rota.rules.messages import MESSAGE
+from rota.rules.steps import SIGNAL, split_name
 
 _MAX_LISTED = 5
 _GATHER = re.compile(r'\{"jobs":(\d{1,10})(\}$|,"task )')
@@ -69,8 +71,14 @@ def wait_sentences(wait: Wait, sequence: str | None) -> list[str]:
 
 def wake_time(step: Link) -> Micros | None:
     """Return the time at which a step ends, if it is a sleep."""
-    until = _only_field(step, "until")
+    fields = _fields(step)
+    until = fields.get("until") if len(fields) == 1 or split_name(step.name)[1] == SIGNAL else None
     return until if until is not None and 10**15 < until < NEVER else None  # a smaller number is a function's value
+
+
+def is_for_message(wait: Link) -> bool:
+    """Return whether a step with the tag `SIGNAL` waits for a message."""
+    return MESSAGE in _fields(wait)
 
 
 def gathered(step: Link) -> int | None:
@@ -79,14 +87,13 @@ def gathered(step: Link) -> int | None:
     return None if found is None else int(found[1])
 
 
-def _only_field(step: Link, name: str) -> int | None:
+def _fields(step: Link) -> dict[str, int]:
     if step.result is None or len(step.result) > 50:
-        return None
+        return {}
     try:
-        value = msgspec.json.decode(step.result, type=dict[str, int])
+        return msgspec.json.decode(step.result, type=dict[str, int])
     except msgspec.MsgspecError:
-        return None
-    return value.get(name) if len(value) == 1 else None
+        return {}
 
 
 def levels(edges: Mapping[str, Collection[str]]) -> list[list[str]]:

@@ -70,6 +70,8 @@ class JobClient(Protocol):
     def link_store(self) -> WorkflowStore: ...
     def signal(self, id: str, name: str, value: object, connection: object, keep: bool = False) -> bool: ...
     async def asignal(self, id: str, name: str, value: object, connection: object, keep: bool = False) -> bool: ...
+    def post(self, job: str, name: str, value: object, id: str | None, connection: object) -> bool: ...
+    async def apost(self, job: str, name: str, value: object, id: str | None, connection: object) -> bool: ...
     async def in_thread(self, call: Callable[[], T], *, may_wait: bool = False) -> T: ...
 
 
@@ -327,6 +329,34 @@ class Job(Generic[R_co]):
     ) -> bool:
         self._row = None
         return await self._client.asignal(self.id, name, value, connection, keep)
+
+    def post(self, name: str, value: object = None, id: str | None = None, *, connection: UserConnection | None = None) -> bool:
+        """Add a message for the job's `receive_next(name)`, which returns the messages in order. Return whether it was added.
+
+        A message whose `id` was posted under this name before adds nothing, even if the job has finished. Otherwise this raises
+        `MoveRefused` for a finished job, or `JobNotFound`. With `connection`, or inside `app.within`, the message is part of
+        that transaction.
+
+        >>> from rota import Rota, current_job
+        >>> app = Rota("memory://")
+        >>> @app.task
+        ... def track() -> None:
+        ...     print(current_job().receive_next("status"), current_job().receive_next("status"))
+        >>> job = track.enqueue()
+        >>> job.post("status", "sent", id="a"), job.post("status", "sent", id="a"), job.post("status", "delivered", id="b")
+        (True, False, True)
+        >>> _ = app.drain()
+        sent delivered
+        >>> app.close()
+        """
+        self._row = None
+        return self._client.post(self.id, name, value, id, connection)
+
+    async def apost(
+        self, name: str, value: object = None, id: str | None = None, *, connection: UserConnection | None = None
+    ) -> bool:
+        self._row = None
+        return await self._client.apost(self.id, name, value, id, connection)
 
     @overload
     def stream(self, name: str, kind: type[T], /, *, after: int = 0, follow: bool = True) -> Iterator[StreamItem[T]]: ...

@@ -24,7 +24,7 @@ else:
     step_errors = LazyModule("rota.codec.step_errors")
     waits = LazyModule("rota.rules.waits")
 
-Kind = Literal["step", "sleep", "gather", "signal", "error", "warning"]
+Kind = Literal["step", "sleep", "gather", "signal", "message", "error", "warning"]
 
 
 @like_dataclass
@@ -38,15 +38,15 @@ class Step(Struct, frozen=True):
     A `warning` has no name. It records that a run departed from the saved steps, for example by skipping some.
     """
     value: Any = None
-    """The value of a `step` or a `signal`. A type that needs its annotation, such as a dataclass, is plain JSON data."""
+    """The value of a `step`, `signal` or `message`. A type that needs its annotation, as a dataclass does, is JSON data."""
     children: Waiting | None = None
     """The counts of the jobs of a `gather`."""
     until: datetime | None = None
-    """When a `sleep` ends, or a `signal` times out."""
+    """When a `sleep` ends, or a `signal` or `message` times out."""
     error: str | None = None
-    """The class and message of an `error`, the text of a `warning`, or "timed out" for a `signal`."""
+    """The class and message of an `error`, the text of a `warning`, or "timed out" for a wait."""
     pending: bool = False
-    """Whether a `signal` has neither come nor timed out."""
+    """Whether a `signal` or `message` has neither come nor timed out."""
 
 
 class SavedStep(Struct, frozen=True):
@@ -61,7 +61,7 @@ class SavedStep(Struct, frozen=True):
 
     @property
     def pending(self) -> bool:
-        return self.kind == "signal" and self.value is None and self.error is None
+        return self.kind in ("signal", "message") and self.value is None and self.error is None
 
 
 def read_steps(store: WorkflowStore, job: str) -> list[Step]:
@@ -92,7 +92,8 @@ def describe(store: WorkflowStore, step: Link) -> SavedStep:
         signal = read_signal(store, step.job, step.name)
         timed_out = signal is not None and signal.outcome is not State.SUCCEEDED
         value = None if signal is None else signal.result
-        return SavedStep(name, "signal", value, waits.wake_time(step), error="timed out" if timed_out else None)
+        kind: Kind = "message" if waits.is_for_message(step) else "signal"
+        return SavedStep(name, kind, value, waits.wake_time(step), error="timed out" if timed_out else None)
     if (until := waits.wake_time(step)) is not None:
         return SavedStep(step.name, "sleep", until=until)
     if waits.gathered(step) and (jobs := store.waiting([step.job], step.name).get(step.job)) is not None:

@@ -1,4 +1,4 @@
-"""The methods of `CurrentJob` for durable steps, signals and streams, and for the jobs that it waited for."""
+"""The methods of `CurrentJob` for durable steps, signals, messages and streams, and for the jobs that it waited for."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager
 from datetime import datetime, timedelta
-from typing import Any, ParamSpec, Protocol, TypeVar, overload
+from typing import Any, NoReturn, ParamSpec, Protocol, TypeVar, overload
 
 from rota._utils.threads import in_new_thread
 from rota.model.workflows import Joined
@@ -46,6 +46,9 @@ class StepRunner(Protocol):
     ) -> list[Any]: ...
     def receive(self, name: str, kind: object, timeout: Timeout) -> Any: ...
     async def areceive(self, name: str, kind: object, timeout: Timeout) -> Any: ...
+    def receive_next(self, name: str, kind: object, timeout: Timeout) -> Any: ...
+    async def areceive_next(self, name: str, kind: object, timeout: Timeout) -> Any: ...
+    def continue_as_new(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> NoReturn: ...
     def emit(self, name: str, value: object) -> None: ...
     async def aemit(self, name: str, value: object) -> None: ...
     def after(self, step: str | None) -> Iterator[Parent]: ...
@@ -203,6 +206,47 @@ class StepMethods(ABC):
     async def areceive(self, name: str, kind: object = Any, /, *, timeout: Timeout = None) -> Any:
         """Async version of `receive`."""
         return await self._steps().areceive(name, kind, timeout)
+
+    @overload
+    def receive_next(self, name: str, kind: type[R], /, *, timeout: Timeout = None) -> R: ...
+    @overload
+    def receive_next(self, name: str, kind: object = ..., /, *, timeout: Timeout = None) -> Any: ...
+    def receive_next(self, name: str, kind: object = Any, /, *, timeout: Timeout = None) -> Any:
+        """Like `receive`, but return the next message that `Job.post` has added under this name.
+
+        Messages come in order, each once, and a replay gets the same ones. The wait for the third message is the step
+        `"NAME #3"`. A message that comes after a `WaitTimeout` goes to the next call. Call it outside steps.
+        """
+        return self._steps().receive_next(name, kind, timeout)
+
+    @overload
+    async def areceive_next(self, name: str, kind: type[R], /, *, timeout: Timeout = None) -> R: ...
+    @overload
+    async def areceive_next(self, name: str, kind: object = ..., /, *, timeout: Timeout = None) -> Any: ...
+    async def areceive_next(self, name: str, kind: object = Any, /, *, timeout: Timeout = None) -> Any:
+        """Async version of `receive_next`."""
+        return await self._steps().areceive_next(name, kind, timeout)
+
+    def continue_as_new(self, /, *args: Any, **kwargs: Any) -> NoReturn:
+        """End this run, and start the job afresh with these arguments, atomically. A coroutine calls it without `await`.
+
+        The job keeps its id, its key, its options and its unread messages. It forgets its steps and attempts, and gets the
+        deployed version. This leaves the function by raising a `BaseException`, so call it outside your transactions.
+
+        >>> from rota import Rota, current_job
+        >>> app = Rota("memory://")
+        >>> @app.task
+        ... def count(left: int) -> None:
+        ...     current_job().step("print", print, left)
+        ...     if left > 1:
+        ...         current_job().continue_as_new(left - 1)
+        >>> job = count.enqueue(2)
+        >>> _ = app.drain()
+        2
+        1
+        >>> app.close()
+        """
+        self._steps().continue_as_new(args, kwargs)
 
     def emit(self, name: str, value: object) -> None:
         """Append a value to the job's stream with this name, for `Job.stream`. It is written in the background.

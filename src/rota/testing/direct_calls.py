@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from typing import Any, NoReturn
@@ -14,6 +14,7 @@ from rota._utils.clock import Micros, machine_now
 from rota._utils.ids import new_id
 from rota.errors import ConfigError, NotSupported, WaitTimeout
 from rota.model import Claimed
+from rota.model.control import Continue
 from rota.model.jobs import Progress
 from rota.rules.versions import check_version
 from rota.tasks.current_job import CurrentJob, as_current
@@ -26,12 +27,14 @@ def fake_job(
     attempt: int = 1,
     max_attempts: int = 5,
     signals: Mapping[str, object] | None = None,
+    messages: Mapping[str, Iterable[object]] | None = None,
     version: int = 1,
 ) -> Iterator[FakeJob]:
     """Provide `current_job()` in this block, and record what a task that is called directly reports. No store is used.
 
     Steps call their function, `sleep` returns at once, and `receive` returns the value of that name in `signals`, or times
-    out. `gather`, `after` and `steps()` need a store and raise `NotSupported`. `version` is `current_job().version`.
+    out. `receive_next` does the same with the values in `messages`, one by one. `continue_as_new` ends the block. `gather`,
+    `after` and `steps()` need a store and raise `NotSupported`. `version` is `current_job().version`.
 
     >>> from rota import current_job
     >>> def load(rows: list[str]) -> None:
@@ -49,7 +52,7 @@ def fake_job(
         new_id(), task, "default", "{}", attempt, 0, max_attempts, due=machine_now(), version=check_version(version)
     )
     record = FakeJob(claimed.id)
-    with as_current(CurrentJob(claimed, _Attempt(claimed, record, signals or {}))):
+    with as_current(CurrentJob(claimed, _Attempt(claimed, record, signals or {}, messages or {}))), suppress(Continue):
         yield record
 
 
@@ -72,6 +75,8 @@ class FakeJob:
     """Whether the task called `finish_within`."""
     should_stop: bool = False
     """Set it to make `current_job().should_stop` true."""
+    continued: tuple[tuple[Any, ...], dict[str, Any]] | None = None
+    """The positional and the keyword arguments of `continue_as_new`, if the task called it."""
 
 
 class _Attempt:
@@ -80,10 +85,13 @@ class _Attempt:
     started_at: Micros | None = None
     claimed_by = ""
 
-    def __init__(self, job: Claimed, record: FakeJob, signals: Mapping[str, object]) -> None:
+    def __init__(
+        self, job: Claimed, record: FakeJob, signals: Mapping[str, object], messages: Mapping[str, Iterable[object]]
+    ) -> None:
         self.job = job
         self._record = record
         self._signals = signals
+        self._messages = {name: iter(values) for name, values in messages.items()}
 
     @property
     def stop(self) -> str | None:
@@ -137,6 +145,19 @@ class _Attempt:
 
     async def areceive(self, name: str, kind: object, timeout: object) -> Any:
         return self.receive(name, kind, timeout)
+
+    def receive_next(self, name: str, kind: object, timeout: object) -> Any:
+        for value in self._messages.get(name, ()):
+            return value
+        error = ConfigError if timeout is None else WaitTimeout
+        raise error(f"the job has no further message {name!r}: pass them as fake_job(messages={{{name!r}: […]}})")
+
+    async def areceive_next(self, name: str, kind: object, timeout: object) -> Any:
+        return self.receive_next(name, kind, timeout)
+
+    def continue_as_new(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> NoReturn:
+        self._record.continued = args, kwargs
+        raise Continue
 
     def emit(self, name: str, value: object) -> None:
         self._record.emitted.setdefault(name, []).append(value)

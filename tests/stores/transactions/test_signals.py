@@ -133,3 +133,25 @@ def test_a_kept_signal_commits_and_rolls_back_with_the_transaction(shop: Shop, o
     job.retry()
     shop.app.drain()
     assert job.result() == 2
+
+
+@pytest.mark.slow
+def test_messages_and_their_ids_commit_and_roll_back_with_the_transaction(shop: Shop, on: Callable[..., None]) -> None:
+    job = shop.app.task(name="two", keep_result=True)(lambda: [current_job().receive_next("turn") for _ in "ab"]).enqueue()
+    shop.app.drain()
+
+    async def use(own: Own) -> None:
+        async def post(value: int, id: str) -> bool:
+            with shop.app.within(own.connection):
+                return job.post("turn", value, id) if own.blocking else await job.apost("turn", value, id)
+
+        with suppress(Undone):
+            async with own.transaction():
+                assert await post(1, "a")
+                raise Undone
+        async with own.transaction():
+            assert [await post(2, "a"), await post(3, "a"), await post(4, "b")] == [True, False, True]
+
+    on(use)
+    shop.app.drain()
+    assert job.result() == [2, 4]

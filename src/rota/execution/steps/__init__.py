@@ -9,7 +9,8 @@ Each module owns one part of the state:
 - `branches`: the waits that are pending beside other calls, and when the job suspends.
 - `activity` and `blocking`: whether a branch is busy outside steps.
 - `errors`: the errors of steps, and whether the task has caught them.
-- `waits` and `gathers`: sleeps, signals and gathered jobs.
+- `waits` and `gathers`: sleeps, signals, messages and gathered jobs.
+- `continuation`: the messages that the run has got, and what the job keeps when it continues as new.
 - `values` and `streams`: the value of a new step, and emitted items.
 
 `runner.Steps` combines them. `rehearsal.RehearsedSteps` replays with them, but calls no step and writes nothing.

@@ -175,6 +175,8 @@ class _Waits(Waits):
         with suppress(Suspend):
             super().sleep(call, until)
 
+    def _take(self, message: str, stored: str) -> None: ...
+
     def listen_until(self, deadline: Micros, reason: str) -> NoReturn:
         raise _end()
 

@@ -23,6 +23,7 @@ from rota.errors import ConfigError, RotaError, StoreError
 from rota.execution.inputs import each_link, suspended_if_unavailable
 from rota.execution.steps.arguments import Arguments
 from rota.execution.steps.branches import Branches
+from rota.execution.steps.continuation import Continuations
 from rota.execution.steps.errors import CANCELLED, Errors, causes, failed_try, is_cancellation
 from rota.execution.steps.gathers import Gather, GatherFailed, Gathers, as_raised
 from rota.execution.steps.journal import Journal
@@ -33,6 +34,8 @@ from rota.execution.steps.values import NewStep, decode_value, result_codec
 from rota.execution.steps.waits import SignalTimeout, Waits
 from rota.model import AFTER, State
 from rota.model.control import Halt, Suspend
+from rota.model.workflows import Continuation
+from rota.rules.messages import check_message_name, message_step
 from rota.rules.options import check_name
 from rota.rules.replay import TOP, FailedTry, StoredError
 from rota.rules.steps import wait_name
@@ -64,6 +67,7 @@ class Steps:
         self._arguments = Arguments(run, self._journal)
         self.errors = Errors(run, self._journal, self._replay)
         self._branches = Branches(run, self._journal, self._replay, self.errors)
+        self._continuations = Continuations(run, self._journal)
         self._used: set[str] = set()
         self._replayed_in_block: set[str] = set()
         """The steps that were replayed in a transaction, which the task may repeat after an error."""
@@ -128,15 +132,44 @@ class Steps:
         return await self._wait(name, name, look, runs_task_code=True)
 
     def receive(self, name: str, kind: object, timeout: Timeout) -> Any:
-        look = partial(self._waits.receive, kind=kind, timeout=timeout)
-        return run_to_end(self._wait(name, self._next_wait(name), look, blocking=True))
+        return run_to_end(self._receive(name, name, partial(self._waits.receive, kind=kind, timeout=timeout), blocking=True))
 
     async def areceive(self, name: str, kind: object, timeout: Timeout) -> Any:
-        look = partial(self._waits.receive, kind=kind, timeout=timeout)
-        return await self._wait(name, self._next_wait(name), look)
+        return await self._receive(name, name, partial(self._waits.receive, kind=kind, timeout=timeout))
 
-    def _next_wait(self, name: str) -> str:
-        return wait_name(check_name("step", name), self.errors.tries[name])
+    def receive_next(self, name: str, kind: object, timeout: Timeout) -> Any:
+        return run_to_end(self._receive_next(name, kind, timeout, blocking=True))
+
+    async def areceive_next(self, name: str, kind: object, timeout: Timeout) -> Any:
+        return await self._receive_next(name, kind, timeout, blocking=False)
+
+    async def _receive_next(self, name: str, kind: object, timeout: Timeout, *, blocking: bool) -> Any:
+        name = check_message_name(name)
+        self._check_outside_steps("receive_next", "a replay would skip it and get that message again")
+        look = partial(self._waits.receive, kind=kind, timeout=timeout, message=name)
+        value = await self._receive(self._continuations.next_step(name), message_step(name, 1), look, blocking=blocking)
+        self._continuations.received[name] += 1
+        return value
+
+    async def _receive(self, name: str, first: str, look: Callable[[Call], Any], *, blocking: bool = False) -> Any:
+        """`first` is the step that gets its signal if the job continues as new before the task has got that."""
+        stored = wait_name(check_name("step", name), self.errors.tries[name])
+        with self._continuations.receiving(name, stored, wait_name(first)):
+            return await self._wait(name, stored, look, blocking=blocking)
+
+    def continue_as_new(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> NoReturn:
+        if (halt := self.halt) is not None:
+            raise halt
+        self._check_outside_steps("continue_as_new", "the step would never return")
+        if self._run.client.step_scope(None, is_async=running_loop() is not None).in_block:
+            self._run.abandon(
+                "continue_as_new would roll back the block or transaction around it: call it after that has ended"
+            )
+        self._continuations.ask(args, kwargs)
+
+    def _check_outside_steps(self, method: str, why: str) -> None:
+        if (outer := _outer.get()) is not None:
+            self._run.abandon(f"{method} was called inside the step {outer.step!r}, where {why}: call it outside steps")
 
     def emit(self, name: str, value: object) -> None:
         self.streams.emit(name, value, _outer.get())
@@ -182,15 +215,22 @@ class Steps:
         if self._run.basis:
             self._run.check_basis()
 
-    async def finish(self, error: BaseException | None, *, blocking: bool) -> None:
-        """Write what is left when the task function has returned or raised. A failure is kept in `halt`."""
+    async def finish(self, error: BaseException | None, *, blocking: bool) -> Continuation | None:
+        """Write what is left when the task function has returned or raised. A failure is kept in `halt`.
+
+        Returns the continuation if the task has asked for one. It counts only if there is neither an error nor a failure.
+        """
         run, call = self._run, Call("", None, blocking)
+        streams: tuple[tuple[tuple[str, int], ...], str | None] = (), None
+        run.has_ended = True
         try:
             if not run.attempt.finishing:
                 await self._branches.end(call, has_failed=error is not None)
             if not (run.attempt.finishing or run.attempt.interrupted or run.stopped):
                 if error is None and run.halt is None:
                     await self._check_return(call)
+                    if self._continuations.args is not None:
+                        streams = await run.io(call, self.streams.continuation)
                 forgets = error is not None and run.halt is None and self.errors.forget_uncaught(error)
                 if forgets or self._journal.has_warning or (run.halt is not None and self._replay.is_concurrent):
                     await run.io(call, self._journal.flush)
@@ -207,6 +247,7 @@ class Steps:
                 await run.io(call, self._check_end)
             else:  # a pause would let the task's other coroutines go on after its error
                 run.attempt.build_on(run.basis.links(), in_doubt=False)
+        return self._continuations.prepare(*streams)
 
     def close(self) -> None:
         """Count the steps that the task's transactions committed, and free the task's variables."""

@@ -17,7 +17,8 @@ from rota.execution.steps.run import Call, Run
 from rota.model import Claimed, Link, State
 from rota.model.control import Halt
 from rota.rules.options import check_name
-from rota.rules.steps import STREAM, stored_name
+from rota.rules.steps import CONTINUED, STREAM, stored_name
+from rota.tasks.saved_steps import read_signal
 from rota.tasks.streams import StoredItem, decode_item
 
 MAX_PAYLOADS = 10
@@ -30,6 +31,13 @@ _INTERVAL = 0.025
 _RETRY_DELAY = 0.25
 _IDLE_TIMEOUT = 5.0
 """Seconds without an item after which the thread ends."""
+
+
+class _Position(msgspec.Struct, frozen=True):
+    """Where a job's streams stood when it continued as new."""
+
+    total: int
+    numbers: dict[str, int]
 
 
 class Streams:
@@ -49,9 +57,24 @@ class Streams:
         store = self._run.signal_store()
         with suspended_if_unavailable():
             last = store.last_items(job.id) if job.claim > 1 else []
+            limit = MAX_PAYLOADS * client.max_payload + (self._continued_at().total if last else 0)
         with self._run.lock:
-            self._writer = self._writer or StreamWriter(job, last, MAX_PAYLOADS * client.max_payload, self._write)
+            self._writer = self._writer or StreamWriter(job, last, limit, self._write)
             return self._writer
+
+    def continuation(self) -> tuple[tuple[tuple[str, int], ...], str | None]:
+        """Return `Continuation.streams` and `mark`. Readers may lag, so items are deleted one continuation later. It blocks."""
+        self.flush()
+        with suspended_if_unavailable():
+            if not (last := self._run.signal_store().last_items(self._run.job.id)):
+                return (), None
+            earlier = self._continued_at()
+        mark = _Position(_total(last), {link.name: link.n for link in last})
+        return tuple(earlier.numbers.items()), msgspec.json.encode(mark).decode()
+
+    def _continued_at(self) -> _Position:
+        mark = read_signal(self._run.signal_store(), self._run.job.id, stored_name("", CONTINUED))
+        return _Position(0, {}) if mark is None else msgspec.json.decode(mark.result or "", type=_Position)
 
     def _write(self, items: Sequence[Link]) -> bool:
         run = self._run
@@ -98,7 +121,7 @@ class StreamWriter:
         self._limit = limit
         self._write = write
         self._numbers = {link.name: link.n for link in last}
-        self._total = max((decode_item(link.result).total for link in last if link.result is not None), default=0)
+        self._total = _total(last)
         self._buffer: list[Link] = []
         self._written = 0
         self._changed = threading.Condition()
@@ -162,3 +185,8 @@ class StreamWriter:
             self._changed.wait_for(lambda: self._buffer or self._closed, _IDLE_TIMEOUT)
             self._has_thread = bool(self._buffer) and not (self._closed or self.refused)
             return self._has_thread
+
+
+def _total(last: Sequence[Link]) -> int:
+    """Return the size of all the items that a job has emitted, given the last of each stream."""
+    return max((decode_item(link.result).total for link in last if link.result is not None), default=0)

@@ -20,11 +20,14 @@ from rota.execution.steps.run import Call, Run
 from rota.model import NEVER, Link, State
 from rota.model.control import Abandon, Suspend
 from rota.model.step_advice import mismatch, retry_from
+from rota.rules.messages import MESSAGE, inbox_name
 from rota.rules.replay import ended
 from rota.rules.steps import EXPECTS, REJECTED, split_name, stored_name, wait_mark, wait_name
 from rota.rules.times import time_or_duration
+from rota.stores.base import WorkflowStore
 from rota.stores.base.extended import Locked
 from rota.stores.base.gates import SIGNALS
+from rota.stores.fallback import extended
 from rota.tasks.saved_steps import read_signal
 from rota.tasks.steps import Timeout
 
@@ -54,27 +57,32 @@ class Waits:
         if call.step in self._journal.saved:
             wake = self._journal.fields(call.step, "until", "sleep")["until"]
         else:
-            self._save(call, call.step, wake)
+            self._save(call, call.step, {"until": wake})
         if wake > now and not self._run.client.app.eager:
             raise Suspend(max(wake - now, MIN_SLEEP), f"sleeps in the step {call.step!r}")
         call.over_at = wake
 
-    def receive(self, call: Call, kind: object, timeout: Timeout) -> Any:
-        """Return the signal's value, or raise `SignalTimeout`."""
+    def receive(self, call: Call, kind: object, timeout: Timeout, message: str | None = None) -> Any:
+        """Return the value of the signal, or of the next message with the name `message`, or raise `SignalTimeout`."""
         run, name, stored = self._run, call.step, wait_name(call.step, call.tries)
-        decode, deadline, store = self._decoder(name, kind), self.deadline(timeout), run.signal_store()
+        noun = "signal" if message is None else "message"
+        what = f"the {noun} {name!r}"
+        decode, deadline, store = self._decoder(what, kind), self.deadline(timeout), run.signal_store()
         if run.client.app.eager and deadline == NEVER:
-            raise NotSupported(
-                f"eager mode cannot wait for the signal {name!r}: pass a timeout, or use rota.testing.fresh_store(app)"
-            )
+            raise NotSupported(f"eager mode cannot wait for {what}: pass a timeout, or use rota.testing.fresh_store(app)")
         if call.tries and stored not in self._journal.saved:
             self._check_may_wait_again(call, deadline)
         with suspended_if_unavailable():
-            if (signal := read_signal(store, run.job.id, stored)) is None:
+            signal = read_signal(store, run.job.id, stored)
+            inbox = message if signal is None and message is not None and self._has_message(store, message) else None
+            if signal is None and inbox is None:
                 self._expect(name, kind)
-            deadline = self.begin(call, stored, deadline)
+            deadline = self.begin(call, stored, deadline, is_message=message is not None)
+            if inbox is not None:
+                self._take(inbox, stored)
+                signal = read_signal(store, run.job.id, stored)
             if signal is None:
-                self.listen_until(deadline, f"waits for the signal {name!r}")
+                self.listen_until(deadline, f"waits for {what}")
                 self._time_out(name, stored)
                 signal = read_signal(store, run.job.id, stored)
         if signal is None:  # a fresh retry has dropped it
@@ -82,7 +90,7 @@ class Waits:
         self._journal.note_read(stored, [signal])
         if signal.result is None:
             call.over_at = deadline
-            raise SignalTimeout(f"the signal {name!r} did not come in time")
+            raise SignalTimeout(f"{what} did not come in time")
         try:
             return decode(signal.result)
         except ArgumentsError as error:
@@ -90,20 +98,20 @@ class Waits:
                 run.abandon(mismatch(str(error), f"{retry_from(name)}, and send the signal again"))
             self._journal.add(wait_mark(stored, REJECTED), "null")
             self._journal.flush()
-            run.abandon(f"{error}; retry the job, which drops this signal, and send it again")
+            run.abandon(f"{error}; retry the job, which drops this {noun}, and send it again")
 
     def deadline(self, timeout: Timeout) -> Micros:
         if isinstance(timeout := time_or_duration(timeout, "timeout"), datetime):
             return min(to_timestamp(timeout, "timeout"), NEVER)
         return NEVER if timeout is None else self._run.now() + to_duration(timeout, "timeout")
 
-    def begin(self, call: Call, name: str, deadline: Micros) -> Micros:
+    def begin(self, call: Call, name: str, deadline: Micros, *, is_message: bool = False) -> Micros:
         """Save the deadline of a wait under this stored name, or return the one that an earlier run saved."""
         if name in self._journal.saved:
             return self._journal.fields(name, "until", "wait")["until"]
         with suspended_if_unavailable():
             self._run.signal_store().require(SIGNALS)
-        self._save(call, name, deadline)
+        self._save(call, name, {"until": deadline, MESSAGE: 1} if is_message else {"until": deadline})
         return deadline
 
     def listen_until(self, deadline: Micros, reason: str) -> None:
@@ -130,14 +138,29 @@ class Waits:
             advice = "use rota.testing.fresh_store(app)" if run.client.app.eager else "pass a timeout that lies in the future"
             run.abandon(f"the wait for the signal {name!r} timed out at once {MAX_SPINS:,} times: end the loop, or {advice}")
 
-    def _save(self, call: Call, name: str, until: Micros) -> None:
+    def _save(self, call: Call, name: str, fields: dict[str, int]) -> None:
         self._run.check_not_stopped()
-        self._replay.add(call, name, msgspec.json.encode({"until": until}).decode())
+        self._replay.add(call, name, msgspec.json.encode(fields).decode())
         self._journal.flush()
 
-    def _decoder(self, name: str, kind: object) -> Callable[[str], Any]:
+    def _has_message(self, store: WorkflowStore, message: str) -> bool:
+        if not self._run.client.app.eager:
+            extended(self._run.client.app.lazy_store.open(), needs="take_message")
+        return bool(store.links(self._run.job.id, 1, inbox_name(message)))
+
+    def _take(self, message: str, stored: str) -> None:
+        """Make the oldest unread message the signal of this wait. A wait that the task has left behind takes none."""
+        run, inbox = self._run, inbox_name(message)
+        run.check_not_stopped()
+        if run.has_ended:
+            raise Suspend(0, "has ended", parked=True)
+        store = extended(run.client.app.lazy_store.open())
+        if not run.basis.write(None, lambda _, known: store.take_message(*run.claim, known, inbox, stored)):
+            run.lose()
+
+    def _decoder(self, what: str, kind: object) -> Callable[[str], Any]:
         try:
-            return value_decoder(kind, f"the signal {name!r}")
+            return value_decoder(kind, what)
         except ArgumentsError as error:
             self._run.abandon(str(error))
 

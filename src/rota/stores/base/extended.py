@@ -38,7 +38,7 @@ from rota.model.batches import Group, ItemClaim
 from rota.model.logs import LogRow
 from rota.model.queries import FailedJob, UnfinishedCount, VersionCount
 from rota.model.signal_waits import SignalWait
-from rota.model.workflows import Appended, Restart
+from rota.model.workflows import Appended, Message, Posted, Restart
 from rota.rules.admission import Costs
 from rota.rules.limit_partitions import Partition
 from rota.stores.base.gates import Gate
@@ -477,6 +477,27 @@ class ExtendedStore(Store, HistoryStore, JournalStore, Protocol):
 
     def early_signal_bytes(self, job: str, name: str) -> int | None:
         """Return the size of the signals that a job has not asked for, or `None` if it has any link of this stored name."""
+        ...
+
+    def post(self, message: Message, now: Micros | None = None) -> Posted:
+        """Append a message to its inbox, record its id and wake the job like `signal`, atomically. Durable on return.
+
+        A known id is a duplicate even if the job has finished. Otherwise raises `MoveRefused` for such a job, or `JobNotFound`.
+        A retry that drops all steps also drops the job's messages and their ids.
+        """
+        ...
+
+    def take_message(self, worker: str, job: str, claim: int, known: Sequence[Link], inbox: str, wait: str) -> Appended:
+        """Move the oldest message of an inbox, if any, to link 1 of `wait`, unless that exists. Otherwise like `append_links`.
+
+        A store with this method also applies `Snoozed.continuation`, atomically with that outcome, unless the job is being
+        cancelled. The job then has no version, progress or earlier attempts. It keeps its inboxes, the ids of its messages, the
+        signals for which no wait has begun, and the links to its parents. Its unfinished children go on.
+        """
+        ...
+
+    def unread_messages(self, job: str, limit: int) -> list[Link]:
+        """Return the first `limit` links of a job's inboxes, by name and then oldest first."""
         ...
 
     def preview_reader(self) -> Reader:

@@ -26,7 +26,7 @@ _TYPES = {
     **dict.fromkeys(("settled_at", "next_at", "read_next_at", "keep_until", "last_at", "missed", "since"), "bigint"),
     **dict.fromkeys(("priority", "max_attempts", "concurrency", "excuse", "needs", "number", "supports"), "integer"),
     **dict.fromkeys(("job_id", "before", "since_id"), "uuid"),
-    **dict.fromkeys(("names", "queues", "states", "workers", "limited"), "text[]"),
+    **dict.fromkeys(("names", "queues", "states", "workers", "limited", "kept_names"), "text[]"),
     **dict.fromkeys(("entries", "ranges", "held_ranges"), "jsonb"),
     **dict.fromkeys(("position", "expires", "expires_at", "max_due", "max_bytes", "first_due", "first_expiry"), "bigint"),
     **dict.fromkeys(("count", "records_starts", "at_most_once", "attempted", "by_key"), "boolean"),

@@ -131,7 +131,7 @@ _encode = msgpack.Encoder().encode
 
 _MAX_EXACT = 2**53
 """Integers up to this value are exact in Lua, whose numbers are doubles."""
-_COMPLETION_VALUES = 15
+_COMPLETION_VALUES = 16
 """The number of values that `_encode_completion` returns at most. A completion's charges follow them."""
 _MAX_INLINE = 1000
 """Arguments of up to this many bytes are stored inline, as in `scripts/prelude/base.lua`."""
@@ -217,7 +217,7 @@ def encode_completions(completions: Sequence[Completion]) -> tuple[object, list[
 def _encode_completion(end: Completion) -> tuple[object, ...]:
     """Return [id, claim, outcome, took, keep, wait, excuse, looks, reason, result, type, message, trace, keeps start, listens].
 
-    Values at the end are omitted if they are not set.
+    A continuation follows these. Values at the end are omitted if they are not set.
     """
     outcome, head = end.outcome, (compact_id(end.id), end.claim)
     match outcome:
@@ -241,8 +241,8 @@ def _encode_completion(end: Completion) -> tuple[object, ...]:
             return (*head, "cancelled", end.took, end.keep, None, None, None, text, None, None, text)
         case Again(failure, wait):
             return (*head, "again", end.took, True, wait, 0, 0, storable(failure.reason), None, *_failure_fields(failure))
-        case Snoozed(wait, parked, _, listens):
-            return (*head, "snoozed", end.took, True, -1 if parked else wait, 1, 0, *[None] * 6, listens)
+        case Snoozed(wait, parked, _, listens, continuation):
+            return (*head, "snoozed", end.took, True, -1 if parked else wait, 1, 0, *[None] * 6, listens, continuation)
         case Released(reason, wait, looks, keeps_position, withdraws_start):
             text = storable(reason)
             release = (None if keeps_position else wait, 1, looks, text, None, None, text, None, not withdraws_start)

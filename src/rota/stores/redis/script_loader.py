@@ -15,7 +15,7 @@ _PRELUDE = (
     *("base", "write_buffer", "waitlists", "counters", "partitions", "turns", "finalize", "links", "jobs"),
     *("claims", "workers", "gates", "dependencies", "transitions", "batches", "settle", "new_jobs"),
     *("expiry", "limits", "handover", "search", "repair", "schedules", "history"),
-    *("skipping", "rotation"),
+    *("skipping", "rotation", "continuations"),
 )
 """The prelude files in dependency order."""
 

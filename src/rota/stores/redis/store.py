@@ -65,7 +65,7 @@ from rota.model.batches import Group, ItemClaim
 from rota.model.logs import LogRow
 from rota.model.queries import FailedJob, UnfinishedCount, VersionCount
 from rota.model.signal_waits import SignalWait
-from rota.model.workflows import VERSION_LINK, Appended, Restart, version_link
+from rota.model.workflows import VERSION_LINK, Appended, Message, Posted, Restart, version_link
 from rota.rules.admission import Costs
 from rota.rules.limit_partitions import Partition
 from rota.rules.limit_sizes import Size
@@ -494,6 +494,15 @@ class RedisStore:
 
     def early_signal_bytes(self, job: str, name: str) -> int | None:
         return workflows.early_signal_bytes(self._ready(), job, name)
+
+    def post(self, message: Message, now: Micros | None = None) -> Posted:
+        return workflows.post(self._ready(), message, now)
+
+    def take_message(self, worker: str, job: str, claim: int, known: Sequence[Link], inbox: str, wait: str) -> Appended:
+        return workflows.take_message(self._ready(), worker, job, claim, known, inbox, wait)
+
+    def unread_messages(self, job: str, limit: int) -> list[Link]:
+        return workflows.unread_messages(self._ready(), job, limit)
 
     def key_values(self) -> RedisKeyValues:
         return RedisKeyValues(self._ready())

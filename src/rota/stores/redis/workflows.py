@@ -13,9 +13,10 @@ from msgspec import msgpack
 from rota._utils.clock import Micros
 from rota.model import NEVER, Count, ExportedJob, KeptOutcome, Link, NewJob, State, Waiting
 from rota.model.signal_waits import PartialWaits, SignalWait
-from rota.model.workflows import Appended
+from rota.model.workflows import Appended, Message, Posted
 from rota.rules.dependencies import KEEPS_SIGNALS, signal_refused, uncounted
-from rota.rules.steps import STREAM, split_name
+from rota.rules.messages import message_refused
+from rota.rules.steps import INBOX, POSTED, STREAM, split_name
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
 from rota.stores.redis.insert import SECONDS_PER_JOB, transaction
 from rota.stores.redis.records import canonical_id, compact_id, encode_job
@@ -30,6 +31,7 @@ _link = msgpack.Decoder(tuple[str | None, bool, bool, State | None, str | tuple[
 _counters = msgpack.Decoder(list[list[str]]).decode
 _appended = msgpack.Decoder(Appended).decode
 _signalled = msgpack.Decoder(tuple[bool, State | None]).decode
+_posted = msgpack.Decoder(tuple[Posted | None, State | None]).decode
 _KEPT_PER_SCRIPT = 100
 """Each may have a large result."""
 
@@ -45,8 +47,14 @@ def links(
     client: Client, job: str, limit: int, name: str | None, after: tuple[str, int] | None, read: ReadLinks | None = None
 ) -> list[Link]:
     read = read or _read_links
-    if limit == 1 and after is not None and after[0] == name and after[1] >= 0 and split_name(after[0])[1] != STREAM:
-        # The read of a chain or a signal, in one round trip. Only a stream has gaps.
+    if (
+        limit == 1
+        and after is not None
+        and after[0] == name
+        and after[1] >= 0
+        and split_name(after[0])[1] not in (STREAM, INBOX)
+    ):
+        # The read of a chain or a signal, in one round trip. Only streams and inboxes have gaps.
         return list(read(client, job, [(after[0], after[1] + 1)]))
     [counters] = _read_counters(client, [job])
     places = _places(counters, sorted(counters if name is None else counters.keys() & {name}), after)
@@ -128,6 +136,24 @@ def early_signal_bytes(client: Client, job: str, name: str) -> int | None:
     return size if is_early else None
 
 
+def post(client: Client, message: Message, now: Micros | None) -> Posted:
+    values = (message.inbox, message.value, message.max_size, message.posted)
+    posted, state = _posted(client.run("post", compact_id(message.job), *values, now=now))
+    if posted is None:
+        raise message_refused(message.job, state)
+    return posted
+
+
+def take_message(client: Client, worker: str, job: str, claim: int, known: Sequence[Link], inbox: str, wait: str) -> Appended:
+    return _appended(client.run("take_message", worker, compact_id(job), claim, _encode_known(known), inbox, wait))
+
+
+def unread_messages(client: Client, job: str, limit: int) -> list[Link]:
+    [counters] = _read_counters(client, [job])
+    places = _places(counters, sorted(name for name in counters if split_name(name)[1] == INBOX), None)
+    return list(islice(_read_links(client, job, places, min(limit, MAX_PER_SCRIPT)), limit))
+
+
 def add_links(client: Client, worker: str, job: str, claim: int, known: Sequence[Link], new: Sequence[Link]) -> Appended:
     entries = [(link.name, link.n, link.outcome, link.result) for link in new]
     return _appended(client.run("add_links", worker, compact_id(job), claim, entries, _encode_known(known)))
@@ -150,6 +176,11 @@ def first_in_sequence(client: Client, sequence: str) -> list[str]:
 def exported_links(client: Client, job: str) -> tuple[Link, ...]:
     """Return all links of a job in the order of `ExportedJob.links`."""
     [counters] = _read_counters(client, [job])
+    if any(split_name(name)[1] == POSTED for name in counters):
+        fields = client.send(b"HKEYS", client.key(f"links:{compact_id(job)}"))
+        assert isinstance(fields, list)
+        names = (field.decode().rpartition("\0")[0] for field in fields)
+        counters |= {name: {"last": 1} for name in names if split_name(name)[1] == POSTED}
     others = sorted(name for name, each in counters.items() if "order" not in each)
     return tuple(_read_links(client, job, _places(counters, [*others, *_step_names(counters)], None)))
 
@@ -228,7 +259,7 @@ def _places(counters: Counters, names: Iterable[str], after: tuple[str, int] | N
     for name in names:
         if after is None or name >= after[0]:
             first = after[1] + 1 if after is not None and name == after[0] else 0
-            yield from ((name, n) for n in range(first, counters[name].get("last", 0) + 1))
+            yield from ((name, n) for n in range(max(first, counters[name].get("first", 0)), counters[name].get("last", 0) + 1))
 
 
 def _read_links(client: Client, job: str, places: Iterable[tuple[str, int]], step: int = MAX_PER_SCRIPT) -> Iterator[Link]:

@@ -34,6 +34,8 @@ from rota.model import (
     WorkerRow,
 )
 from rota.model.queries import FailedJob
+from rota.model.workflows import Continuation
+from rota.rules.steps import CONTINUED, stored_name
 from rota.stores.base.dialect import Call, Params, Row
 from rota.stores.shared.chunks import BASIC_FIELDS, has_only
 from rota.stores.sql.outcomes import End
@@ -145,7 +147,7 @@ def locked_completion_calls(worker: str, completions: Sequence[Completion], now:
     calls = completion_calls(worker, completions, now)
     charging = charge_calls(worker, completions, now)
     calls[:0] = charging
-    if charging or sum(query in COMPLETION_QUERIES for query, _ in calls) > 1:
+    if charging or sum(query in COMPLETION_QUERIES or query == "continue_job" for query, _ in calls) > 1:
         calls.insert(
             0, ("lock_completed", _batch(worker, {completion.id: completion.claim for completion in completions}, now))
         )
@@ -177,6 +179,7 @@ def completion_calls(worker: str, completions: Sequence[Completion], now: Micros
     drop: dict[str, End] = {}
     dropped_outcomes: dict[str, End] = {}
     requeue: dict[str, End] = {}
+    continued: list[Call] = []
     for completion in completions:
         id, claim, took = completion.id, completion.claim, completion.took
         # The common case, for which `match` would cost more than all the rest.
@@ -201,7 +204,8 @@ def completion_calls(worker: str, completions: Sequence[Completion], now: Micros
                 drop[id], dropped_outcomes[id] = End(claim), End(claim, state="cancelled", reason=_storable(reason))
             case Again(failure, wait):
                 requeue[id] = _with_failure(End(claim, took, outcome="again", wait=wait, excused=0, looks=0), failure)
-            case Snoozed(wait, parked, _, listens):
+            case Snoozed(wait, parked, _, listens, continuation):
+                continued += () if continuation is None else _continuation_calls(worker, id, claim, continuation)
                 end = End(claim, took, outcome="snoozed", wait=0 if parked else wait, excused=1, looks=0)
                 requeue[id] = replace(end, parked=parked, listens=listens)
             case Released(reason, delay, looks, keeps_position, withdraws_start):
@@ -219,6 +223,23 @@ def completion_calls(worker: str, completions: Sequence[Completion], now: Micros
         outcomes = {**_batch(worker, drop, now), "ids": list(drop), "entries": as_json(dropped_outcomes)}
         calls.insert(bool(succeed) + bool(fail), ("keep_dropped_outcomes", outcomes))
         calls.append(("end_dropped_links", outcomes))
+    return continued + calls
+
+
+def _continuation_calls(worker: str, job: str, claim: int, continuation: Continuation) -> list[Call]:
+    """Return the queries that come before the outcome of a job that continues as new. The first locks the job."""
+    own = {"job_id": job, "worker": worker, "number": claim}
+    names = {"names": list(continuation.names), "kept_names": [old for old, _ in continuation.signals]}
+    calls: list[Call] = [
+        ("continue_job", own | {"args": continuation.args}),
+        ("continue_attempts", own),
+        ("continue_steps", own | names),
+        *(("continue_signal", own | {"name": old, "wait_name": new}) for old, new in continuation.signals if old != new),
+    ]
+    for name, last in continuation.streams:
+        calls += [(query, own | {"name": name, "until": last}) for query in ("continue_stream", "continue_last_item")]
+    if continuation.mark is not None:
+        calls.append(("continue_mark", own | {"name": stored_name("", CONTINUED), "result": continuation.mark}))
     return calls
 
 

@@ -66,11 +66,12 @@ from rota.model.batches import Group, ItemClaim
 from rota.model.logs import MAX_RUNS, LogRow
 from rota.model.queries import MAX_ERROR_LENGTH, FailedJob, UnfinishedCount, VersionCount
 from rota.model.signal_waits import SignalWait
-from rota.model.workflows import VERSION_LINK, Appended, Restart
+from rota.model.workflows import VERSION_LINK, Appended, Message, Posted, Restart
 from rota.rules import dependencies
 from rota.rules.admission import Costs
 from rota.rules.limit_partitions import Partition
 from rota.rules.limit_sizes import Size, read_size
+from rota.rules.messages import inbox_name
 from rota.stores.base import Limits
 from rota.stores.base.dialect import Call, Dialect
 from rota.stores.base.extended import LockedJob
@@ -78,7 +79,7 @@ from rota.stores.base.gates import AT_MOST_ONCE, TASK_VERSIONS, Gate
 from rota.stores.base.key_values import KeyValues
 from rota.stores.base.waiter import Waiter
 from rota.stores.shared.waiters import Waiters
-from rota.stores.sql import batches, migrate, reads, rows, signals, transfer, transitions, workflows
+from rota.stores.sql import batches, messages, migrate, reads, rows, signals, transfer, transitions, workflows
 from rota.stores.sql import schedules as sql_schedules
 from rota.stores.sql.channel import SqlChannel, finish_result, round_trip_calls
 from rota.stores.sql.database import Database, Run, run_steps
@@ -549,6 +550,18 @@ class SqlStore:
 
     def early_signal_bytes(self, job: str, name: str) -> int | None:
         return run_steps(self._database.read, signals.early_bytes_steps(job, name))
+
+    def post(self, message: Message, now: Micros | None = None) -> Posted:
+        return self._database.transaction(
+            lambda run: run_steps(run, messages.post_steps(message, now, may_lock=True)), index_scans=True
+        )
+
+    def take_message(self, worker: str, job: str, claim: int, known: Sequence[Link], inbox: str, wait: str) -> Appended:
+        return self._database.transaction(lambda run: messages.take_message(run, worker, job, claim, known, inbox, wait))
+
+    def unread_messages(self, job: str, limit: int) -> list[Link]:
+        found = self._database.read("unread_messages", {"job_id": job, "name": inbox_name(""), "limit": limit})
+        return list(map(workflows.link, found))
 
     def add_links(self, worker: str, job: str, claim: int, links: Sequence[Link], *, durable: bool) -> bool:
         return self.append_links(worker, job, claim, (), links, durable) is Appended.SAVED

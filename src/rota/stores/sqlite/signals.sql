@@ -27,3 +27,6 @@ id in (select job from rota_links where {is_wait})
 -- fragment: join_waits
 -- A cross join keeps the jobs in the outer loop.
 cross join rota_links as l on l.job = j.id and {is_wait}
+
+-- fragment: listed_names
+select value from json_each(:names)

@@ -49,6 +49,7 @@ from rota.testing.contract.limit_sizes import LimitSizes
 from rota.testing.contract.limit_table import LimitTable
 from rota.testing.contract.logs import JobLogs
 from rota.testing.contract.many_queues import ManyQueues
+from rota.testing.contract.messages import Continuations, Messages
 from rota.testing.contract.outcomes import Outcomes
 from rota.testing.contract.pausing import Pausing
 from rota.testing.contract.plain_claims import PlainClaims
@@ -96,6 +97,8 @@ class StoreContract(
     Sequences,
     HaltingSequences,
     Signals,
+    Messages,
+    Continuations,
     RetriesFromSteps,
     SignalsForRetries,
     GatheredAtMostOnce,

@@ -21,10 +21,15 @@ local PARENT, STRICT, OUTPUT, OUTCOME, LINK_RESULT, LINK_REASON = 1, 2, 3, 4, 5,
 -- See `rota.model.workflows.VERSION_LINK`.
 local VERSION_LINK = '\31version'
 
+-- The end of an inbox's name, the beginning of the name of a message's id, and the name of a continued job's mark. See
+-- `rota.rules.messages`, which also has the size.
+local INBOX, POSTED, CONTINUED, MESSAGE_SIZE = '\31inbox\0310', '\31posted\31', '\31continued\0310', 100
+
 function Links.key(id) return base .. ':links:' .. id end
 
 -- For each name of a job's links: the name, NUL and `order` (of steps), `last` (number), `total`, `succeeded` or `failed`. The
--- empty name also has `steps`, the highest order so far.
+-- empty name also has `steps`, the highest order so far. An inbox has its `size`, and an inbox or stream may have the number of
+-- its `first` link. The ids of messages, which every read of the steps would have to pass, share one `count`.
 function Links.counts_key(id) return base .. ':link_counts:' .. id end
 
 -- The links to a parent, in lexicographic order. Each member is the follower's id and the link's field.
@@ -172,6 +177,7 @@ function Links.add(id, name, n, link)
     link[LINK_RESULT] = Links.result(link[PARENT], link[LINK_RESULT])
   end
   Links.save(id, field, link)
+  if name:sub(1, #POSTED) == POSTED then return call('HINCRBY', counts, POSTED .. '\0count', 1) end
   if n > 0 then call('HSET', counts, name .. '\0last', n) end
   if link[PARENT] then
     call('HINCRBY', counts, name .. '\0total', 1)
@@ -179,6 +185,8 @@ function Links.add(id, name, n, link)
   elseif n == 0 then
     local order = math.max(call('HLEN', Links.key(id)), (tonumber(call('HGET', counts, '\0steps')) or 0) + 1)
     call('HSET', counts, name .. '\0order', order, '\0steps', order)
+  elseif name:sub(-#INBOX) == INBOX then
+    call('HINCRBY', counts, name .. '\0size', #link[LINK_RESULT] + MESSAGE_SIZE)
   end
 end
 

@@ -1,0 +1,66 @@
+"""Counts the messages that a run has received, and prepares what its job keeps when it continues as new."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from typing import Any, NoReturn
+
+from rota.errors import NotSupported, WaitTimeout
+from rota.execution.steps.journal import Journal
+from rota.execution.steps.run import Run
+from rota.model.control import Continue
+from rota.model.workflows import Continuation
+from rota.rules.messages import message_step
+from rota.rules.restarts import marks_of
+from rota.stores.fallback import implements
+
+
+class Continuations:
+    """Thread-safe."""
+
+    def __init__(self, run: Run, journal: Journal) -> None:
+        self._run = run
+        self._journal = journal
+        self.args: str | None = None
+        """The new arguments, once the task has asked to continue as new."""
+        self.received: Counter[str] = Counter()
+        """By name, how many messages the task has got."""
+        self._unreceived: dict[str, tuple[str, str]] = {}
+        """By step, the wait that has not returned, and the step that gets its signal if the job continues as new."""
+
+    def next_step(self, message: str) -> str:
+        return message_step(message, self.received[message] + 1)
+
+    @contextmanager
+    def receiving(self, step: str, wait: str, first_wait: str) -> Iterator[None]:
+        """Surround a wait for a signal or a message. One that loses a race may hold a value that the task never gets."""
+        with self._run.lock:
+            self._unreceived[step] = wait, first_wait
+        try:
+            yield
+        except WaitTimeout:
+            self._unreceived.pop(step, None)
+            raise
+        if not self._run.has_ended:
+            self._unreceived.pop(step, None)
+
+    def ask(self, args: tuple[Any, ...], kwargs: Mapping[str, Any]) -> NoReturn:
+        """Leave the task function. Raises `ArgumentsError` if the arguments do not fit the task."""
+        run = self._run
+        if run.client.app.eager:
+            run.fail(
+                NotSupported("eager mode runs a job once, so it cannot continue as new: use rota.testing.fresh_store(app)")
+            )
+        if not implements(store := run.client.app.lazy_store.open(), "take_message"):
+            run.fail(NotSupported(f"the store {store.url} does not support continue_as_new: use SQLite, Postgres or Redis"))
+        self.args = run.attempt.task.signature.encode(args, kwargs, run.client.max_payload)
+        raise Continue
+
+    def prepare(self, streams: tuple[tuple[str, int], ...], mark: str | None) -> Continuation | None:
+        """Call it when no wait can take a message any more."""
+        if self.args is None:
+            return None
+        with self._run.lock:
+            return Continuation(self.args, marks_of(list(self._journal.saved)), tuple(self._unreceived.values()), streams, mark)

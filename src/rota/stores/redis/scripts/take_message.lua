@@ -1,0 +1,26 @@
+-- flags: none
+-- Make the oldest message of an inbox the signal of a running job's wait, unless that has one or has timed out: [now, worker, id,
+-- claim, known, inbox, wait]. Returns an `Appended`.
+
+local worker, id, claim, known, inbox, wait = unpack(input, 2, 7)
+
+local job, counts = load(id), Links.counts_key(id)
+if not (job and job[STATE] == 'running' and job[WORKER] == worker and job[CLAIM] == claim) then return done(pack('lost')) end
+if not Links.has_all(id, job, known) then return done(pack('diverged')) end
+if Links.load(id, Links.field(wait, 1)) then return done(pack('saved')) end
+local first, last = unpack(call('HMGET', counts, inbox .. '\0first', inbox .. '\0last'))
+for n = tonumber(first) or 1, tonumber(last) or 0 do
+  local message = Links.load(id, Links.field(inbox, n))
+  if message then
+    Links.add(id, wait, 1, message)
+    Links.remove(id, Links.field(inbox, n), message)
+    if n == tonumber(last) then
+      call('HDEL', counts, inbox .. '\0first', inbox .. '\0last', inbox .. '\0size')
+    else
+      call('HSET', counts, inbox .. '\0first', n + 1)
+      call('HINCRBY', counts, inbox .. '\0size', -#message[LINK_RESULT] - MESSAGE_SIZE)
+    end
+    break
+  end
+end
+return done(pack('saved'))

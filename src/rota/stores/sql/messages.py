@@ -1,0 +1,47 @@
+"""Stores messages in a SQL database, and moves them into the waits for them."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from rota._utils.clock import Micros
+from rota.model import Link, State
+from rota.model.workflows import Appended, Message, Posted
+from rota.rules.messages import MESSAGE_SIZE, message_refused
+from rota.stores.base.dialect import Steps
+from rota.stores.base.gates import SIGNALS
+from rota.stores.sql.database import Run
+from rota.stores.sql.gate import require_steps
+from rota.stores.sql.workflows import refusal
+
+
+def post_steps(message: Message, now: Micros | None, *, may_lock: bool, gate: bool = True) -> Steps[Posted]:
+    """`ExtendedStore.post`. Unless the transaction `may_lock` the job and finds it unlocked, `promote` wakes it afterwards."""
+    job, inbox = message.job, {"job_id": message.job, "name": message.inbox}
+    posted = {"job_id": job, "name": message.posted, "result": None}
+    if message.posted is not None and (yield "has_signal", posted):
+        return Posted.DUPLICATE
+    state = next((State(state) for (state,) in (yield "job_state", {"ids": [job]})), None)
+    if state is None or state.final:
+        raise message_refused(job, state)
+    [(size,)] = yield "inbox_size", inbox | {"number": MESSAGE_SIZE}
+    if size + len(message.value) + MESSAGE_SIZE > message.max_size:
+        return Posted.FULL
+    if message.posted is not None and not (yield "keep_signal", posted):
+        return Posted.DUPLICATE
+    while not (inserted := (yield "insert_message", inbox | {"result": message.value})):
+        pass
+    if gate:
+        yield from require_steps(SIGNALS)
+    if may_lock and any(locked for _, _, locked in (yield "lock_linked", {"ids": [job]})):
+        yield "wake", {"ids": [job], "name": None, "now": now}
+        yield "count_message", inbox | {"number": inserted[0][0]}
+    yield "notify_enqueued", {}
+    return Posted.ADDED
+
+
+def take_message(run: Run, worker: str, job: str, claim: int, known: Sequence[Link], inbox: str, wait: str) -> Appended:
+    if (refused := refusal(run, worker, job, claim, known)) is not None:
+        return refused
+    run("take_message", {"job_id": job, "name": inbox, "wait_name": wait})
+    return Appended.SAVED

@@ -1,0 +1,70 @@
+-- The named queries for messages, and for jobs that continue as new.
+
+-- name: inbox_size
+-- The size of the unread messages with this name, each counted with `:number` bytes besides its value.
+select coalesce(sum(length(result) + :number), 0) from rota_links where job = :job_id and name = :name
+
+-- name: insert_message
+-- Append a message to an inbox, unless another transaction takes its number. It takes no lock on the job. The link is pending
+-- until the job has been woken.
+insert into rota_links (job, name, n, is_strict, output, stage, outcome, result)
+values (
+    :job_id, :name, 1 + coalesce((select max(n) from rota_links where job = :job_id and name = :name), 0), false, false, 'ended',
+    'succeeded', :result
+)
+on conflict do nothing
+returning n
+
+-- name: count_message
+-- Note that a message has woken its job.
+update rota_links set stage = 'counted' where job = :job_id and name = :name and n = :number
+
+-- name: take_message
+-- Make the oldest message of an inbox the signal of a wait, unless that has one or has timed out.
+update rota_links set name = :wait_name, n = 1, stage = 'counted'
+where job = :job_id and name = :name and n = (select min(n) from rota_links where job = :job_id and name = :name)
+  and (select true from rota_links where job = :job_id and name = :wait_name and n = 1) is null
+
+-- name: unread_messages
+-- The first of a job's unread messages.
+select {link_columns} from rota_links where job = :job_id and name like '%' || :name order by job, name, n
+limit :limit
+
+-- fragment: continues
+(select true from rota_jobs where id = :job_id and worker = :worker and claim = :number and not cancelling)
+
+-- name: continue_job
+-- Give a running job new arguments and all its attempts, if this claim is current and it is not being cancelled.
+update rota_jobs
+set args = :args, excused = claim - 1, losses = 0, version = null, progress = null, waits = case when waits is not null then 0 end
+where id = :job_id and worker = :worker and claim = :number and not cancelling
+
+-- name: continue_attempts
+-- Delete the records of that job's attempts.
+delete from rota_attempts where job = :job_id and {continues}
+
+-- name: continue_steps
+-- Delete that job's steps with their signals and the links to their children, and the links with these names. The signals of the
+-- waits `:kept_names` stay.
+delete from rota_links
+where job = :job_id and {continues}
+  and name in (select name from rota_links where job = :job_id and position is not null union all {listed_names})
+  and not (name in :kept_names and n = 1 and outcome = 'succeeded')
+
+-- name: continue_signal
+-- Store one of that job's signals under another name.
+update rota_links set name = :wait_name where job = :job_id and name = :name and n = 1 and {continues}
+
+-- name: continue_stream
+-- Delete the items of one of that job's streams that come before item `:until`.
+delete from rota_links where job = :job_id and name = :name and n < :until and {continues}
+
+-- name: continue_last_item
+-- Delete the value of that item. Its link shows readers that nothing before it was lost.
+update rota_links set result = null where job = :job_id and name = :name and n = :until and {continues}
+
+-- name: continue_mark
+-- Store link 1 of this name for that job.
+insert into rota_links (job, name, n, is_strict, output, stage, outcome, result)
+select :job_id, :name, 1, false, false, 'counted', 'succeeded', :result where {continues}
+on conflict (job, name, n) do update set result = excluded.result
