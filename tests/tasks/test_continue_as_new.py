@@ -121,7 +121,7 @@ def test_streams_go_on_beyond_their_limit_and_keep_the_last_runs_items(store_url
 
         @app.task
         def talk(turn: int) -> None:
-            for _ in range(6 if turn < 5 else 11):
+            for _ in range(6 if turn < 5 else 12):
                 current_job().emit("words", f"{turn}" * 800)
             current_job().continue_as_new(turn + 1)
 

@@ -131,6 +131,7 @@ def explanation_record(explanation: Explanation) -> Record:
         "moved": None if explanation.seal is None else _transfer_record(explanation.seal),
         "wait": wait and {"jobs": waiting_record(wait.jobs), "step": wait.step, "predecessor": wait.predecessor},
         "signals": [] if wait is None else wait.signals,
+        "messages": [] if wait is None else wait.messages,
         "expects": {} if wait is None else wait.expects,
         "halted_by": wait and wait.halted_by,
         "call": call_record(explanation.call),

@@ -41,7 +41,7 @@ class RetryPlan(Struct, frozen=True):
         shown = [
             step
             for at, step in enumerate(self.again)
-            if at < MAX_STEPS or (step.kind in ("gather", "signal") and not step.error)
+            if at < MAX_STEPS or ((step.kind == "gather" or step.receives) and not step.error)
         ]
         kept = self.signals if keep_signals else ()
         effects += [(step.name, _effect(step, step.name in self.once, step.name in kept)) for step in shown]
@@ -69,7 +69,7 @@ def retry_plan(store: Store, job: JobRow, step: str) -> RetryPlan:
     kept: list[SavedStep] = []
     for link in step_links(flows, job.id):
         saved = describe(flows, link)
-        signal = read_signal(flows, job.id, link.name) if saved.kind == "signal" and job.state.final else None
+        signal = read_signal(flows, job.id, link.name) if saved.receives and job.state.final else None
         if saved.kind != "warning":
             (again if link.name in names or (signal is not None and is_replaceable(signal, links)) else kept).append(saved)
     once = {step.name for step in (*kept, *again) if step.jobs and flows.links(job.id, 1, step.name + AT_MOST_ONCE)}
@@ -85,10 +85,10 @@ def _effect(step: SavedStep, once: bool, is_kept: bool) -> str:
     if (jobs := step.jobs) is not None:
         cancelled = f", and cancels the {jobs.open:,} unfinished" if jobs.open else ""
         return f"enqueues its {_jobs(jobs.total)} again{' (despite at_most_once)' if once else ''}{cancelled}"
-    if step.kind == "signal":
+    if step.receives:
         if is_kept:
-            return "the signal is kept, and is received again"
-        return "waits for the signal again" if step.value is None else "the signal must be sent again"
+            return f"the {step.kind} is kept, and is received again"
+        return f"waits for the {step.kind} again" if step.value is None else f"the {step.kind} must be sent again"
     return {"sleep": "sleeps again", "error": "its caught error is forgotten"}.get(step.kind, "runs again")
 
 

@@ -1,6 +1,7 @@
 """Finds the jobs that wait for a signal, and sums their waits by task and signal."""
 
 from __future__ import annotations
+from rota.rules.waits import awaited_name
 
 from collections import Counter, defaultdict
 from collections.abc import Sequence
@@ -120,10 +121,8 @@ def awaits(store: Store, job: JobRow, signal: str | None) -> bool:
     if job.state is not State.SCHEDULED or not job.listening:
         return False
     flows = extended(previews(store))
-    names = ((link.name, *split_name(link.name)) for link in reversed(flows.steps(job.id)))
-    return any(
-        tag == SIGNAL and signal in (None, name) and read_signal(flows, job.id, stored) is None for stored, name, tag in names
-    )
+    waits = (link for link in reversed(flows.steps(job.id)) if split_name(link.name)[1] == SIGNAL)
+    return any(signal in (None, awaited_name(wait)) and read_signal(flows, job.id, wait.name) is None for wait in waits)
 
 
 def check_signal_name(signal: object) -> None:

@@ -1,6 +1,10 @@
 """Checks a signal against what its job waits for, before an operator sends it."""
 
 from __future__ import annotations
+from collections.abc import Sequence
+from rota.model import Link
+from rota.stores.base import WorkflowStore
+from rota.rules.waits import awaited_name, is_for_message
 
 from difflib import get_close_matches
 
@@ -44,14 +48,23 @@ def check_signal(store: Store, id: str, name: str, value: str) -> SignalCheck:
         found = (read_signal(flows, id, wait_name(name, timeouts)) for timeouts in (last, last + 1))
         is_repeat = any(each and each.outcome is State.SUCCEEDED for each in found)
         return SignalCheck(expected, None if expected is None else expected.mismatch(value), is_repeat=is_repeat)
-    waits = [link.name for link in links if split_name(link.name)[1] == SIGNAL][-_MAX_READ:]
-    pending = [split_name(wait)[0] for wait in waits if read_signal(flows, id, wait) is None]
-    warning = f"the job does not wait for a signal {name!r}, and keeps it in case it does later"
+    return SignalCheck(warning=not_awaited(flows, id, links, "signal", name))
+
+
+def not_awaited(store: WorkflowStore, id: str, steps: Sequence[Link], kind: str, name: str) -> str:
+    """Return the warning for a signal or a message for which the job has no wait among its steps."""
+    waits = [link for link in steps if split_name(link.name)[1] == SIGNAL][-_MAX_READ:]
+    pending = {
+        awaited_name(wait): "message" if is_for_message(wait) else "signal"
+        for wait in waits
+        if read_signal(store, id, wait.name) is None
+    }
+    labels = {each: f"{'' if its == kind else f'the {its} '}{each!r}" for each, its in pending.items()}
+    warning = f"the job does not wait for a {kind} {name!r}, and keeps it in case it does later"
     if near := get_close_matches(name.casefold(), folded := {each.casefold(): each for each in pending}, 1):
-        warning += f": did you mean {folded[near[0]]!r}?"
-    elif pending:
-        warning += f": it waits for {', '.join(map(repr, pending[:_MAX_LISTED]))}{', …' * (len(pending) > _MAX_LISTED)}"
-    return SignalCheck(warning=warning)
+        return f"{warning}: did you mean {labels[folded[near[0]]]}?"
+    listed = ", ".join(list(labels.values())[:_MAX_LISTED])
+    return f"{warning}: it waits for {listed}{', …' * (len(labels) > _MAX_LISTED)}" if labels else warning
 
 
 def was_late(store: Store, id: str, name: str, check: SignalCheck) -> bool:

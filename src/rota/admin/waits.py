@@ -87,10 +87,13 @@ def wait_of(store: Store, job: JobRow, now: Micros) -> Wait | None:
     if job.state is not State.SCHEDULED:
         return None
     steps = steps_of(store, job)[0]
-    signals = [step.name for step in steps if step.pending] if job.listening else []
-    if signals:
+    if job.listening and (pending := [step for step in steps if step.pending]):
         expected = marks_of(store, job).expected
-        return Wait(signals=signals, expects={name: str(expected[name]) for name in signals if name in expected})
+        return Wait(
+            signals=[step.name for step in pending if step.kind == "signal"],
+            messages=[step.awaited for step in pending if step.kind == "message"],
+            expects={step.awaited: str(expected[step.name]) for step in pending if step.name in expected},
+        )
     if not (job.blocked or (job.listening and any(step.jobs and step.jobs.open for step in steps))):
         asleep = {
             step.name: abs(until - job.due) for step in steps if step.kind == "sleep" and (until := step.until or 0) > now

@@ -21,7 +21,7 @@ _MENTION = re.compile(
     r"(?P<time>\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\+00:00)"
     r"|(?P<command>rota jobs retry [0-9a-f-]{36}(?: --followers)?"
     r"|--queues [\w.=,-]*\w(?=[.,]?(?: |$))"
-    r"|rota jobs (?:delete|stack|explain) [0-9a-f-]{36}|rota jobs signal [0-9a-f-]{36} .+ JSON(?=\.$)"
+    r"|rota jobs (?:delete|stack|explain) [0-9a-f-]{36}|rota jobs (?:signal|post) [0-9a-f-]{36} .+ JSON(?=\.$)"
     r"|rota (?:queues|tasks) resume [\w.-]+(?=\.$)|rota worker(?=\.$))"
     r"|(?P<id>(?<![(\w])(?<!worker )[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})"
 )

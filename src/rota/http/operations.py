@@ -99,6 +99,13 @@ _SIGNAL = _operation(
     (400, 404, 409, 413, 415, 422),
     [_ID, _parameter("path", "name", TEXT, "The signal's name.")],
 ) | {"requestBody": {"description": "The value. An empty body is null.", "content": {"application/json": {"schema": ANY}}}}
+_POST = _operation(
+    "post_message",
+    "Post a message to a job",
+    {200: _json("Whether the message was added, which it is not if its id is known.", record(id=TEXT, name=TEXT, added=BOOLEAN))},
+    (400, 404, 409, 413, 415, 422),
+    [_ID, _parameter("path", "name", TEXT, "The message's name."), _parameter("query", "id", TEXT, "The message's id.")],
+) | {"requestBody": _SIGNAL["requestBody"]}
 _LIST = _operation(
     "list_jobs",
     "List jobs, newest first",
@@ -118,6 +125,7 @@ OPERATIONS: list[tuple[str, str, Action, Operation]] = [
     ("get", "/v1/jobs/{id}", "read", _GET),
     ("get", "/v1/jobs/{id}/events", "read", _EVENTS),
     ("post", "/v1/jobs/{id}/signals/{name}", "signal", _SIGNAL),
+    ("post", "/v1/jobs/{id}/messages/{name}", "signal", _POST),
     ("post", "/v1/jobs/{id}/cancel", "cancel", _CANCEL),
     ("post", "/v1/jobs/{id}/retry", "retry", _RETRY),
     ("get", "/v1/queues", "monitor", _QUEUES),

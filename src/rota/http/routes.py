@@ -19,6 +19,7 @@ ROUTES: list[tuple[str, str, View]] = [
     ("POST", "/v1/jobs/{id}/cancel", manage.cancel),
     ("POST", "/v1/jobs/{id}/retry", manage.retry),
     ("POST", "/v1/jobs/{id}/signals/{name:path}", signals.send),
+    ("POST", "/v1/jobs/{id}/messages/{name:path}", signals.post),
     ("GET", "/v1/queues", manage.queues),
     ("GET", "/v1/health", manage.health),
     ("GET", "/openapi.json", openapi.get),

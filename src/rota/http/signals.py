@@ -1,6 +1,8 @@
-"""The route that sends a request's body to a job as a signal."""
+"""The routes that send a request's body to a job as a signal or a message."""
 
 from __future__ import annotations
+from msgspec import Struct
+from rota.admin.messages import check_message
 
 import json
 from urllib.parse import parse_qsl
@@ -8,7 +10,7 @@ from urllib.parse import parse_qsl
 from starlette.concurrency import run_in_threadpool
 from starlette.responses import Response
 
-from rota.admin.signals import check_signal, was_late
+from rota.admin.signals import SignalCheck, check_signal, was_late
 from rota.codec.typed_json import RefusedJson
 from rota.codec.untyped import raw_json
 from rota.errors import ArgumentsError
@@ -19,29 +21,55 @@ from rota.rules.options import check_name
 _FORM = "application/x-www-form-urlencoded"
 
 
+class PostQuery(Struct, forbid_unknown_fields=True):
+    id: str | None = None
+
+
 async def send(context: Context) -> Response:
     id, name = (await context.job("signal")).id, check_name("signal", context.request.path_params["name"])
     if context.link is not None and context.link.value is not None:
         return await run_in_threadpool(_send, context, id, name, "application/json", context.link.value)
-    kind = context.request.headers.get("content-type", "").partition(";")[0].strip().lower()
-    return await run_in_threadpool(_send, context, id, name, kind, await context.body())
+    return await run_in_threadpool(_send, context, id, name, _content_type(context), await context.body())
+
+
+async def post(context: Context) -> Response:
+    id, name = (await context.job("signal")).id, context.request.path_params["name"]
+    return await run_in_threadpool(_post, context, id, name, context.query(PostQuery).id, await context.body())
+
+
+def _post(context: Context, id: str, name: str, message_id: str | None, body: bytes) -> Response:
+    text, value = _read(_content_type(context), body)
+    _refuse_mismatch(check_message(context.app.store, id, name, text, message_id))
+    if added := context.app.get(id).post(name, value, message_id):
+        context.audit("post", f"posted a message {name!r} to job {id}", [id])
+    return respond({"id": id, "name": name, "added": added})
 
 
 def _send(context: Context, id: str, name: str, kind: str, body: bytes) -> Response:
-    app = context.app
-    try:
-        text = _json_of(kind, body)
-        value = raw_json(text)
-    except (ArgumentsError, RefusedJson, UnicodeDecodeError) as error:
-        raise HttpError(400, str(error)) from None
-    check = check_signal(app.store, id, name, text)
-    if check.mismatch:
-        raise HttpError(422, f"{check.mismatch}. The job expects {check.expected}", parameter="body")
+    app, (text, value) = context.app, _read(kind, body)
+    _refuse_mismatch(check := check_signal(app.store, id, name, text))
     sent = app.signal(id, name, value)
     late = not sent and was_late(app.store, id, name, check)
     if sent or late:
         context.audit("signal", f"sent the signal {name!r} to job {id}", [id])
     return respond({"id": id, "name": name, "sent": sent, "late": late})
+
+
+def _content_type(context: Context) -> str:
+    return context.request.headers.get("content-type", "").partition(";")[0].strip().lower()
+
+
+def _read(kind: str, body: bytes) -> tuple[str, object]:
+    """Return a body as JSON, and as the value to send."""
+    try:
+        return (text := _json_of(kind, body)), raw_json(text)
+    except (ArgumentsError, RefusedJson, UnicodeDecodeError) as error:
+        raise HttpError(400, str(error)) from None
+
+
+def _refuse_mismatch(check: SignalCheck) -> None:
+    if check.mismatch:
+        raise HttpError(422, f"{check.mismatch}. The job expects {check.expected}", parameter="body")
 
 
 def _json_of(kind: str, body: bytes) -> str:

@@ -130,12 +130,13 @@ def explain(
 def _dependencies(job: JobRow, wait: Wait | None) -> list[str]:
     if wait is None:
         return []
-    if wait.signals:
-        sentences = []
-        for name in wait.signals:
-            sentences.append(f"It waits for the signal {name!r}: send it with rota jobs signal {job.id} {quote(name)} JSON.")
+    sentences = []
+    for kind, verb, command, names in (("signal", "send", "signal", wait.signals), ("message", "add", "post", wait.messages)):
+        for name in names:
+            sentences.append(f"It waits for the {kind} {name!r}: {verb} it with rota jobs {command} {job.id} {quote(name)} JSON.")
             if name in wait.expects:
-                sentences.append(f"That signal's type is {wait.expects[name]}.")
+                sentences.append(f"That {kind}'s type is {wait.expects[name]}.")
+    if sentences:
         return sentences
     return wait_sentences(wait, job.sequence) if job.blocked or wait.jobs else [f"It sleeps in the step {wait.step!r}."]
 

@@ -13,7 +13,8 @@ from rota._utils.clock import Micros
 from rota._utils.dataclass_view import like_dataclass
 from rota.model import Link, Waiting
 from rota.model.workflows import NEVER
-from rota.rules.messages import MESSAGE
+from rota.rules.messages import MESSAGE, message_name
+from rota.model.signal_waits import SignalWait
 from rota.rules.steps import SIGNAL, split_name
 
 _MAX_LISTED = 5
@@ -41,7 +42,9 @@ class Wait(Struct, frozen=True):
     halt_reason: str | None = None
     """Why that job failed."""
     expects: dict[str, str] = {}
-    """The type of each of those `signals` that has one, in words."""
+    """The type of each of those `signals` and `messages` that has one, in words."""
+    messages: list[str] = []
+    """The names of the messages that it waits for."""
 
 
 def wait_sentences(wait: Wait, sequence: str | None) -> list[str]:
@@ -79,6 +82,18 @@ def wake_time(step: Link) -> Micros | None:
 def is_for_message(wait: Link) -> bool:
     """Return whether a step with the tag `SIGNAL` waits for a message."""
     return MESSAGE in _fields(wait)
+
+
+def awaited_name(wait: Link) -> str:
+    """Return the name of the signal or of the message that a step with the tag `SIGNAL` waits for."""
+    step = split_name(wait.name)[0]
+    return message_name(step) if is_for_message(wait) else step
+
+
+def signal_wait(job: str, task: str, queue: str, stored: str, text: str, since: Micros, due: Micros | None) -> SignalWait:
+    """Return the record of the wait with this stored name and saved value."""
+    wait = Link(job, stored, 0, result=text)
+    return SignalWait(job, task, queue, awaited_name(wait), since, due, is_for_message(wait))
 
 
 def gathered(step: Link) -> int | None:

@@ -12,6 +12,7 @@ from rota._utils.clock import Micros, to_datetime
 from rota._utils.dataclass_view import like_dataclass
 from rota._utils.lazy_modules import LazyModule
 from rota.model import Link, State, Waiting
+from rota.rules.messages import message_name
 from rota.rules.steps import AGAIN, ERROR, EXPECTS, GATHER, ONCE, REJECTED, SEEN, SIGNAL, SKIPPED, split_name
 from rota.stores.base import WorkflowStore
 from rota.stores.previews import whole_result
@@ -60,8 +61,17 @@ class SavedStep(Struct, frozen=True):
     error: str | None = None
 
     @property
+    def receives(self) -> bool:
+        return self.kind in ("signal", "message")
+
+    @property
+    def awaited(self) -> str:
+        """The name under which its signal or message is sent."""
+        return message_name(self.name) if self.kind == "message" else self.name
+
+    @property
     def pending(self) -> bool:
-        return self.kind in ("signal", "message") and self.value is None and self.error is None
+        return self.receives and self.value is None and self.error is None
 
 
 def read_steps(store: WorkflowStore, job: str) -> list[Step]:

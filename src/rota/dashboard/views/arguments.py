@@ -84,7 +84,7 @@ def edit(page: Page) -> Response:
         job=job,
         has_steps=bool(extended(previews(page.store)).steps(job.id)),
         steps=list(dict.fromkeys(step.name for step in steps if step.name)),
-        has_signals=any(step.kind == "signal" for step in steps),
+        has_signals=any(step.receives for step in steps),
         has_followers=bool(cancelled_followers(page.store, [job.id], _MAX_FOLLOWERS)[1]),
     )
 

@@ -15,6 +15,7 @@ from rota.admin.audit import records_of_job
 from rota.admin.explain import explanation
 from rota.admin.graph import graph_of
 from rota.admin.logs import shown_log
+from rota.admin.messages import unread_of
 from rota.admin.search import is_retrying
 from rota.admin.stacks import fetch_stack, last_stack
 from rota.admin.waits import MAX_WARNINGS, marks_of, steps_of
@@ -88,6 +89,7 @@ def show(page: Page, id: str) -> Response:
         steps=steps,
         earlier_steps=earlier_steps,
         marks=marks_of(page.store, job),
+        unread=unread_of(page.store, id),
         is_cut=lambda text: isinstance(text, Cut),
         max_json=MAX_JSON,
         max_warnings=MAX_WARNINGS,

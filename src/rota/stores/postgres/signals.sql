@@ -22,7 +22,7 @@ id = any(array(select job from rota_links where {is_wait}))
 
 -- fragment: join_waits
 -- The offset makes it one index lookup for each job, whatever the statistics say.
-cross join lateral (select name from rota_links where job = j.id and {is_wait} offset 0) as l
+cross join lateral (select name, result from rota_links where job = j.id and {is_wait} offset 0) as l
 
 -- fragment: listed_names
 select unnest(:names)

@@ -1,6 +1,7 @@
 """Reads links and saves steps in Redis. `scripts/prelude/links.lua` describes the keys."""
 
 from __future__ import annotations
+from rota.rules.waits import signal_wait
 
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
@@ -37,7 +38,7 @@ _KEPT_PER_SCRIPT = 100
 
 _kept = msgpack.Decoder(list[tuple[str, tuple[str, State, str | None, str | None]]]).decode
 _unsettled = msgpack.Decoder(tuple[bool, list[tuple[str, str, str, Micros, int]]]).decode
-_waits = msgpack.Decoder(list[tuple[str, str, str, str, Micros, Micros | None]] | None).decode
+_waits = msgpack.Decoder(list[tuple[str, str, str, str, str, Micros, Micros | None]] | None).decode
 _index_page = msgpack.Decoder(tuple[list[str], str | None]).decode
 _MAX_EXAMINED = 10 * MAX_PER_SCRIPT
 """The scheduled jobs with a due time, and again those without, among which waits are looked for unless the limit is higher."""
@@ -282,9 +283,9 @@ def signal_waits(client: Client, limit: int) -> list[SignalWait]:
         return []
     ids, complete = _scheduled_ids(client, max(limit, _MAX_EXAMINED))
     waits = [
-        SignalWait(canonical_id(id), task, queue, split_name(name)[0], since, due)
+        signal_wait(canonical_id(id), task, queue, name, text, since, due)
         for batch in batched(dict.fromkeys(ids))
-        for id, task, queue, name, since, due in _waits(client.run("signal_waits", batch)) or ()
+        for id, task, queue, name, text, since, due in _waits(client.run("signal_waits", batch)) or ()
     ]
     waits.sort(key=attrgetter("since", "job", "signal"))
     return waits[:limit] if complete else PartialWaits(waits[:limit])

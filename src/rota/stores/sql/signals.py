@@ -1,6 +1,8 @@
 """Stores signals and the items of streams in a SQL database."""
 
 from __future__ import annotations
+from itertools import starmap
+from rota.rules.waits import signal_wait
 
 from collections.abc import Sequence
 
@@ -9,7 +11,7 @@ from rota.model import Link, State
 from rota.model.signal_waits import SignalWait
 from rota.model.workflows import Appended
 from rota.rules.dependencies import KEEPS_SIGNALS, signal_refused
-from rota.rules.steps import ERROR, REJECTED, SIGNAL, split_name, stored_name, wait_mark
+from rota.rules.steps import ERROR, REJECTED, SIGNAL, stored_name, wait_mark
 from rota.stores.base.dialect import Call, Steps
 from rota.stores.base.gates import SIGNALS
 from rota.stores.sql.database import Run, run_steps
@@ -89,4 +91,4 @@ def waits_steps(limit: int) -> Steps[list[SignalWait]]:
     if not (jobs and links):
         return []
     rows = yield "waits_by_links" if links < jobs else "waits_by_jobs", {"signal": stored_name("", SIGNAL), "limit": limit}
-    return [SignalWait(id, task, queue, split_name(name)[0], since, due) for id, task, queue, name, since, due in rows]
+    return list(starmap(signal_wait, rows))

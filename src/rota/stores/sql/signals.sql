@@ -115,7 +115,7 @@ id, task, queue, due, created_at
 name like '%' || :signal and n = 0
 
 -- fragment: longest_waits
-select j.id, j.task, j.queue, l.name,
+select j.id, j.task, j.queue, l.name, l.result,
        coalesce((select ended_at from rota_attempts where job = j.id order by claim desc limit 1), j.created_at) as since,
        case when j.due < :never then j.due end
 from j {join_waits}

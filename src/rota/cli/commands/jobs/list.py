@@ -1,6 +1,8 @@
 """`rota jobs`, `rota jobs signals` and `rota jobs show`: list jobs, sum their waits for signals, or show one in detail."""
 
 from __future__ import annotations
+from rota.admin.messages import Unread, unread_of
+from rota.cli.commands.jobs.post import post
 
 from collections.abc import Mapping
 from itertools import islice
@@ -236,12 +238,13 @@ def show(ctx: click.Context, id: str, as_json: bool) -> None:
     parents, links, predecessor = parents_of(app.store, row)
     steps, earlier = steps_of(app.store, row, whole=as_json)
     marks, changes = marks_of(app.store, row), records_of_job(app.store, row.id)
-    call = last_call(app.store, row)
+    call, unread = last_call(app.store, row), unread_of(app.store, row.id)
     if as_json:
         workflow = {
             "parents": waiting_record(parents),
             "steps": [step_record(each) for each in steps],
             "expects": {name: str(kind) for name, kind in marks.expected.items()},
+            "unread": [{"name": name, "value": decode_payload(text)} for name, text in unread.messages],
             "warnings": marks.warnings,
             "changes": [audit_record(each) for each in changes],
             "call": call_record(call),
@@ -257,6 +260,7 @@ def show(ctx: click.Context, id: str, as_json: bool) -> None:
         _print_field("call", f"{call.size:,} items, led by {call.leader}")
     _print_parents(shown, parents, links, predecessor)
     _print_steps(steps, earlier, marks)
+    _print_unread(unread)
     for index, record in enumerate(changes):
         _print_field("" if index else "changes", f"{iso_timestamp(record.at)}  {record.user} {record.description}")
     for each in attempts:
@@ -356,19 +360,25 @@ def _print_steps(steps: list[SavedStep], earlier: int, marks: Marks) -> None:
             continue
         if step.jobs is not None:
             lines.append(f"{step.name}: gather of {_format_counts(step.jobs)}")
-        elif step.kind == "signal" and step.value is None:
+        elif step.receives and step.value is None:
             waits = "awaited" if step.until is None else f"awaited until {iso_timestamp(step.until)}"
-            lines.append(f"{step.name}: signal {step.error or waits + expects}")
+            lines.append(f"{step.name}: {step.kind} {step.error or waits + expects}")
         elif step.error is not None:
             lines.append(f"{step.name}: caught {step.error}")
         elif step.kind == "sleep":
             lines.append(f"{step.name}: sleep until {iso_timestamp(step.until)}")
         else:
             value = step.value or "null"
-            rejected = f"  (rejected{expects})" if step.kind == "signal" and step.name in marks.rejected else ""
+            rejected = f"  (rejected{expects})" if step.receives and step.name in marks.rejected else ""
             lines.append(f"{step.name} = {preview(masked_json(value, Redactor().step(step.name, value)), 200)}{rejected}")
     for index, line in enumerate(lines):
         _print_field("steps" if index == 0 else "", line)
+
+
+def _print_unread(unread: Unread) -> None:
+    lines = [f"{name} = {preview(masked_json(text, Redactor().step(name, text)), 200)}" for name, text in unread.messages]
+    for index, line in enumerate(lines + ["and more"] * unread.more):
+        _print_field("" if index else "unread", line)
 
 
 def _format_counts(jobs: Waiting) -> str:
@@ -418,6 +428,6 @@ def _print_attempt(row: AttemptRow, names: Mapping[str, str]) -> None:
         echo(f"  {line}")
 
 
-for _command in (explain, logs, rehearse, stack, wait, signal):
+for _command in (explain, logs, rehearse, stack, wait, signal, post):
     jobs.add_command(_command)
 change.add_to(jobs)

@@ -1,6 +1,6 @@
 -- flags: read-only
--- Return the waits of these jobs for signals that have not come: [now, ids]. Each is [id, task, queue, stored name, since, due].
--- The reply is nil if no job of this store has ever waited for a signal.
+-- Return the waits of these jobs for signals that have not come: [now, ids]. Each is [id, task, queue, stored name, saved value,
+-- since, due]. The reply is nil if no job of this store has ever waited for a signal.
 
 if (tonumber(call('HGET', VERSION, 'needs')) or 1) < SIGNALS_VERSION then return done(NIL) end
 
@@ -16,7 +16,8 @@ for _, id in ipairs(ids) do
     for _, field in ipairs(call('HKEYS', Links.counts_key(id))) do
       local name = field:sub(-#ending) == ending and Links.name(field)
       if name and has(name, 0) and not has(name, 1) then
-        reply[#reply + 1] = record(id, job[TASK], job[QUEUE], name, since, job[DUE] < NEVER and job[DUE] or nil)
+        local saved = Links.load(id, Links.field(name, 0))[LINK_RESULT]
+        reply[#reply + 1] = record(id, job[TASK], job[QUEUE], name, saved, since, job[DUE] < NEVER and job[DUE] or nil)
       end
     end
   end

@@ -1,0 +1,55 @@
+"""The form that posts a message to a job."""
+
+from __future__ import annotations
+from contextlib import suppress
+
+from werkzeug.wrappers import Response
+
+from rota._utils.ids import new_id
+from rota.admin.messages import check_message
+from rota.codec.untyped import raw_json
+from rota.dashboard.page import Page
+from rota.errors import ArgumentsError, ConfigError, MoveRefused
+from rota.model import JobRow
+
+
+def form(page: Page) -> Response:
+    page.require_operator()
+    return _render(page, page.job(page.request.args.get("id", "")))
+
+
+def post(page: Page) -> Response:
+    values = page.request.form
+    job, name, value = page.job(values["id"]), values["name"], values.get("value", "").strip() or "null"
+    try:
+        raw, message_id = raw_json(value), values.get("message_id")
+        check = check_message(page.store, job.id, name, value, message_id)
+        if check.mismatch and "force" not in values:
+            return _render(page, job, f"the value does not fit the message's type: {check.mismatch}", misfit=True)
+        added = page.app.get(job.id).post(name, raw, message_id)
+    except (ArgumentsError, ConfigError, MoveRefused) as error:
+        return _render(page, job, str(error))
+    target = f"jobs/{job.id}"
+    if not added:
+        return page.redirect(target, "Nothing was added: this form has been posted before.", succeeded=False)
+    overridden = ", overriding its type" if check.mismatch else ""
+    page.audit("post", f"posted a message {name!r} to job {job.id}{overridden}", ids=[job.id])
+    if check.warning:
+        return page.redirect(target, f"Posted, but {check.warning}{'' if check.warning[-1] in '?…' else '.'}", succeeded=False)
+    return page.redirect(target, f"Posted a message {name!r}.")
+
+
+def _render(page: Page, job: JobRow, problem: str | None = None, *, misfit: bool = False) -> Response:
+    expected = None
+    with suppress(ConfigError):  # the name is missing or invalid
+        expected = check_message(page.store, job.id, page.request.values.get("name", "")).expected
+    return page.render(
+        "message.html",
+        live=False,
+        status=400 if problem else 200,
+        job=job,
+        message_id=new_id(),  # a double click posts one message
+        expected=expected,
+        problem=problem and f"Nothing was posted: {problem}.",
+        misfit=misfit,
+    )
