@@ -11,13 +11,13 @@ from functools import wraps
 
 import anyio
 import pytest
-from asgiref.sync import sync_to_async
+from asgiref.sync import async_to_sync, sync_to_async
 
 from rota import Rota, current_job
 from rota.execution.steps import run
 from rota.execution.steps.replay import Replay
 from rota.model.control import Suspend
-from rota.testing import Clock, drain_through
+from rota.testing import Clock, drain_through, rehearse
 
 READ = 0.15
 SHARED = ThreadPoolExecutor(4)
@@ -438,3 +438,77 @@ def test_a_replay_waits_for_a_branch_that_has_become_slow_to_cancel_a_step(app, 
     job = order.enqueue()
     drain_through(app, days=2)
     assert (job.refresh().status, job.reason) == ("succeeded", None)
+
+
+async def by_wait(*calls):
+    await asyncio.wait(map(asyncio.ensure_future, calls), return_when=asyncio.FIRST_COMPLETED)
+
+
+async def by_gather(*calls):
+    await asyncio.gather(*calls, return_exceptions=True)
+
+
+@pytest.mark.parametrize("join", [by_wait, by_gather])
+@pytest.mark.parametrize("cause", ["suspension", "cancellation"])
+def test_the_code_behind_a_race_of_coroutines_runs_only_with_a_winner(app, drain, join, cause):
+    went_on = []
+
+    async def race():
+        job = current_job()
+        if cause == "cancellation":
+            job._attempt.request_stop("cancelled")
+        await join(job.areceive("accepted"), job.asleep("expiry", "3d"))
+        went_on.append("race")
+
+    @app.task
+    async def offer() -> None:
+        await join(race())
+        went_on.append("task")
+
+    job = offer.enqueue()
+    drain()
+    assert (job.refresh().status, went_on) == ("scheduled" if cause == "suspension" else "cancelled", [])
+    assert ([each.verdict for each in rehearse(app) if each.verdict != "ok"], went_on) == ([], [])
+
+
+@pytest.mark.parametrize("join", [lambda fs: wait(fs, return_when=FIRST_COMPLETED), lambda fs: next(as_completed(fs))])
+def test_the_code_behind_a_race_of_threads_runs_only_with_a_winner(app, join):
+    went_on = []
+
+    @app.task
+    def offer() -> None:
+        job = current_job()
+        join([SHARED.submit(job.receive, "accepted"), SHARED.submit(job.sleep, "expiry", "3d")])
+        went_on.append(job.attempt)
+
+    job = offer.enqueue()
+    app.drain()
+    assert went_on == []
+    job.signal("accepted")
+    app.drain()
+    assert (job.refresh().status, went_on) == ("succeeded", [1])
+
+
+def test_what_a_step_leaves_running_is_no_branch(app):
+    tasks = []
+
+    async def open_pool() -> None:
+        tasks.append(asyncio.create_task(watch()))
+
+    @app.task
+    async def order() -> None:
+        try:
+            await current_job().astep("query", open_pool)
+            await current_job().areceive("paid")
+        finally:
+            tasks.pop().cancel()
+
+    job = order.enqueue()
+    app.drain()
+    assert (job.refresh().status, warnings(job)) == ("scheduled", [])
+
+
+def test_a_wait_under_async_to_sync_suspends_at_once(app):
+    job = app.task(lambda: async_to_sync(current_job().areceive)("paid"), name="order").enqueue()
+    app.drain()
+    assert (job.refresh().status, warnings(job)) == ("scheduled", [])

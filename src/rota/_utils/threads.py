@@ -9,7 +9,7 @@ from collections.abc import Awaitable, Callable, Coroutine
 from contextlib import suppress
 from contextvars import copy_context
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any, TypeGuard, TypeVar
 
 from rota._utils.loops import running_loop
 
@@ -89,6 +89,11 @@ def run_to_end(coroutine: Coroutine[Any, Any, T]) -> T:
 def current_flow() -> object:
     """Return the running asyncio task, or else the thread."""
     return (running_loop() and sys.modules["asyncio"].current_task()) or threading.current_thread()
+
+
+def is_thread(flow: object) -> TypeGuard[threading.Thread]:
+    """Under gevent, a greenlet's thread object is no `threading.Thread`."""
+    return hasattr(flow, "is_alive")
 
 
 async def without_asyncio(call: Callable[[], T]) -> T:

@@ -39,7 +39,9 @@ def check_message(store: Store, id: str, name: str, value: str | None = None, me
     if message_id is not None and read_signal(flows, id, posted_name(name, check_name("message id", message_id))) is not None:
         return SignalCheck(is_repeat=True)
     links = flows.steps(id)
-    waits = [link for link in links if split_name(link.name)[1] == SIGNAL and is_for_message(link) and awaited_name(link) == name]
+    waits = [
+        link for link in links if split_name(link.name)[1] == SIGNAL and is_for_message(link) and awaited_name(link) == name
+    ]
     if not waits:
         return SignalCheck(warning=not_awaited(flows, id, links, "message", name))
     if read_signal(flows, id, waits[-1].name) is not None or flows.links(id, 1, inbox_name(name)):

@@ -1,7 +1,6 @@
 """Finds the jobs that wait for a signal, and sums their waits by task and signal."""
 
 from __future__ import annotations
-from rota.rules.waits import awaited_name
 
 from collections import Counter, defaultdict
 from collections.abc import Sequence
@@ -14,6 +13,7 @@ from rota.model import JobRow, State
 from rota.model.signal_waits import PartialWaits, SignalWait
 from rota.rules.options import MAX_INT32
 from rota.rules.steps import SIGNAL, split_name
+from rota.rules.waits import awaited_name
 from rota.stores.base import Store
 from rota.stores.fallback import extended
 from rota.stores.previews import previews

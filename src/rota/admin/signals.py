@@ -1,11 +1,8 @@
 """Checks a signal against what its job waits for, before an operator sends it."""
 
 from __future__ import annotations
-from collections.abc import Sequence
-from rota.model import Link
-from rota.stores.base import WorkflowStore
-from rota.rules.waits import awaited_name, is_for_message
 
+from collections.abc import Sequence
 from difflib import get_close_matches
 
 from msgspec import Struct
@@ -13,9 +10,10 @@ from msgspec import Struct
 from rota._utils.ids import is_id
 from rota.admin.waits import expected_types
 from rota.codec.signal_types import SignalType
-from rota.model import State
+from rota.model import Link, State
 from rota.rules.steps import EXPECTS, SIGNAL, split_name, timeouts_before, wait_name
-from rota.stores.base import Store
+from rota.rules.waits import awaited_name, is_for_message
+from rota.stores.base import Store, WorkflowStore
 from rota.stores.fallback import extended
 from rota.stores.previews import previews
 from rota.tasks.saved_steps import read_signal

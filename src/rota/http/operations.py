@@ -102,7 +102,11 @@ _SIGNAL = _operation(
 _POST = _operation(
     "post_message",
     "Post a message to a job",
-    {200: _json("Whether the message was added, which it is not if its id is known.", record(id=TEXT, name=TEXT, added=BOOLEAN))},
+    {
+        200: _json(
+            "Whether the message was added, which it is not if its id is known.", record(id=TEXT, name=TEXT, added=BOOLEAN)
+        )
+    },
     (400, 404, 409, 413, 415, 422),
     [_ID, _parameter("path", "name", TEXT, "The message's name."), _parameter("query", "id", TEXT, "The message's id.")],
 ) | {"requestBody": _SIGNAL["requestBody"]}

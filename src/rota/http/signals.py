@@ -1,15 +1,15 @@
 """The routes that send a request's body to a job as a signal or a message."""
 
 from __future__ import annotations
-from msgspec import Struct
-from rota.admin.messages import check_message
 
 import json
 from urllib.parse import parse_qsl
 
+from msgspec import Struct
 from starlette.concurrency import run_in_threadpool
 from starlette.responses import Response
 
+from rota.admin.messages import check_message
 from rota.admin.signals import SignalCheck, check_signal, was_late
 from rota.codec.typed_json import RefusedJson
 from rota.codec.untyped import raw_json

@@ -133,7 +133,9 @@ def _dependencies(job: JobRow, wait: Wait | None) -> list[str]:
     sentences = []
     for kind, verb, command, names in (("signal", "send", "signal", wait.signals), ("message", "add", "post", wait.messages)):
         for name in names:
-            sentences.append(f"It waits for the {kind} {name!r}: {verb} it with rota jobs {command} {job.id} {quote(name)} JSON.")
+            sentences.append(
+                f"It waits for the {kind} {name!r}: {verb} it with rota jobs {command} {job.id} {quote(name)} JSON."
+            )
             if name in wait.expects:
                 sentences.append(f"That {kind}'s type is {wait.expects[name]}.")
     if sentences:

@@ -12,9 +12,9 @@ from msgspec import Struct
 from rota._utils.clock import Micros
 from rota._utils.dataclass_view import like_dataclass
 from rota.model import Link, Waiting
+from rota.model.signal_waits import SignalWait
 from rota.model.workflows import NEVER
 from rota.rules.messages import MESSAGE, message_name
-from rota.model.signal_waits import SignalWait
 from rota.rules.steps import SIGNAL, split_name
 
 _MAX_LISTED = 5

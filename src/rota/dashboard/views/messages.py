@@ -1,6 +1,7 @@
 """The form that posts a message to a job."""
 
 from __future__ import annotations
+
 from contextlib import suppress
 
 from werkzeug.wrappers import Response

@@ -5,8 +5,8 @@ from __future__ import annotations
 import sys
 import sysconfig
 import threading
-from collections import Counter
-from collections.abc import Collection, Iterator
+from collections import Counter, defaultdict
+from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager, suppress
 from contextvars import Context
 from dataclasses import dataclass, field
@@ -16,12 +16,15 @@ from types import FrameType
 from typing import Any, Protocol, cast
 from weakref import WeakKeyDictionary
 
+from rota._utils.threads import is_thread
 from rota.execution.stacks import gc_paused, outermost_first
 from rota.execution.steps import blocking
 from rota.tasks.current_job import CurrentJob, attempt_of, entered
 from rota.tasks.task import Task
 
 Frames = tuple[FrameType, ...]
+_MOVED_ON = (AttributeError, LookupError, RuntimeError, TypeError, ValueError)
+"""The errors of reading a branch that has moved on meanwhile."""
 
 
 class _Attempt(Protocol):
@@ -49,8 +52,10 @@ class Activity:
     The caller holds the run's lock.
     """
 
-    def __init__(self, attempt: _Attempt) -> None:
+    def __init__(self, attempt: _Attempt, is_leftover: Callable[[Context], bool]) -> None:
+        """`is_leftover` tells the contexts of steps that have ended. No replay starts what those have left running."""
         self._attempt = attempt
+        self._is_leftover = is_leftover
         self._callers: WeakKeyDictionary[Any, None] = WeakKeyDictionary()
         """The branches that have made calls, the latest last."""
         self.paused: set[object] = set()
@@ -59,7 +64,7 @@ class Activity:
     def note_caller(self, flow: object) -> None:
         """Call it in the flow. A pool's thread is a branch only while it works for its present future."""
         if flow is not self._attempt.flow:
-            in_thread = isinstance(flow, threading.Thread)
+            in_thread = is_thread(flow)
             branch = (in_thread and blocking.served_future(outermost_first(sys._getframe()))) or flow
             self._callers.pop(branch, None)
             self._callers[branch] = None
@@ -75,24 +80,38 @@ class Activity:
     @gc_paused
     def survey(self, waiting: Collection[object], *, whole: bool = False) -> Survey:
         """Look at the branches, of which these wait for Rota. Unless `whole`, stop at the first that is busy."""
-        walk = _Walk(self._attempt, waiting, sys._getframe(1))
+        return self._walk(waiting, sys._getframe(1), whole=whole).close()
+
+    @gc_paused
+    def raise_in_joiners(self, flows: Collection[object], error: BaseException) -> None:
+        """These branches are about to raise what ends the run. Keep those that await them from taking that for an outcome."""
+        walk = self._walk(flows, sys._getframe(1), whole=True)
+        walk.raise_in_joiners(error)
+        walk.close()
+
+    def _walk(self, waiting: Collection[object], caller: FrameType, *, whole: bool) -> _Walk:
+        walk = _Walk(self._attempt, waiting, caller, self._is_leftover)
         for branch in chain([self._attempt.flow], reversed(list(self._callers)), walk.threads(), walk.tasks()):
             walk.visit(branch)
             if walk.survey.busy_at is not None and not whole:
                 break
-        return walk.close()
+        return walk
 
 
 class _Walk:
     """Makes one survey, by following what each branch waits for."""
 
-    def __init__(self, attempt: _Attempt, waiting: Collection[object], caller: FrameType) -> None:
+    def __init__(
+        self, attempt: _Attempt, waiting: Collection[object], caller: FrameType, is_leftover: Callable[[Context], bool]
+    ) -> None:
+        self._is_leftover = is_leftover
         self._caller = caller
         self.survey = Survey()
         self._attempt = attempt
         self._package = (getattr(attempt.task.function, "__module__", None) or "").partition(".")[0]
         self._waiting = waiting
         self._visited: set[object] = set()
+        self._joiners: defaultdict[object, list[Any]] = defaultdict(list)
 
     def visit(self, branch: object) -> None:
         left: list[tuple[Any, Frames]] = [(branch, ())]
@@ -102,13 +121,15 @@ class _Walk:
                 continue
             self._visited.add(each)
             frames, awaited = self._frames(each), None
-            with suppress(AttributeError, LookupError, RuntimeError, TypeError, ValueError):  # it has moved on meanwhile
+            with suppress(*_MOVED_ON):
                 awaited = self._awaited(each, frames)
             if awaited is None:
                 self.survey.busy_at = self.survey.busy_at or self._line((*outer, *frames))
             else:
                 self.survey.idle.add(each)
                 left += [(other, frames or outer) for other in awaited]
+                for other in awaited:
+                    self._joiners[other].append(each)
 
     def close(self) -> Survey:
         """Return the survey. The frames that were read refer to this object, and would keep the task's variables alive."""
@@ -131,20 +152,34 @@ class _Walk:
     def tasks(self) -> Iterator[object]:
         """Yield the asyncio tasks that run in the job's context."""
         for loop in list(self.survey.loops):
-            yield from (task for task in sys.modules["asyncio"].all_tasks(loop) if self._is_job(blocking.context_of(task)))
+            yield from (task for task in _all_tasks(loop) if self._is_job(blocking.context_of(task)))
+
+    def raise_in_joiners(self, error: BaseException) -> None:
+        """Follow the waits backwards from the branches that wait for Rota."""
+        left, reached = list(self._waiting), set(self._waiting)
+        while left:
+            joiners = [each for each in self._joiners.pop(left.pop(), ()) if each not in reached]
+            reached.update(joiners)
+            left += joiners
+            for each in joiners:
+                with suppress(*_MOVED_ON):
+                    if is_thread(each):
+                        blocking.raise_in_thread(self._frames(each), error)
+                    elif hasattr(each, "get_coro"):
+                        blocking.raise_in_task(each, error)
 
     def _has_job(self, work: object) -> bool:
         return any(map(self._is_job, blocking.nearby(work)))
 
     def _is_job(self, value: Any) -> bool:
-        job = entered(value) if type(value) is Context else value
+        job = entered(value) if type(value) is Context and not self._is_leftover(value) else value
         return type(job) is CurrentJob and attempt_of(job) is cast(object, self._attempt)
 
     def _frames(self, each: Any) -> Frames:
         if hasattr(each, "get_coro"):
             self.survey.loops.add(each.get_loop())
             return tuple(blocking.task_frames(each))
-        if not isinstance(each, threading.Thread) or each in self._waiting:
+        if not is_thread(each) or each in self._waiting:
             return ()
         frames = self._stack(each)
         # The thread may belong to the application, as in `drain`.
@@ -153,9 +188,9 @@ class _Walk:
 
     def _awaited(self, each: Any, frames: Frames) -> list[Any] | None:
         """Return what must be idle for this to be idle, or `None` if it is busy."""
-        if each in self._waiting or not (isinstance(each, threading.Thread) or hasattr(each, "done")):
+        if each in self._waiting or not (is_thread(each) or hasattr(each, "done")):
             return []  # the latter is the lock on which a thread waits for futures
-        if isinstance(each, threading.Thread):
+        if is_thread(each):
             return blocking.joined_by_thread(frames)
         if not hasattr(each, "get_coro"):
             return blocking.joined_by_future(each) or self._threads_for(each)
@@ -171,22 +206,26 @@ class _Walk:
         return list(self._queued[future]._threads) if future in self._queued else None
 
     def _stack(self, thread: threading.Thread) -> list[FrameType]:
-        return outermost_first(self._caller if thread is threading.current_thread() else self._innermost.get(thread.ident or 0))
+        if thread is threading.current_thread():
+            return outermost_first(self._caller)
+        return outermost_first(self._innermost.get(thread.ident or 0))
 
     @cached_property
     def _innermost(self) -> dict[int, FrameType]:
         return sys._current_frames()
 
     @cached_property
-    def _servers(self) -> dict[object, threading.Thread]:
-        """By future, the thread that works for it."""
-        served = ((blocking.served_future(self._stack(each)), each) for each in threading.enumerate())
-        return {future: thread for future, thread in served if future is not None}
+    def _servers(self) -> dict[object, Any]:
+        """By future, the thread that works for it, or the task of `async_to_sync`."""
+        served = [(blocking.served_future(self._stack(each)), each) for each in threading.enumerate()]
+        for loop in {cast(Any, each).get_loop() for each in self._waiting if hasattr(each, "get_coro")}:
+            served += [(blocking.served_future(blocking.task_frames(each), by_task=True), each) for each in _all_tasks(loop)]
+        return {future: server for future, server in served if future is not None}
 
     @cached_property
     def _queued(self) -> dict[object, Any]:
         """By future, the pool that has no thread left for it."""
-        working = set(self._servers.values())
+        working = set(filter(is_thread, self._servers.values()))
         pools = {blocking.pool_of(self._stack(thread)) for thread in working} - {None}
         full = [pool for pool in pools if len(working & pool._threads) >= pool._max_workers]
         return {item.future: pool for pool in full for item in blocking.queued_items(pool._work_queue)}
@@ -201,11 +240,15 @@ class _Walk:
         return f"{frame.f_code.co_filename}, line {frame.f_lineno}, in {frame.f_code.co_name}"
 
 
+def _all_tasks(loop: object) -> set[Any]:
+    return sys.modules["asyncio"].all_tasks(loop)  # type: ignore[no-any-return]
+
+
 def _package(frame: FrameType) -> str:
     return str(frame.f_globals.get("__name__")).partition(".")[0]
 
 
 def _has_ended(each: Any) -> bool:
-    if isinstance(each, threading.Thread):
+    if is_thread(each):
         return not each.is_alive()
     return hasattr(each, "done") and (each.done() or (hasattr(each, "get_coro") and not each.get_loop().is_running()))

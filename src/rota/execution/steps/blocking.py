@@ -1,4 +1,4 @@
-"""Reads what an asyncio task, a thread or a future is blocked on, and what a thread works on.
+"""Reads what an asyncio task, a thread or a future is blocked on, and what a thread works on. Can end such a wait.
 
 Python has no public API for that. So each function recognises a few forms of waiting for other work, and returns `None` for
 all else. A change in Python or in a library then makes a branch count as busy, which costs time and never a result.
@@ -13,7 +13,7 @@ from collections.abc import Iterator, Sequence, Sized
 from contextvars import Context
 from itertools import islice, takewhile
 from types import FrameType, FunctionType, ModuleType
-from typing import Any, cast
+from typing import Any, NoReturn, cast
 
 _POOL = "concurrent.futures.thread"
 _ANYIO = "anyio._backends._asyncio"
@@ -33,6 +33,7 @@ _THREAD_JOINS = {
     ("concurrent.futures._base", "Future.exception"): "self",
     ("concurrent.futures._base", "wait"): "fs",
     ("concurrent.futures._base", "as_completed"): "pending",
+    ("asgiref.current_thread_executor", "CurrentThreadExecutor.run_until_future"): "future",
 }
 _RUNNERS = {
     (_POOL, "_WorkItem.run"): "self.future",
@@ -41,6 +42,7 @@ _RUNNERS = {
     ("rota.tasks.sync_wrappers", "SyncWrapper._run"): "result",
 }
 """The functions in which a thread works for a future."""
+_TASK_RUNNERS = {("asgiref.sync", "AsyncToSync.main_wrap"): "call_result"}
 _LOOPS = {("asyncio.runners", "Runner.run"): "task", ("asyncio.base_events", "BaseEventLoop.run_until_complete"): "future"}
 """The functions in which a thread runs an event loop until a future is done."""
 _PRIMITIVES = ("asyncio.locks", "asyncio.queues", _ANYIO)
@@ -104,9 +106,36 @@ def joined_by_thread(frames: Sequence[FrameType]) -> list[Any] | None:
     return None
 
 
-def served_future(frames: Sequence[FrameType]) -> Any:
-    """Return the future for which a thread works, if any."""
-    return next((future for frame in reversed(frames) if (future := _lookup(frame, _RUNNERS)) is not None), None)
+def raise_in_task(task: Any, error: BaseException) -> None:
+    """If a task is in `asyncio.wait` or `gather`, make that raise. It could return although one of its futures raises."""
+    frames, waiter = task_frames(task), task._fut_waiter
+
+    def throw() -> None:
+        if not waiter.done():
+            waiter.set_exception(error)
+
+    if hasattr(waiter, "_children") or (frames and _name(frames[-1]) == ("asyncio.tasks", "_wait")):
+        task.get_loop().call_soon_threadsafe(throw)
+
+
+def raise_in_thread(frames: Sequence[FrameType], error: BaseException) -> None:
+    """The same for a thread in `wait` or `as_completed`. It raises when it is woken and reads which futures have finished."""
+
+    class Raising(list[object]):
+        def __iter__(self) -> NoReturn:
+            raise error
+
+        reverse = __iter__
+
+    for frame in frames:
+        if _name(frame) in (("concurrent.futures._base", "wait"), ("concurrent.futures._base", "as_completed")):
+            _read(frame, "waiter").finished_futures = Raising()
+
+
+def served_future(frames: Sequence[FrameType], *, by_task: bool = False) -> Any:
+    """Return the future for which a thread or a task works, if any."""
+    table = _TASK_RUNNERS if by_task else _RUNNERS
+    return next((future for frame in reversed(frames) if (future := _lookup(frame, table)) is not None), None)
 
 
 def pool_of(frames: Sequence[FrameType]) -> Any:

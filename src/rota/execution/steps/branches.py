@@ -62,6 +62,7 @@ class Branches:
         """The branches that waited when the job was suspended, if that holds up the others."""
         self._peers: Container[object] = ()
         """The asyncio tasks that existed then."""
+        self._raising: set[object] = set()
         self._runs_again = False
         self._is_ending = self._is_closed = self._has_failed = False
 
@@ -73,6 +74,7 @@ class Branches:
 
     def leave(self, call: Call) -> None:
         with self._run.lock:
+            call.is_over = True
             self._calls.discard(call)
             self._moved()
 
@@ -130,6 +132,13 @@ class Branches:
                 self._wake_first()
             if call not in self._suspended and not any(raised.error is suspend for raised, _ in self._suspended.values()):
                 self._note(call, suspend, self._run.now() + suspend.wait)
+
+    def propagate(self, call: Call, halt: Halt | Suspend) -> None:
+        """A call raises what ends the run. Raise that in the branches that wait for it too, or a race would get a winner."""
+        with self._run.lock:
+            if not (self._is_ending or not self._replay.is_concurrent or call.flow in self._raising):
+                self._raising.update(flows := {each.flow for each in (call, *self._parked)})
+                self._run.activity.raise_in_joiners(flows, halt)
 
     def last_halt(self) -> Halt | Suspend | None:
         """Return what ends the run. A suspension lasts until the earliest of the waits."""
@@ -206,6 +215,7 @@ class Branches:
             if self._run.halt is None:
                 self.suspend(call, parked.suspend)
             parked.raises = self._run.stopped or parked.suspend
+            self.propagate(call, parked.raises)
             parked.wake()
         return None
 

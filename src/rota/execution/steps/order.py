@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import math
-import threading
 from collections.abc import Callable, Container, Mapping
 from dataclasses import dataclass, field
 from enum import Enum, auto
@@ -12,6 +11,7 @@ from itertools import count
 
 from rota._utils.clock import monotonic
 from rota._utils.loops import has_ready_callback, running_loop
+from rota._utils.threads import is_thread
 from rota.rules.replay import Position, just_before
 from rota.rules.steps import split_name
 from rota.tasks.current_job import is_in_running_job
@@ -200,7 +200,7 @@ class Order:
                 return None
         if recipient is None:
             return None
-        if isinstance(recipient.flow, threading.Thread) and not recipient.flow.is_alive():
+        if is_thread(recipient.flow) and not recipient.flow.is_alive():
             recipient.until = min(recipient.until, monotonic() + _PAUSE)
         left = recipient.until - monotonic()
         return None if left <= 0 or recipient.flow is waiter.flow else min(left, _PAUSE)

@@ -7,11 +7,12 @@ import threading
 import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
+from contextvars import ContextVar
 from dataclasses import dataclass, field
 from typing import Any, NoReturn, Protocol, TypeVar, cast
 
 from rota._utils.clock import SECOND, Micros, machine_now, monotonic
-from rota._utils.threads import SerialThread, current_flow, interruptible_sleep, sleep
+from rota._utils.threads import SerialThread, current_flow, interruptible_sleep, is_thread, sleep
 from rota.codec import Signature
 from rota.codec.step_arguments import StepArguments
 from rota.errors import StoreError, StoreUnavailable
@@ -89,6 +90,8 @@ class Call:
     """Whether this try's function has been called, in this run or an earlier one."""
     halted: bool = False
     """Whether a step inside it has ended the run."""
+    is_over: bool = False
+    """Whether it has returned or raised."""
     over_at: Micros | None = None
     """For a sleep or a timeout that is over, its deadline."""
     arguments: StepArguments | None = None
@@ -107,7 +110,11 @@ class Call:
 
     @property
     def in_thread(self) -> bool:
-        return isinstance(self.flow, threading.Thread)
+        return is_thread(self.flow)
+
+
+running_step: ContextVar[Call | None] = ContextVar("rota_steps", default=None)
+"""The call whose function is running here."""
 
 
 class Run:
@@ -118,7 +125,7 @@ class Run:
         self.client = attempt.task.client
         self.job = attempt.job
         self.basis = Basis(attempt.job.id, lambda: cast(JournalStore, attempt.task.client.workflow_store()))
-        self.activity = Activity(attempt)
+        self.activity = Activity(attempt, lambda context: (call := context.get(running_step)) is not None and call.is_over)
         self.lock = threading.RLock()
         """Guards the state of all parts. It is never held during I/O."""
         self.has_ended = False

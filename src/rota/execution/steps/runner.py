@@ -7,7 +7,6 @@ import sys
 from collections import Counter
 from collections.abc import Awaitable, Callable, Coroutine, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
-from contextvars import ContextVar
 from datetime import datetime
 from functools import partial
 from typing import Any, NoReturn, TypeVar
@@ -28,7 +27,7 @@ from rota.execution.steps.errors import CANCELLED, Errors, causes, failed_try, i
 from rota.execution.steps.gathers import Gather, GatherFailed, Gathers, as_raised
 from rota.execution.steps.journal import Journal
 from rota.execution.steps.replay import Replay
-from rota.execution.steps.run import Call, Run, StepAttempt
+from rota.execution.steps.run import Call, Run, StepAttempt, running_step
 from rota.execution.steps.streams import Streams
 from rota.execution.steps.values import NewStep, decode_value, result_codec
 from rota.execution.steps.waits import SignalTimeout, Waits
@@ -45,9 +44,6 @@ from rota.tasks.steps import StepScope, Timeout
 T = TypeVar("T")
 
 _ENDED_EARLY = "its gather ended before it had finished"
-
-_outer: ContextVar[Call | None] = ContextVar("rota_steps", default=None)
-"""The call whose function is running here."""
 
 
 class Steps:
@@ -168,11 +164,11 @@ class Steps:
         self._continuations.ask(args, kwargs)
 
     def _check_outside_steps(self, method: str, why: str) -> None:
-        if (outer := _outer.get()) is not None:
+        if (outer := running_step.get()) is not None:
             self._run.abandon(f"{method} was called inside the step {outer.step!r}, where {why}: call it outside steps")
 
     def emit(self, name: str, value: object) -> None:
-        self.streams.emit(name, value, _outer.get())
+        self.streams.emit(name, value, running_step.get())
 
     async def aemit(self, name: str, value: object) -> None:
         if not self.streams.is_open:
@@ -427,7 +423,7 @@ class Steps:
     @contextmanager
     def _using(self, name: str, *, blocking: bool, waits: bool = False) -> Iterator[Call]:
         """Reserve a step's name for this run, and remember a suspension. If the block raises, the step may be tried again."""
-        call, run = Call(check_name("step", name), _outer.get(), blocking, waits), self._run
+        call, run = Call(check_name("step", name), running_step.get(), blocking, waits), self._run
         with run.lock:
             if name in self._used:
                 run.fail_for_repeat(name)
@@ -439,6 +435,8 @@ class Steps:
             self._used.discard(name)
             if isinstance(error, Suspend):
                 self._branches.suspend(call, error)
+            if isinstance(error, Suspend | Halt):
+                self._branches.propagate(call, error)
             outer = call.outer
             while outer is not None and isinstance(error, Suspend | Halt):
                 outer.halted, outer = True, outer.outer
@@ -453,7 +451,7 @@ class Steps:
     @contextmanager
     def _calling(self, call: Call) -> Iterator[None]:
         """Remember the error of a step's function. A function that was stopped or suspended has neither error nor value."""
-        token = _outer.set(call)
+        token = running_step.set(call)
         try:
             yield
         except Exception as error:
@@ -465,7 +463,7 @@ class Steps:
                 raise
         finally:
             with suppress(ValueError):  # the garbage collector closes an abandoned coroutine in another context
-                _outer.reset(token)
+                running_step.reset(token)
         if call.halted and (halt := self.halt) is not None:
             raise halt
 

@@ -1,7 +1,6 @@
 """Reads links and saves steps in Redis. `scripts/prelude/links.lua` describes the keys."""
 
 from __future__ import annotations
-from rota.rules.waits import signal_wait
 
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
@@ -18,6 +17,7 @@ from rota.model.workflows import Appended, Message, Posted
 from rota.rules.dependencies import KEEPS_SIGNALS, signal_refused, uncounted
 from rota.rules.messages import message_refused
 from rota.rules.steps import INBOX, POSTED, STREAM, split_name
+from rota.rules.waits import signal_wait
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
 from rota.stores.redis.insert import SECONDS_PER_JOB, transaction
 from rota.stores.redis.records import canonical_id, compact_id, encode_job

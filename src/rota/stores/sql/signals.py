@@ -1,10 +1,9 @@
 """Stores signals and the items of streams in a SQL database."""
 
 from __future__ import annotations
-from itertools import starmap
-from rota.rules.waits import signal_wait
 
 from collections.abc import Sequence
+from itertools import starmap
 
 from rota._utils.clock import Micros
 from rota.model import Link, State
@@ -12,6 +11,7 @@ from rota.model.signal_waits import SignalWait
 from rota.model.workflows import Appended
 from rota.rules.dependencies import KEEPS_SIGNALS, signal_refused
 from rota.rules.steps import ERROR, REJECTED, SIGNAL, stored_name, wait_mark
+from rota.rules.waits import signal_wait
 from rota.stores.base.dialect import Call, Steps
 from rota.stores.base.gates import SIGNALS
 from rota.stores.sql.database import Run, run_steps

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from functools import partial
 from typing import Any
 
@@ -90,7 +91,7 @@ class Messages:
     def test_a_message_wakes_its_job(self, store: Store, when: str) -> None:
         store = having(store, "post")
         job = running(store, worker := join(store))
-        actions = [partial(post, store, job.id, 1), partial(finish, store, worker, job, LISTENS[1])]
+        actions: list[Callable[[], object]] = [partial(post, store, job.id, 1), partial(finish, store, worker, job, LISTENS[1])]
         for action in actions if when == "running" else reversed(actions):
             action()
         assert state(store, job.id) is State.QUEUED
@@ -133,7 +134,8 @@ class Messages:
                 got += [] if (value := take(extended(store), worker, job, len(got) + 1)) is None else [int(value)]
             return got
 
-        values = concurrently(store, [read, *(partial(send, sender) for sender in (1, 2, 3))])[0]
+        senders: list[Callable[[Store], list[int]]] = [partial(send, sender) for sender in (1, 2, 3)]
+        values = concurrently(store, [read, *senders])[0]
         values += [int(value or "") for value in unread(store, job.id)]
         assert [[value % 100 for value in values if value // 100 == sender] for sender in range(4)] == [list(range(10))] * 4
 

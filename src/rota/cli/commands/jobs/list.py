@@ -1,8 +1,6 @@
 """`rota jobs`, `rota jobs signals` and `rota jobs show`: list jobs, sum their waits for signals, or show one in detail."""
 
 from __future__ import annotations
-from rota.admin.messages import Unread, unread_of
-from rota.cli.commands.jobs.post import post
 
 from collections.abc import Mapping
 from itertools import islice
@@ -15,6 +13,7 @@ from rota._utils.clock import SECOND, Micros
 from rota.admin.audit import records_of_job
 from rota.admin.calls import last_call
 from rota.admin.jobs import find, where
+from rota.admin.messages import Unread, unread_of
 from rota.admin.records import (
     attempt_record,
     audit_record,
@@ -34,6 +33,7 @@ from rota.cli.commands.jobs import change
 from rota.cli.commands.jobs.explain import explain
 from rota.cli.commands.jobs.filters import filter_options, given_filters, needs_search, resolve_id, search_of
 from rota.cli.commands.jobs.logs import logs
+from rota.cli.commands.jobs.post import post
 from rota.cli.commands.jobs.rehearse import rehearse
 from rota.cli.commands.jobs.signal import signal
 from rota.cli.commands.jobs.stack import stack

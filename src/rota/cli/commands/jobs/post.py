@@ -44,7 +44,9 @@ def post(ctx: click.Context, id: str, name: str, value: str, message_id: str | N
     check = check_message(app.store, id, name, value, message_id)
     refused = check.mismatch is not None and not force
     if added := not refused and app.get(id).post(name, raw, message_id):
-        audit(app, "post", f"posted a message {name!r} to job {id}{', overriding its type' if check.mismatch else ''}", ids=[id])
+        audit(
+            app, "post", f"posted a message {name!r} to job {id}{', overriding its type' if check.mismatch else ''}", ids=[id]
+        )
     if as_json:
         found = {"expects": check.expected and str(check.expected), "mismatch": check.mismatch, "warning": check.warning}
         write_json({"id": id, "name": name, "added": added} | found)
