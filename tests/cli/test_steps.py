@@ -27,6 +27,27 @@ def orders(url: str) -> Iterator[Orders]:
         yield Orders(app)
 
 
+def test_messages_are_posted_checked_and_shown(orders: Orders, call: Call) -> None:
+    job = orders.app.task(lambda: [current_job().receive_next("status", str) for _ in "ab"], name="track").enqueue()
+    orders.app.drain()
+    explained = call.json("jobs", "explain", job.id)
+    assert (explained["messages"], explained["signals"], explained["expects"]) == (["status"], [], {"status": "str"})
+    assert f"rota jobs post {job.id} status JSON" in explained["sentences"][0]
+    assert [group["signal"] for group in call.json("jobs", "signals")["signals"]] == ["status"]
+    assert "did you mean the message 'status'?" in call.result("jobs", "signal", job.id, "status").stderr
+    assert "did you mean 'status'?" in call.result("jobs", "post", job.id, "statsu").stderr
+    assert not call.json("jobs", "post", job.id, "status", "7", "--id", "a", status=1)["added"]
+    posts = [("1", "a"), ("2", "a"), ("3", "b"), ("4", "c")]
+    added = [call.json("jobs", "post", job.id, "status", f'"{value}"', "--id", id)["added"] for value, id in posts]
+    assert added == [True, False, True, True]
+    orders.app.drain()
+    shown = call.json("jobs", "show", job.id)
+    assert [(step["kind"], step["value"]) for step in shown["steps"]] == [("message", "1"), ("message", "3")]
+    assert shown["unread"] == [{"name": "statsu", "value": None}, {"name": "status", "value": "4"}]
+    assert "status = '4'" in call("jobs", "show", job.id)
+    assert [each["action"] for each in shown["changes"]].count("post") == 4
+
+
 def test_a_signal_that_does_not_fit_is_refused_unless_forced(orders: Orders, call: Call) -> None:
     job = orders.order.enqueue()
     orders.app.drain()

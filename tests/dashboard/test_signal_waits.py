@@ -7,7 +7,7 @@ import json
 import pytest
 from click.testing import CliRunner
 
-from dashboard.shop import client_of, follow, listed, submit, text
+from dashboard.shop import client_of, elements, follow, listed, post, submit, text
 from rota import Rota, current_job
 from rota.admin.signal_waits import read_waits, summarize
 from rota.cli.group import rota
@@ -134,3 +134,24 @@ def test_the_overview_and_the_metrics_count_the_waits(memory) -> None:
     client = client_of(memory)
     assert "2 awaiting a signal" in text(client.get("/"))
     assert 'rota_signal_waiting_jobs{signal="approval",task="order"} 2.0' in client.get("/metrics").text
+
+
+def test_a_message_is_posted_once_and_one_that_is_never_read_is_shown(office):
+    job = office.task(lambda: current_job().receive_next("turn", str), name="chat").enqueue()
+    office.drain()
+    client = client_of(office)
+    assert [(wait.signal, wait.is_message) for wait in office.signal_waits(signal="turn")] == [("turn", True)]
+    for page in (f"/jobs/{job.id}", "/jobs?signal=turn"):
+        assert f"jobs/post?id={job.id}&amp;name=turn" in client.get(page).text
+    form = client.get(f"/jobs/post?id={job.id}&name=turn")
+    assert "Expects str" in text(form)
+    fields = {each["name"]: each["value"] for tag, each in elements(form) if tag == "input"}
+    assert "does not fit" in text(post(client, "/jobs/post", fields | {"value": "7"}))
+    for value in ('"hello"', '"hello"'):
+        post(client, "/jobs/post", fields | {"value": value})
+    job.post("turn", "<b>late</b>")
+    office.drain()
+    page = client.get(f"/jobs/{job.id}")
+    assert (job.refresh().status, "<b>late" in page.text) == ("succeeded", False)
+    assert "Messages that it never read Name Value turn" in text(page)
+    assert [link.result for link in office.store.unread_messages(job.id, 9)] == ['"<b>late</b>"']

@@ -79,6 +79,18 @@ def test_a_body_becomes_a_signal_if_it_fits(app):
     assert client.post(f"{url}/paid", json=7).status_code == 409
 
 
+def test_a_body_becomes_a_message_once_for_each_id(app):
+    job = app.task(lambda: [current_job().receive_next("sms/in", int) for _ in "ab"], name="two", keep_result=True).enqueue()
+    app.drain()
+    client, url = client_of(app), f"/v1/jobs/{job.id}/messages/sms/in"
+    refused = [client.post(url, json="one"), client.post(f"{url}?id=", json=1), client.post(f"{url}?key=a", json=1)]
+    assert [each.status_code for each in refused] == [422] * 3
+    assert [client.post(f"{url}?id={id}", json=n).json()["added"] for n, id in enumerate("aab")] == [True, False, True]
+    app.drain()
+    assert (job.result(), audited(app)) == ([0, 2], [("ada", "HTTP API", "post")] * 2)
+    assert [client.post(f"{url}?id={id}", json=3).status_code for id in "bc"] == [200, 409]
+
+
 def test_an_unavailable_store_is_a_503_that_hides_its_address(tmp_path):
     (tmp_path / "file").touch()
     with Rota(f"sqlite:///{tmp_path}/file/jobs.db") as app:

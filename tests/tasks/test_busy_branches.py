@@ -1,6 +1,7 @@
 """A job suspends at once only if every branch waits for Rota or for another branch."""
 
 import asyncio
+import gc
 import inspect
 import threading
 import time
@@ -450,7 +451,7 @@ async def by_gather(*calls):
 
 @pytest.mark.parametrize("join", [by_wait, by_gather])
 @pytest.mark.parametrize("cause", ["suspension", "cancellation"])
-def test_the_code_behind_a_race_of_coroutines_runs_only_with_a_winner(app, drain, join, cause):
+def test_the_code_behind_a_race_of_coroutines_runs_only_with_a_winner(app, drain, caplog, join, cause):
     went_on = []
 
     async def race():
@@ -469,6 +470,9 @@ def test_the_code_behind_a_race_of_coroutines_runs_only_with_a_winner(app, drain
     drain()
     assert (job.refresh().status, went_on) == ("scheduled" if cause == "suspension" else "cancelled", [])
     assert ([each.verdict for each in rehearse(app) if each.verdict != "ok"], went_on) == ([], [])
+    if cause == "suspension":
+        gc.collect()
+        assert [record for record in caplog.records if record.name == "asyncio"] == []
 
 
 @pytest.mark.parametrize("join", [lambda fs: wait(fs, return_when=FIRST_COMPLETED), lambda fs: next(as_completed(fs))])

@@ -83,11 +83,15 @@ class Activity:
         return self._walk(waiting, sys._getframe(1), whole=whole).close()
 
     @gc_paused
-    def raise_in_joiners(self, flows: Collection[object], error: BaseException) -> None:
-        """These branches are about to raise what ends the run. Keep those that await them from taking that for an outcome."""
+    def raise_in_joiners(self, flows: Collection[object], error: BaseException) -> set[object]:
+        """These branches are about to raise what ends the run. Keep those that await them from taking that for an outcome.
+
+        Returns them all.
+        """
         walk = self._walk(flows, sys._getframe(1), whole=True)
-        walk.raise_in_joiners(error)
+        reached = walk.raise_in_joiners(error)
         walk.close()
+        return reached
 
     def _walk(self, waiting: Collection[object], caller: FrameType, *, whole: bool) -> _Walk:
         walk = _Walk(self._attempt, waiting, caller, self._is_leftover)
@@ -154,7 +158,7 @@ class _Walk:
         for loop in list(self.survey.loops):
             yield from (task for task in _all_tasks(loop) if self._is_job(blocking.context_of(task)))
 
-    def raise_in_joiners(self, error: BaseException) -> None:
+    def raise_in_joiners(self, error: BaseException) -> set[object]:
         """Follow the waits backwards from the branches that wait for Rota."""
         left, reached = list(self._waiting), set(self._waiting)
         while left:
@@ -167,6 +171,7 @@ class _Walk:
                         blocking.raise_in_thread(self._frames(each), error)
                     elif hasattr(each, "get_coro"):
                         blocking.raise_in_task(each, error)
+        return reached
 
     def _has_job(self, work: object) -> bool:
         return any(map(self._is_job, blocking.nearby(work)))

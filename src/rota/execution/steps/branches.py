@@ -63,6 +63,7 @@ class Branches:
         self._peers: Container[object] = ()
         """The asyncio tasks that existed then."""
         self._raising: set[object] = set()
+        """The branches that raise what ends the run, and those that await them."""
         self._runs_again = False
         self._is_ending = self._is_closed = self._has_failed = False
 
@@ -136,9 +137,8 @@ class Branches:
     def propagate(self, call: Call, halt: Halt | Suspend) -> None:
         """A call raises what ends the run. Raise that in the branches that wait for it too, or a race would get a winner."""
         with self._run.lock:
-            if not (self._is_ending or not self._replay.is_concurrent or call.flow in self._raising):
-                self._raising.update(flows := {each.flow for each in (call, *self._parked)})
-                self._run.activity.raise_in_joiners(flows, halt)
+            if self._replay.is_concurrent and not self._is_ending and call.flow not in self._raising:
+                self._raising |= self._run.activity.raise_in_joiners({each.flow for each in (call, *self._parked)}, halt)
 
     def last_halt(self) -> Halt | Suspend | None:
         """Return what ends the run. A suspension lasts until the earliest of the waits."""
@@ -194,9 +194,10 @@ class Branches:
             self._is_closed = True
             for parked in self._parked.values():
                 parked.wake()
-            flows: list[Any] = [call.flow for call in (*self._parked, *self._suspended) if not call.in_thread]
+            flows: set[Any] = self._raising | {call.flow for call in (*self._parked, *self._suspended)}
+            flows.update(call.flow for call in self._calls if self._run.halt is not None)
         for task in flows:
-            if task is not self._run.attempt.flow and task.get_loop() is running_loop():
+            if hasattr(task, "get_loop") and task is not self._run.attempt.flow and task.get_loop() is running_loop():
                 task.add_done_callback(_read_error)
 
     def _decide(self) -> float | None:
