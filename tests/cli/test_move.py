@@ -62,6 +62,7 @@ def test_json_reports_the_same(files: tuple[str, str], call: Call, tmp_path: Pat
         "jobs": {"scheduled": 0, "queued": 3, "held": 0, "running": 0, "succeeded": 0, "failed": 0, "cancelled": 0},
         "total": 3,
         "attempts": 0,
+        "keys": 0,
         "written": 3,
         "digest": digest(source),
         "differences": [],

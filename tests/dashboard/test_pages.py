@@ -240,3 +240,9 @@ def test_a_store_without_optional_roles_shows_the_rest(tmp_path: Path) -> None:
             assert client.get(path).status_code == 200, path
         assert "This store keeps no history" in text(client.get("/"))
         assert "ValueError" in text(client.get("/failures"))
+
+
+def test_a_job_page_says_until_when_its_key_lasts(app: Rota) -> None:
+    for until, shown in (("forever", "Key expires Never"), ("49h", "Key expires in 2")):
+        job = app.named("charge").using(key=until, key_until=until).enqueue()
+        assert shown in text(client_of(app).get(f"/jobs/{job.id}"))

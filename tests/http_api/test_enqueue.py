@@ -219,3 +219,14 @@ def test_items_with_idempotency_keys_start_their_batch_once_it_is_full(store_url
         post([item, late], {"Idempotency-Key": "tenth"}, "index")
         app.drain()
         assert (len(app.jobs(status="succeeded")), len(app.jobs(status="scheduled"))) == (10, 2)
+
+
+def test_a_duplicate_of_a_lasting_key_shows_only_the_id_of_a_job_that_is_gone():
+    with serving() as (app, post):
+        call = {"args": [7], "options": {"key": "k", "key_until": "24h"}}
+        first = post(call).json()
+        assert post(call).json() == first | {"existed": True}
+        app.delete(first["id"])
+        repeat = post(call)
+        assert (repeat.status_code, repeat.json()) == (200, {"id": first["id"], "existed": True})
+        assert post({"args": [7], "options": {"key": "k", "key_until": "always"}}).json()["parameter"] == "key_until"

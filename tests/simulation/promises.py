@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Callable
 from dataclasses import dataclass
+from math import inf
 from typing import Any
 
 from rota import State
-from rota.model import AdmissionResult, Filter, JobRow, Reserved
+from rota.model import AdmissionResult, Filter, Inserted, JobRow, Reserved
 from rota.stores.base import Store
 from simulation.kernel import Kernel
 from simulation.network import Link
@@ -40,6 +41,8 @@ class Spec:
     """Whether it is claimed strictly by priority and age among the other ranked jobs."""
     parent: str | None = None
     key: str | None = None
+    key_for: float | str | None = None
+    """The seconds for which its key lasts, or "forever"."""
     fatal: bool = False
     """Whether it ends its worker's process at every attempt."""
 
@@ -102,6 +105,8 @@ class Promises:
         self._lease = lease
         self._renewed: dict[str, float] = {}
         self._lapsed: set[str] = set()
+        self._keys: dict[str | None, tuple[str, float]] = {}
+        """The job that last took each lasting key, and until when in microseconds."""
         self._last_start: dict[Bucket, int] = {}
         self._reserved: dict[tuple[Link, str], tuple[Reply, int]] = {}
         """Each job's latest reservation on a worker, and how often it has missed its start since the claim."""
@@ -183,6 +188,17 @@ class Promises:
         holders = [row.id for row in self._store.get(same) if not row.state.final]
         self.require(holders == ([id] if id in self.specs else []), f"unique: the key {spec.key} has the wrong job")
         self.specs.setdefault(id, spec)
+
+    def inserted(self, id: str, spec: Spec, result: Inserted, now: int) -> None:
+        """Check an insert with a lasting key, which may be a repeat. The key holds for its time, and until its job ends."""
+        holder, until = self._keys.get(spec.key, (id, 0))
+        if now >= until and (holder == id or self.row(holder).state.final):
+            holder = id
+            self._keys[spec.key] = id, now + spec.key_for * 1_000_000 if isinstance(spec.key_for, float) else inf
+            self.specs[id] = spec
+        self.require(result == Inserted(holder, holder != id), f"lasting: the key {spec.key} has the wrong job")
+        stored = {row.id for row in self._store.find(Filter(key=spec.key), 1000)}
+        self.require(stored <= self.specs.keys(), f"lasting: a duplicate of the key {spec.key} was stored")
 
     def ended(self, run: Run) -> None:
         number = self.specs[run.id].number

@@ -7,7 +7,7 @@ import sqlite3
 import sys
 from collections import Counter
 from collections.abc import Callable, Iterator
-from contextlib import closing, contextmanager
+from contextlib import closing, contextmanager, suppress
 from dataclasses import replace
 from functools import partial
 from types import SimpleNamespace
@@ -16,7 +16,8 @@ from unittest.mock import patch
 
 import pytest
 
-from rota import Every, Limit, Retry, Rota, State, current_job
+from rota import Every, Limit, Retry, Rota, State, StoreUnavailable, current_job
+from rota._utils.clock import machine_now
 from rota.worker import Worker
 from simulation.kernel import Kernel
 from simulation.network import Link, Weather
@@ -39,6 +40,7 @@ WORKLOADS: dict[str, tuple[str, ...]] = {
     "metered_batches": ("metered_calls",),
     "mixed": ("plain", "timed", "ordered", "once", "narrow", "keyed", "paced", "metered", "fair"),
     "workflows": ("stepped", "stepped", "follower", "unique", "plain"),
+    "lasting_keys": ("lasting", "lasting", "plain"),
     "schedules": ("periodic", "unique", "plain"),
 }
 """The kinds of job in each workload."""
@@ -138,6 +140,8 @@ class World(logging.Handler):
         """Enqueue a job that runs for this long. One that `fails` does so at its first attempt; a `fatal` one then crashes."""
         number, kind = len(self.promises.specs), "plain" if kind == "periodic" else kind
         spec = replace(self._spec(number, kind), fatal=fatal)
+        if spec.key_for is not None:
+            return self._deliver(spec, seconds, fails)
         options = {
             "priority": priority or spec.priority,
             "sequence": spec.sequence,
@@ -149,6 +153,27 @@ class World(logging.Handler):
         id = task.using(**options).enqueue(**({"items": (number, seconds, fails)} if task.batching else arguments)).id
         self.promises.enqueued(id, spec)
         return id
+
+    def _deliver(self, spec: Spec, seconds: float, fails: bool) -> str:
+        """Enqueue with a lasting key over a lossy link. The producer repeats its insert, or dies and starts afresh."""
+
+        def observe(link: Link, name: str, method: Callable[..., Any], args: tuple[Any, ...]) -> Any:
+            now = machine_now()
+            if self.random.random() < 0.3:
+                self.app.store.prune({}, 10, now)
+            [result] = method(*args, now)
+            self.promises.inserted(args[0][0].id, replace(spec, number=len(self.promises.specs)), result, now)
+            return result
+
+        link = Link(self.kernel, "producer", self.app.store, LEASE, observe, self.counts)
+        link.weather = Weather(self.weather.latency, lost=0.2)
+        task = self.app.tasks[spec.task].using(key=spec.key, key_until=spec.key_for)
+        arguments = {"number": spec.number, "seconds": seconds, "fails": fails, "cost": spec.cost}
+        while True:
+            job = task._new_job((), arguments)
+            for _ in range(3):
+                with suppress(StoreUnavailable):
+                    return str(link.insert([job]).id)
 
     def cancel(self, id: str) -> None:
         state = self.app.cancel(id)
@@ -206,6 +231,7 @@ class World(logging.Handler):
             "once": {"once": True},
             "follower": {"parent": ids[-1 - number % 3 % len(ids)] if ids else None},
             "unique": {"key": f"k{number % 3}"},
+            "lasting": {"key": f"l{number % 7}", "key_for": (0.2, 1.0, "forever")[number % 7 % 3]},
             "narrow": {"permits": (("narrow", 2),)},
             "keyed": {"permits": (("all", 3), (f"each {number % 4}", 1))},
             "wide": {"permits": (("wide", 12),)},

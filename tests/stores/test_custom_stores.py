@@ -172,3 +172,10 @@ def test_versions_are_refused_by_name(make_app: MakeApp, roles: tuple[Feature, .
         app.drain()
     with pytest.raises(NotSupported, match="does not support the `version` of tasks"), working(app):
         pass
+
+
+def test_a_lasting_key_is_refused_by_name(make_app: MakeApp) -> None:
+    app = make_app()
+    with pytest.raises(NotSupported, match="does not support `key_until`"):
+        app.named("charge").using(key="k", key_until="forever").enqueue()
+    assert (list(app.jobs()), app.lasting_keys()) == ([], [])

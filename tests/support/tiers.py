@@ -167,7 +167,7 @@ ALL_STORES = (
 CONTRACT = ("stores/test_contract.py", "stores/test_contract_servers.py")
 CONTRACT_ON_SQLITE = (
     *("changes", "context", "debounce", "edits", "extremes", "history", "id_collisions", "limit_table"),
-    *("many_queues", "queries", "search", "stats", "transfer", "transfer_lock", "workflow_transfer"),
+    *("lasting_keys", "many_queues", "queries", "search", "stats", "transfer", "transfer_lock", "workflow_transfer"),
 )
 """The contract's modules that the quick tier runs only on SQLite."""
 CONTRACT_SLOW_ON_POSTGRES = (
@@ -178,6 +178,7 @@ CONTRACT_SLOW_ON_POSTGRES = (
 CONTRACT_GUARDS = {
     "postgres": (
         "test_a_history_swap_that_expects_another_version_changes_nothing",
+        "test_producers_that_race_a_job_s_end_add_one_job_for_a_lasting_key",
         "test_claims_from_many_queues_are_in_order",
         "test_each_state_has_its_own_age_and_those_without_one_stay",
         "test_outcome_is_kept_until_the_last_follower_is_gone",
@@ -188,6 +189,7 @@ CONTRACT_GUARDS = {
         "test_a_failure_keeps_any_text",
         "test_a_held_job_is_queued_and_held_again_while_there_is_no_room",
         "test_a_history_swap_that_expects_another_version_changes_nothing",
+        "test_a_lasting_key_counts_from_the_first_insert",
         "test_all_of_a_load_arrive_or_none",
         "test_calls_during_the_run_give_one_more_run",
         "test_every_move_does_what_the_table_says",

@@ -84,7 +84,9 @@ def test_numbers_are_whole_numbers(task: Any, option: str, value: Any) -> None:
 
 
 def test_a_key_lasts_until_the_job_is_finished_or_started(task: Any) -> None:
-    assert refused(task, key="k", key_until="forever") == "key_until='forever': pass 'finished' (the default) or 'started'"
+    assert refused(task, key="k", key_until="always") == (
+        "key_until='always': pass 'finished' (the default), 'started', 'forever' or a duration such as '24h'"
+    )
 
 
 def test_a_refused_option_leaves_the_bound_task_as_it_was(quiet: Rota) -> None:

@@ -8,6 +8,7 @@ from rota.admin import followers as followers
 from rota.admin import health as health
 from rota.admin import history as history
 from rota.admin import jobs as jobs
+from rota.admin import lasting_keys as lasting_keys
 from rota.admin import limits as limits
 from rota.admin import queues as queues
 from rota.admin import schedules as schedules
@@ -25,6 +26,7 @@ from rota.admin.queues import Queue
 from rota.admin.schedules import Schedule
 from rota.admin.search import ArgsMatcher, MatchCount, Search, SearchPage, args_contain, count_jobs, search_jobs
 from rota.model import Activity, Changed, Count, Depth, Filter, Histogram, StoreWarning
+from rota.model.lasting_keys import LastingKey
 from rota.model.queries import LimitJobs, UnfinishedCount
 from rota.rules.explain import Explanation
 from rota.rules.health import Problem, ProblemKind, Severity
@@ -42,6 +44,7 @@ __all__ = [
     "Failures",
     "Filter",
     "Histogram",
+    "LastingKey",
     "LimitJobs",
     "LimitStatus",
     "MatchCount",

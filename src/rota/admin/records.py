@@ -14,12 +14,15 @@ from rota.admin.audit import AuditRecord
 from rota.admin.health import Stats
 from rota.admin.queues import Queue
 from rota.admin.schedules import Schedule
+from rota.errors import JobNotFound
 from rota.model import AttemptRow, Changed, Migration, State, TransferLock, Waiting, WorkerRow
 from rota.model.calls import Call
+from rota.model.lasting_keys import LastingKey
 from rota.model.workflows import NEVER
 from rota.rules.explain import Explanation
 from rota.rules.health import Problem
 from rota.rules.limit_status import LimitStatus
+from rota.tasks.job import Job
 from rota.tasks.job_record import Record as Record
 from rota.tasks.job_record import decode_payload as decode_payload
 from rota.tasks.job_record import iso_timestamp as iso_timestamp
@@ -220,3 +223,24 @@ def migrations_record(pending: Sequence[Migration], new: bool) -> Record:
 
 def audit_record(record: AuditRecord) -> dict[str, Any]:
     return asdict(record) | {"at": iso_timestamp(record.at), "subject": record.subject or None}
+
+
+def key_record(key: LastingKey) -> dict[str, Any]:
+    """Return a lasting key as JSON data. `expires_at` is null if it lasts forever."""
+    return {
+        "task": key.task,
+        "key": key.key,
+        "job": key.job,
+        "created_at": iso_timestamp(key.created_at),
+        "expires_at": iso_timestamp(key.expires_at),
+    }
+
+
+def enqueued_record(job: Job[Any]) -> dict[str, Any]:
+    """Return the result of an enqueue as JSON data. A duplicate whose job is gone has only its `id` and `existed`."""
+    try:
+        return job_record(job.row) | {"existed": job.existed}
+    except JobNotFound:
+        if not job.existed:
+            raise
+        return {"id": job.id, "existed": True}

@@ -18,6 +18,7 @@ from rota._utils.lazy_modules import LazyModule
 from rota._utils.progress import no_progress
 from rota._utils.text import safe_repr
 from rota._utils.threads import in_new_thread
+from rota._utils.write_guard import check_may_write
 from rota.app.async_methods import async_variant
 from rota.app.client import Client
 from rota.app.includes import Includable, Packages, after_imports, include_package
@@ -821,6 +822,29 @@ class Rota:
 
     asignal_waits = async_variant(signal_waits)
 
+    def lasting_keys(
+        self, task: TaskOrName | None = None, key: str | None = None, *, limit: int = 100
+    ) -> list[admin.LastingKey]:
+        """List the unique keys that outlast their jobs and have not expired: all, those of a task, or one."""
+        store, now = self._client.key_store()
+        return admin.lasting_keys.held(store, None if task is None else schedule_edits.task_name(task), key, limit, now)
+
+    alasting_keys = async_variant(lasting_keys)
+
+    def release_key(self, task: TaskOrName, key: str) -> admin.LastingKey | None:
+        """Release a lasting key and return it, or `None` if there is none. An unfinished job keeps its key until it finishes.
+
+        >>> with Rota("memory://") as app:
+        ...     job = app.named("charge").using(key="evt_1", key_until="forever").enqueue()
+        ...     app.release_key("charge", "evt_1").job == job.id, app.lasting_keys()
+        (True, [])
+        """
+        check_may_write("releases a key")
+        store, now = self._client.key_store()
+        return admin.lasting_keys.release(store, schedule_edits.task_name(task), key, now)
+
+    arelease_key = async_variant(release_key)
+
     def limits(self) -> list[admin.LimitStatus]:
         """List each partition of each limit: its declared size and override, its running and held jobs, and whether it is full.
 
@@ -894,7 +918,7 @@ class Rota:
     def run_schedule(self, task: TaskOrName, name: str | None = None) -> Job[Any]:
         """Enqueue a periodic job now, with its schedule's arguments and options. The schedule's next run does not change.
 
-        `name` may be omitted if the task has one schedule. If an unfinished job has the schedule's unique key, that job is
+        `name` may be omitted if the task has one schedule. If another job holds the schedule's unique key, that job is
         returned instead. Raises `ConfigError` unless the schedule is stored or this app declares it.
         """
         store = None if self.eager else self.store

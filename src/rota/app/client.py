@@ -9,12 +9,13 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 import msgspec
 
-from rota._utils.clock import machine_now
+from rota._utils.clock import Micros, machine_now
 from rota._utils.ids import is_id
 from rota._utils.lazy_modules import LazyModule
 from rota._utils.write_guard import check_may_write
 from rota.app.batcher import AsyncBatcher
 from rota.app.defaults import TaskDefaults
+from rota.app.eager_keys import EagerKeys
 from rota.app.together import Together, parents_together
 from rota.codec import Signature
 from rota.errors import ArgumentsError, ConfigError, JobNotFound, NotSupported, ResultError
@@ -24,6 +25,7 @@ from rota.rules.options import Options
 from rota.rules.schedules import Timing, timing_of
 from rota.rules.suggestions import did_you_mean
 from rota.stores.base import SignalStore, Store, WorkflowStore
+from rota.stores.base.extended import KeyStore
 from rota.stores.base.waiter import Waiter
 from rota.stores.fallback import check_options, checked_jobs, extended, implements
 from rota.stores.shared.chunks import has_options
@@ -75,6 +77,7 @@ class Client:
         self.batcher = AsyncBatcher(self._insert_batch, partial(self._insert_batch, again=True))
         self._inserting = threading.local()
         self._defaults = TaskDefaults(app, self.in_thread)
+        self._eager_keys = EagerKeys(self)
 
     @cached_property
     def eager_workflows(self) -> workflows.EagerWorkflows:
@@ -343,6 +346,13 @@ class Client:
         """The same for signals and streams."""
         return self.eager_workflows if self.app.eager else extended(self.app.store, needs="signal")
 
+    def key_store(self) -> tuple[KeyStore, Micros]:
+        """Return where lasting keys are kept, and the time there."""
+        now = self.app.now()
+        if self.app.eager:
+            return self._eager_keys, machine_now() if now is None else now
+        return extended(self.app.store), self.app.store.vitals().now if now is None else now
+
     def link_store(self) -> WorkflowStore:
         """Return where to read links and steps. A store that lacks them has none."""
         return self.eager_workflows if self.app.eager else extended(self.app.store)
@@ -439,8 +449,9 @@ class Client:
         task = self.app.tasks.get(new.task)
         if task is None:
             raise ConfigError(f"eager mode runs jobs in this process, and no task here is named {new.task}: import its module")
-        now = self.app.now()
-        return eager.run_eagerly(self, new, task, machine_now() if now is None else now)
+        now = machine_now() if (own := self.app.now()) is None else own
+        run = partial(eager.run_eagerly, self, new, task, now)
+        return run() if new.key_for is None else self._eager_keys.run_once(new, now, run)
 
     def _check_can_change(self) -> None:
         check_may_write("changes a job")

@@ -30,6 +30,7 @@ _MODULES = {
     "workers": "rota.cli.commands.workers:workers",
     "limits": "rota.cli.commands.limits:limits",
     "schedules": "rota.cli.commands.schedules:schedules",
+    "keys": "rota.cli.commands.keys:keys",
     "top": "rota.cli.commands.top.command:top",
     "dashboard": "rota.cli.commands.dashboard:dashboard",
     "api": "rota.cli.commands.api:api",

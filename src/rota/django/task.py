@@ -48,7 +48,7 @@ class RotaTask(Task):  # type: ignore[misc]
         run_after: datetime | timedelta | None = None,
         backend: str | None = None,
         key: str | None = None,
-        key_until: Literal["finished", "started"] | None = None,
+        key_until: Literal["finished", "started", "forever"] | float | timedelta | str | None = None,
         max_attempts: int | None = None,
         expires: float | timedelta | str | datetime | None = None,
         replace: bool | None = None,

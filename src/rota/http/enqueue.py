@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from contextlib import nullcontext, suppress
 from datetime import datetime
 from inspect import Parameter
@@ -44,7 +45,7 @@ class CallOptions(Struct, forbid_unknown_fields=True):
     delay: float | str | None = None
     run_at: _Moment | None = None
     key: str | None = None
-    key_until: Literal["finished", "started"] | None = None
+    key_until: Annotated[float | str | None, Meta(description="`finished`, `started`, `forever` or a duration.")] = None
     max_attempts: int | None = None
     expires: Annotated[float | str | None, Meta(description="A duration, or a time in the form of RFC 3339.")] = None
     replace: bool | None = None
@@ -113,8 +114,8 @@ def _insert(context: Context, task: _Task, jobs: list[NewJob], many: bool) -> li
         return [task.client.enqueue([job])[0] for job in jobs]
 
 
-def _response(context: Context, stored: list[tuple[JobRow, bool]], many: bool) -> Response:
-    shown = [context.shown(row) | {"existed": existed} for row, existed in stored]
+def _response(context: Context, stored: Sequence[tuple[JobRow | str, bool]], many: bool) -> Response:
+    shown = [({"id": row} if isinstance(row, str) else context.shown(row)) | {"existed": existed} for row, existed in stored]
     status = 200 if all(existed for _, existed in stored) else 201
     if many:
         return respond(shown, status)
@@ -122,15 +123,21 @@ def _response(context: Context, stored: list[tuple[JobRow, bool]], many: bool) -
     return respond(shown[0], status, {"Location": f"{root}/v1/jobs/{shown[0]['id']}"})
 
 
-def _read_back(context: Context, jobs: list[NewJob], handles: list[Job[Any]]) -> list[tuple[JobRow, bool]]:
-    """Return each job and whether it existed. One that is gone or unreadable is shown as sent: an error would be retried."""
+def _read_back(context: Context, jobs: list[NewJob], handles: list[Job[Any]]) -> list[tuple[JobRow | str, bool]]:
+    """Return each job and whether it existed. One that is gone or unreadable is shown as sent: an error would be retried.
+
+    The holder of a lasting key may have ended long ago, with other arguments, so then only its id is returned.
+    """
     if context.app.eager:
         return [(handle.row, handle.existed) for handle in handles]
     rows: dict[str, JobRow] = {}
     with suppress(StoreError):
         rows = {row.id: row for row in context.app.store.get([handle.id for handle in handles])}
     now = context.app.now() or machine_now()
-    return [(rows.get(each.id) or _as_sent(job, each.id, now), each.existed) for job, each in zip(jobs, handles, strict=True)]
+    return [
+        (rows.get(each.id) or (each.id if each.existed and job.key_for else _as_sent(job, each.id, now)), each.existed)
+        for job, each in zip(jobs, handles, strict=True)
+    ]
 
 
 def _as_sent(job: NewJob, id: str, now: Micros) -> JobRow:

@@ -63,7 +63,7 @@ class LaterOptions(TypedDict, total=False):
     delay: float | timedelta | str | None
     run_at: datetime | str | None
     key: str | None
-    key_until: Literal["finished", "started"] | None
+    key_until: Literal["finished", "started", "forever"] | float | timedelta | str | None
     max_attempts: int | None
     connection: UserConnection | None
 

@@ -47,6 +47,8 @@ class NewJob(Struct, frozen=True, gc=False):
     """Whether the job keeps its place in its sequence if it fails, until it is retried or deleted."""
     fair: str | None = None
     """The fairness key: in a queue and priority, the keys that have due jobs take turns."""
+    key_for: Micros | None = None
+    """How long the unique key lasts from the insert, even without its job. `NEVER` means forever."""
 
     @property
     def expiring(self) -> bool:
@@ -58,7 +60,7 @@ EXPIRED = "expired"
 
 
 class Inserted(Struct, frozen=True, gc=False):
-    """The result of an insert: the id of the new job, or of the unfinished job that already has its unique key."""
+    """The result of an insert: the id of the new job, or of the job that already has its unique key."""
 
     id: str
     existed: bool = False

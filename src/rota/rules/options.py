@@ -14,7 +14,7 @@ from rota._utils.clock import SECOND, Duration, Micros, to_duration, to_timestam
 from rota._utils.ids import is_id
 from rota.codec.values import brief
 from rota.errors import ConfigError
-from rota.model import Dependency, Edit, NewJob
+from rota.model import NEVER, Dependency, Edit, NewJob
 from rota.rules.keys import KEY_TYPES, fair_text
 from rota.rules.times import time_or_duration, timestamp_of
 
@@ -68,6 +68,7 @@ class Options(Struct, frozen=True, kw_only=True):
     """Replaces the task's timeout."""
     halt: bool = False
     fair: str | None = None
+    key_for: Micros | None = None
 
 
 class _Context(Struct):
@@ -126,9 +127,7 @@ def _fields(name: str, value: Any) -> dict[str, Any]:
         case "run_at":
             return {"delay": 0, "run_at": timestamp_of(value, name)}
         case "key_until":
-            if value not in ("finished", "started"):
-                raise ConfigError(f"key_until={brief(value)}: pass 'finished' (the default) or 'started'")
-            return {"key_waiting": value == "started"}
+            return {"key_waiting": value == "started", "key_for": _key_for(value)}
         case "expires" if isinstance(value := time_or_duration(value, name), datetime):
             return {"expires": None, "expires_at": max(0, min(to_timestamp(value, name), _LATEST_EXPIRY))}
         case "expires":
@@ -146,6 +145,17 @@ def _fields(name: str, value: Any) -> dict[str, Any]:
             return {name: to_duration(value, name)}
         case _:
             raise TypeError(f"{name} is not an enqueue option")
+
+
+def _key_for(until: Duration) -> Micros | None:
+    if until in ("finished", "started", "forever"):
+        return NEVER if until == "forever" else None
+    try:
+        return to_duration(until, "key_until") or None
+    except ConfigError:
+        raise ConfigError(
+            f"key_until={brief(until)}: pass 'finished' (the default), 'started', 'forever' or a duration such as '24h'"
+        ) from None
 
 
 def _dependencies(base: Options, after: Parents | None, when: str | None) -> dict[str, Any]:
@@ -178,6 +188,8 @@ def _check_debounce(options: Options, key_until: str | None) -> None:
         raise ConfigError("replace=True replaces the waiting job that has the same key: pass a key with it")
     if key_until == "finished":
         raise ConfigError("with replace=True the key is released when the job starts: omit key_until='finished'")
+    if options.key_for is not None:
+        raise ConfigError("with replace=True the key is released when the job starts, so it cannot last: omit one of them")
     if options.max_delay is not None and options.run_at is not None:
         raise ConfigError("max_delay and run_at are both given: pass delay instead of run_at, or omit max_delay")
     if options.max_delay is not None and options.max_delay < options.delay:
@@ -225,7 +237,7 @@ def new_job(id: str, task: str, args: str, context: str | None, options: Options
     return NewJob(
         id, task, options.queue, args, options.priority, options.run_at, options.delay, options.max_attempts, options.key,
         options.key_waiting or options.replace, context, options.expires, expires_at, options.replace, options.max_delay,
-        options.after or (), options.sequence, options.halt, options.fair,
+        options.after or (), options.sequence, options.halt, options.fair, None if options.key is None else options.key_for,
     )  # fmt: skip
 
 

@@ -69,6 +69,7 @@ class ScheduleForm(Struct, frozen=True, kw_only=True):
             max_attempts=old.max_attempts if self.max_attempts is None else check_attempts(self.max_attempts),
             key=key,
             key_waiting=old.key_waiting and key is not None,
+            key_for=None if key is None else old.key_for,
             replace=old.replace and key is not None,
             max_delay=None if key is None else old.max_delay,
         )

@@ -40,6 +40,8 @@ _EMPTY: dict[str, type] = {
     **dict.fromkeys(("kept_outcome", "halted_job", "full_disk", "sealed", "require", "retire"), type(None)),
     "early_signal_bytes": type(None),
     "logs": list,
+    "find_keys": list,
+    "list_keys": list,
     "version_counts": list,
     "sweep_logs": int,
     "count_items": int,
@@ -95,6 +97,7 @@ def check_options(store: Store, job: NewJob) -> None:
         (job.after, "links", "after"),
         (job.sequence, "links", "sequence"),
         (job.fair, "backlogs", "fair"),
+        (job.key_for, "find_keys", "key_until"),
     ):
         if used and not implements(store, method):
             raise NotSupported(f"the store {store.url} does not support `{name}`: omit it for {job.task}, or use another store")

@@ -89,7 +89,7 @@ class Job(Generic[R_co]):
         self._task: str | None = None
         self.id = id
         self.existed = existed
-        """Whether `enqueue` returned an existing unfinished job with the same unique key."""
+        """Whether `enqueue` returned an earlier job with the same unique key. If the key lasts, that job may be gone."""
 
     @property
     def row(self) -> JobRow:

@@ -113,7 +113,7 @@ class ScheduleRegistry:
             hooked.stored([inserted])
         _log_change(row, step.row)
         if inserted.existed:
-            log.info("schedule %s of %s enqueues no job: unfinished job %s has its unique key", row.name, row.task, inserted.id)
+            log.info("schedule %s of %s enqueues no job: job %s has its unique key", row.name, row.task, inserted.id)
 
 
 def warn_of_oversized_step(task: str, timing: Timing) -> None:

@@ -150,7 +150,7 @@ class StoredSchedules:
             if run.before.key in advanced and (missed := after.missed - before.missed):
                 log.warning("%s missed %d of its runs since %s", label, missed, to_datetime(before.next_at))
             if (inserted := advanced.get(run.before.key)) is not None and inserted.existed:
-                log.info("%s enqueues no job: unfinished job %s has its unique key", label, inserted.id)
+                log.info("%s enqueues no job: job %s has its unique key", label, inserted.id)
         return len(advanced)
 
     def _warn(self, schedule: StoredSchedule, problem: str) -> None:

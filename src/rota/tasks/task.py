@@ -84,7 +84,7 @@ class Configurable(Generic[U_co]):
         delay: float | timedelta | str | None = None,
         run_at: datetime | str | None = None,
         key: str | None = None,
-        key_until: Literal["finished", "started"] | None = None,
+        key_until: Literal["finished", "started", "forever"] | float | timedelta | str | None = None,
         max_attempts: int | None = None,
         connection: UserConnection | None = None,
         expires: float | timedelta | str | datetime | None = None,
@@ -103,7 +103,8 @@ class Configurable(Generic[U_co]):
         an invalid option.
 
         `key` makes the job unique: a task has at most one unfinished job per key. Enqueueing a duplicate returns the existing
-        job, with `existed` set. With `key_until="started"`, the key is freed as soon as the job is claimed.
+        job, with `existed` set. With `key_until="started"`, the key is freed as soon as the job is claimed. With `"forever"`
+        or a duration such as `"24h"`, it also lasts that long from the first enqueue, even after the job is pruned.
 
         `replace=True` debounces: the duplicate gives the waiting job its arguments and options, and restarts its `delay`, up to
         `max_delay` after the first call. A call while the job is running adds another job.

@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from rota import Rota
 from rota.admin.transfer import Stage, TransferResult, move, reopen
 from rota.testing.contract.schedules import DUE
 from support.stores import fresh_url
@@ -119,3 +120,16 @@ def test_a_log_that_differs_in_the_last_job_is_reported(files: tuple[str, str]) 
         there.execute("insert into rota_logs select max(id), 1, 1, '[]' from rota_jobs")
     [difference] = move(source, target, _meddling(target, "delete from rota_logs")).differences
     assert difference.endswith("differs in logs")
+
+
+def test_a_lasting_key_that_differs_is_reported(files: tuple[str, str]) -> None:
+    source, target = files
+    with Rota(source) as app:
+        for key in "ab":
+            app.named("charge").using(key=key, key_until="forever").enqueue()
+
+    def meddle(stage: Stage) -> None:
+        if stage.checking:
+            _meddling(target, "update rota_keys set expires_at = 1 where key = 'a'")(stage)
+
+    assert move(source, target, meddle).differences == ["the target has 1 of the source's 2 lasting keys"]

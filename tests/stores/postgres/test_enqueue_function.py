@@ -128,6 +128,64 @@ def test_bad_input_is_refused_by_name(app, db):
     assert not app.jobs()
 
 
+def test_it_shares_lasting_keys_with_python(app, db):
+    first = app.named("t").using(key="python", key_until="forever").enqueue()
+    first.delete()
+    assert enqueue(db, "'t', key => 'python', key_until => '1 hour'") == first.id
+    for key, until in (("day", "24h"), ("ever", "forever")):
+        id = enqueue(db, f"'t', key => '{key}', key_until => '{until}'")
+        app.delete(id)
+        assert app.named("t").using(key=key, key_until=1).enqueue().id == id
+    assert [key.expires_at and key.expires_at - key.created_at for key in app.lasting_keys()] == [86_400_000_000, None, None]
+    assert list(app.jobs()) == []
+    with pytest.raises(psycopg.DataError):
+        enqueue(db, "'t', key => 'k', key_until => '-1 hour'")
+
+
+def test_an_expired_key_is_free_once_its_job_has_finished(app, db):
+    first = enqueue(db, "'t', key => 'k', key_until => '1 microsecond'")
+    assert enqueue(db, "'t', key => 'k', key_until => 'forever'") == first
+    app.cancel(first)
+    second = enqueue(db, "'t', key => 'k', key_until => 'forever'")
+    assert [key.job for key in app.lasting_keys()] == [second] != [first]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("has_view", [False, True])
+def test_the_migration_for_lasting_keys_keeps_privileges_and_dependents(url, has_view):
+    with Rota(url) as app, psycopg.connect(url, autocommit=True) as db:
+        for name, script in app.schema():
+            if name == "0033_lasting_keys":
+                break
+            db.execute(script.encode())
+        db.execute("create role sender; create role stranger; revoke all on function rota_enqueue from public")
+        try:
+            db.execute("grant execute on function rota_enqueue to sender; grant insert on rota_jobs to sender")
+            db.execute("grant select on rota_jobs, rota_tasks, rota_workers, rota_migrations to sender, stranger")
+            if has_view:
+                db.execute("create view sent as select rota_enqueue('t')")
+            assert "0033_lasting_keys" in app.migrate()
+            assert db.execute("select count(*) from pg_proc where proname like 'rota_enqueue%'").fetchone() == (1 + has_view,)
+            db.execute("set role sender")
+            id = enqueue(db, "'t', key => 'k', key_until => 'forever'")
+            db.execute("set role stranger")
+            with pytest.raises(psycopg.errors.InsufficientPrivilege, match="function"):
+                enqueue(db, "'t'")
+        finally:
+            db.execute("reset role; drop owned by sender, stranger; drop role sender, stranger")
+        assert [key.job for key in app.lasting_keys()] == [id]
+
+
+def test_the_documented_privileges_allow_a_lasting_key(app, db):
+    db.execute("create role sender")
+    try:
+        db.execute(f"{examples()[-1]} set role sender".encode())
+        id = enqueue(db, "'t', key => 'k', key_until => 'forever'")
+    finally:
+        db.execute("reset role; drop owned by sender; drop role sender")
+    assert [key.job for key in app.lasting_keys()] == [id]
+
+
 def test_the_documented_privileges_allow_the_first_job_that_expires(app, db):
     app.task(print, name="t", expires=60)
     app.declare()

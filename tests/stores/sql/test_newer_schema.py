@@ -169,6 +169,8 @@ def test_a_migration_that_lets_older_processes_go_on_asks_nothing_of_what_they_w
         # The trigger that ends links, which their jobs do not have, and the privileges on that table.
         r"|create trigger rota_job_ended |create function rota_end_links\(|select set_config\('rota\.jobs_table'|do \$grants\$"
         r"|create (or replace )?function rota_enqueue\(|alter function rota_enqueue set |do \$search_path\$"
+        # Its replacement by one with a further optional parameter.
+        r"|alter function rota_enqueue rename to |do \$privileges\$"
         # The trigger that only notifies, and its table.
         r"|create trigger rota_job_finished |create function rota_notify_watchers\(|create unlogged table rota_watches "
         # The default and the trigger that only fill in a new column.

@@ -31,6 +31,25 @@ def test_after_the_commit_the_job_is_there_with_what_belongs_to_it(shop: Shop, o
     on(use)
 
 
+def test_a_lasting_key_commits_and_rolls_back_with_its_job(shop: Shop, on: On) -> None:
+    async def use(own: Own) -> None:
+        once = shop.send_receipt.using(connection=own.connection, key="k", key_until="1h")
+        with pytest.raises(Undone):
+            async with own.transaction():
+                await own.enqueue(once, 7)
+                raise Undone
+        async with own.transaction():
+            first, second = await own.enqueue(once, 8), await own.enqueue(once, 9)
+            assert (first.existed, second.existed, shop.app.lasting_keys()) == (False, True, [])
+        assert shop.found() == ([], [8])
+        first.delete()
+        async with own.transaction():
+            assert (await own.enqueue(once, 10)).id == first.id
+        assert shop.found() == ([], [])
+
+    on(use)
+
+
 def test_after_a_rollback_it_never_was(shop: Shop, on: On) -> None:
     async def use(own: Own) -> None:
         with pytest.raises(Undone):

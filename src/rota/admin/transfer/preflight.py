@@ -113,6 +113,8 @@ def _check_features(source: Endpoint, target: Endpoint) -> None:
     """Raise if a job uses a feature that the target would drop. Reads the jobs only if the target lacks one."""
     if not implements(target.store, "load_stored_schedules") and extended(source.store).schedule_keys(1):
         raise NotSupported(f"{target.location} does not support stored schedules: move to another store, or delete them first")
+    if not implements(target.store, "load_keys") and extended(source.store).list_keys(1):
+        raise NotSupported(f"{target.location} does not support lasting keys: move to another store, or release them first")
     lacking = [each for method, each in _FEATURES.items() if not implements(target.store, method)]
     for page in source.pages() if lacking else ():
         for name, uses in lacking:

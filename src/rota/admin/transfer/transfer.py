@@ -9,6 +9,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from rota._utils.ids import new_id
+from rota.admin import lasting_keys
 from rota.admin.schedules import all_stored
 from rota.admin.transfer.endpoints import Endpoint, open_endpoints, open_existing
 from rota.admin.transfer.preflight import check, check_distinct, check_lock_held, check_no_new_jobs, check_pauses, source_lock
@@ -47,6 +48,8 @@ class TransferResult(Struct, frozen=True):
     """An order-independent checksum of all jobs, attempts and schedules. Empty if the transfer was already complete."""
     differences: list[str]
     """How the target differs from the source. If it does, both stores stay locked."""
+    keys: int = 0
+    """The number of lasting keys in the source."""
 
     @property
     def total(self) -> int:
@@ -64,9 +67,9 @@ def no_progress(stage: Stage) -> None:
 def move(source: str, target: str, tell: ProgressCallback = no_progress) -> TransferResult:
     """Transfer all jobs and their related data from the store at the URL `source` to the store at the URL `target`.
 
-    Also transfers schedules, pauses, limit overrides, limit state, history, and the declared defaults of tasks. An interrupted
-    transfer between the same stores resumes, with the same final content. At the end both stores are compared, and the result's
-    `differences` lists any mismatch. Memory use is bounded. `tell` is called with a `Stage` after each page.
+    Also transfers schedules, lasting keys, pauses, limit overrides, limit state, history, and the declared defaults of tasks.
+    An interrupted transfer between the same stores resumes, with the same final content. At the end both stores are compared,
+    and the result's `differences` lists any mismatch. Memory use is bounded. `tell` is called with a `Stage` after each page.
 
     Raises `StoreError` if workers are running on either store, if the target has other jobs, or if either store is part of
     another transfer. Raises `ConfigError` if both are the same store, and `SchemaMismatch` if a schema is too new.
@@ -97,7 +100,9 @@ def move(source: str, target: str, tell: ProgressCallback = no_progress) -> Tran
             origin.store.seal(replace(lock, done=True))  # refused if another run took over or abandoned it since the check
             destination.store.unseal(replace(lock, leaving=False))
             _copy_dead_workers(origin, destination)
-        return TransferResult(origin.location, destination.location, sent.states, sent.attempts, loaded, sent.digest, found)
+        return TransferResult(
+            origin.location, destination.location, sent.states, sent.attempts, loaded, sent.digest, found, sent.keys
+        )
 
 
 def look(source: str, target: str) -> dict[State, int]:
@@ -239,6 +244,10 @@ def _copy(source: Endpoint, target: Endpoint, lock: TransferLock, report: Progre
             check_lock_held(source, lock)
             loaded += _load(target, lock, rest)
         report(Stage(checking=False, jobs=sent.jobs, total=total))
+    for keys in lasting_keys.pages(extended(source.store)):
+        check_lock_held(source, lock)
+        extended(target.store).load_keys(lock.id, keys)
+        sent.keys += len(keys)
     for partitions in source.limit_states():
         target.store.load_rooms(lock.id, partitions)
     copy_series(source, target, lock)

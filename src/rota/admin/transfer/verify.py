@@ -10,6 +10,7 @@ from itertools import chain, zip_longest
 import msgspec
 from msgspec.structs import replace
 
+from rota.admin import lasting_keys
 from rota.admin.schedules import all_stored
 from rota.admin.transfer.endpoints import Endpoint
 from rota.admin.transfer.series import series_differences
@@ -32,6 +33,7 @@ class Checksum:
         self.states = dict.fromkeys(State, 0)
         self.jobs = 0
         self.attempts = 0
+        self.keys = 0
         self.schedules: list[ScheduleRow] = []
         self._digest = 0
 
@@ -89,6 +91,12 @@ def differences(
         found += named or ["the digests differ, but the jobs do not: something changed while they were read"]
     elif (expected := _counts(source)) != _counts(target):
         found.append(_count_mismatch(expected, sent))
+    copied = sum(
+        len(set(keys).intersection(extended(target.store).find_keys([key.name for key in keys])))
+        for keys in lasting_keys.pages(extended(source.store))
+    )
+    if copied != sent.keys:
+        found.append(f"the target has {copied} of the source's {sent.keys} lasting keys")
     return found + _other_differences(source, target, lock) + series_differences(source, target)
 
 

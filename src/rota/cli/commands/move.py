@@ -88,6 +88,8 @@ def _report(result: TransferResult) -> None:
         counts = format_state_counts(result.states)
         echo(f"moved {plural(result.loaded)} from {result.source} to {result.target}")
         echo(f"both have the same {plural(result.total)}" + (f": {counts}" if counts else ""))
+        if result.keys:
+            echo(f"both have the same {plural(result.keys, 'lasting key')}")
         echo(f"the digest of all jobs and {plural(result.attempts, 'unsuccessful attempt')} is {result.digest}")
         echo(f"use {result.target} from now on; the old store keeps its data but accepts no jobs")
 
@@ -100,6 +102,7 @@ def _record(result: TransferResult) -> Record:
         "jobs": _counts_record(result.states),
         "total": result.total,
         "attempts": result.attempts,
+        "keys": result.keys,
         "written": result.loaded,
         "digest": result.digest or None,
         "differences": result.differences,

@@ -10,7 +10,7 @@ import click
 
 from rota._utils.clock import Micros
 from rota.admin.audit import pauses_by, schedule_subject
-from rota.admin.records import iso_timestamp, job_record, schedule_record
+from rota.admin.records import enqueued_record, iso_timestamp, schedule_record
 from rota.admin.schedules import Schedule, listed_stored, local_time, run_states, timing_text, timing_warning
 from rota.app import Rota
 from rota.app.schedules import ScheduleEdit
@@ -255,13 +255,13 @@ def run(ctx: click.Context, task: str, name: str | None, as_json: bool) -> None:
         raise click.UsageError("a job in memory:// would be lost when this command exits: use a persistent store")
     job = app.run_schedule(task, name)
     if job.existed:
-        echo(f"rota: an unfinished job of {task} has the schedule's unique key, so none was added", err=True)
+        echo(f"rota: another job of {task} has the schedule's unique key, so none was added", err=True)
     else:
         audit(
             app, "run", f"ran {f'schedule {name!r}' if name else 'the schedule'} of task {task!r} as job {job.id}", ids=[job.id]
         )
     if _wants_json(ctx, as_json):
-        write_json(job_record(job.row) | {"existed": job.existed})
+        write_json(enqueued_record(job))
     else:
         echo(job.id)
 

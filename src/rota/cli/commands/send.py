@@ -10,7 +10,7 @@ from click.core import ParameterSource
 
 from rota._utils.text import parse_bool
 from rota.admin.arguments import loads
-from rota.admin.records import job_record
+from rota.admin.records import enqueued_record
 from rota.app import Rota
 from rota.cli.audit import audit
 from rota.cli.backfill.command import send_rows
@@ -32,6 +32,10 @@ _ONLY_WITH_FILE = ("dry_run", "resume", *ReadOptions.__struct_fields__)
 _ONLY_FOR_ONE_JOB = ("json_args", "key", "key_until", "replace", "max_delay")
 
 
+def _key_until(value: str) -> str | float:
+    return value if value in ("finished", "started", "forever") else duration(value)
+
+
 @click.command(short_help="Enqueue a job by task name.")
 @click.argument("name")
 @click.argument("args", nargs=-1)
@@ -41,8 +45,13 @@ _ONLY_FOR_ONE_JOB = ("json_args", "key", "key_until", "replace", "max_delay")
 @click.option("--priority", type=int, help="Higher runs first. Default: the task's priority.")
 @click.option("--delay", type=duration, help="Run the job after this delay, such as 90s or 1h30m.")
 @click.option("--run-at", type=timestamp, metavar="TIMESTAMP", help="Run the job at this time, such as 2030-01-31T09:00+01:00.")
-@click.option("--key", help="Unique key: enqueue nothing if an unfinished job of this task has it.")
-@click.option("--key-until", type=click.Choice(["finished", "started"]), help="When the key is released. Default: finished.")
+@click.option("--key", help="Unique key: enqueue nothing if a job of this task holds it.")
+@click.option(
+    "--key-until",
+    type=_key_until,
+    metavar="WHEN",
+    help="When the key is released: finished (the default), started, forever, or after a duration such as 24h.",
+)
 @click.option("--replace", is_flag=True, help="Debounce: replace the waiting job that has the key, and restart its delay.")
 @click.option("--max-delay", type=duration, help="With --replace: the longest delay after the first call.")
 @click.option("--expires", type=duration, help="Cancel the job if it has not started this long after it is due.")
@@ -112,13 +121,14 @@ def send(
         audit(app, "enqueue", f"{'replaced' if job.existed else 'enqueued'} job {job.id} of task {name!r}", ids=[job.id])
     if job.existed:
         effect = "it was replaced" if options["replace"] else "none was added"
-        echo(f"rota: an unfinished job of {name} has the key {options['key']!r}, so {effect}", err=True)
+        holder = "an unfinished" if options["key_until"] in (None, "finished", "started") else "an earlier"
+        echo(f"rota: {holder} job of {name} has the key {options['key']!r}, so {effect}", err=True)
     if not as_json:
         echo(job.id)
     if wait:
         exit_with_outcome(ctx, job, None, {"existed": job.existed} if as_json else None)
     elif as_json:
-        write_json(job_record(job.row) | {"existed": job.existed})
+        write_json(enqueued_record(job))
 
 
 def _check_options(ctx: click.Context) -> None:

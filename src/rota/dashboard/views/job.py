@@ -14,6 +14,7 @@ from rota.admin.arguments import can_edit
 from rota.admin.audit import records_of_job
 from rota.admin.explain import explanation
 from rota.admin.graph import graph_of
+from rota.admin.lasting_keys import key_of
 from rota.admin.logs import shown_log
 from rota.admin.search import is_retrying
 from rota.admin.stacks import fetch_stack, last_stack
@@ -66,6 +67,7 @@ def show(page: Page, id: str) -> Response:
         job=job,
         retrying=is_retrying(job, attempts[-1].failure.type if attempts and attempts[-1].failure else None),
         context=context,
+        lasting_key=key_of(page.store, job),
         editable=can_edit(job, page.site.redactor),
         workers=page.worker_labels([job.worker, *(attempt.worker for attempt in attempts)]),
         run=schedule_of(page.job(id).context if isinstance(job.context, Cut) else job.context),

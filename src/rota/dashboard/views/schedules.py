@@ -114,6 +114,8 @@ def delete(page: Page) -> Response:
 def run(page: Page) -> Response:
     task, name = page.request.form["task"], page.request.form["name"]
     job = page.app.run_schedule(task, name)
+    if job.existed and not page.store.get([job.id]):
+        return page.redirect("schedules", "Nothing was enqueued: an earlier job took the schedule's key.", succeeded=False)
     if job.existed:
         return page.redirect(f"jobs/{job.id}", "Nothing was enqueued: this job has the schedule's unique key.", succeeded=False)
     page.audit("run", f"ran schedule {name!r} of task {task!r} as job {job.id}", ids=[job.id])

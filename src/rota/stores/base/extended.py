@@ -35,6 +35,7 @@ from rota.model import (
     Waiting,
 )
 from rota.model.batches import Group, ItemClaim
+from rota.model.lasting_keys import KeyName, LastingKey
 from rota.model.logs import LogRow
 from rota.model.queries import FailedJob, UnfinishedCount, VersionCount
 from rota.model.signal_waits import SignalWait
@@ -227,7 +228,30 @@ class JournalStore(SignalStore, Protocol):
         ...
 
 
-class ExtendedStore(Store, HistoryStore, JournalStore, Protocol):
+class KeyStore(Protocol):
+    """The methods for lasting keys that eager mode also implements."""
+
+    def find_keys(self, names: Sequence[KeyName]) -> list[LastingKey]:
+        """Return those of these lasting keys that are stored, expired or not. A store with this method follows these rules.
+
+        - Adding a job with `key_for` stores its key atomically. A job that is skipped for an unfinished one stores no live key.
+        - Until the key expires, a job with `key_for` gets its job's id, with `existed` unless that is its own. Its parents are
+          not checked. A job without `key_for` ignores the key.
+        - No change of a job changes the key. `prune` deletes expired keys.
+        - Storing a schedule whose job has `key_for` shuts out older workers (`require`).
+        """
+        ...
+
+    def list_keys(self, limit: int, after: KeyName = ("", "")) -> list[LastingKey]:
+        """Return up to `limit` lasting keys that follow `after`, expired or not, in the order of their names' code points."""
+        ...
+
+    def delete_key(self, key: LastingKey) -> None:
+        """Delete a lasting key, unless another job has taken it since. Durable on return."""
+        ...
+
+
+class ExtendedStore(Store, HistoryStore, JournalStore, KeyStore, Protocol):
     """The interface of the built-in stores. Methods that no `Feature` names may change in any release.
 
     A custom store may implement any part, and must not inherit from this class. `rota.stores.fallback` supplies the rest.
@@ -290,6 +314,10 @@ class ExtendedStore(Store, HistoryStore, JournalStore, Protocol):
 
         Only a store with row locks has it, so ask `implements` first.
         """
+        ...
+
+    def load_keys(self, seal: str, keys: Sequence[LastingKey]) -> None:
+        """Import lasting keys in place of those with the same names, like `load_schedules`."""
         ...
 
     def locked_jobs(self, id: str | None = None) -> list[LockedJob]:

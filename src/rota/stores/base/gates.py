@@ -21,3 +21,5 @@ SIGNALS = Gate(schema=24, layout=5)
 """Signals, streams, gathers that can end early, and sequences that halt."""
 FAIR_SHARE = Gate(schema=25, layout=6)
 TASK_VERSIONS = Gate(schema=32, layout=7)
+LASTING_KEYS = Gate(schema=33, layout=7)
+"""Stored schedules with a lasting key, which an older worker would drop. Other jobs need nothing of their workers."""

@@ -13,7 +13,7 @@ from rota._utils.clock import Micros
 from rota.errors import StoreError
 from rota.model import Inserted, NewJob
 from rota.rules.dependencies import unknown_parent
-from rota.stores.redis import records
+from rota.stores.redis import lasting_keys, records
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
 from rota.stores.redis.connection import Connection
 from rota.stores.redis.script_loader import command, load_command, script
@@ -73,7 +73,7 @@ def _insert_many(client: Client, chunks: Iterable[Sequence[NewJob]], now: Micros
     links = 0
     with SpooledTemporaryFile(_SPOOL_BYTES) as spool:
         for chunk in chunks:
-            _check_parents(client, chunk, seen)
+            _check_parents(client, chunk, seen, now)
             check_repeats(chunk, seen)
             links += sum(len(job.after) for job in chunk)
             ids.append([job.id for job in chunk])
@@ -98,12 +98,15 @@ def _insert_many(client: Client, chunks: Iterable[Sequence[NewJob]], now: Micros
     return [inserted for chunk, reply in zip(ids, found, strict=True) for inserted in _results(chunk, reply)]
 
 
-def _check_parents(client: Client, chunk: Sequence[NewJob], seen: Container[str]) -> None:
+def _check_parents(client: Client, chunk: Sequence[NewJob], seen: Container[str], now: Micros | None) -> None:
     """Raise `JobNotFound` for a parent that is neither stored nor earlier in the insert."""
     earlier: set[str] = set()
     outside: dict[str, str] = {}
+    lasting = [(job.task, job.key) for job in chunk if job.after and job.key is not None and job.key_for]
+    duplicates = lasting_keys.held(client, lasting, now) if lasting else ()
     for job in chunk:
-        outside.update((link.parent, job.id) for link in job.after if link.parent not in earlier and link.parent not in seen)
+        after = () if job.key_for and (job.task, job.key) in duplicates else job.after
+        outside.update((link.parent, job.id) for link in after if link.parent not in earlier and link.parent not in seen)
         earlier.add(job.id)
     prefix = client.key("job:")
     for batch in batched(outside):

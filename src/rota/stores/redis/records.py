@@ -192,7 +192,7 @@ def encode_job(job: NewJob) -> tuple[object, ...]:
     head = (compact_id(job.id), job.task, job.queue, job.args, job.priority, job.run_at, job.delay, job.max_attempts)
     after = [(compact_id(link.parent), link.strict, link.output) for link in job.after] or None
     options = (job.expires, job.expires_at, job.replace, job.max_delay, after, job.sequence, job.halt or None, job.fair)
-    return (*head, job.key, job.key_waiting, job.context, exact_digits(job.run_at), *options)
+    return (*head, job.key, job.key_waiting, job.context, exact_digits(job.run_at), *options, job.key_for)
 
 
 def encode_completions(completions: Sequence[Completion]) -> tuple[object, list[tuple[object, ...]]]:

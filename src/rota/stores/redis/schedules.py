@@ -20,6 +20,7 @@ from rota.model import (
     ScheduleRow,
     StoredSchedule,
 )
+from rota.stores.base.gates import LASTING_KEYS
 from rota.stores.redis import records
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
 from rota.stores.redis.transfer import current_lock
@@ -68,7 +69,7 @@ def change(client: Client, key: ScheduleKey, change: ScheduleChange, now: Micros
         if after.stored is None:
             write = None if text is None else ()
         else:
-            write = None if after.stored == before.stored else _entry(revised(after.stored))
+            write = None if after.stored == before.stored else (*_entry(revised(after.stored)), _layout(after.stored))
         new = None if after.declared == declared else after.declared
         purge = declared is not None and after.declared is None
         if write is None and new is None and not purge:
@@ -126,7 +127,7 @@ def enqueue_runs(client: Client, runs: Sequence[ScheduledRun], now: Micros | Non
 def load_stored(client: Client, lock_id: str, schedules: Sequence[StoredSchedule]) -> None:
     """`ExtendedStore.load_stored_schedules`."""
     for batch in batched(schedules):
-        _load(client, "load_stored_schedules", lock_id, [(_field(each.key), *_entry(each)) for each in batch])
+        _load(client, "load_stored_schedules", lock_id, [(_field(each.key), *_entry(each), _layout(each)) for each in batch])
 
 
 def _load(client: Client, script: str, lock_id: str, rows: Sequence[object]) -> None:
@@ -148,6 +149,11 @@ def _field(key: ScheduleKey) -> str:
 def _entry(schedule: StoredSchedule) -> tuple[str, Micros | None]:
     """Return the stored text of a schedule, and its next run unless it is paused."""
     return schedule.revision + encode(schedule), None if schedule.state.paused else schedule.state.next_at
+
+
+def _layout(schedule: StoredSchedule) -> int | None:
+    """Return the layout that workers must support to advance a schedule."""
+    return None if schedule.job.key_for is None else LASTING_KEYS.layout
 
 
 def _decoded(texts: Iterable[str | bytes | bool | None]) -> list[StoredSchedule]:

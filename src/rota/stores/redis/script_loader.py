@@ -13,7 +13,7 @@ _FOLDER = Path(__file__).with_name("scripts")
 
 _PRELUDE = (
     *("base", "write_buffer", "waitlists", "counters", "partitions", "turns", "finalize", "links", "jobs"),
-    *("claims", "workers", "gates", "dependencies", "transitions", "batches", "settle", "new_jobs"),
+    *("claims", "workers", "gates", "dependencies", "transitions", "batches", "settle", "lasting_keys", "new_jobs"),
     *("expiry", "limits", "handover", "search", "repair", "schedules", "history"),
     *("skipping", "rotation"),
 )

@@ -62,6 +62,7 @@ from rota.model import (
     WorkerRow,
 )
 from rota.model.batches import Group, ItemClaim
+from rota.model.lasting_keys import KeyName, LastingKey
 from rota.model.logs import LogRow
 from rota.model.queries import FailedJob, UnfinishedCount, VersionCount
 from rota.model.signal_waits import SignalWait
@@ -76,6 +77,7 @@ from rota.stores.base.extended import DETAIL_LENGTH, LockedJob
 from rota.stores.base.gates import Gate
 from rota.stores.base.waiter import Waiter
 from rota.stores.redis import acl, health, limit_state, reads, records, search, stats, transfer, transitions, workflows
+from rota.stores.redis import lasting_keys as redis_keys
 from rota.stores.redis import logs as redis_logs
 from rota.stores.redis import migrate as redis_migrate
 from rota.stores.redis import schedules as redis_schedules
@@ -355,6 +357,18 @@ class RedisStore:
     def load_stored_schedules(self, seal: str, schedules: Sequence[StoredSchedule]) -> None:
         redis_schedules.load_stored(self._ready(), seal, schedules)
 
+    def find_keys(self, names: Sequence[KeyName]) -> list[LastingKey]:
+        return redis_keys.find(self._ready(), names)
+
+    def list_keys(self, limit: int, after: KeyName = ("", "")) -> list[LastingKey]:
+        return redis_keys.page(self._ready(), limit, after)
+
+    def delete_key(self, key: LastingKey) -> None:
+        self._ready().run("delete_key", *key.name, records.compact_id(key.job))
+
+    def load_keys(self, seal: str, keys: Sequence[LastingKey]) -> None:
+        transfer.load_keys(self._ready(), seal, keys)
+
     def queues(self) -> list[str]:
         client = self._ready()
         found = client.send(b"SMEMBERS", client.key("queued"))
@@ -605,6 +619,7 @@ class RedisStore:
         if not is_behind or monotonic() >= self._maintain_by:  # these take more round trips than the batch
             self._maintain_by = monotonic() + _MAINTENANCE_INTERVAL
             limit_state.prune_partitions(self._client, now)
+            redis_keys.prune(self._client, now)
             self._repair.advance(now)
         return deleted
 

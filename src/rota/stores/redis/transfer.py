@@ -9,9 +9,10 @@ from msgspec import msgpack
 from rota._utils.clock import Micros
 from rota.errors import StoreError
 from rota.model import AttemptRow, ExportedJob, Start, TaskRow, TransferLock
+from rota.model.lasting_keys import LastingKey
 from rota.rules.dependencies import parent_ids, uses_signals
 from rota.stores.redis import logs, records, workflows
-from rota.stores.redis.client import MAX_PER_SCRIPT, Client
+from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
 from rota.stores.redis.records import JobReply
 from rota.stores.shared import transfer_lock
 
@@ -48,6 +49,14 @@ def dump(client: Client, after: str | None, limit: int) -> list[ExportedJob]:
         start, dumped = _dumped(client.run("dump", start, min(limit, MAX_PER_SCRIPT), _MAX_REPLY_BYTES))
         if dumped or start is None:
             return [_exported(client, *each) for each in dumped]
+
+
+def load_keys(client: Client, lock_id: str, keys: Sequence[LastingKey]) -> None:
+    """`ExtendedStore.load_keys`."""
+    for batch in batched(keys):
+        entries = [(*key.name, records.compact_id(key.job), key.created_at, key.expires_at) for key in batch]
+        while not msgpack.decode(client.run("load_keys", lock_id, entries), type=bool):
+            transfer_lock.check_held(current_lock(client), lock_id)
 
 
 def load(client: Client, id: str, jobs: Sequence[ExportedJob], now: Micros | None) -> int:

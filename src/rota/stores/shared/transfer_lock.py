@@ -11,6 +11,7 @@ from rota.errors import StoreError, StoreSealed
 from rota.model import TransferLock
 
 TABLES = (
+    "rota_keys",  # first, as in an insert, so that the two do not deadlock
     "rota_jobs",
     "rota_history",
     "rota_attempts",

@@ -11,7 +11,7 @@ from rota.stores.base.dialect import Steps
 from rota.stores.base.gates import EXPIRY, FAIR_SHARE, Gate
 from rota.stores.shared.chunks import MAX_CHARACTERS, MAX_JOBS, chunked, has_options, is_linked
 from rota.stores.shared.collisions import IdCollision, check_repeats, identity
-from rota.stores.sql import rows
+from rota.stores.sql import lasting_keys, rows
 from rota.stores.sql.batches import insert_one_call
 from rota.stores.sql.database import Run, run_steps
 from rota.stores.sql.debounce import replace_steps
@@ -88,6 +88,12 @@ def _insert_chunk_steps(jobs: Sequence[NewJob], now: Micros | None, gate: bool) 
 def _add_with_options(jobs: Sequence[NewJob], now: Micros | None, *, lock: bool, gate: bool) -> Steps[list[Inserted]]:
     if not any(map(has_options, jobs)):
         return (yield from add_steps(jobs, now, lock=lock))
+    if any(job.key_for is not None for job in jobs):
+        return (yield from lasting_keys.add_steps(jobs, now, lambda free: _add_in_groups(free, now, lock, gate)))
+    return (yield from _add_in_groups(jobs, now, lock, gate))
+
+
+def _add_in_groups(jobs: Sequence[NewJob], now: Micros | None, lock: bool, gate: bool) -> Steps[list[Inserted]]:
     results: list[Inserted] = []
     for debounced, group in groupby(jobs, lambda job: job.replace and (job.task, job.key)):
         first, *rest = group

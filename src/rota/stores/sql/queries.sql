@@ -390,9 +390,10 @@ select name, key from rota_rooms where name = :name
 
 -- name: maintenance_due
 -- Whether a partition's recheck is further ahead than the minute that claims set, which means that the clock was set back; and
--- whether a schedule has expired.
+-- whether a schedule and a lasting key have expired.
 select exists (select 1 from rota_rooms where look_at > :now + 120000000),
-       exists (select 1 from rota_schedules where keep_until < :now)
+       exists (select 1 from rota_schedules where keep_until < :now),
+       exists (select 1 from rota_keys where expires_at <= :now)
 
 -- name: partitions_with_held_jobs
 -- The partitions that hold jobs and are not yet due for a recheck.

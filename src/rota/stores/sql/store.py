@@ -63,6 +63,7 @@ from rota.model import (
     WorkerRow,
 )
 from rota.model.batches import Group, ItemClaim
+from rota.model.lasting_keys import KeyName, LastingKey
 from rota.model.logs import MAX_RUNS, LogRow
 from rota.model.queries import MAX_ERROR_LENGTH, FailedJob, UnfinishedCount, VersionCount
 from rota.model.signal_waits import SignalWait
@@ -78,7 +79,7 @@ from rota.stores.base.gates import AT_MOST_ONCE, TASK_VERSIONS, Gate
 from rota.stores.base.key_values import KeyValues
 from rota.stores.base.waiter import Waiter
 from rota.stores.shared.waiters import Waiters
-from rota.stores.sql import batches, migrate, reads, rows, signals, transfer, transitions, workflows
+from rota.stores.sql import batches, lasting_keys, migrate, reads, rows, signals, transfer, transitions, workflows
 from rota.stores.sql import schedules as sql_schedules
 from rota.stores.sql.channel import SqlChannel, finish_result, round_trip_calls
 from rota.stores.sql.database import Database, Run, run_steps
@@ -372,6 +373,18 @@ class SqlStore:
     def load_stored_schedules(self, seal: str, schedules: Sequence[StoredSchedule]) -> None:
         sql_schedules.load_stored(self._database, seal, schedules)
 
+    def find_keys(self, names: Sequence[KeyName]) -> list[LastingKey]:
+        return run_steps(self._database.read, lasting_keys.find_steps(names))
+
+    def list_keys(self, limit: int, after: KeyName = ("", "")) -> list[LastingKey]:
+        return lasting_keys.page(self._database, limit, after)
+
+    def delete_key(self, key: LastingKey) -> None:
+        self._database.send([("delete_key", {"task": key.task, "key": key.key, "job_id": key.job})])
+
+    def load_keys(self, seal: str, keys: Sequence[LastingKey]) -> None:
+        lasting_keys.load(self._database, seal, keys)
+
     def queues(self) -> list[str]:
         return [name for (name,) in self._database.read("queues", {})]
 
@@ -641,7 +654,9 @@ class SqlStore:
             if not self._database.read("idle_partitions", {"limit": 1, "now": now}):
                 break
             self._database.send([("prune_partitions", {"limit": _PARTITIONS_PER_JOB * limit, "now": now})], durable=False)
-        [(recheck_too_late, schedules_expired)] = self._database.read("maintenance_due", {"now": now})
+        [(recheck_too_late, schedules_expired, keys_expired)] = self._database.read("maintenance_due", {"now": now})
+        if keys_expired:
+            lasting_keys.prune(self._database, now)
         if schedules_expired:
             self._database.send([("prune_schedules", {"now": now})], durable=False)
         if recheck_too_late:

@@ -9,21 +9,27 @@ from typing import Any
 
 from msgspec.structs import asdict
 
+from rota._utils.clock import Micros
 from rota.codec.pending import Pending, Slot, describe_slot, slots_of
-from rota.model import Dependency, JobRow, Link
+from rota.model import NEVER, Dependency, JobRow, Link
+from rota.model.lasting_keys import LastingKey
 from rota.tasks.outputs import Output
 from rota.tasks.task import Task
 
 
 class LinkedRow(JobRow, frozen=True):
-    """A job whose parents have been read."""
+    """A job whose parents and lasting key have been read."""
 
     parents: tuple[Dependency, ...] = ()
+    key_for: Micros | None = None
 
 
-def linked(row: JobRow, links: Iterable[Link]) -> LinkedRow:
+def linked(row: JobRow, links: Iterable[Link], keys: Mapping[str, LastingKey]) -> LinkedRow:
+    """`keys` has lasting keys by the ids of their jobs."""
     parents = tuple(Dependency(str(link.parent), link.strict, link.output) for link in links)
-    return LinkedRow(**asdict(row), parents=parents)
+    key = keys.get(row.id)
+    key_for = None if key is None else NEVER if key.expires_at is None else key.expires_at - key.created_at
+    return LinkedRow(**asdict(row), parents=parents, key_for=key_for)
 
 
 def parents_of(row: JobRow) -> Sequence[Dependency]:

@@ -18,13 +18,13 @@ from rota.codec.json_values import decode_hook
 from rota.codec.pending import slots_of, split_payload
 from rota.codec.values import brief
 from rota.errors import ArgumentsError, ConfigError
-from rota.model import Dependency, JobRow, State
+from rota.model import NEVER, Dependency, JobRow, State
 from rota.rules.options import Options, apply, explicit_options, timeout_in
 from rota.tasks.calls import job_with_outputs
 from rota.tasks.named_task import NamedTask
 from rota.tasks.outputs import Output
 from rota.tasks.task import CALL_OPTIONS, BoundTask, Task
-from rota.testing.assertions.dependencies import after_option, output_for, parents_of, with_outputs
+from rota.testing.assertions.dependencies import LinkedRow, after_option, output_for, parents_of, with_outputs
 from rota.testing.assertions.values import diff_lines, encode_arguments, encode_value, equivalent, format_arguments, short_repr
 
 _REQUEUED = "no longer known, because the job was requeued"
@@ -105,8 +105,8 @@ class Expected:
 
     @property
     def needs_parents(self) -> bool:
-        """Whether the jobs must be read with their parents."""
-        return self.has_outputs or not self.given.isdisjoint(("after", "when", "delay", "run_at"))
+        """Whether the jobs must be read with their parents and lasting keys."""
+        return self.has_outputs or not self.given.isdisjoint(("after", "when", "delay", "run_at", "key_until"))
 
     def __str__(self) -> str:
         inside = "…" if self.payload is None else format_arguments(self.arguments)
@@ -151,7 +151,7 @@ class Expected:
             case "run_at":
                 return _timestamp(self.options.run_at)
             case "key_until":
-                return _until(self.options.key_waiting or self.options.replace)
+                return _until(self.options.key_waiting or self.options.replace, self.options.key_for)
             case "after":
                 return after_option(self.options.after or ())
             case "when":
@@ -201,7 +201,7 @@ def _enqueued_option(name: str, row: JobRow) -> tuple[bool, object]:
         case "run_at":
             return True, to_datetime(row.earliest).isoformat()
         case "key_until":
-            return True, _until(row.key_waiting)
+            return True, _until(row.key_waiting, row.key_for if isinstance(row, LinkedRow) else None)
         case _:
             return True, getattr(row, name)
 
@@ -229,7 +229,9 @@ def _when(parents: Iterable[Dependency]) -> str:
     return "succeeded" if all(each.strict for each in parents) else "ended"
 
 
-def _until(key_waiting: bool) -> str:
+def _until(key_waiting: bool, key_for: int | None) -> str | float:
+    if key_for is not None:
+        return "forever" if key_for == NEVER else key_for / SECOND
     return "started" if key_waiting else "finished"
 
 

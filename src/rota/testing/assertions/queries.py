@@ -11,9 +11,10 @@ from rota.codec.values import brief
 from rota.errors import ConfigError, NotSupported
 from rota.execution.inputs import each_link
 from rota.model import AFTER, FINAL, Filter, JobRow, Link, NewJob, State
+from rota.model.lasting_keys import KeyName
 from rota.stores.base.dialect import Steps
 from rota.stores.fallback import extended
-from rota.stores.sql import rows
+from rota.stores.sql import lasting_keys, rows
 from rota.stores.sql.workflows import link
 from rota.stores.transactions import WrongDatabase, arun_steps, async_adapter, run_steps, sync_adapter
 from rota.stores.transactions.enqueue import DeferredInsert
@@ -55,7 +56,7 @@ def connection_of(app: Rota, expected: Expected | None = None) -> object:
 def rows_of(
     app: Rota, connection: object, task: str | None = None, states: tuple[State, ...] = ALL, *, parents: bool = False
 ) -> list[JobRow]:
-    """Return all jobs, or those of one task, oldest first, as the connection sees them. `parents` reads theirs too."""
+    """Return all jobs, or those of one task, oldest first, as the connection sees them. `parents` reads `LinkedRow`s."""
     if connection is None:
         return _stored_jobs(app, task, states, parents)
     adapter = sync_adapter(connection, "assert_enqueued")
@@ -122,6 +123,7 @@ def _as_row(new: NewJob, now: Micros) -> JobRow:
         halt=new.halt,
         fair=new.fair,
         parents=new.after,
+        key_for=new.key_for,
     )
 
 
@@ -132,7 +134,8 @@ def _stored_jobs(app: Rota, task: str | None, states: tuple[State, ...], parents
         found += page
         page = app.store.find(Filter(states, task=task), _PAGE, page[-1].id) if len(page) == _PAGE else []
     if parents:
-        found = [linked(row, each_link(extended(app.store), row.id, AFTER)) for row in found]
+        keys = {key.job: key for key in extended(app.store).find_keys(_key_names(found))}
+        found = [linked(row, each_link(extended(app.store), row.id, AFTER), keys) for row in found]
     return found[::-1]
 
 
@@ -145,9 +148,15 @@ def _find_steps(task: str | None, states: tuple[State, ...], parents: bool) -> S
         if len(page) < _PAGE:
             break
         before = found[-1].id
-    for index, row in enumerate(found if parents else ()):
-        found[index] = linked(row, (yield from _link_steps(row.id)))
+    if parents:
+        keys = {key.job: key for key in (yield from lasting_keys.find_steps(_key_names(found)))}
+        for index, row in enumerate(found):
+            found[index] = linked(row, (yield from _link_steps(row.id)), keys)
     return found[::-1]
+
+
+def _key_names(jobs: Iterable[JobRow]) -> list[KeyName]:
+    return list({(job.task, job.key) for job in jobs if job.key is not None})
 
 
 def _link_steps(job: str) -> Steps[list[Link]]:

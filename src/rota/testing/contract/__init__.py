@@ -39,6 +39,7 @@ from rota.testing.contract.history import History
 from rota.testing.contract.id_collisions import IdCollisions
 from rota.testing.contract.inserts import Inserting
 from rota.testing.contract.key_values import ExpiringValues
+from rota.testing.contract.lasting_keys import LastingKeys
 from rota.testing.contract.leases import Leases
 from rota.testing.contract.lifetime import Lifetime
 from rota.testing.contract.limit_claims import LimitClaims
@@ -85,6 +86,7 @@ class StoreContract(
     Inserting,
     IdCollisions,
     Keys,
+    LastingKeys,
     Debounce,
     Expiry,
     Dependencies,

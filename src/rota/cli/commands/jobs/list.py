@@ -13,6 +13,7 @@ from rota._utils.clock import SECOND, Micros
 from rota.admin.audit import records_of_job
 from rota.admin.calls import last_call
 from rota.admin.jobs import find, where
+from rota.admin.lasting_keys import key_of
 from rota.admin.records import (
     attempt_record,
     audit_record,
@@ -20,6 +21,7 @@ from rota.admin.records import (
     decode_payload,
     iso_timestamp,
     job_record,
+    key_record,
     split_arguments,
     step_record,
     waiting_record,
@@ -236,7 +238,7 @@ def show(ctx: click.Context, id: str, as_json: bool) -> None:
     parents, links, predecessor = parents_of(app.store, row)
     steps, earlier = steps_of(app.store, row, whole=as_json)
     marks, changes = marks_of(app.store, row), records_of_job(app.store, row.id)
-    call = last_call(app.store, row)
+    call, lasting = last_call(app.store, row), key_of(app.store, row)
     if as_json:
         workflow = {
             "parents": waiting_record(parents),
@@ -245,6 +247,7 @@ def show(ctx: click.Context, id: str, as_json: bool) -> None:
             "warnings": marks.warnings,
             "changes": [audit_record(each) for each in changes],
             "call": call_record(call),
+            "lasting_key": None if lasting is None else key_record(lasting),
         }
         write_json(job_record(row) | {"attempts": [attempt_record(each) for each in attempts]} | workflow)
         return
@@ -253,6 +256,8 @@ def show(ctx: click.Context, id: str, as_json: bool) -> None:
     if call is not None:
         shown = replace(shown, progress=call.progress)
     _print_job(shown, marks.warnings, names, current_time(app), target_arguments(ctx))
+    if lasting is not None:
+        _print_field("key until", iso_timestamp(lasting.expires_at) or "forever")
     if call is not None:
         _print_field("call", f"{call.size:,} items, led by {call.leader}")
     _print_parents(shown, parents, links, predecessor)

@@ -38,7 +38,7 @@ local function unknown_parent()
   local earlier = {}
   for number, new in ipairs(jobs) do
     for n, link in ipairs(not job_cache[new[NEW_ID]] and new[NEW_AFTER] or {}) do
-      if not earlier[link[PARENT]] and not load(link[PARENT]) then return {-1, number - 1, n - 1} end
+      if not (earlier[link[PARENT]] or load(link[PARENT]) or lasting_holder(new)) then return {-1, number - 1, n - 1} end
     end
     earlier[new[NEW_ID]] = true
   end

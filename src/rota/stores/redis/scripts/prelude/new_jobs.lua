@@ -3,7 +3,12 @@
 local EXPIRY_VERSION = 2
 
 -- Fields of a new job as `records.encode_job` returns it.
-local NEW_ID, NEW_TASK, NEW_ARGS, NEW_KEY, NEW_CONTEXT, NEW_AFTER = 1, 2, 4, 9, 11, 17
+local NEW_ID, NEW_TASK, NEW_ARGS, NEW_KEY, NEW_CONTEXT, NEW_AFTER, NEW_KEY_FOR = 1, 2, 4, 9, 11, 17, 21
+
+-- Return the id of the job that holds a new job's lasting key, which may be the new job's own.
+local function lasting_holder(new)
+  return new[NEW_KEY_FOR] and new[NEW_KEY] and Lasting.holder(new[NEW_TASK], new[NEW_KEY], new[NEW_ID])
+end
 
 local function new_job_collides(new)
   return collides(new[NEW_ID], new[NEW_TASK], new[NEW_ARGS], new[NEW_KEY], new[NEW_CONTEXT])
@@ -41,8 +46,10 @@ end
 -- Insert a job given as `records.encode_job` returns it, unless its id exists or its key is held. Returns the key's holder.
 local function add_one(new)
   local id, task, queue, args, priority, run_at, delay, max_attempts, key, key_waiting, context, exact = unpack(new, 1, 12)
-  local expires, expires_at, replace, max_delay, after, sequence, halt, fair = unpack(new, 13, 20)
+  local expires, expires_at, replace, max_delay, after, sequence, halt, fair, key_for = unpack(new, 13, 21)
   if load(id) then return nil end
+  local holder = lasting_holder(new)
+  if holder then return holder ~= id and holder or nil end
   if expires or expires_at then require_version(EXPIRY_VERSION) end
   if fair then require_version(FAIR_SHARE_VERSION) end
   local job = {}
@@ -60,6 +67,7 @@ local function add_one(new)
   job[STATE] = job[DUE] > now and 'scheduled' or 'queued'
   if after or sequence then Dependencies.link_new_job(id, job, after, sequence) end
   acquire_key(id, job)
+  if key and key_for then Lasting.put(task, key, id, now, key_for < NEVER and now + key_for or nil) end
   if key then add(KEY_INDEX, 0, key_member(key, id)) end
   add(ALL, 0, id)
   if job[BATCH] then Batches.note_item(id, job) end

@@ -1,0 +1,55 @@
+"""Lists and releases the unique keys that outlast their jobs."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from itertools import chain, islice, takewhile
+
+from rota._utils.clock import Micros
+from rota.codec.values import brief
+from rota.errors import ConfigError
+from rota.model import JobRow
+from rota.model.lasting_keys import KeyName, LastingKey
+from rota.rules.options import check_name
+from rota.stores.base import Store
+from rota.stores.base.extended import KeyStore
+from rota.stores.fallback import extended
+
+_PAGE = 1_000
+
+
+def held(store: KeyStore, task: str | None, key: str | None, limit: int, now: Micros) -> list[LastingKey]:
+    """Return up to `limit` keys that have not expired: all, those of a task, or one."""
+    if type(limit) is not int or limit < 1:
+        raise ConfigError(f"limit={brief(limit)}: pass a whole number from 1")
+    found: Iterator[LastingKey]
+    if task is None:
+        if key is not None:
+            raise ConfigError("a key belongs to a task: pass the task with it")
+        found = chain.from_iterable(pages(store))
+    elif key is None:
+        found = takewhile(lambda each: each.task == task, chain.from_iterable(pages(store, (check_name("task", task), ""))))
+    else:
+        found = iter(store.find_keys([(check_name("task", task), check_name("key", key))]))
+    return list(islice((each for each in found if each.holds_at(now)), limit))
+
+
+def release(store: KeyStore, task: str, key: str, now: Micros) -> LastingKey | None:
+    """Delete a key that has not expired, and return it."""
+    for found in held(store, task, check_name("key", key), 1, now):
+        store.delete_key(found)
+        return found
+    return None
+
+
+def key_of(store: Store, job: JobRow) -> LastingKey | None:
+    """Return the lasting key that this job has taken, unless it was released, pruned or taken by another job."""
+    found = [] if job.key is None else extended(store).find_keys([(job.task, job.key)])
+    return next((each for each in found if each.job == job.id), None)
+
+
+def pages(store: KeyStore, after: KeyName = ("", "")) -> Iterator[list[LastingKey]]:
+    """Yield the keys that follow `after`, expired or not."""
+    while page := store.list_keys(_PAGE, after):
+        yield page
+        after = page[-1].name

@@ -1,0 +1,90 @@
+"""`rota keys`: lists and releases the unique keys that outlast their jobs."""
+
+from __future__ import annotations
+
+import click
+
+from rota.admin.records import iso_timestamp, key_record
+from rota.cli.audit import audit
+from rota.cli.loader.options import app_or_url_options, open_existing_app
+from rota.cli.output.console import echo
+from rota.cli.output.json import write_json
+from rota.cli.output.tables import Column, name_column, write_table
+from rota.model import Filter, State
+from rota.stores.previews import previews
+
+COLUMNS = (name_column("task"), name_column("key"), Column("job"), Column("status", drop=1), Column("until"))
+_UNFINISHED = tuple(state for state in State if not state.final)
+
+
+@click.group(invoke_without_command=True, short_help="List and release lasting unique keys.", subcommand_metavar="[COMMAND]")
+@click.option("--task", help="Only the keys of this task.")
+@click.option("--key", help="With --task: only this key.")
+@click.option("--limit", type=click.IntRange(min=1), default=100, show_default=True, help="Maximum number of rows.")
+@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+@app_or_url_options
+@click.pass_context
+def keys(ctx: click.Context, task: str | None, key: str | None, limit: int, as_json: bool) -> None:
+    """List the unique keys that were enqueued with a key_until of "forever" or a duration: the job that took each, and until
+    when it lasts. For the jobs that have any other key, use `rota jobs --key`.
+
+    \b
+    Examples:
+      rota keys --task shop.tasks.charge
+      rota keys --task shop.tasks.charge --key evt_1 --json
+      rota keys release shop.tasks.charge evt_1
+    """
+    if ctx.invoked_subcommand is not None:
+        return
+    if key is not None and task is None:
+        raise click.UsageError("a key belongs to a task: add --task")
+    app = open_existing_app(ctx)
+    found = app.lasting_keys(task, key, limit=limit + 1)
+    shown, more = found[:limit], len(found) > limit
+    states = {row.id: row.state.value for row in previews(app.store).get([each.job for each in shown])}
+    if as_json:
+        write_json({"keys": [key_record(each) | {"status": states.get(each.job)} for each in shown], "more": more})
+        return
+    if not shown:
+        echo("no lasting keys")
+        return
+    rows = [
+        {
+            "task": each.task,
+            "key": each.key,
+            "job": each.job,
+            "status": states.get(each.job, "gone"),
+            "until": iso_timestamp(each.expires_at) or "forever",
+        }
+        for each in shown
+    ]
+    write_table(COLUMNS, rows)
+    if more:
+        echo("rota: there are more keys: raise --limit", err=True)
+
+
+@keys.command(short_help="Release a lasting key.")
+@click.argument("task")
+@click.argument("key")
+@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+@app_or_url_options
+@click.pass_context
+def release(ctx: click.Context, task: str, key: str, as_json: bool) -> None:
+    """Release the lasting key KEY of TASK, so that the next enqueue with it adds a job. An unfinished job keeps its key until
+    it finishes. Succeeds even if there is no such key.
+
+    \b
+    Examples:
+      rota keys release shop.tasks.charge evt_1
+    """
+    app = open_existing_app(ctx)
+    released = app.release_key(task, key)
+    if released is not None:
+        audit(app, "release", f"released the key {key!r} of task {task!r}", ids=[released.job], jobs=0)
+    holder = next((row.id for row in previews(app.store).find(Filter(_UNFINISHED, task=task, key=key), 1)), None)
+    if as_json or (ctx.parent is not None and ctx.parent.params["as_json"]):
+        write_json({"released": None if released is None else key_record(released), "unfinished_job": holder})
+        return
+    echo(f"{task} has no lasting key {key!r}" if released is None else f"released the key {key!r} of {task}")
+    if holder is not None:
+        echo(f"job {holder} keeps the key until it finishes")

@@ -1,0 +1,40 @@
+-- Unique keys that outlast their jobs.
+
+local Lasting = {}
+
+-- A sorted set in lexicographic order. Each member is a task, a key, a job id, the creation time and the expiry time, joined by
+-- NUL. The expiry time is empty for a key that lasts forever.
+local LASTING_KEYS = base .. ':lasting_keys'
+
+-- The members that expire, by that time.
+local LASTING_EXPIRY = base .. ':lasting_expiry'
+
+-- Return the member of a key, its job's id and its expiry time, or nothing if it is not stored.
+function Lasting.find(task, key)
+  local name = task .. '\0' .. key
+  local member = call('ZRANGEBYLEX', LASTING_KEYS, '[' .. name .. '\0', '(' .. name .. '\1', 'LIMIT', 0, 1)[1]
+  if not member then return nil end
+  local id, expires_at = member:match('^(%x+)%z%-?%d+%z(.*)$', #name + 2)
+  return member, id, tonumber(expires_at)
+end
+
+-- Return the id of the job that holds a key. An expired key still stops a repeated insert of its own job, `new_id`.
+function Lasting.holder(task, key, new_id)
+  local _, id, expires_at = Lasting.find(task, key)
+  return id and (not expires_at or expires_at > now or id == new_id) and id or nil
+end
+
+function Lasting.delete(member)
+  call('ZREM', LASTING_KEYS, member)
+  call('ZREM', LASTING_EXPIRY, member)
+end
+
+-- Store a key in place of any with its name.
+function Lasting.put(task, key, id, created_at, expires_at)
+  local before = Lasting.find(task, key)
+  if before then Lasting.delete(before) end
+  local times = string.format('%.0f', created_at) .. '\0' .. (expires_at and string.format('%.0f', expires_at) or '')
+  local member = task .. '\0' .. key .. '\0' .. id .. '\0' .. times
+  call('ZADD', LASTING_KEYS, 0, member)
+  if expires_at then call('ZADD', LASTING_EXPIRY, expires_at, member) end
+end

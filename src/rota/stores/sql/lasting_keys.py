@@ -1,0 +1,87 @@
+"""Lasting keys in SQL: taking them with an insert, reading, pruning and importing them.
+
+An insert reserves a key as an expired one, which makes concurrent inserts wait, and confirms it once its job is added. So no
+key holds without a job, even if the caller commits after an error or a cancellation.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+
+from msgspec.structs import astuple
+
+from rota._utils.clock import Micros
+from rota.model import NEVER, Inserted, NewJob
+from rota.model.lasting_keys import KeyName, LastingKey
+from rota.stores.base.dialect import Steps
+from rota.stores.sql.database import Database
+from rota.stores.sql.rows import as_json
+
+_PRUNE_BATCH = 2_000
+_MAX_PRUNE_BATCHES = 100
+
+
+def add_steps(
+    jobs: Sequence[NewJob], now: Micros | None, add: Callable[[Sequence[NewJob]], Steps[list[Inserted]]]
+) -> Steps[list[Inserted]]:
+    """Insert with `add` the jobs that no lasting key stops, and store the keys of those that it adds."""
+    firsts: dict[KeyName, NewJob] = {}
+    for job in jobs:
+        if name := _name(job):
+            firsts.setdefault(name, job)
+    holders = yield from _reserve(firsts, now)
+    reserved = {name: job for name, job in firsts.items() if name not in holders}
+    rest = [job for job in jobs if (name := _name(job)) is None or reserved.get(name) is job]
+    results = dict(zip((job.id for job in rest), (yield from add(rest)) if rest else (), strict=True))
+    holders |= {name: results[job.id].id for name, job in reserved.items()}
+    if added := [(name, job) for name, job in reserved.items() if holders[name] == job.id]:
+        entries = [(*name, job.id, None, None, None if job.key_for == NEVER else job.key_for) for name, job in added]
+        yield "confirm_keys", {"entries": as_json(entries), "now": now}
+    return [Inserted(holders[name], holders[name] != job.id) if (name := _name(job)) else results[job.id] for job in jobs]
+
+
+def _name(job: NewJob) -> KeyName | None:
+    return None if job.key is None or job.key_for is None else (job.task, job.key)
+
+
+def _reserve(jobs: dict[KeyName, NewJob], now: Micros | None) -> Steps[dict[KeyName, str]]:
+    """Reserve the keys that are free, and return the holders of the others."""
+    holders: dict[KeyName, str] = {}
+    left = dict(sorted(jobs.items()))  # one order keeps concurrent batches from deadlocking
+    while left:  # a key may be deleted or taken between two queries
+        entries = as_json([(*name, job.id) for name, job in left.items()])
+        added = {id for (id,) in (yield "reserve_keys", {"entries": entries})}
+        left = {name: job for name, job in left.items() if job.id not in added}
+        for at, *fields in (yield "find_keys", {"entries": as_json(list(left)), "now": now}) if left else ():
+            key = LastingKey(*fields)
+            id = left[key.name].id
+            if key.holds_at(at) or (key.job == id and key.created_at):  # the latter is a repeated insert
+                holders[key.name] = key.job
+            elif not (yield "reserve_expired_key", {"task": key.task, "key": key.key, "job_id": id, "now": at}):
+                continue
+            del left[key.name]
+    return holders
+
+
+def find_steps(names: Sequence[KeyName]) -> Steps[list[LastingKey]]:
+    """`ExtendedStore.find_keys`, to run on any connection."""
+    found = (yield "find_keys", {"entries": as_json(names), "now": None}) if names else []
+    return [LastingKey(*fields) for _, *fields in found]
+
+
+def page(database: Database, limit: int, after: KeyName) -> list[LastingKey]:
+    """`ExtendedStore.list_keys`."""
+    return [LastingKey(*row) for row in database.read("list_keys", {"task": after[0], "key": after[1], "limit": limit})]
+
+
+def load(database: Database, lock_id: str, keys: Sequence[LastingKey]) -> None:
+    """`ExtendedStore.load_keys`."""
+    database.under_transfer_lock(lock_id, lambda run: run("load_keys", {"entries": as_json([astuple(key) for key in keys])}))
+
+
+def prune(database: Database, now: Micros | None) -> None:
+    """Delete expired keys, in a bounded number of short transactions."""
+    for _ in range(_MAX_PRUNE_BATCHES):
+        [[[deleted]]] = database.send([("prune_keys", {"limit": _PRUNE_BATCH, "now": now})], durable=False)
+        if deleted < _PRUNE_BATCH:
+            return
