@@ -145,7 +145,7 @@ def test_a_message_is_posted_once_and_one_that_is_never_read_is_shown(office):
         assert f"jobs/post?id={job.id}&amp;name=turn" in client.get(page).text
     form = client.get(f"/jobs/post?id={job.id}&name=turn")
     assert "Expects str" in text(form)
-    fields = {each["name"]: each["value"] for tag, each in elements(form) if tag == "input"}
+    fields = {each["name"]: each.get("value", "") for tag, each in elements(form) if tag == "input"}
     assert "does not fit" in text(post(client, "/jobs/post", fields | {"value": "7"}))
     for value in ('"hello"', '"hello"'):
         post(client, "/jobs/post", fields | {"value": value})

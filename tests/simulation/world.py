@@ -7,7 +7,7 @@ import sqlite3
 import sys
 from collections import Counter
 from collections.abc import Callable, Iterator
-from contextlib import closing, contextmanager
+from contextlib import closing, contextmanager, suppress
 from dataclasses import replace
 from functools import partial
 from types import SimpleNamespace
@@ -16,7 +16,10 @@ from unittest.mock import patch
 
 import pytest
 
-from rota import Every, Limit, Retry, Rota, State, current_job
+from rota import Every, Limit, MoveRefused, Retry, Rota, State, StoreUnavailable, WaitTimeout, current_job
+from rota._utils.clock import machine_now
+from rota.model.workflows import Message
+from rota.rules.messages import inbox_name, posted_name
 from rota.worker import Worker
 from simulation.kernel import Kernel
 from simulation.network import Link, Weather
@@ -25,6 +28,8 @@ from simulation.promises import Bucket, Promises, Run, Spec
 LEASE = 3.0
 PATIENCE = 60.0
 """Seconds after the last fault by which every job must have ended."""
+MESSAGES = 5
+"""How many messages a conversation has."""
 WORKLOADS: dict[str, tuple[str, ...]] = {
     "plain": ("plain", "plain", "timed"),
     "priorities": ("ranked",),
@@ -39,6 +44,8 @@ WORKLOADS: dict[str, tuple[str, ...]] = {
     "metered_batches": ("metered_calls",),
     "mixed": ("plain", "timed", "ordered", "once", "narrow", "keyed", "paced", "metered", "fair"),
     "workflows": ("stepped", "stepped", "follower", "unique", "plain"),
+    "lasting_keys": ("lasting", "lasting", "plain"),
+    "conversations": ("talking", "talking", "plain"),
     "schedules": ("periodic", "unique", "plain"),
 }
 """The kinds of job in each workload."""
@@ -138,6 +145,8 @@ class World(logging.Handler):
         """Enqueue a job that runs for this long. One that `fails` does so at its first attempt; a `fatal` one then crashes."""
         number, kind = len(self.promises.specs), "plain" if kind == "periodic" else kind
         spec = replace(self._spec(number, kind), fatal=fatal)
+        if spec.key_for is not None:
+            return self._deliver(spec, seconds, fails)
         options = {
             "priority": priority or spec.priority,
             "sequence": spec.sequence,
@@ -148,7 +157,42 @@ class World(logging.Handler):
         task, arguments = self.app.tasks[kind], {"number": number, "seconds": seconds, "fails": fails, "cost": spec.cost}
         id = task.using(**options).enqueue(**({"items": (number, seconds, fails)} if task.batching else arguments)).id
         self.promises.enqueued(id, spec)
+        if kind == "talking":
+            link = Link(self.kernel, "sender", self.app.store, LEASE, lambda _link, _name, call, args: call(*args), self.counts)
+            link.weather = Weather(self.weather.latency, lost=0.2)
+            self.kernel.spawn(link.process, partial(self._post, link, id))
         return id
+
+    def _post(self, link: Link, id: str) -> None:
+        """Post numbered messages over a lossy link, each until a reply comes."""
+        number = 0
+        with suppress(MoveRefused):
+            while number < MESSAGES:
+                self.kernel.sleep(self.random.choice((0, 0.01, 1.0)))
+                with suppress(StoreUnavailable):
+                    link.post(Message(id, inbox_name("turn"), str(number), 10**6, posted_name("turn", str(number))))
+                    number += 1
+
+    def _deliver(self, spec: Spec, seconds: float, fails: bool) -> str:
+        """Enqueue with a lasting key over a lossy link. The producer repeats its insert, or dies and starts afresh."""
+
+        def observe(link: Link, name: str, method: Callable[..., Any], args: tuple[Any, ...]) -> Any:
+            now = machine_now()
+            if self.random.random() < 0.3:
+                self.app.store.prune({}, 10, now)
+            [result] = method(*args, now)
+            self.promises.inserted(args[0][0].id, replace(spec, number=len(self.promises.specs)), result, now)
+            return result
+
+        link = Link(self.kernel, "producer", self.app.store, LEASE, observe, self.counts)
+        link.weather = Weather(self.weather.latency, lost=0.2)
+        task = self.app.tasks[spec.task].using(key=spec.key, key_until=spec.key_for)
+        arguments = {"number": spec.number, "seconds": seconds, "fails": fails, "cost": spec.cost}
+        while True:
+            job = task._new_job((), arguments)
+            for _ in range(3):
+                with suppress(StoreUnavailable):
+                    return str(link.insert([job]).id)
 
     def cancel(self, id: str) -> None:
         state = self.app.cancel(id)
@@ -206,6 +250,7 @@ class World(logging.Handler):
             "once": {"once": True},
             "follower": {"parent": ids[-1 - number % 3 % len(ids)] if ids else None},
             "unique": {"key": f"k{number % 3}"},
+            "lasting": {"key": f"l{number % 7}", "key_for": (0.2, 1.0, "forever")[number % 7 % 3]},
             "narrow": {"permits": (("narrow", 2),)},
             "keyed": {"permits": (("all", 3), (f"each {number % 4}", 1))},
             "wide": {"permits": (("wide", 12),)},
@@ -235,6 +280,8 @@ class World(logging.Handler):
         run = self.promises.started(link, job.id, job.attempt + job.excused, job.worker)
         if job.task == "stepped":
             return self._work_in_steps(link, run, seconds, fails)
+        if job.task == "talking":
+            return self._talk(link, run, seconds, fails)
         if job.scheduled_at is not None:
             self.promises.ticks[job.id] = job.scheduled_at.timestamp()
         timed = job.task == "timed"
@@ -278,6 +325,35 @@ class World(logging.Handler):
             raise OSError("the job failed")
         job.sleep("cool off", 0.2)
         self.promises.require(step("ship", seat) == paid, f"steps: {name} paid for one seat and shipped another")
+        run.abandoned = link in self._stopped
+        self.promises.ended(run)
+        run.returned = True
+        return run.serial
+
+    def _talk(self, link: Link, run: Run, seconds: float, fails: bool) -> int:
+        """Answer two messages, and continue as new. The argument `cost` is the number of the first, counting from 1."""
+        job, name = current_job(), f"job {self.promises.specs[run.id].number}"
+        first = job.arguments["cost"] - 1
+
+        def answer(number: int) -> int:
+            may_repeat = (run.id, f"answer {number}") not in self._saved or not self.promises.holds(run)
+            self.promises.require(may_repeat, f"continue: {name} answers a message again")
+            self.kernel.sleep(seconds * self.random.uniform(0.1, 0.5))
+            return number
+
+        for number in range(first, min(first + 2, MESSAGES)):
+            message = None
+            while message is None:
+                with suppress(WaitTimeout):
+                    message = job.receive_next("turn", int, timeout=0.7)
+            self.promises.require(message == number, f"messages: {name} got message {message} in place of {number}")
+            self.promises.require(job.step(f"answer {number % 2}", answer, number) == number, f"continue: {name} kept a step")
+            self._saved.add((run.id, f"answer {number}"))
+        if fails and job.attempt == 1 and run.claim % 2:
+            raise OSError("the job failed")
+        if first + 2 < MESSAGES:
+            job.continue_as_new(**job.arguments | {"cost": first + 3})
+        self.promises.require(not self.app.store.unread_messages(run.id, 1), f"messages: {name} has one too many")
         run.abandoned = link in self._stopped
         self.promises.ended(run)
         run.returned = True

@@ -41,6 +41,8 @@ _EMPTY: dict[str, type] = {
     "early_signal_bytes": type(None),
     "logs": list,
     "unread_messages": list,
+    "find_keys": list,
+    "list_keys": list,
     "version_counts": list,
     "sweep_logs": int,
     "count_items": int,
@@ -98,6 +100,7 @@ def check_options(store: Store, job: NewJob) -> None:
         (job.after, "links", "after"),
         (job.sequence, "links", "sequence"),
         (job.fair, "backlogs", "fair"),
+        (job.key_for, "find_keys", "key_until"),
     ):
         if used and not implements(store, method):
             raise NotSupported(f"the store {store.url} does not support `{name}`: omit it for {job.task}, or use another store")
