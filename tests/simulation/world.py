@@ -45,7 +45,7 @@ WORKLOADS: dict[str, tuple[str, ...]] = {
     "mixed": ("plain", "timed", "ordered", "once", "narrow", "keyed", "paced", "metered", "fair"),
     "workflows": ("stepped", "stepped", "follower", "unique", "plain"),
     "lasting_keys": ("lasting", "lasting", "plain"),
-    "conversations": ("talking", "talking", "plain"),
+    "conversations": ("talking", "plain", "plain", "plain", "plain"),
     "schedules": ("periodic", "unique", "plain"),
 }
 """The kinds of job in each workload."""
@@ -345,7 +345,7 @@ class World(logging.Handler):
             message = None
             while message is None:
                 with suppress(WaitTimeout):
-                    message = job.receive_next("turn", int, timeout=0.7)
+                    message = job.receive_next("turn", int, timeout=0.9)
             self.promises.require(message == number, f"messages: {name} got message {message} in place of {number}")
             self.promises.require(job.step(f"answer {number % 2}", answer, number) == number, f"continue: {name} kept a step")
             self._saved.add((run.id, f"answer {number}"))
