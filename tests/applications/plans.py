@@ -16,7 +16,13 @@ Plan = list[tuple[str, Options]]
 
 ENDS = ("fail", "crash", "abandon", "retry", "snooze")
 """How a run can end, other than in success. In a batch, `crash` is an error of the whole call."""
-KEYS: dict[str, Options] = {"once": {}, "fresh": {"key_until": "started"}, "debounce": {"replace": True}}
+KEYS: dict[str, Options] = {
+    "once": {},
+    "fresh": {"key_until": "started"},
+    "debounce": {"replace": True},
+    "ever": {"key_until": "forever"},
+    "lately": {"key_until": 50},
+}
 """The options that go with each unique key."""
 _STEPS = ("one", "two", "sleep", "receive", "timed", "gather")
 _USUAL = ("enqueue",) * 7 + ("run", "wait", "wait")

@@ -45,6 +45,8 @@ class World:
         self.jobs = self.promises.jobs
         self.handles: dict[int, Job[Any]] = {}
         """By the plan's numbers."""
+        self.lasting_keys: dict[tuple[str, str], tuple[str, float]] = {}
+        """By task and key: the job that took it, and until when."""
         self.child_scripts: dict[str, list[str]] = {}
         self.item_choices: list[object] = []
         """The items of each batch call, and those that an operator picked. They depend on which item a store queues first."""
@@ -198,17 +200,25 @@ class World:
         own["output"] = own.get("output") and parents and promises.specs[self.jobs[parents[0].id].task]["keep_result"]
         using |= KEYS.get(key := using.get("key"), {})
         unfinished = {id: each for id, each in self.jobs.items() if each.task == task and each.status not in FINAL}
+        lasts = {"ever": NEVER, "lately": KEYS["lately"]["key_until"]}.get(key)
         holders = [
-            id for id, each in unfinished.items() if each.using.get("key") == key and (key == "once" or not each.started)
+            id
+            for id, each in unfinished.items()
+            if each.using.get("key") == key and (key == "once" or lasts or not each.started)
         ]
+        holder, until = self.lasting_keys.get((task, key), ("", -NEVER))
 
         value = parents[0].output if own["output"] else f"v{n}"
         handle = self.tasks[task].using(after=parents or None, **using).enqueue(value)
-        if key and all(each.ours for each in unfinished.values()):
+        if now < until:
+            promises.check((handle.id, handle.existed) == (holder, True), "a lasting key outlasts its job", None, n)
+        elif key and all(each.ours for each in unfinished.values()):
             promises.check([handle.id] * handle.existed == holders, "a key has one unfinished job", None, n)
         if handle.existed and key not in (None, "debounce"):
             return
 
+        if lasts:
+            self.lasting_keys[task, key] = handle.id, now + lasts
         self.handles[n] = handle
         job = self.jobs.setdefault(handle.id, Record(task, ours=True, born=now, place=next(promises.places)))
         job.value, job.script, job.using = f"v{n}", list(script), using | own

@@ -132,6 +132,17 @@ def test_a_store_can_be_emptied_whatever_a_test_left_there(shared_url: str) -> N
         assert [str(event) for event in app.drain()] == ["ran rare"]
 
 
+def test_a_lasting_key_does_not_reach_the_next_test(shared_url: str) -> None:
+    app = Rota(shared_url)
+    once = app.named("charge").using(key="k", key_until="forever")
+    with app:
+        once.enqueue().delete()
+    with pytest.raises(ConfigError, match="jobs or keys"), fresh_store(app, shared_url):
+        pass
+    with fresh_store(app, emptied(shared_url)):
+        assert not once.enqueue().existed
+
+
 def test_blocks_nest(shop: Shop) -> None:
     with fresh_store(shop.app):
         outer = shop.send_receipt.enqueue(1)

@@ -37,7 +37,7 @@ def fresh_store(app: Rota, url: str = "memory://", *, clock: Clock | None = None
 
     Inside the block, eager mode is off and finished jobs are kept even if the app normally deletes them. Jobs also survive
     closing the app, as a lifespan does. Tasks and hooks declared in the block remain afterwards. Raises `ConfigError` if the
-    store already has jobs.
+    store already has jobs or lasting keys.
 
     >>> app = Rota("postgresql://production/shop")
     >>> with fresh_store(app):
@@ -62,9 +62,9 @@ def fresh_store(app: Rota, url: str = "memory://", *, clock: Clock | None = None
     originals = {name: vars(app).get(name, _ABSENT) for name in overrides}
     try:
         store.open()
-        if store.find(Filter(tuple(State)), 1):
+        if store.find(Filter(tuple(State)), 1) or extended(store).list_keys(1):
             raise ConfigError(
-                f"the store {store.url} already has jobs, which a test could mistake for its own: use an empty store, "
+                f"the store {store.url} already has jobs or keys, which a test could mistake for its own: use an empty store, "
                 "such as memory:// or a file in a new directory (tmp_path in pytest), or empty it with rota.testing.emptied"
             )
         _set(app, overrides)
@@ -80,7 +80,7 @@ def fresh_store(app: Rota, url: str = "memory://", *, clock: Clock | None = None
 
 
 def emptied(url: str, **options: Any) -> str:
-    """Delete a store's jobs (running ones too), workers, pauses, schedules and limit state, and return its URL.
+    """Delete a store's jobs (running ones too), lasting keys, workers, pauses, schedules and limit state, and return its URL.
 
     Use it with `fresh_store` when the store must share a database with the test's own tables and so cannot be new each time.
     There is no confirmation: only pass the URL of a test store.
@@ -111,6 +111,9 @@ def empty_store(store: Store) -> None:
     while rows := store.find(Filter(tuple(State)), _BATCH_SIZE, last):
         store.change(Transition.DELETE, [row.id for row in rows])
         last = rows[-1].id
+    while lasting := extended(store).list_keys(_BATCH_SIZE):
+        for each in lasting:
+            extended(store).delete_key(each)
     for pause in store.pauses():
         store.resume(pause.queue)
     for name in store.overrides():

@@ -32,8 +32,14 @@ _ONLY_WITH_FILE = ("dry_run", "resume", *ReadOptions.__struct_fields__)
 _ONLY_FOR_ONE_JOB = ("json_args", "key", "key_until", "replace", "max_delay")
 
 
-def _key_until(value: str) -> str | float:
-    return value if value in ("finished", "started", "forever") else duration(value)
+class _KeyUntil(click.Choice):  # type: ignore[type-arg]  # generic only in newer versions of Click
+    """One of the choices, or a duration."""
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
+        try:
+            return value if value in self.choices else duration(value)
+        except click.BadParameter:
+            self.fail(f"{value!r} is not {', '.join(self.choices)} or a duration such as 24h", param, ctx)
 
 
 @click.command(short_help="Enqueue a job by task name.")
@@ -48,7 +54,7 @@ def _key_until(value: str) -> str | float:
 @click.option("--key", help="Unique key: enqueue nothing if a job of this task holds it.")
 @click.option(
     "--key-until",
-    type=_key_until,
+    type=_KeyUntil(["finished", "started", "forever"]),
     metavar="WHEN",
     help="When the key is released: finished (the default), started, forever, or after a duration such as 24h.",
 )
