@@ -14,8 +14,8 @@ from typing import Any
 Options = dict[str, Any]
 Plan = list[tuple[str, Options]]
 
-ENDS = ("fail", "crash", "abandon", "retry", "snooze")
-"""How a run can end, other than in success. In a batch, `crash` is an error of the whole call."""
+ENDS = ("fail", "crash", "abandon", "retry", "snooze", "continue")
+"""How a run can end, other than in success. In a batch, `crash` is an error of the whole call, and `continue` a snooze."""
 KEYS: dict[str, Options] = {
     "once": {},
     "fresh": {"key_until": "started"},
@@ -24,7 +24,7 @@ KEYS: dict[str, Options] = {
     "lately": {"key_until": 50},
 }
 """The options that go with each unique key."""
-_STEPS = ("one", "two", "sleep", "receive", "timed", "gather")
+_STEPS = ("one", "two", "sleep", "receive", "timed", "gather", "turn #1")
 _USUAL = ("enqueue",) * 7 + ("run", "wait", "wait")
 _RARE = (
     *("cancel", "retry", "retry", "delete", "edit", "signal", "pause", "jump", "purge", "schedule"),

@@ -39,6 +39,11 @@ class Record:
     steps: dict[str, float] = field(default_factory=dict)
     """The steps that it has passed."""
     results: list[str] = field(default_factory=list)
+    posted: int = 0
+    """How many messages it was sent. They are numbered from 1."""
+    heard: int = 0
+    """The number of the last message that it got."""
+    was_retried: bool = False
     status: str = "scheduled"
     """As it was last listed."""
     ended: str | None = None
@@ -170,6 +175,7 @@ class Promises:
 
     def reset(self, job: Record) -> None:
         """Note a manual retry."""
+        job.was_retried = True
         job.ended, job.attempts, job.group, job.earliest, job.expiry = None, 0, None, 0, NEVER
         job.latest = NEVER if self.may_be_suspended(job) else self.now + self.slack(job)
 

@@ -34,6 +34,7 @@ ERRORS: dict[str, Callable[[], Exception]] = {
     "snooze": lambda: Snooze(PAUSE),
 }
 SIGNALS = ("receive", "timed")
+MESSAGE = "turn #1"
 
 
 class World:
@@ -101,6 +102,8 @@ class World:
             for step in steps:
                 self._step(job, step)
             self._meanwhile(job, value)
+            if job.script[:1] == ["continue"] and not job.using.get("output"):
+                self._continue(job, value)
             if isinstance(outcome := self._end(job), Exception):
                 raise outcome
             return outcome
@@ -137,6 +140,11 @@ class World:
             with suppress(WaitTimeout):
                 signal = current.receive(name, str, timeout=50 if name == "timed" else None)
                 promises.check(signal == current.id, "a signal reaches its own job", job)
+        elif name == MESSAGE:
+            number = current.receive_next("turn", int)
+            is_next = number > job.heard if job.was_retried else number == job.heard + 1
+            promises.check(number == job.heard if name in job.steps else is_next, "messages come in order, once", job, number)
+            job.heard = number
         elif name == "gather":
             values = [f"{job.value}/{index}" for index in range(2)]
             self.child_scripts.setdefault(values[0], list(job.using.get("children", ())))
@@ -164,10 +172,19 @@ class World:
             other.submit(self._act, "run", {}).result()
         self.promises.running.pop()
 
+    def _continue(self, job: Record, value: str) -> None:
+        job.script.pop(0)
+        job.stopped = job.earliest = job.latest = self.promises.now
+        if job.cancelling:
+            job.ended = "cancelled"
+        else:
+            job.attempts, job.steps = 0, {}
+        current_job().continue_as_new(value)
+
     def _end(self, job: Record, forced: str | None = None) -> str | Exception:
         """Return the job's next scripted result or error, and note what must follow."""
         scripted, now = job.script.pop(0) if job.script else "ok", self.promises.now
-        how, job.stopped = forced or scripted, now
+        how, job.stopped = forced or scripted.replace("continue", "snooze"), now
         if how == "ok":
             job.ended = "succeeded"
             job.results.append(f"{job.value}#{len(job.results)}")
@@ -272,7 +289,10 @@ class World:
     def signal(self, handle: Job[Any], job: Record) -> None:
         for name in SIGNALS:
             handle.signal(name, handle.id)
-        if job.started and not set(SIGNALS).isdisjoint(self.promises.specs[job.task].get("steps", ())):
+        added = [handle.post("turn", job.posted + 1, id=str(job.posted)) for _ in range(2)]
+        self.promises.check(added == [True, False], "a message's id adds it once", job)
+        job.posted += 1
+        if job.started and not {*SIGNALS, MESSAGE}.isdisjoint(self.promises.specs[job.task].get("steps", ())):
             job.earliest = 0
 
     def pause(self, name: str, seconds: int | None) -> None:
