@@ -453,6 +453,8 @@ async def by_gather(*calls):
 @pytest.mark.parametrize("cause", ["suspension", "cancellation"])
 def test_the_code_behind_a_race_of_coroutines_runs_only_with_a_winner(app, drain, caplog, join, cause):
     went_on = []
+    gc.collect()  # asyncio reports the tasks of earlier tests now
+    caplog.clear()
 
     async def race():
         job = current_job()
