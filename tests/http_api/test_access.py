@@ -1,5 +1,7 @@
 """Who may do what through the HTTP API."""
 
+import asyncio
+
 import pytest
 from starlette.testclient import TestClient
 
@@ -33,8 +35,45 @@ def test_a_cookie_reads_but_changes_nothing():
         for application in (api, behind_a_login):
             client = TestClient(application, cookies={"session": "1"})
             assert client.get(f"/v1/jobs/{job.id}").status_code == 200
-            assert client.post(f"/v1/jobs/{job.id}/cancel").status_code == 401
+            for headers in ({}, {"authorization": "Basic cHJveHk6cHc="}, {"authorization": "Bearer from-a-proxy"}):
+                assert client.post(f"/v1/jobs/{job.id}/cancel", headers=headers).status_code == 401
         assert job.refresh().status == "queued"
+
+
+@pytest.mark.parametrize(
+    "find",
+    [lambda request: request.state.client, lambda request: request.scope["client_name"], lambda request: request.user.title()],
+)
+def test_what_middleware_has_stored_authorizes_a_change_only_without_a_cookie(find):
+    with Rota("memory://") as app:
+        job, api = app.send("mail"), Api(app, authorize=lambda request: Grant(find(request)))
+
+        async def behind_middleware(scope, receive, send):
+            await api(scope | {"state": {"client": "ada"}, "client_name": "ada", "user": "ada"}, receive, send)
+
+        refused = TestClient(behind_middleware, cookies={"theme": "dark"}).post(f"/v1/jobs/{job.id}/cancel")
+        assert (refused.status_code, "send no cookies" in refused.json()["detail"]) == (401, True)
+        assert TestClient(behind_middleware).post(f"/v1/jobs/{job.id}/cancel").status_code == 200
+
+
+@pytest.mark.parametrize(("headers", "chunks"), [([(b"content-length", b"5000")], 0), ([], 3)])
+def test_authorize_cannot_read_a_body_that_is_too_large(headers, chunks):
+    read, sent = [], []
+
+    async def check_signature(request):
+        await request.body()
+
+    async def receive():
+        read.append(400)
+        return {"type": "http.request", "body": b"x" * 400, "more_body": len(read) < 20}
+
+    async def send(message):
+        sent.append(message)
+
+    with Rota("memory://", max_payload=1000) as app:
+        scope = {"type": "http", "method": "POST", "path": "/v1/tasks/mail/jobs", "query_string": b"", "headers": headers}
+        asyncio.run(Api(app, authorize=check_signature)(scope, receive, send))
+    assert (sent[0]["status"], len(read)) == (413, chunks)
 
 
 @pytest.mark.parametrize(

@@ -39,8 +39,14 @@ def test_the_bar_moves_while_the_job_runs_and_an_open_stream_lets_the_server_sto
         fd = listener.fileno()
         server = start("uvicorn", "web:web", "--fd", str(fd), pass_fds=[fd], stdout=subprocess.PIPE, text=True)
         start("rota", "worker", "--app", "tasks:app")
+        bad_gateways = [1, 2, 3]  # a stream, the page's question why it failed, and the next stream
+        page.route(
+            "**/events?*", lambda route: route.fulfill(status=502) if bad_gateways and bad_gateways.pop() else route.fallback()
+        )
         upload(3)
         expect(page.get_by_role("status")).to_have_text("Imported 3 rows.", timeout=60_000)
+        page.unroute("**/events?*")
+        assert not bad_gateways
         upload(10_000)
         page.wait_for_function("(bar => bar.value > 0 && bar.value < 1)(document.querySelector('progress'))", timeout=60_000)
         server.terminate()

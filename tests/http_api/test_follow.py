@@ -134,6 +134,27 @@ def test_requests_past_the_limit_are_refused_until_one_disconnects(memory):
     asyncio.run(main())
 
 
+def test_one_signed_link_gets_a_tenth_of_the_streams(memory):
+    secret = "s" * 32
+    api, (greedy, other) = (
+        api_of(memory, max_streams=20, secret=secret),
+        (Links(secret).events(memory.send("idle")) for _ in "ab"),
+    )
+
+    async def status_of(link):
+        async with opened(api, link) as stream:
+            await (stream.shows("queued") if link is other else stream.task)
+        return stream.status
+
+    async def main():
+        for _ in range(2):
+            async with opened(api, greedy) as first, opened(api, greedy) as second:
+                await asyncio.gather(first.shows("queued"), second.shows("queued"))
+                assert (await status_of(greedy), await status_of(other)) == (503, 200)
+
+    asyncio.run(main())
+
+
 def test_a_stream_outlasts_an_outage_and_reports_a_deletion(memory, monkeypatch):
     job, failures = memory.send("idle"), []
     monkeypatch.setattr(follow, "KEEP_ALIVE", 0.5)

@@ -76,7 +76,9 @@ def test_a_body_becomes_a_signal_if_it_fits(app):
     assert client.post(f"{url}/sms/in", data={"text": "ja, schön"}).json()["sent"]
     app.drain()
     assert (job.result(), audited(app)) == ([5, {"text": "ja, schön"}], [("ada", "HTTP API", "signal")] * 2)
-    assert client.post(f"{url}/paid", json=7).status_code == 409
+    repeat = client.post(f"{url}/paid", json=5)
+    assert (repeat.status_code, repeat.json()["sent"], repeat.json()["late"]) == (200, False, False)
+    assert client.post(f"{url}/other", json=7).status_code == 409
 
 
 def test_a_body_becomes_a_message_once_for_each_id(app):

@@ -11,7 +11,6 @@ from rota.model import JobRow
 
 def test_jobs_and_streams_are_found_beyond_the_first_read(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("rota.http.poller._IDS_PER_READ", 2)
-    monkeypatch.setattr("rota.http.poller._LINKS_PER_READ", 2)
     with Rota("memory://") as app:
         task = app.task(name="spell")(lambda: [current_job().emit(name, 1) for name in "abcde"])
         queries = {Query(task.enqueue().id, seen=None, streams=None) for _ in range(3)}

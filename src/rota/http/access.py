@@ -14,10 +14,24 @@ Action = Literal["enqueue", "read", "list", "signal", "cancel", "retry", "monito
 """`read` covers one job and its events, `signal` also messages, and `monitor` the queues and the health check."""
 ACTIONS: tuple[Action, ...] = get_args(Action)
 
+SCOPED_OPTIONS = ("key", "sequence", "fair", "after")
+"""The options of a call that name other work. `replace`, `key_until`, `halt` and `when` act only through these."""
+OPTIONS = (
+    *SCOPED_OPTIONS,
+    *("queue", "priority", "delay", "run_at", "key_until", "max_attempts", "expires", "replace", "max_delay", "when"),
+    *("timeout", "halt"),
+)
+
 
 @dataclass(frozen=True)
 class Grant:
     """What `authorize` allows. `user` appears in the audit log. Without `tasks`, the actions are allowed for every task.
+
+    A grant that leaves out an action or a task is restricted. The keys, sequences and fairness keys that its calls pass are
+    then the user's own, and `after` takes only jobs that the user enqueued or may read.
+
+    - `options`: the only options that a call may pass.
+    - `shared`: those of `"key"`, `"sequence"`, `"fair"` and `"after"` that may name the work of others all the same.
 
     >>> Grant("shop", actions=["enqueue", "read"], tasks=["resize"]).allows("cancel", "resize")
     False
@@ -27,6 +41,8 @@ class Grant:
     _: KW_ONLY
     actions: Collection[Action] = ACTIONS
     tasks: Collection[str] | None = None
+    options: Collection[str] | None = None
+    shared: Collection[str] = ()
 
     def __post_init__(self) -> None:
         if not isinstance(self.user, str):
@@ -35,6 +51,17 @@ class Grant:
             raise ConfigError(f"actions={self.actions!r}: pass a list of these: {', '.join(ACTIONS)}")
         if isinstance(self.tasks, str) or not all(isinstance(each, str) for each in self.tasks or ()):
             raise ConfigError(f"tasks={self.tasks!r}: pass a list of task names")
+        for name, given, known in (("options", self.options or (), OPTIONS), ("shared", self.shared, SCOPED_OPTIONS)):
+            if isinstance(getattr(self, name), str) or not set(given) <= set(known):
+                raise ConfigError(f"{name}={given!r}: pass a list of these: {', '.join(known)}")
+
+    @property
+    def is_restricted(self) -> bool:
+        return self.tasks is not None or len(set(self.actions)) < len(ACTIONS)
+
+    def scopes(self, option: str) -> bool:
+        """Return whether this option may name only the user's own work."""
+        return self.is_restricted and option not in self.shared
 
     def allows(self, action: Action, task: str | None = None) -> bool:
         """Without `task`, return whether the action is allowed for any task."""

@@ -19,7 +19,7 @@ from rota.app import Rota
 from rota.errors import ConfigError, RotaError, StoreError
 from rota.http import browsers, signals, signed
 from rota.http.access import Authorize, Grant
-from rota.http.context import Context
+from rota.http.context import Context, limited
 from rota.http.links import Links
 from rota.http.poller import MAX_STREAMS, Poller
 from rota.http.problems import HttpError
@@ -34,11 +34,11 @@ class Api:
     """The HTTP API of an app, as an ASGI application. `wsgi` is the same API as a WSGI application.
 
     - `authorize`: called with each Starlette `Request`. It returns a `Grant`, or `None` to deny access, and may be async.
-      The request of a change has no cookies.
+      If a change comes with cookies, its request has neither those nor what middleware has stored.
     - `origins`: the other origins whose pages may use the API, such as `"https://shop.example.com"`.
     - `redact`: further words that mark a key as secret.
     - `secret`: accept the signed links that `Links` makes with this secret, or with any of a list.
-    - `max_streams`: how many event streams and waits may be open at once.
+    - `max_streams`: how many event streams and waits may be open at once. One signed link gets a tenth of them.
 
     Raises `ConfigError` for an invalid option. The store is not accessed until the first request.
 
@@ -97,7 +97,9 @@ class Api:
     async def _serve(self, scope: Scope, receive: Receive, send: Send) -> None:
         try:
             view, parameters = self._match(scope)
-            response = await self._respond(view, Request({**scope, "path_params": parameters}, receive))
+            response = await self._respond(
+                view, Request({**scope, "path_params": parameters}, limited(scope, receive, self._app.max_payload))
+            )
         except ClientDisconnect:
             return
         except HttpError as error:
@@ -130,10 +132,11 @@ class Api:
         if signed.SIGNATURE in request.scope:  # a browser adds no signature by itself, so the origin does not matter
             view, grant, link = signed.admit(self._links, request.scope, view)
         else:
-            if request.method not in ("GET", "HEAD"):
+            if is_change := request.method not in ("GET", "HEAD"):
                 browsers.check_origin(request, self._origins)
+            if is_stripped := is_change and "cookie" in request.headers:
                 request = browsers.without_cookies(request)
-            grant, link = await self._grant(request), None
+            grant, link = await self._grant(request, is_stripped=is_stripped), None
         try:
             return await view(Context(self._app, self._redactor, request, grant, self._poller, link))
         except ConfigError:
@@ -147,15 +150,21 @@ class Api:
         except ConfigError as error:
             raise StoreError(str(error)) from error
 
-    async def _grant(self, request: Request) -> Grant:
+    async def _grant(self, request: Request, *, is_stripped: bool) -> Grant:
         try:
             is_async = inspect.iscoroutinefunction(self._authorize)
             decision = self._authorize(request) if is_async else await run_in_threadpool(self._authorize, request)
             grant = await decision if inspect.isawaitable(decision) else decision
         except ConfigError as error:  # it is not the caller's mistake
             raise TypeError(f"authorize failed: {error}") from error
+        except (AttributeError, LookupError, TypeError) as error:
+            if not is_stripped:
+                raise
+            log.warning("authorize raised %r for a request with a cookie: %s", error, browsers.COOKIE_REFUSAL)
+            grant = None
         if grant is None:
-            raise HttpError(401, "send a valid token in the header Authorization: Bearer", {"WWW-Authenticate": "Bearer"})
+            advice = browsers.COOKIE_REFUSAL if is_stripped else "send a valid token in the header Authorization: Bearer"
+            raise HttpError(401, advice, {"WWW-Authenticate": "Bearer"})
         if not isinstance(grant, Grant):
             raise TypeError(f"authorize returned {grant!r}: return a Grant or None")
         return grant

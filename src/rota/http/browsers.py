@@ -11,6 +11,15 @@ from rota.errors import ConfigError
 from rota.http.problems import HttpError
 
 HEADERS = {"Cache-Control": "no-store", "X-Content-Type-Options": "nosniff", "Referrer-Policy": "same-origin"}
+COOKIE_REFUSAL = (
+    "a change that comes with a cookie is authorized without it, and without what middleware has stored in the request: send "
+    "no cookies, or a token that authorize checks itself"
+)
+_KEPT = (
+    *("type", "asgi", "http_version", "method", "scheme", "path", "raw_path", "query_string", "root_path", "client", "server"),
+    *("extensions", "app", "app_root_path", "router", "path_params"),
+)
+"""What the server and the routers put into a request's scope."""
 
 
 def checked_origins(given: Iterable[str]) -> list[str]:
@@ -36,12 +45,8 @@ def check_origin(request: Request, origins: Collection[str]) -> None:
 
 
 def without_cookies(request: Request) -> Request:
-    """Return the request without its cookies, and without what middleware may have derived from them."""
-    if "cookie" not in request.headers:
-        return request
-    blank: dict[str, object] = {"session": {}, "wsgi_environ": {}}
-    if "authorization" not in request.headers:
-        blank |= {"user": None, "auth": None, "state": {}}
-    scope = {name: blank.get(name, value) for name, value in request.scope.items()}
+    """Return the request without its cookies, and without all that middleware has stored: that may come from them."""
+    scope = {name: value for name, value in request.scope.items() if name in _KEPT}
     scope["headers"] = [(name, value) for name, value in request.headers.raw if name != b"cookie"]
+    scope |= {"session": {}, "wsgi_environ": {}, "state": {}, "user": None, "auth": None}
     return Request(scope, request.receive)

@@ -9,8 +9,10 @@ from dataclasses import dataclass
 from typing import Any, TypeVar
 
 import msgspec
+from starlette.datastructures import Headers
 from starlette.requests import Request
 from starlette.responses import Response
+from starlette.types import Message, Receive, Scope
 
 from rota.admin.audit import record
 from rota.app import Rota
@@ -19,6 +21,7 @@ from rota.http.access import Action, Grant
 from rota.http.links import SignedLink
 from rota.http.poller import Poller
 from rota.http.problems import HttpError
+from rota.http.scopes import as_shown
 from rota.model import JobRow
 from rota.tasks.job import Job, not_found
 from rota.tasks.job_record import Record, job_record
@@ -79,22 +82,30 @@ class Context:
         return job
 
     async def body(self) -> bytes:
-        """Return the body. One that is too large is refused before it is read whole."""
-        limit, body = self.app.max_payload, bytearray()
-        too_large = HttpError(413, f"the body is larger than {limit:,} bytes")
-        declared = self.request.headers.get("content-length", "")
-        if declared.isdecimal() and (len(declared) > 18 or int(declared) > limit):
-            raise too_large
-        async for chunk in self.request.stream():
-            body += chunk
-            if len(body) > limit:
-                raise too_large
-        return bytes(body)
+        """Return the body; see `limited`."""
+        return await self.request.body()
 
     def shown(self, row: JobRow) -> Record:
         """Return a job's public JSON form, without its secrets."""
-        job = job_record(self.redactor.job(row))
+        job = as_shown(self.grant, row, job_record(self.redactor.job(row)))
         return job if self.link is None else {key: job[key] for key in _SHOWN_BY_LINKS}
+
+
+def limited(scope: Scope, receive: Receive, limit: int) -> Receive:
+    """Refuse a body that is too large before it is read whole, whether by a route or by `authorize`."""
+    size = 0
+
+    async def receive_limited() -> Message:
+        nonlocal size
+        declared = "" if size else Headers(scope=scope).get("content-length", "")
+        if not (declared.isdecimal() and (len(declared) > 18 or int(declared) > limit)):
+            message = await receive()
+            size += len(message.get("body", b""))
+            if size <= limit:
+                return message
+        raise HttpError(413, f"the body is larger than {limit:,} bytes")
+
+    return receive_limited
 
 
 def respond(value: object, status: int = 200, headers: Mapping[str, str] | None = None) -> Response:

@@ -40,7 +40,7 @@ async def get(context: Context) -> Response:
             row = update.row
 
     if float(text) and not row.state.final:
-        with context.poller.slot():
+        with context.poller.slot(_link(context)):
             await _while_connected(context.request.receive, wait())
     return respond(context.shown(row))
 
@@ -71,7 +71,7 @@ class _EventStream(Response):
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         with ExitStack() as stack:
             try:
-                stack.enter_context(self._context.poller.slot())
+                stack.enter_context(self._context.poller.slot(_link(self._context)))
             except HttpError as error:
                 await error.response()(scope, receive, send)
                 return
@@ -105,6 +105,10 @@ class _EventStream(Response):
             if update.row.state.final and not update.more:
                 return
             query = query._replace(seen=None if update.more else version(update.row))
+
+
+def _link(context: Context) -> object:
+    return context.link and (context.request.path_params["id"], context.link)
 
 
 def _deadline(context: Context) -> float:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+from operator import attrgetter
 from typing import Annotated
 
 import msgspec
@@ -15,6 +16,7 @@ from rota.admin.bulk import BulkChange, Change
 from rota.admin.records import problems_record, queue_record
 from rota.errors import MoveRefused
 from rota.http.context import SOURCE, Context, respond
+from rota.http.scopes import scoped_name
 from rota.model import Changed, JobRow, State, Transition
 from rota.rules.restarts import check_from_step
 from rota.tasks.job import not_found, refusal_message
@@ -52,7 +54,11 @@ async def jobs(context: Context) -> Response:
 
     def page() -> Response:
         filters = asdict(query)
-        found = context.app.jobs(status=filters.pop("status") or None, **filters)
+        status, keys = filters.pop("status") or None, [filters.pop("key")]
+        if query.key and context.grant.scopes("key"):  # the caller's own, and that of other producers
+            keys.append(scoped_name(context.grant, query.key))
+        matches = (job for key in keys for job in context.app.jobs(status=status, key=key, **filters))
+        found = sorted(matches, key=attrgetter("id"), reverse=True)[: query.limit]
         last = found[-1].id if len(found) == query.limit else None
         return respond({"jobs": [context.shown(job.row) for job in found], "next": last})
 

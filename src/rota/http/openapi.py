@@ -24,6 +24,10 @@ async def get(context: Context) -> Response:
 def _document(context: Context) -> dict[str, Any]:
     grant, components = context.grant, dict(SHARED)
     Schemas(components).native(CallOptions)
+    if grant.options is not None:
+        options = components["CallOptions"]
+        allowed = {name: each for name, each in options["properties"].items() if name in grant.options}
+        components["CallOptions"] = options | {"properties": allowed}
     paths: dict[str, dict[str, operations.Operation]] = {}
     ids: set[str] = set()
     for name, task in sorted(context.app.tasks.items()):

@@ -6,6 +6,7 @@ import asyncio
 import contextvars
 import signal
 import threading
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
@@ -16,8 +17,8 @@ from rota.app import Rota
 from rota.errors import ConfigError, StoreError
 from rota.http.problems import HttpError
 from rota.model import JobRow, State
-from rota.rules.options import MAX_INT32
-from rota.rules.steps import STREAM, split_name
+from rota.rules.steps import split_name
+from rota.stores.fallback import extended
 from rota.tasks.job import not_found
 from rota.tasks.streams import StreamItem, StreamReader
 
@@ -26,7 +27,7 @@ _INTERVAL = 0.1
 _REST = 4
 """A pause lasts at least this many times as long as the reads before it, which leaves the process to other requests."""
 _IDS_PER_READ = 500
-_LINKS_PER_READ = 50
+_LINK_SHARE = 10
 
 Version = tuple[State, int, str | None]
 
@@ -60,18 +61,28 @@ class Poller:
         if type(max_streams) is not int or max_streams < 0:
             raise ConfigError(f"max_streams={max_streams!r}: pass a whole number, 0 or more")
         self._app, self._max_streams = app, max_streams
-        self._slots = threading.Semaphore(max_streams)
+        self._lock = threading.Lock()
+        self._open: Counter[object] = Counter()
+        """The number of slots in use by each link, and under `None` by all."""
         self._loops: dict[asyncio.AbstractEventLoop, tuple[asyncio.Task[None], dict[asyncio.Future[Update], Query]]] = {}
         self.closed = False
 
     @contextmanager
-    def slot(self) -> Iterator[None]:
-        if not self._slots.acquire(blocking=False):
-            raise HttpError(503, f"{self._max_streams:,} event streams and waits are open: try again", {"Retry-After": "5"})
+    def slot(self, link: object = None) -> Iterator[None]:
+        """`link` identifies the request's signed link. Anyone may hold one, so each gets only a share."""
+        most = self._max_streams if link is None else max(1, self._max_streams // _LINK_SHARE)
+        with self._lock:
+            full = next((f"{n:,}" for key, n in ((None, self._max_streams), (link, most)) if self._open[key] >= n), None)
+            if full is not None:
+                raise HttpError(503, f"{full} event streams and waits are open: try again", {"Retry-After": "5"})
+            self._open.update({None, link})
         try:
             yield
         finally:
-            self._slots.release()
+            with self._lock:
+                self._open.subtract({None, link})
+                if not self._open[link]:
+                    del self._open[link]
 
     @property
     def stopping(self) -> bool:
@@ -168,11 +179,6 @@ class _Reader:
         began, known = monotonic(), self._names.get(row.id)
         if known is not None and known[0] == version(row) and began < known[1]:
             return known[2]
-        store, after, names = self._client.link_store(), None, set[str]()
-        while links := store.links(row.id, _LINKS_PER_READ, None, after):
-            names |= {name for name, tag in (split_name(link.name) for link in links) if tag == STREAM}
-            if len(links) < _LINKS_PER_READ:
-                break
-            after = links[-1].name, MAX_INT32
-        self._names[row.id] = version(row), began + 50 * (monotonic() - began), sorted(names)
-        return sorted(names)
+        names = sorted(split_name(link.name)[0] for link in extended(self._client.app.store).last_items(row.id))
+        self._names[row.id] = version(row), began + 50 * (monotonic() - began), names
+        return names

@@ -13,9 +13,10 @@ from rota.admin.messages import check_message
 from rota.admin.signals import SignalCheck, check_signal, was_late
 from rota.codec.typed_json import RefusedJson
 from rota.codec.untyped import raw_json
-from rota.errors import ArgumentsError
+from rota.errors import ArgumentsError, MoveRefused
 from rota.http.context import Context, respond
 from rota.http.problems import HttpError
+from rota.http.scopes import scoped_name
 from rota.rules.options import check_name
 
 _FORM = "application/x-www-form-urlencoded"
@@ -39,6 +40,8 @@ async def post(context: Context) -> Response:
 
 def _post(context: Context, id: str, name: str, message_id: str | None, body: bytes) -> Response:
     text, value = _read(_content_type(context), body)
+    if message_id is not None and context.grant.scopes("key"):
+        message_id = scoped_name(context.grant, check_name("message id", message_id))
     _refuse_mismatch(check_message(context.app.store, id, name, text, message_id))
     if added := context.app.get(id).post(name, value, message_id):
         context.audit("post", f"posted a message {name!r} to job {id}", [id])
@@ -48,7 +51,12 @@ def _post(context: Context, id: str, name: str, message_id: str | None, body: by
 def _send(context: Context, id: str, name: str, kind: str, body: bytes) -> Response:
     app, (text, value) = context.app, _read(kind, body)
     _refuse_mismatch(check := check_signal(app.store, id, name, text))
-    sent = app.signal(id, name, value)
+    try:
+        sent = app.signal(id, name, value)
+    except MoveRefused:
+        sent, check = False, check_signal(app.store, id, name, text)  # the job may have got it and ended since
+        if not check.is_repeat:
+            raise
     late = not sent and was_late(app.store, id, name, check)
     if sent or late:
         context.audit("signal", f"sent the signal {name!r} to job {id}", [id])

@@ -1,0 +1,105 @@
+"""Keeps the caller of a restricted grant to its own jobs: what each option may name, and what a response shows."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from hashlib import sha256
+from typing import Any
+from urllib.parse import quote
+
+import msgspec
+from msgspec.structs import replace
+
+from rota.errors import ConfigError
+from rota.http.access import SCOPED_OPTIONS, Grant
+from rota.http.problems import HttpError
+from rota.model import JobRow, NewJob
+from rota.rules.keys import fair_text
+from rota.rules.options import NAME_LIMIT, check_name
+from rota.tasks.job_record import Record
+from rota.tasks.metadata import with_member
+
+PREFIX = "rota.user:"
+"""Begins a key, sequence, fairness key or message id that belongs to a user."""
+_OWNER = "rota.user"
+"""The member of a job's context that has the user of the restricted grant which enqueued it."""
+
+SHOWN_TO_ALL = (
+    *("id", "task", "queue", "status", "priority", "attempt", "max_attempts", "created_at", "run_at", "expires_at"),
+    *("debounce", "cancelling", "waits_for", "halt", "version"),
+)
+SHOWN_TO_SENDER = ("args", "kwargs", "key", "sequence", "fair")
+SHOWN_TO_READER = ("context", "started_at", "finished_at", "took", "reason", "result", "progress", "worker", "held_by")
+"""The fields of a job by who gets them. A grant that may read or list the job gets all, and others get empty values."""
+
+
+class _Context(msgspec.Struct):
+    owner: str | None = msgspec.field(default=None, name=_OWNER)
+
+
+def scoped_options(grant: Grant, given: dict[str, Any]) -> dict[str, Any]:
+    """Return a call's options with the names that the grant scopes. Raises `HttpError` for one that it does not allow."""
+    if grant.options is not None and (refused := next((name for name in given if name not in grant.options), None)):
+        raise HttpError(403, f"you may not pass the option {refused!r}", parameter=refused)
+    scoped = dict(given)
+    for name in given.keys() & {"key", "sequence", "fair"}:
+        if grant.scopes(name):
+            try:
+                scoped[name] = scoped_name(grant, fair_text(given[name]) if name == "fair" else check_name(name, given[name]))
+            except (ConfigError, ValueError) as error:
+                raise HttpError(422, str(error), parameter=name) from None
+        elif grant.is_restricted and str(given[name]).startswith(PREFIX):
+            raise HttpError(422, f"names that start with {PREFIX!r} are reserved", parameter=name)
+    return scoped
+
+
+def scoped_name(grant: Grant, name: str) -> str:
+    """Return a name that no other user's equals.
+
+    >>> scoped_name(Grant("ada@example.com"), "order:7")
+    'rota.user:ada@example.com:order:7'
+    """
+    whole = _prefix(grant) + name
+    return whole if len(whole) <= NAME_LIMIT else PREFIX + sha256(whole.encode(errors="surrogatepass")).hexdigest()
+
+
+def owned(grant: Grant, job: NewJob) -> NewJob:
+    """Record who enqueues a job under a restricted grant."""
+    if not grant.is_restricted:
+        return job
+    return replace(job, context=with_member(job.context, _OWNER, msgspec.json.encode(_user(grant)).decode()))
+
+
+def may_follow(grant: Grant, parent: JobRow) -> bool:
+    """Return whether a call may name this job in `after`, which shows how that job ends."""
+    if not grant.allows("enqueue", parent.task):
+        return False
+    return not grant.scopes("after") or grant.allows("read", parent.task) or _owns(grant, parent)
+
+
+def as_shown(grant: Grant, row: JobRow, job: Record) -> Record:
+    """Return a job's record with the caller's own names as it passed them, and without what it may not read."""
+    if isinstance(context := job["context"], dict) and _OWNER in context:
+        job = job | {"context": {name: value for name, value in context.items() if name != _OWNER} or None}
+    if not grant.is_restricted:
+        return job
+    job = job | {name: job[name].removeprefix(_prefix(grant)) for name in SCOPED_OPTIONS if isinstance(job.get(name), str)}
+    if grant.allows("read", row.task) or grant.allows("list", row.task):
+        return job
+    shown = SHOWN_TO_ALL + SHOWN_TO_SENDER * _owns(grant, row)
+    return dict.fromkeys(job) | {"args": [], "kwargs": {}} | {name: job[name] for name in shown}
+
+
+def _owns(grant: Grant, row: JobRow) -> bool:
+    with suppress(msgspec.MsgspecError, ValueError, RecursionError):
+        return msgspec.json.decode(row.context or "{}", type=_Context).owner == _user(grant)
+    return False
+
+
+def _prefix(grant: Grant) -> str:
+    return f"{PREFIX}{_user(grant)}:"
+
+
+def _user(grant: Grant) -> str:
+    """It has no colon, and no character that a name may not have."""
+    return quote(grant.user, safe="@+", errors="surrogatepass")

@@ -1,0 +1,121 @@
+"""The caller of a restricted grant reaches no job but its own."""
+
+import pytest
+from starlette.testclient import TestClient
+
+from rota import ConfigError
+from rota.http import Api, Grant
+from rota.http.access import OPTIONS, SCOPED_OPTIONS
+from rota.http.enqueue import CallOptions
+from rota.http.schemas import JOB
+from rota.http.scopes import SHOWN_TO_ALL, SHOWN_TO_READER, SHOWN_TO_SENDER
+
+
+@pytest.fixture
+def quote(app):
+    @app.task(name="quote", keep_result=True)
+    def quote(customer: str) -> str:
+        return f"price for {customer}"
+
+    return quote
+
+
+class Caller:
+    def __init__(self, app, user="partner", **terms):
+        grant = Grant(user, **{"actions": ["enqueue"], "tasks": ["quote"]} | terms)
+        self.client = TestClient(Api(app, authorize=lambda request: grant))
+
+    def post(self, **options):
+        return self.client.post("/v1/tasks/quote/jobs", json={"args": ["mine"], "options": options})
+
+
+def test_every_option_and_field_has_a_decision(quote):
+    assert sorted(OPTIONS) == sorted(CallOptions.__struct_fields__)
+    fields = quote.enqueue("a").to_dict()
+    assert sorted([*SHOWN_TO_ALL, *SHOWN_TO_SENDER, *SHOWN_TO_READER]) == sorted(JOB["properties"]) == sorted(fields)
+    assert set(SCOPED_OPTIONS) == {"key", "sequence", "fair", "after"}
+
+
+@pytest.mark.parametrize("key", ["order:1", "k" * 200])
+@pytest.mark.parametrize("options", [{}, {"replace": True, "delay": 9}, {"key_until": "forever"}])
+def test_a_key_is_the_users_own(app, quote, key, options):
+    private = quote.using(key=key, **options).enqueue("private")
+    callers = [Caller(app, user) for user in ("partner", "other", "partner")]
+    first, second, repeat = (caller.post(key=key, **options).json() for caller in callers)
+    assert [each["existed"] for each in (first, second, repeat)] == [False, False, True]
+    assert (repeat["id"], "private" in private.refresh().row.args) == (first["id"], True)
+    assert len(key) > 100 or first["key"] == key
+
+
+def test_no_user_can_spell_anothers_key(app, quote):
+    theirs = Caller(app, "a").post(key="b:c").json()
+    stored = app.get(theirs["id"]).row.key
+    assert [Caller(app, "a:b").post(key="c").status_code, Caller(app, "x").post(key=stored).status_code] == [201, 201]
+    assert Caller(app, "x", shared=["key"]).post(key=stored).status_code == 422
+
+
+def test_a_sequence_and_a_fairness_key_are_the_users_own(app, quote):
+    caller = Caller(app)
+    ahead = caller.post(sequence="account:7", fair=7, delay="3650d").json()
+    behind, other = caller.post(sequence="account:7").json(), quote.using(sequence="account:7", fair=7).enqueue("other")
+    app.drain()
+    assert (other.refresh().status, app.get(behind["id"]).status) == ("succeeded", "scheduled")
+    assert (ahead["sequence"], ahead["fair"], app.get(ahead["id"]).row.fair != other.row.fair) == ("account:7", "7", True)
+
+
+@pytest.mark.parametrize(
+    ("terms", "status"), [({}, 422), ({"actions": ["enqueue", "read"]}, 201), ({"shared": ["after"]}, 201)]
+)
+def test_after_takes_own_jobs_and_those_that_the_grant_opens(app, quote, terms, status):
+    caller, others = Caller(app, **terms), [quote.enqueue("private").id, Caller(app, "other").post().json()["id"]]
+    assert [caller.post(after=id).status_code for id in others] == [status] * 2
+    assert caller.post(after=caller.post().json()["id"]).status_code == 201
+
+
+@pytest.mark.parametrize("terms", [{"shared": ["key"]}, {"actions": Grant("").actions, "tasks": None}])
+def test_a_grant_can_share_the_apps_keys(app, quote, terms):
+    job = quote.using(key="order:1").enqueue("private")
+    assert Caller(app, **terms).post(key="order:1").json()["id"] == job.id
+
+
+@pytest.mark.parametrize(("actions", "result"), [(["enqueue"], None), (["enqueue", "read"], "price for mine")])
+def test_only_a_reader_gets_the_outcome(app, quote, actions, result):
+    caller = Caller(app, actions=actions)
+    caller.post(key="once", key_until="forever")
+    app.drain()
+    job = caller.post(key="once", key_until="forever").json()
+    assert (job["status"], job["result"], job["worker"] is None, job["context"]) == ("succeeded", result, result is None, None)
+
+
+def test_cancelling_does_not_show_another_job(app, quote):
+    job = quote.using(key="secret").enqueue("private")
+    shown = Caller(app, actions=["cancel"]).client.post(f"/v1/jobs/{job.id}/cancel")
+    assert (shown.json()["status"], "private" in shown.text, "secret" in shown.text) == ("cancelled", False, False)
+
+
+def test_a_list_finds_the_callers_key_and_the_apps(app, quote):
+    caller = Caller(app, actions=["enqueue", "list"])
+    ids = [quote.using(key="k").enqueue("a").id, caller.post(key="k").json()["id"]]
+    Caller(app, "other").post(key="k")
+    assert [job["id"] for job in caller.client.get("/v1/jobs?task=quote&key=k").json()["jobs"]] == ids[::-1]
+
+
+def test_a_message_id_is_the_users_own(app, quote):
+    job = quote.enqueue("a")
+    job.post("turn", 1, id="a")
+    clients = [Caller(app, user, actions=["signal"]).client for user in ("partner", "other", "partner")]
+    assert [each.post(f"/v1/jobs/{job.id}/messages/turn?id=a").json()["added"] for each in clients] == [True, True, False]
+
+
+def test_a_grant_can_list_its_options(app, quote):
+    caller = Caller(app, options=["delay"])
+    refused = caller.post(delay=1, priority=9)
+    assert (refused.status_code, refused.json()["parameter"], caller.post(delay=1).status_code) == (403, "priority", 201)
+    assert list(caller.client.get("/openapi.json").json()["components"]["schemas"]["CallOptions"]["properties"]) == ["delay"]
+    assert Caller(app, options=[]).post(delay=1).status_code == 403
+
+
+@pytest.mark.parametrize("terms", [{"options": "queue"}, {"options": ["prio"]}, {"shared": ["queue"]}, {"shared": "key"}])
+def test_a_grant_refuses_unknown_options(terms):
+    with pytest.raises(ConfigError, match="pass a list"):
+        Grant("ada", **terms)
