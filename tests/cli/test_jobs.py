@@ -14,7 +14,7 @@ JOB = {
     "id", "task", "queue", "status", "priority", "key", "attempt", "max_attempts", "args", "kwargs", "created_at", "run_at",
     "started_at", "finished_at", "took", "reason", "result", "progress", "worker", "cancelling", "held_by",
     "expires_at", "debounce",
-    "context", "waits_for", "sequence", "halt", "fair",
+    "context", "waits_for", "sequence", "halt", "fair", "version",
 }  # fmt: skip
 
 
@@ -115,7 +115,17 @@ def test_show_reports_what_a_job_carries_along(url: str, call: Call) -> None:
 
 def test_show_as_json_has_the_attempts_with_their_errors(shop: Shop, call: Call) -> None:
     told = call.json("jobs", "show", shop.refused[0].id)
-    assert set(told) == JOB | {"attempts", "parents", "steps", "expects", "warnings", "changes", "call"}
+    assert set(told) == JOB | {
+        "attempts",
+        "parents",
+        "steps",
+        "expects",
+        "warnings",
+        "changes",
+        "call",
+        "lasting_key",
+        "unread",
+    }
     (attempt,) = told["attempts"]
     assert set(attempt) == {"attempt", "outcome", "ended_at", "took", "worker", "error"}
     assert attempt["outcome"] == "failed"
@@ -150,6 +160,7 @@ def test_explain_as_json_has_the_documented_fields(shop: Shop, call: Call) -> No
         "paused_until",
         "moved",
         "wait",
+        "messages",
     }
     assert (told["status"], told["ahead"], told["limit"], told["holders"]) == ("queued", 0, None, [])
     assert told["moved"] is None

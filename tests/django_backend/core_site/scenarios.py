@@ -190,7 +190,7 @@ def options():
     lasting = tasks.echo.using(key="ever", key_until="forever")
     app.delete((first := lasting.enqueue(1)).id)
     assert lasting.enqueue(2).id == first.id
-    raises(api.TaskResultDoesNotExist, lasting.enqueue(2).refresh)
+    raises(api.exceptions.TaskResultDoesNotExist, lasting.enqueue(2).refresh)
     limited = [tasks.hourly.enqueue(customer) for customer in ("ada", "ada", "bob")]
     misfit = tasks.hourly.using(max_attempts=1).enqueue()
     assert [drained(each).status for each in (*limited, misfit)] == ["SUCCESSFUL", "READY", "SUCCESSFUL", "FAILED"]
