@@ -94,7 +94,8 @@ def test_no_message_is_lost_or_repeated_even_if_its_wait_lost_a_race(app):
     assert (job.post("turn", "a", id="a"), got) == (False, ["a", "idle", "b", "c", "d"])
 
 
-def test_it_keeps_an_early_signal_but_none_that_it_has_received_or_refused(app):
+@pytest.mark.all_stores
+def test_it_keeps_early_and_late_signals_but_none_that_it_has_received(app):
     got = []
 
     @app.task
@@ -111,8 +112,9 @@ def test_it_keeps_an_early_signal_but_none_that_it_has_received_or_refused(app):
     app.drain()
     assert (job.signal("late", "late"), job.signal("early", "early")) == (False, True)
     drain_through(app, hours=25)
-    assert (got, job.signal("late")) == ([(0, "received"), (1, "early")], False)
-    assert app.store.links(job.id, 1, "late\x1fagain\x1f1\x1fsignal\x1f0")[0].result == "null"
+    assert got == [(0, "received"), (1, "late"), (1, "early")]
+    drain_through(app, hours=25)
+    assert len(got) == 3
 
 
 @pytest.mark.all_stores

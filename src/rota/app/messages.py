@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import assert_never
 
+from msgspec.structs import replace
+
 from rota._utils.ids import is_id
 from rota.app.client_protocol import ClientProtocol
 from rota.app.signals import MAX_PAYLOADS, DeferredSignal
@@ -61,7 +63,7 @@ class Post:
             return False
         if (state := next((row.state for row in store.get([job])), None)) is not None and state.final:
             raise message_refused(job, state)
-        after_commit(DeferredSignal(self._send_alone))
+        after_commit(DeferredSignal(self._send_to, job, adapter))
         return True
 
     async def asend(self) -> bool:
@@ -73,6 +75,10 @@ class Post:
         async with aconnection_lock(adapter.native):
             steps = self._steps(adapter.system, await araise_before(store, adapter, SIGNALS))
             return self._result(await arun_steps(store, adapter, steps))
+
+    def _send_to(self, job: str) -> bool:
+        self._message = replace(self._message, job=job)
+        return self._send_alone()
 
     def _send_alone(self) -> bool:
         return self._result(extended(self._client.app.store).post(self._message, self._client.app.now()))

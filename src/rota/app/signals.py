@@ -20,7 +20,7 @@ from rota.stores.base.gates import SIGNALS, Gate
 from rota.stores.fallback import extended
 from rota.stores.sql.signals import early_bytes_steps, signal_steps, wait_links_steps
 from rota.stores.transactions import WrongDatabase, arun_steps, async_adapter, run_steps, sync_adapter
-from rota.stores.transactions.enqueue import araise_before, raise_before
+from rota.stores.transactions.enqueue import DeferredInsert, araise_before, raise_before
 from rota.stores.transactions.locks import aconnection_lock, connection_lock
 from rota.tasks.job import not_found
 from rota.tasks.saved_steps import read_signal
@@ -75,7 +75,7 @@ class Signal:
                 return False
             timeouts += 1
         self._check_size(extended(store).early_signal_bytes(self._job, wait))
-        after_commit(DeferredSignal(self._send_alone))
+        after_commit(DeferredSignal(self._send_to, self._job, adapter))
         return not timeouts or self._has_begun(signals, wait)
 
     async def asend(self) -> bool:
@@ -86,6 +86,10 @@ class Signal:
         store = await client.in_thread(client.app.lazy_store.open_for_transaction)
         async with aconnection_lock(adapter.native):
             return await arun_steps(store, adapter, self._steps(adapter.system, await araise_before(store, adapter, SIGNALS)))
+
+    def _send_to(self, job: str) -> bool:
+        self._job = job
+        return self._send_alone()
 
     def _send_alone(self) -> bool:
         app, timeouts = self._client.app, 0
@@ -131,13 +135,17 @@ class Signal:
 class DeferredSignal:
     """An `on_commit` callback that sends a signal or message whose transaction is in another database."""
 
-    def __init__(self, send: Callable[[], bool]) -> None:
-        self._send: Callable[[], bool] | None = send
+    def __init__(self, send: Callable[[str], bool], job: str, adapter: object) -> None:
+        self._send: Callable[[str], bool] | None = send
+        self._job = job
+        pending: Callable[[], list[object]] = getattr(adapter, "pending_callbacks", list)
+        self._inserts = [each for each in pending() if isinstance(each, DeferredInsert)]
+        """If one of them finds the job's key taken, the job that holds it is meant."""
 
     def __call__(self) -> None:
         send, self._send = self._send, None  # a test can call it more than once
         try:
             if send is not None:
-                send()
+                send(next((each.stored[self._job] for each in self._inserts if self._job in each.stored), self._job))
         except (JobNotFound, MoveRefused, PayloadTooLarge) as error:  # raising would make Django skip the later callbacks
             log.warning("the transaction committed, but its signal or message was not sent: %s", error)

@@ -11,7 +11,7 @@ from asgiref.sync import sync_to_async
 from django.db import connections, transaction
 from django.db.transaction import TransactionManagementError
 
-from rota import ConfigError, NotSupported, Rota, State
+from rota import ConfigError, NotSupported, Rota, State, current_job
 from stores.transactions.conftest import Shop
 from stores.transactions.drivers import Undone, django_alias
 
@@ -100,6 +100,20 @@ def test_a_store_elsewhere_gets_the_job_after_the_commit(sqlite_shop: Shop) -> N
             task.enqueue(6)
         task.enqueue(7)
         assert sqlite_shop.found() == ([], [1, 2, 3, 6, 7])
+
+
+def test_a_store_elsewhere_gives_messages_and_signals_to_the_job_that_holds_the_key(sqlite_shop: Shop) -> None:
+    @sqlite_shop.app.task(keep_result=True)
+    def chat() -> list[str]:
+        return [current_job().receive_next("turn"), current_job().receive("end")]
+
+    first = chat.using(key="chat").enqueue()
+    with django_alias(sqlite_shop.elsewhere) as connection, transaction.atomic("shop"), sqlite_shop.app.within(connection):
+        job = chat.using(key="chat").enqueue()
+        job.post("turn", "hello")
+        job.signal("end", "bye")
+    sqlite_shop.app.drain()
+    assert (first.refresh().status, first.result()) == (State.SUCCEEDED, ["hello", "bye"])
 
 
 def test_a_store_in_memory_gets_the_job_after_the_commit(sqlite_shop: Shop) -> None:

@@ -155,3 +155,26 @@ def test_messages_and_their_ids_commit_and_roll_back_with_the_transaction(shop: 
     on(use)
     shop.app.drain()
     assert job.result() == [2, 4]
+
+
+def test_a_snapshot_that_lacks_messages_cannot_put_its_own_before_them(postgres_shop: Shop) -> None:
+    @postgres_shop.app.task(keep_result=True)
+    def read() -> list[str]:
+        first = current_job().receive_next("turn", str)
+        current_job().receive("go")
+        return [first, *(current_job().receive_next("turn", str) for _ in "bc")]
+
+    job = read.enqueue()
+    with psycopg.connect(postgres_shop.url) as connection:
+        connection.isolation_level = psycopg.IsolationLevel.REPEATABLE_READ
+        connection.execute("select 1")
+        job.post("turn", "a")
+        job.post("turn", "b")
+        postgres_shop.app.drain()
+        with pytest.raises(Exception, match="could not serialize"):
+            job.post("turn", "c", connection=connection)
+        connection.rollback()
+        job.post("turn", "c", connection=connection)
+    job.signal("go")
+    postgres_shop.app.drain()
+    assert job.result() == ["a", "b", "c"]

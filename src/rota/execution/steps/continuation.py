@@ -14,6 +14,7 @@ from rota.model.control import Continue
 from rota.model.workflows import Continuation
 from rota.rules.messages import message_step
 from rota.rules.restarts import marks_of
+from rota.rules.steps import wait_name
 from rota.stores.fallback import implements
 
 
@@ -34,14 +35,14 @@ class Continuations:
         return message_step(message, self.received[message] + 1)
 
     @contextmanager
-    def receiving(self, step: str, wait: str, first_wait: str) -> Iterator[None]:
+    def receiving(self, step: str, tries: int, first: str) -> Iterator[None]:
         """Surround a wait for a signal or a message. One that loses a race may hold a value that the task never gets."""
         with self._run.lock:
-            self._unreceived[step] = wait, first_wait
+            self._unreceived[step] = wait_name(step, tries), wait_name(first)
         try:
             yield
         except WaitTimeout:
-            self._unreceived.pop(step, None)
+            self._unreceived[step] = wait_name(step, tries + 1), wait_name(first)  # where a late signal goes
             raise
         if not self._run.has_ended:
             self._unreceived.pop(step, None)

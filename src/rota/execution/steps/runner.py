@@ -149,9 +149,9 @@ class Steps:
 
     async def _receive(self, name: str, first: str, look: Callable[[Call], Any], *, blocking: bool = False) -> Any:
         """`first` is the step that gets its signal if the job continues as new before the task has got that."""
-        stored = wait_name(check_name("step", name), self.errors.tries[name])
-        with self._continuations.receiving(name, stored, wait_name(first)):
-            return await self._wait(name, stored, look, blocking=blocking)
+        tries = self.errors.tries[check_name("step", name)]
+        with self._continuations.receiving(name, tries, first):
+            return await self._wait(name, wait_name(name, tries), look, blocking=blocking)
 
     def continue_as_new(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> NoReturn:
         if (halt := self.halt) is not None:

@@ -27,7 +27,7 @@ from rota.model import (
     State,
     Transition,
 )
-from rota.model.workflows import Appended, Restart
+from rota.model.workflows import Appended, Message, Posted, Restart
 from rota.stores.base.extended import Locked, LockedJob, retry_delay
 from rota.stores.postgres.connection import LOGIN, Login
 from rota.stores.postgres.database import PostgresDatabase
@@ -179,6 +179,9 @@ class PostgresStore(SqlStore):
 
     def keep_signal(self, job: str, name: str, value: str, now: Micros | None = None) -> bool:
         return self._patiently(lambda store: store.keep_signal(job, name, value, now))
+
+    def post(self, message: Message, now: Micros | None = None) -> Posted:
+        return self._patiently(lambda store: store.post(message, now))
 
     def retry_from(self, id: str, restart: Restart, now: Micros | None = None, only: Collection[State] = ()) -> Changed | None:
         return self._patiently(lambda store: store.retry_from(id, restart, now, only))

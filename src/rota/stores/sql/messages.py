@@ -7,7 +7,8 @@ from collections.abc import Sequence
 from rota._utils.clock import Micros
 from rota.model import Link, State
 from rota.model.workflows import Appended, Message, Posted
-from rota.rules.messages import MESSAGE_SIZE, message_refused
+from rota.rules.messages import MESSAGE_SIZE, message_refused, posted_name
+from rota.rules.steps import split_name
 from rota.stores.base.dialect import Steps
 from rota.stores.base.gates import SIGNALS
 from rota.stores.sql.database import Run
@@ -24,18 +25,18 @@ def post_steps(message: Message, now: Micros | None, *, may_lock: bool, gate: bo
     state = next((State(state) for (state,) in (yield "job_state", {"ids": [job]})), None)
     if state is None or state.final:
         raise message_refused(job, state)
+    yield "lock_inbox", {"job_id": job, "name": posted_name(split_name(message.inbox)[0], "")}
     [(size,)] = yield "inbox_size", inbox | {"number": MESSAGE_SIZE}
     if size + len(message.value) + MESSAGE_SIZE > message.max_size:
         return Posted.FULL
     if message.posted is not None and not (yield "keep_signal", posted):
         return Posted.DUPLICATE
-    while not (inserted := (yield "insert_message", inbox | {"result": message.value})):
-        pass
+    [(number,)] = yield "insert_message", inbox | {"result": message.value}
     if gate:
         yield from require_steps(SIGNALS)
     if may_lock and any(locked for _, _, locked in (yield "lock_linked", {"ids": [job]})):
         yield "wake", {"ids": [job], "name": None, "now": now}
-        yield "count_message", inbox | {"number": inserted[0][0]}
+        yield "count_message", inbox | {"number": number}
     yield "notify_enqueued", {}
     return Posted.ADDED
 

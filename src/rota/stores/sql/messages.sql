@@ -4,15 +4,19 @@
 -- The size of the unread messages with this name, each counted with `:number` bytes besides its value.
 select coalesce(sum(length(result) + :number), 0) from rota_links where job = :job_id and name = :name
 
+-- name: lock_inbox
+-- Make the senders of one name take turns, without a lock on the job. A transaction whose snapshot lacks a message fails here.
+insert into rota_links (job, name, n, is_strict, output, stage, outcome)
+values (:job_id, :name, 1, false, false, 'counted', 'succeeded')
+on conflict (job, name, n) do update set stage = excluded.stage
+
 -- name: insert_message
--- Append a message to an inbox, unless another transaction takes its number. It takes no lock on the job. The link is pending
--- until the job has been woken.
+-- Append a message to a locked inbox. The link is pending until the job has been woken.
 insert into rota_links (job, name, n, is_strict, output, stage, outcome, result)
 values (
     :job_id, :name, 1 + coalesce((select max(n) from rota_links where job = :job_id and name = :name), 0), false, false, 'ended',
     'succeeded', :result
 )
-on conflict do nothing
 returning n
 
 -- name: count_message

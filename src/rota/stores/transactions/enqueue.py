@@ -77,6 +77,8 @@ class DeferredInsert:
         self.jobs = jobs
         self.store = store
         self.done = False
+        self.stored: dict[str, str] = {}
+        """By a job's id, the id that it has in the store, which is another if its key was taken."""
         self._now = now
 
     def __call__(self) -> None:
@@ -98,7 +100,8 @@ class DeferredInsert:
     def insert(self) -> None:
         """Insert the jobs, unless that is already done."""
         if not self.done:  # a test can call it more than once
-            self.store.insert(self.jobs, self._now())
+            inserted = self.store.insert(self.jobs, self._now())
+            self.stored = {job.id: each.id for job, each in zip(self.jobs, inserted, strict=True)}
             self.done = True
 
 
