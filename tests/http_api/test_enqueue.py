@@ -4,16 +4,21 @@ import asyncio
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass
 from datetime import datetime, timedelta
 from decimal import Decimal
 
+import httpx
 import pytest
 from starlette.applications import Starlette
 from starlette.routing import Mount
 from starlette.testclient import TestClient
 
 from rota import Rota
-from rota.http import Api, Grant, idempotency
+from rota._utils.ids import new_id
+from rota.http import Api, Grant
+from rota.model import NewJob
+from rota.rules.pending_requests import PENDING
 from rota.tasks.redaction import CELERY_ENVELOPE
 
 KEY = {"Idempotency-Key": "order-7"}
@@ -120,7 +125,9 @@ def test_a_job_that_is_gone_before_it_is_read_is_still_returned():
 
         assert post({"args": [7]}).json()["kwargs"] == {"order": 7}
         assert app.jobs() == []
-        assert post({"args": [7]}, KEY).json()["parameter"] == "Idempotency-Key"
+        first, repeat = post({"args": [7]}, KEY), post({"args": [7]}, KEY)
+        assert (first.status_code, first.json()["kwargs"]) == (201, {"order": 7})
+        assert (repeat.status_code, repeat.json()) == (200, {"id": first.json()["id"], "existed": True})
 
 
 @pytest.mark.all_stores
@@ -138,13 +145,69 @@ def test_a_repeat_returns_the_same_jobs(store_url):
         for other in (body[0], body[:1], [*body, body[0]]):
             assert post(other, KEY).status_code == 422
         app.delete(now["id"])
-        assert post(body, KEY).status_code == 409
+        assert post(body, KEY).json() == [{"id": now["id"], "existed": True}, later | {"existed": True}]
+        assert app.lasting_keys() == []
         assert len(app.jobs()) == 1
         assert post(body, KEY | {"who": "grace"}).status_code == post(body, KEY, "any").status_code == 201
         item = post({"args": [1], "options": {"expires": 7200}}, KEY, "index").json()
         assert timedelta(hours=1) <= span(item, "run_at", "created_at") < timedelta(hours=2)
-        for options in ({"key": "k"}, {"key_until": "started"}, {"sequence": "s"}, {"after": later["id"]}):
-            assert post({"args": [1], "options": options}, {"Idempotency-Key": "new"}).status_code == 422
+
+
+def test_a_request_with_any_option_is_carried_out_once():
+    with serving() as (app, post):
+        hooked = []
+        app.on_enqueue(hooked.append)
+        parent = post({"args": [0]}).json()["id"]
+        options = [{"key": "k"}, {"key": "k"}, {"key": "l", "key_until": "1h"}, {"sequence": "s"}, {"after": parent}]
+        body = [{"args": [1], "options": each} for each in options]
+        first = post(body, KEY).json()
+        assert [job["existed"] for job in first] == [False, True, False, False, False]
+        app.drain()
+        app.delete(parent)
+        assert [(job["id"], job["status"]) for job in post(body, KEY).json()] == [(job["id"], "succeeded") for job in first]
+        assert (len(app.jobs()), len(hooked), [key.key for key in app.lasting_keys()]) == (4, 6, ["l"])
+        for order in (1, 2, 1):
+            job = post(
+                {"args": [order], "options": {"key": "d", "replace": True, "delay": 60}}, {"Idempotency-Key": str(order)}
+            )
+        assert (job.json()["kwargs"], job.json()["debounce"]["replaced"]) == ({"order": 2}, 1)
+
+
+def test_an_eager_app_refuses_the_header():
+    with serving(eager=True) as (_, post):
+        assert post({"args": [1]}).json()["status"] == "succeeded"
+        assert post({"args": [1]}, KEY).json()["parameter"] == "Idempotency-Key"
+
+
+def test_concurrent_requests_get_their_own_jobs_and_validators_run_off_the_event_loop():
+    @dataclass
+    class Order:
+        id: int
+
+        def __post_init__(self):
+            threads.add(threading.current_thread())
+
+    async def post_all(task, argument):
+        async with httpx.AsyncClient(transport=httpx.ASGITransport(api), base_url="http://api") as client:
+            url = f"/v1/tasks/{task}/jobs"
+            calls = (client.post(url, json={"args": [argument(n)]}, headers={"Idempotency-Key": str(n)}) for n in [0, 1, 2] * 2)
+            return [response.json()["kwargs"]["order"] for response in await asyncio.gather(*calls)]
+
+    async def authorize(request):
+        return Grant("ada")
+
+    threads = set()
+    with serving() as (app, _):
+
+        @app.task(name="ship")
+        def ship(order: Order) -> None: ...
+
+        ship.signature.check()
+        api = Api(app, authorize=authorize)
+        assert asyncio.run(post_all("pay", int)) == [0, 1, 2] * 2
+        assert asyncio.run(post_all("ship", lambda n: {"id": n})) == [{"id": n} for n in [0, 1, 2] * 2]
+        assert len(app.jobs()) == 6
+    assert threading.current_thread() not in threads
 
 
 @pytest.mark.all_stores
@@ -184,15 +247,33 @@ def test_concurrent_repeats_on_several_servers_make_one_job(store_url):
         assert [job.status for job in apps[0].jobs()] == ["succeeded"] * 15
 
 
-def test_a_repeat_completes_a_request_that_ended_after_its_insert(monkeypatch):
-    monkeypatch.setattr(idempotency, "_RELEASE_GRACE", 0)
-    with serving() as (app, post):
-        with monkeypatch.context() as patch:
-            patch.setattr(idempotency.IdempotentRequest, "_release", lambda *_: 1 / 0)
-            assert post({"args": [1]}, KEY).status_code == 500
-        assert app.drain() == []
-        assert post({"args": [1]}, KEY).json()["status"] == "queued"
-        assert len(app.jobs()) == 1
+@pytest.mark.all_stores
+def test_a_request_that_an_earlier_release_left_pending_is_reported_and_its_repeat_completes_it(store_url):
+    def stored(position, delay, run_at):
+        """Store a job as Rota 0.2.0 did for `body` and `KEY`."""
+        context = f'{{"rota.request":["c49c81a825ec08323d88db2921e6253b",null,{delay}]}}'
+        key = f"rota.request:e3b45b11f0538924618640d0cdf7ff1d:{position}"
+        job = NewJob(new_id(), "pay", "default", f'{{"order":{position + 1}}}', run_at=run_at, key=key, context=context)
+        return app.store.insert([job])[0].id
+
+    def unconfirmed():
+        return [(problem.task, problem.jobs) for problem in app.check() if problem.name == "unconfirmed"]
+
+    body = [{"args": [1]}, {"args": [2], "options": {"delay": 3600.0}}]
+    with serving(store_url) as (app, post):
+        done = stored(0, 0, None)
+        app.drain()
+        stored(0, 0, PENDING)  # by a repeat that ended before it saw the first job
+        pending = stored(1, 3_600_000_000, PENDING)
+        assert unconfirmed() == [("pay", 2)]
+        assert post(body[:1], KEY).status_code == 422
+        repeat = post(body, KEY)
+        assert (repeat.status_code, [job["id"] for job in repeat.json()]) == (200, [done, pending])
+        assert timedelta(hours=1) <= span(repeat.json()[1], "run_at", "created_at") < timedelta(hours=2)
+        assert (len(app.jobs()), unconfirmed()) == (2, [])
+        assert post(body, KEY, "any").status_code == 201
+        app.delete(done)
+        assert post(body, KEY).status_code == 409
 
 
 def test_a_call_must_fit_the_parameters_of_a_django_task(memory):

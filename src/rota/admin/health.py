@@ -27,6 +27,7 @@ from rota.rules.crashes import BLAME, describe_crash
 from rota.rules.hangs import TaskTraits
 from rota.rules.health import Problem, ProblemKind, Severity, due_counts, expired_workers, problems, since_resume
 from rota.rules.history import MINUTE
+from rota.rules.pending_requests import PENDING, is_pending
 from rota.stores.base import Feature, Store, supports
 from rota.stores.fallback import extended
 from rota.stores.previews import previews
@@ -38,6 +39,8 @@ _MAX_COUNTED = 500
 """The most running jobs that are counted for each worker whose lease has expired."""
 _MAX_EXAMINED = 500
 """The most cancelled jobs, and the most retrying ones, that are examined for their followers."""
+_MAX_UNCONFIRMED = 1_000
+"""The most jobs that are examined for being left pending by a request."""
 _MAX_TRENDS = 10
 """The most queues, and the most sequences, that are examined one by one."""
 
@@ -121,6 +124,9 @@ def check(
         stalls=[] if lock is not None or ProblemKind.STALLED in ignore else stalled_workers(store, counts, workers, current),
         versions=[] if ProblemKind.TASK_VERSION in ignore else extended(store).version_counts(),
     )
+    if lock is None and ProblemKind.UNCONFIRMED not in ignore and any(count.state is State.SCHEDULED for count in counts):
+        ids = extended(store).scheduled_at(PENDING, _MAX_UNCONFIRMED)
+        found += rules.unconfirmed_jobs(list(filter(is_pending, previews(store).get(ids)))) if ids else []
     return [problem for problem in found if problem.name not in ignore]
 
 

@@ -9,13 +9,15 @@ from rota._utils.clock import Micros
 from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import JobRow
-from rota.model.lasting_keys import KeyName, LastingKey
+from rota.model.lasting_keys import NO_TASK, KeyName, LastingKey
 from rota.rules.options import check_name
 from rota.stores.base import Store
 from rota.stores.base.extended import KeyStore
 from rota.stores.fallback import extended
 
 _PAGE = 1_000
+_AFTER_REQUESTS = (NO_TASK, "~")
+"""Sorts after the keys of requests, which are not unique keys, and before all others."""
 
 
 def held(store: KeyStore, task: str | None, key: str | None, limit: int, now: Micros) -> list[LastingKey]:
@@ -26,7 +28,7 @@ def held(store: KeyStore, task: str | None, key: str | None, limit: int, now: Mi
     if task is None:
         if key is not None:
             raise ConfigError("a key belongs to a task: pass the task with it")
-        found = chain.from_iterable(pages(store))
+        found = chain.from_iterable(pages(store, _AFTER_REQUESTS))
     elif key is None:
         found = takewhile(lambda each: each.task == task, chain.from_iterable(pages(store, (check_name("task", task), ""))))
     else:

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import nullcontext, suppress
 from datetime import datetime
+from functools import lru_cache
 from inspect import Parameter
-from typing import Annotated, Any, Literal
+from typing import Annotated, Any, Literal, TypeVar
 from urllib.parse import quote
 
 import msgspec
@@ -16,23 +17,30 @@ from starlette.concurrency import run_in_threadpool
 from starlette.responses import Response
 
 from rota._utils.clock import Micros, machine_now
-from rota.codec import encode_untyped
+from rota.app import Rota
+from rota.codec import Signature, encode_untyped
+from rota.codec.converters.annotations import is_plain
 from rota.codec.json_values import encode_json
 from rota.codec.schema import signature_of
 from rota.codec.typed_json import RefusedJson, check_typed
 from rota.errors import ArgumentsError, ConfigError, PayloadTooLarge, StoreError
 from rota.http.context import Context, respond
-from rota.http.idempotency import HEADER, KEY_PREFIX, IdempotentRequest
+from rota.http.idempotency import HEADER, IdempotentRequest
 from rota.http.problems import HttpError
+from rota.http.shared_reads import SharedRead
 from rota.model import JobRow, NewJob, State
+from rota.rules.pending_requests import KEY_PREFIX
 from rota.tasks.job import Job, not_found
 from rota.tasks.redaction import CELERY_ENVELOPE
 from rota.tasks.task import BoundTask, Task
 
 MAX_CALLS = 1_000
 """The most jobs that one request may enqueue."""
+_SMALL_BODY = 1_024
+"""The most bytes of JSON that are handled on the event loop."""
 _RESERVED = ("*", "$outputs", CELERY_ENVELOPE)
 """The members of a payload that are not arguments."""
+T = TypeVar("T")
 _Task = Task[..., Any, Any]
 _Moment = Annotated[datetime, Meta(tz=True)]
 
@@ -75,27 +83,52 @@ async def post(context: Context) -> Response:
     if kind != "application/json":
         raise HttpError(415, "send the body as JSON, with the header Content-Type: application/json")
     body = await context.body()
-    # All else runs in threads: besides the store, validators, hooks and the functions that compute keys may block.
-    if (key := context.request.headers.get(HEADER)) is not None:
-        return await run_in_threadpool(lambda: _enqueue_once(context, task, body, key))
-    jobs, many = await task.client.in_thread(lambda: _parse(context, task, body))
+    is_small = len(body) <= _SMALL_BODY
+    calls, many, request = await _run(task, is_small, lambda: _parse(context, task, body))
+    if request is not None and (ids := await request.earlier_jobs()) is not None:
+        rows = await _get(context.app, ids)
+        return await _show(context, task, [(rows.get(id, id), True) for id in ids], many)
+    # Validators and the functions that compute keys may block, and the option `after` reads the store.
+    is_quick = is_small and _takes_plain_json(task) and not any(map(_may_have_parents, calls))
+    jobs = await _run(task, is_quick, lambda: _new_jobs(context, task, calls, many))
+    jobs = jobs if request is None else request.marked(jobs)
     if many or task.client.hooks.has_enqueue:
         handles = await run_in_threadpool(lambda: _insert(context, task, jobs, many))
     else:
         handles = [await task.client.aenqueue(jobs[0])]  # concurrent requests share a commit
-    return await task.client.in_thread(lambda: _response(context, _read_back(context, jobs, handles), many))
+    if request is not None and all(each.existed for each in handles):
+        await request.earlier_jobs()  # a concurrent request may have taken the key, with another body
+    return await _show(context, task, await _read_back(context, jobs, handles), many)
 
 
-def _enqueue_once(context: Context, task: _Task, body: bytes, key: str) -> Response:
+async def _run(task: _Task, is_quick: bool, call: Callable[[], T]) -> T:
+    """Run a call in a thread, unless it is quicker than the hand-over."""
+    return call() if is_quick else await task.client.in_thread(call)
+
+
+def _parse(context: Context, task: _Task, body: bytes) -> tuple[list[Raw], bool, IdempotentRequest | None]:
     calls, many = _split(body)
-    request = IdempotentRequest(context.app, context.grant.user, task.name, key, body, len(calls))
-    stored = request.enqueue(lambda: _new_jobs(context, task, calls, many), lambda jobs: _insert(context, task, jobs, many))
-    return _response(context, stored, many)
+    if (key := context.request.headers.get(HEADER)) is None:
+        return calls, many, None
+    return calls, many, IdempotentRequest(context.app, context.grant.user, task.name, key, body, len(calls))
 
 
-def _parse(context: Context, task: _Task, body: bytes) -> tuple[list[NewJob], bool]:
-    calls, many = _split(body)
-    return _new_jobs(context, task, calls, many), many
+def _takes_plain_json(task: _Task) -> bool:
+    """Return whether building a job runs none of the application's code. That is unknown before the task's first job."""
+    derives = task.fair or task.batching or task._decorated or task.client.app.propagator
+    return not derives and task.signature._schema is not None and _are_plain(task.signature)
+
+
+@lru_cache(1024)
+def _are_plain(signature: Signature) -> bool:
+    return signature._schema is not None and all(map(is_plain, signature._schema.types.values()))
+
+
+def _may_have_parents(call: Raw) -> bool:
+    try:
+        return bool(_read(call).options.after)
+    except HttpError:
+        return False
 
 
 def _new_jobs(context: Context, task: _Task, calls: list[Raw], many: bool) -> list[NewJob]:
@@ -114,6 +147,11 @@ def _insert(context: Context, task: _Task, jobs: list[NewJob], many: bool) -> li
         return [task.client.enqueue([job])[0] for job in jobs]
 
 
+async def _show(context: Context, task: _Task, stored: Sequence[tuple[JobRow | str, bool]], many: bool) -> Response:
+    size = sum(len(row.args) + len(row.context or "") + len(row.result or "") for row, _ in stored if isinstance(row, JobRow))
+    return await _run(task, not many and size <= _SMALL_BODY, lambda: _response(context, stored, many))
+
+
 def _response(context: Context, stored: Sequence[tuple[JobRow | str, bool]], many: bool) -> Response:
     shown = [({"id": row} if isinstance(row, str) else context.shown(row)) | {"existed": existed} for row, existed in stored]
     status = 200 if all(existed for _, existed in stored) else 201
@@ -123,19 +161,27 @@ def _response(context: Context, stored: Sequence[tuple[JobRow | str, bool]], man
     return respond(shown[0], status, {"Location": f"{root}/v1/jobs/{shown[0]['id']}"})
 
 
-def _read_back(context: Context, jobs: list[NewJob], handles: list[Job[Any]]) -> list[tuple[JobRow | str, bool]]:
+@SharedRead
+def _get(app: Rota, ids: list[str]) -> dict[str, JobRow]:
+    return {row.id: row for row in app.store.get(list(dict.fromkeys(ids)))}
+
+
+async def _read_back(context: Context, jobs: list[NewJob], handles: list[Job[Any]]) -> list[tuple[JobRow | str, bool]]:
     """Return each job and whether it existed. One that is gone or unreadable is shown as sent: an error would be retried.
 
-    The holder of a lasting key may have ended long ago, with other arguments, so then only its id is returned.
+    The job of a lasting key or an earlier request may have ended long ago, so then only its id is returned.
     """
     if context.app.eager:
         return [(handle.row, handle.existed) for handle in handles]
     rows: dict[str, JobRow] = {}
     with suppress(StoreError):
-        rows = {row.id: row for row in context.app.store.get([handle.id for handle in handles])}
+        rows = await _get(context.app, [handle.id for handle in handles])
     now = context.app.now() or machine_now()
     return [
-        (rows.get(each.id) or (each.id if each.existed and job.key_for else _as_sent(job, each.id, now)), each.existed)
+        (
+            rows.get(each.id) or (each.id if each.existed and (job.key_for or job.request) else _as_sent(job, each.id, now)),
+            each.existed,
+        )
         for job, each in zip(jobs, handles, strict=True)
     ]
 

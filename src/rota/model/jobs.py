@@ -9,6 +9,7 @@ from msgspec import Struct
 
 from rota._utils.clock import Micros
 from rota._utils.dataclass_view import like_dataclass
+from rota.model.lasting_keys import RequestCall
 from rota.model.outcomes import Failure
 from rota.model.states import State
 from rota.model.workflows import NEVER, Dependency
@@ -49,6 +50,8 @@ class NewJob(Struct, frozen=True, gc=False):
     """The fairness key: in a queue and priority, the keys that have due jobs take turns."""
     key_for: Micros | None = None
     """How long the unique key lasts from the insert, even without its job. `NEVER` means forever."""
+    request: RequestCall | None = None
+    """The request that the job belongs to. Only for an insert of a sequence, outside the caller's transaction."""
 
     @property
     def expiring(self) -> bool:

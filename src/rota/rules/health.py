@@ -100,6 +100,8 @@ class ProblemKind(StrEnum):
     """A queue or task has been paused longer than allowed."""
     VERSIONS = "versions"
     """Workers with different Rota versions have been running together for longer than a deploy takes."""
+    UNCONFIRMED = "unconfirmed"
+    """The HTTP API of Rota 0.2 stored jobs as due in the year 2200, and stopped before it gave them their real time."""
     STORE = "store"
     """The store reports a warning."""
     FAILING = "failing"
@@ -425,6 +427,24 @@ def stranded_followers(jobs: Sequence[JobRow]) -> list[Problem]:
     return [
         Problem(
             ProblemKind.STRANDED, f"jobs of {task} are still cancelled, {advice}", number, task=task, severity=Severity.WARNING
+        )
+        for task, number in Counter(job.task for job in jobs).most_common()
+    ]
+
+
+def unconfirmed_jobs(jobs: Sequence[JobRow]) -> list[Problem]:
+    """Report, by task, the jobs that an interrupted request left pending. Some may be duplicates, so a person decides."""
+    examples = {job.task: job.id for job in jobs}
+    return [
+        Problem(
+            ProblemKind.UNCONFIRMED,
+            f"jobs of {task}, such as {examples[task]}, are due in the year 2200, because the HTTP API of Rota 0.2 did not "
+            "complete their request: repeat the request, or delete each job whose key another job has, and run the "
+            "others",
+            number,
+            task=task,
+            job=examples[task],
+            severity=Severity.WARNING,
         )
         for task, number in Counter(job.task for job in jobs).most_common()
     ]

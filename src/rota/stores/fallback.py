@@ -43,6 +43,8 @@ _EMPTY: dict[str, type] = {
     "unread_messages": list,
     "find_keys": list,
     "list_keys": list,
+    "used_keys": list,
+    "scheduled_at": list,
     "version_counts": list,
     "sweep_logs": int,
     "count_items": int,
@@ -101,6 +103,7 @@ def check_options(store: Store, job: NewJob) -> None:
         (job.sequence, "links", "sequence"),
         (job.fair, "backlogs", "fair"),
         (job.key_for, "find_keys", "key_until"),
+        (job.request, "used_keys", "Idempotency-Key"),
     ):
         if used and not implements(store, method):
             raise NotSupported(f"the store {store.url} does not support `{name}`: omit it for {job.task}, or use another store")

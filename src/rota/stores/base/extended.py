@@ -320,6 +320,22 @@ class ExtendedStore(Store, HistoryStore, JournalStore, KeyStore, Protocol):
         """Import lasting keys in place of those with the same names, like `load_schedules`."""
         ...
 
+    def used_keys(self, names: Sequence[KeyName]) -> list[str]:
+        """Return those of these unique keys that a stored job has, finished or not. It may include keys of other tasks.
+
+        A store with this method follows these rules for jobs with a `request`.
+
+        - The insert stores the request's key atomically, under `NO_TASK`, with the id that each call got.
+        - While that key is stored, no job of the request is added or replaces another. Each gets the id at its position,
+          or else the last, with `existed` unless that is its own.
+        - `prune` extends an expired key of a request while one of its jobs is stored.
+        """
+        ...
+
+    def scheduled_at(self, due: Micros, limit: int) -> list[str]:
+        """Return the ids of up to `limit` scheduled jobs with exactly this due time. The cost ignores all other jobs."""
+        ...
+
     def locked_jobs(self, id: str | None = None) -> list[LockedJob]:
         """Return the locked jobs, or only this one if it is locked. A read-only user gets none."""
         ...

@@ -149,7 +149,7 @@ class PostgresStore(SqlStore):
                 return self._database.insert(chain(first, [following], remaining.rest), now)
             jobs = first
         for job in jobs:
-            if job.key is not None or job.sequence is not None:
+            if job.key is not None or job.sequence is not None or job.request:
                 return self._patiently(lambda store: store.insert(jobs, now))
         return self._database.insert(jobs, now)
 

@@ -31,6 +31,7 @@ from rota.model import (
     WorkerRow,
 )
 from rota.model.batches import Group, group_in
+from rota.model.lasting_keys import REQUEST_SPAN
 from rota.model.queries import VersionCount
 from rota.stores.shared.chunks import BASIC_FIELDS, has_only
 
@@ -192,7 +193,8 @@ def encode_job(job: NewJob) -> tuple[object, ...]:
     head = (compact_id(job.id), job.task, job.queue, job.args, job.priority, job.run_at, job.delay, job.max_attempts)
     after = [(compact_id(link.parent), link.strict, link.output) for link in job.after] or None
     options = (job.expires, job.expires_at, job.replace, job.max_delay, after, job.sequence, job.halt or None, job.fair)
-    return (*head, job.key, job.key_waiting, job.context, exact_digits(job.run_at), *options, job.key_for)
+    request = (call := job.request) and (call.key, call.digest, compact_id(call.first), call.position, REQUEST_SPAN)
+    return (*head, job.key, job.key_waiting, job.context, exact_digits(job.run_at), *options, job.key_for, request)
 
 
 def encode_completions(completions: Sequence[Completion]) -> tuple[object, list[tuple[object, ...]]]:

@@ -360,6 +360,15 @@ class RedisStore:
     def find_keys(self, names: Sequence[KeyName]) -> list[LastingKey]:
         return redis_keys.find(self._ready(), names)
 
+    def used_keys(self, names: Sequence[KeyName]) -> list[str]:
+        return redis_keys.used(self._ready(), names)
+
+    def scheduled_at(self, due: Micros, limit: int) -> list[str]:
+        client, score = self._ready(), b"%d" % due
+        found = client.send(b"ZRANGEBYSCORE", client.key("scheduled"), score, score, b"LIMIT", b"0", b"%d" % limit)
+        assert isinstance(found, list)
+        return [records.canonical_id(id.decode()) for id in found]
+
     def list_keys(self, limit: int, after: KeyName = ("", "")) -> list[LastingKey]:
         return redis_keys.page(self._ready(), limit, after)
 

@@ -54,7 +54,17 @@ def dump(client: Client, after: str | None, limit: int) -> list[ExportedJob]:
 def load_keys(client: Client, lock_id: str, keys: Sequence[LastingKey]) -> None:
     """`ExtendedStore.load_keys`."""
     for batch in batched(keys):
-        entries = [(*key.name, records.compact_id(key.job), key.created_at, key.expires_at) for key in batch]
+        entries = [
+            (
+                *key.name,
+                records.compact_id(key.job),
+                key.created_at,
+                key.expires_at,
+                key.digest,
+                [*map(records.compact_id, key.jobs)],
+            )
+            for key in batch
+        ]
         while not msgpack.decode(client.run("load_keys", lock_id, entries), type=bool):
             transfer_lock.check_held(current_lock(client), lock_id)
 

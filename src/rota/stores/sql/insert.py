@@ -6,6 +6,7 @@ from collections.abc import Iterable, Sequence
 from itertools import chain, groupby
 
 from rota._utils.clock import Micros
+from rota.errors import NotSupported
 from rota.model import Inserted, NewJob
 from rota.stores.base.dialect import Steps
 from rota.stores.base.gates import EXPIRY, FAIR_SHARE, Gate
@@ -38,6 +39,18 @@ def add(run: Run, jobs: Sequence[NewJob], now: Micros | None) -> list[Inserted]:
     return linker.link(run, add_detached(run, list(linker.detach(jobs)), now))
 
 
+def add_requests(run: Run, jobs: Sequence[NewJob], now: Micros | None) -> list[Inserted]:
+    """Insert jobs of which some belong to requests. Their keys are taken first, and once for all chunks."""
+
+    def add_all(free: Sequence[NewJob]) -> list[Inserted]:
+        linker = Linker(now)
+        ordered = sorted(linker.detach(free), key=key_order)
+        results = [each for chunk in chunked(ordered) for each in add_detached(run, chunk, now)]
+        return linker.link(run, restore_order(free, ordered, results))
+
+    return lasting_keys.add_requests(run, jobs, now, add_all)
+
+
 def add_detached(run: Run, jobs: Sequence[NewJob], now: Micros | None) -> list[Inserted]:
     """Like `add`, for jobs from the caller's own `Linker`."""
     return run_steps(run, _add_with_options(jobs, now, lock=False, gate=True))
@@ -57,6 +70,8 @@ def insert_steps(jobs: Iterable[NewJob], now: Micros | None, *, raised: Gate | N
     chunks = chunked(jobs)
     first = next(chunks, [])
     second = next(chunks, None)
+    if any(job.request for job in first):
+        raise NotSupported("a request with an Idempotency-Key cannot join your transaction: serve the API outside of it")
     if second is None and len(first) == 1 and (call := insert_one_call(first[0], now, callers=True)):
         return all_inserted(first) if (yield call) else (yield from resolve_skipped_steps(first, now, lock=True))
     linker = Linker(now)

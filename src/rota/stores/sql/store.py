@@ -85,6 +85,7 @@ from rota.stores.sql import schedules as sql_schedules
 from rota.stores.sql.channel import SqlChannel, finish_result, round_trip_calls
 from rota.stores.sql.database import Database, Run, run_steps
 from rota.stores.sql.gate import require_steps
+from rota.stores.sql.insert import add_requests
 from rota.stores.sql.limits.admit import adjust_costs, admit_jobs, reserve_starts
 from rota.stores.sql.links import TAGS
 from rota.stores.sql.previews import SqlReader
@@ -147,6 +148,8 @@ class SqlStore:
             self._database.transaction(lambda run: run_steps(run, require_steps(gate)))
 
     def insert(self, jobs: Iterable[NewJob], now: Micros | None = None) -> list[Inserted]:
+        if isinstance(jobs, Sequence) and any(job.request for job in jobs):
+            return self._database.transaction(lambda run: add_requests(run, jobs, now))
         return self._database.insert(jobs, now)
 
     def debounce(self, job: NewJob, now: Micros | None = None) -> Inserted:
@@ -376,6 +379,12 @@ class SqlStore:
 
     def find_keys(self, names: Sequence[KeyName]) -> list[LastingKey]:
         return run_steps(self._database.read, lasting_keys.find_steps(names))
+
+    def used_keys(self, names: Sequence[KeyName]) -> list[str]:
+        return [key for (key,) in self._database.read("used_keys", {"entries": rows.as_json(names)})]
+
+    def scheduled_at(self, due: Micros, limit: int) -> list[str]:
+        return [id for (id,) in self._database.read("scheduled_at", {"run_at": due, "limit": limit})]
 
     def list_keys(self, limit: int, after: KeyName = ("", "")) -> list[LastingKey]:
         return lasting_keys.page(self._database, limit, after)

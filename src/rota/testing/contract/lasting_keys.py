@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from rota.errors import JobNotFound, StoreError, StoreSealed
 from rota.model import NEVER, Inserted, NewJob, State, Succeeded, Transition
-from rota.model.lasting_keys import LastingKey
+from rota.model.lasting_keys import NO_TASK, REQUEST_SPAN, LastingKey, RequestCall
 from rota.stores.base import ExtendedStore, Store
 from rota.testing.contract.helpers import (
     MINUTE,
@@ -38,6 +38,10 @@ _TASK = new().task
 
 def _once(key: str = "k", key_for: int = NEVER, **options: Any) -> NewJob:
     return new(key=key, key_for=key_for, **options)
+
+
+def _request(*jobs: NewJob, key: str = "a1", digest: str = "d1") -> list[NewJob]:
+    return [replace(job, request=RequestCall(key, digest, jobs[0].id, at)) for at, job in enumerate(jobs)]
 
 
 def _gone(store: Store, *jobs: NewJob) -> list[str]:
@@ -182,3 +186,54 @@ class LastingKeys:
         assert put(store, _once("a"), _once("b")) == [Inserted(key.job, existed=True) for key in keys]
         store.prune({}, 10, NOW + MINUTE)
         assert store.list_keys(10) == keys[:1]
+
+    @pytest.mark.parametrize("others", [0, 2_100])
+    def test_a_request_is_stored_whole_and_once(self, store: Store, others: int) -> None:
+        store = having(store, "used_keys")
+        holder = queued(store, key="k")
+        jobs = _request(new(key="k"), *[new() for _ in range(others)], new(sequence="s"))
+        first = put(store, *jobs)
+        assert first == [Inserted(holder, existed=True), *[Inserted(job.id) for job in jobs[1:]]]
+        key = LastingKey(NO_TASK, "a1", jobs[0].id, NOW, NOW + REQUEST_SPAN, "d1", tuple(ids(first)))
+        store.change(Transition.DELETE, ids(first), NOW)
+        assert put(store, *jobs) == first
+        longer = _request(*[new() for _ in range(others + 3)], digest="d2")
+        assert put(store, *longer) == [Inserted(id, existed=True) for id in (*key.jobs, key.jobs[-1])]
+        assert (everything(store), store.list_keys(10)) == ([], [key])
+
+    def test_one_insert_has_requests_their_repeats_and_other_jobs(self, store: Store) -> None:
+        store = having(store, "used_keys")
+        with pytest.raises(JobNotFound):
+            put(store, *_request(new(), new(after=after(new().id))))
+        jobs = [*_request(new()), new(), *_request(new(), key="b2"), *_request(new())]
+        assert put(store, *jobs) == [*[Inserted(job.id) for job in jobs[:3]], Inserted(jobs[0].id, existed=True)]
+        assert len(everything(store)) == 3
+
+    def test_the_key_of_a_request_is_pruned_once_it_has_expired_and_its_jobs_are_gone(self, store: Store) -> None:
+        store = having(store, "used_keys")
+        for key in ("a1", "b2", "c3"):
+            gone, last = ids(put(store, *_request(new(), new(), key=key)))
+            store.change(Transition.DELETE, [gone, last] if key == "a1" else [gone], NOW)
+        change(store, Transition.CANCEL, last)
+        store.prune({}, 10, NOW + REQUEST_SPAN - 1)
+        assert len(store.list_keys(10)) == 3
+        store.prune({}, 10, NOW + REQUEST_SPAN)
+        assert [(key.key, key.expires_at) for key in store.list_keys(10)] == [
+            (key, NOW + 2 * REQUEST_SPAN) for key in ("b2", "c3")
+        ]
+
+    def test_the_key_of_a_request_is_imported(self, store: Store) -> None:
+        store = having(having(store, "dump"), "used_keys")
+        key = LastingKey(NO_TASK, "a1", new().id, NOW, NOW + MINUTE, "d1", (new().id, new().id))
+        store.seal(INCOMING)
+        store.load_keys(INCOMING.id, [key])
+        assert store.unseal(INCOMING)
+        assert store.list_keys(10) == [key]
+        assert ids(put(store, *_request(new(), new()))) == list(key.jobs)
+
+    def test_jobs_are_found_by_many_keys_and_by_their_exact_due_time(self, store: Store) -> None:
+        store = having(having(store, "used_keys"), "scheduled_at")
+        waiting, ended = ids(put(store, new(key="a", delay=MINUTE), new(key="b"), new(delay=MINUTE + 1)))[:2]
+        change(store, Transition.CANCEL, ended)
+        assert sorted(store.used_keys([(_TASK, key) for key in "abc"])) == ["a", "b"]
+        assert store.scheduled_at(NOW + MINUTE, 10) == [waiting]

@@ -1,12 +1,15 @@
 -- Older processes go on: they neither take, prune nor move lasting keys. A stored schedule with one stops their workers.
 
 -- The unique keys that outlast their jobs. `expires_at` is null for a key that lasts forever.
+-- The key of an HTTP request has an empty `task`, the `digest` of the body, and a JSON array of the ids of its `jobs`.
 create table rota_keys (
     task text collate "C" not null,
     key text collate "C" not null,
     job uuid not null,
     created_at bigint not null,
     expires_at bigint,
+    digest text,
+    jobs text,
     primary key (task, key)
 );
 

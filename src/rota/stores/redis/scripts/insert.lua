@@ -65,6 +65,24 @@ local function add_plain(task, queue, priority, run_at, delay, ids, lengths)
   if added > 0 then notify() end
 end
 
+local REQUEST = 22
+local requests, changed = {}, {}
+
+-- Like `add_one`, for a call of a request. A request may span several scripts of one transaction.
+local function add_call(new)
+  local key, digest, first, position, span = unpack(new[REQUEST])
+  if not requests[key] then
+    local member = Lasting.find('', key)
+    requests[key] = member and Lasting.request(member) or {'', key, first, now, now + span, digest, {}}
+  end
+  local ids = requests[key][7]
+  if requests[key][3] == first and position == #ids then
+    ids[position + 1], changed[key] = add_one(new) or new[NEW_ID], requests[key]
+  end
+  local id = ids[position + 1] or ids[#ids]
+  return id ~= new[NEW_ID] and id
+end
+
 local collided = collision()
 if collided or dry_run then return done(pack(collided or {})) end
 local unknown = not parents_checked and unknown_parent()
@@ -72,10 +90,11 @@ if unknown then return done(pack(unknown)) end
 for _, each in ipairs(batches) do add_plain(unpack(each, 1, 7)) end
 local holders = {}
 for number, new in ipairs(jobs) do
-  local taken = add_one(new)
+  local taken = (new[REQUEST] and add_call or add_one)(new)
   if taken then
     table.insert(holders, number - 1)
     table.insert(holders, taken)
   end
 end
+for _, request in pairs(changed) do Lasting.put(unpack(request)) end
 return done(pack(holders))

@@ -3,7 +3,8 @@
 local Lasting = {}
 
 -- A sorted set in lexicographic order. Each member is a task, a key, a job id, the creation time and the expiry time, joined by
--- NUL. The expiry time is empty for a key that lasts forever.
+-- NUL. The expiry time is empty for a key that lasts forever. The key of a request has an empty task, and two more
+-- fields: its digest, and the ids of its jobs, joined by spaces.
 local LASTING_KEYS = base .. ':lasting_keys'
 
 -- The members that expire, by that time.
@@ -14,7 +15,7 @@ function Lasting.find(task, key)
   local name = task .. '\0' .. key
   local member = call('ZRANGEBYLEX', LASTING_KEYS, '[' .. name .. '\0', '(' .. name .. '\1', 'LIMIT', 0, 1)[1]
   if not member then return nil end
-  local id, expires_at = member:match('^(%x+)%z%-?%d+%z(.*)$', #name + 2)
+  local id, expires_at = member:match('^(%x+)%z%-?%d+%z([^%z]*)', #name + 2)
   return member, id, tonumber(expires_at)
 end
 
@@ -30,11 +31,21 @@ function Lasting.delete(member)
 end
 
 -- Store a key in place of any with its name.
-function Lasting.put(task, key, id, created_at, expires_at)
+function Lasting.put(task, key, id, created_at, expires_at, digest, jobs)
   local before = Lasting.find(task, key)
   if before then Lasting.delete(before) end
   local times = string.format('%.0f', created_at) .. '\0' .. (expires_at and string.format('%.0f', expires_at) or '')
   local member = task .. '\0' .. key .. '\0' .. id .. '\0' .. times
+  if digest then member = member .. '\0' .. digest .. '\0' .. table.concat(jobs, ' ') end
   call('ZADD', LASTING_KEYS, 0, member)
   if expires_at then call('ZADD', LASTING_EXPIRY, expires_at, member) end
+end
+
+-- Return the key of a request from its member, as the arguments of `Lasting.put`. Returns nothing for a unique key.
+function Lasting.request(member)
+  local key, id, created_at, expires_at, digest, ids = member:match('^%z(%x+)%z(%x+)%z(%-?%d+)%z(%-?%d+)%z([^%z]*)%z(.*)$')
+  if not key then return nil end
+  local jobs = {}
+  for job in ids:gmatch('%x+') do jobs[#jobs + 1] = job end
+  return {'', key, id, tonumber(created_at), tonumber(expires_at), digest, jobs}
 end
