@@ -76,6 +76,36 @@ def test_authorize_cannot_read_a_body_that_is_too_large(headers, chunks):
     assert (sent[0]["status"], len(read)) == (413, chunks)
 
 
+def test_large_bodies_are_handled_one_at_a_time_and_only_some_may_wait():
+    async def main(app):
+        inside, may_leave = [], asyncio.Event()
+
+        async def authorize(request):
+            if len(await request.body()) > 10:
+                inside.append(request)
+                await may_leave.wait()
+
+        async def post(size):
+            async def receive():
+                return {"type": "http.request", "body": b"x" * size}
+
+            async def send(message):
+                sent.append(message)
+
+            scope, sent = {"type": "http", "method": "POST", "path": "/v1/tasks/a/jobs", "query_string": b"", "headers": []}, []
+            await api(scope, receive, send)
+            return sent[0]["status"]
+
+        api = Api(app, authorize=authorize)
+        large = [asyncio.create_task(post(app.max_payload)) for _ in range(9)]
+        assert (await large[8], await post(10), len(inside)) == (503, 401, 1)
+        may_leave.set()
+        assert [*await asyncio.gather(*large[:8]), await post(app.max_payload)] == [401] * 9
+
+    with Rota("memory://", max_payload=300_000) as app:
+        asyncio.run(main(app))
+
+
 @pytest.mark.parametrize(
     ("headers", "status"),
     [

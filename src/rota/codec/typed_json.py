@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 import re
-from collections import Counter
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from rota._utils.lazy_modules import LazyModule
 from rota.errors import ConfigError
@@ -18,6 +17,7 @@ else:
 MAX_DEPTH = 200
 """The code that validates and compares values recurses, with several frames for each level."""
 _STRING_OR_BRACKET = re.compile(r'"(?:[^"\\]++|\\.)*+"?|([\[{])|([\]}])')
+_STRING_OR_BRACE = re.compile(r'("(?:[^"\\]++|\\.)*+"?)(\s*+:)?|[{}]')
 
 
 class RefusedJson(ConfigError):
@@ -26,17 +26,26 @@ class RefusedJson(ConfigError):
 
 def check_typed(text: str) -> None:
     """Raise `RefusedJson` for a repeated key or deep nesting. Text that is not JSON is left to the caller."""
-    if text.lstrip().startswith(("[", "{")) and is_too_deep(text):
+    if not text.lstrip().startswith(("[", "{")):
+        return
+    if is_too_deep(text):
         raise RefusedJson(f"the JSON is nested more than {MAX_DEPTH} levels deep: flatten it")
-    repeated: list[str] = []
-
-    def note_repeats(pairs: list[tuple[str, Any]]) -> None:
-        repeated.extend(key for key, count in Counter(key for key, _ in pairs).items() if count > 1)
-
-    with suppress(ValueError):
-        json.loads(text, object_pairs_hook=note_repeats, parse_int=str)
-    if repeated:
-        raise RefusedJson(f"a JSON object has the key {repeated[0]!r} more than once: keep only one")
+    objects: list[set[str]] = []  # decoding the values would take many times the memory of the text
+    for found in _STRING_OR_BRACE.finditer(text):
+        if found[0] == "{":
+            objects.append(set())
+        elif not objects:
+            continue
+        elif found[0] == "}":
+            objects.pop()
+        elif found[2]:
+            key = found[1][1:-1]
+            if "\\" in key:
+                with suppress(ValueError):
+                    key = json.loads(found[1])
+            if key in objects[-1]:
+                raise RefusedJson(f"a JSON object has the key {key!r} more than once: keep only one")
+            objects[-1].add(key)
 
 
 def is_too_deep(text: str, limit: int = MAX_DEPTH) -> bool:

@@ -19,7 +19,8 @@ from rota.app import Rota
 from rota.errors import ConfigError, RotaError, StoreError
 from rota.http import browsers, signals, signed
 from rota.http.access import Authorize, Grant
-from rota.http.context import Context, limited
+from rota.http.bodies import Bodies
+from rota.http.context import Context
 from rota.http.links import Links
 from rota.http.poller import MAX_STREAMS, Poller
 from rota.http.problems import HttpError
@@ -68,6 +69,7 @@ class Api:
         self._app, self._authorize, self._redactor = app, authorize, Redactor(app.tasks, redact)
         self._origins = browsers.checked_origins(origins)
         self._links, self._poller = None if secret is None else Links(secret), Poller(app, max_streams)
+        self._bodies = Bodies(app.max_payload)
         self._routes = [(Route(path, view, methods=[method]), view) for method, path, view in ROUTES]
         self._application: ASGIApp = self._serve
         if self._origins:
@@ -97,9 +99,8 @@ class Api:
     async def _serve(self, scope: Scope, receive: Receive, send: Send) -> None:
         try:
             view, parameters = self._match(scope)
-            response = await self._respond(
-                view, Request({**scope, "path_params": parameters}, limited(scope, receive, self._app.max_payload))
-            )
+            with self._bodies.limited(scope, receive) as limited:
+                response = await self._respond(view, Request({**scope, "path_params": parameters}, limited))
         except ClientDisconnect:
             return
         except HttpError as error:
