@@ -69,8 +69,9 @@ def test_a_job_is_enqueued_as_in_python_and_off_the_event_loop():
         body = b'{"args": [7], "kwargs": {"amount": 19.90}, "options": {"key": "k", "expires": "2100-01-01T00:00:00Z"}}'
         first, second = post(body), post(body)
         [job] = app.jobs()
-        assert (first.status_code, first.json()) == (201, job.to_dict() | {"existed": False})
-        assert (second.status_code, second.json()) == (200, job.to_dict() | {"existed": True})
+        shown = job.to_dict() | {"key": "k", "context": {"rota.metadata": {"by": "hook"}}}  # without the grant's user
+        assert (first.status_code, first.json()) == (201, shown | {"existed": False})
+        assert (second.status_code, second.json()) == (200, shown | {"existed": True})
         assert first.headers["location"] == f"/api/v1/jobs/{job.id}"
         assert first.json()["kwargs"] == {"order": 7, "amount": "19.90"}
         assert first.json()["expires_at"].startswith("2100")
@@ -165,7 +166,7 @@ def test_a_request_with_any_option_is_carried_out_once():
         app.drain()
         app.delete(parent)
         assert [(job["id"], job["status"]) for job in post(body, KEY).json()] == [(job["id"], "succeeded") for job in first]
-        assert (len(app.jobs()), len(hooked), [key.key for key in app.lasting_keys()]) == (4, 6, ["l"])
+        assert (len(app.jobs()), len(hooked), [key.key for key in app.lasting_keys()]) == (4, 6, ["rota.user:ada:l"])
         for order in (1, 2, 1):
             job = post(
                 {"args": [order], "options": {"key": "d", "replace": True, "delay": 60}}, {"Idempotency-Key": str(order)}
