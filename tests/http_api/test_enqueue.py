@@ -1,9 +1,10 @@
 """Enqueueing through the HTTP API."""
 
 import asyncio
+import sqlite3
 import threading
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from decimal import Decimal
@@ -179,35 +180,52 @@ def test_an_eager_app_refuses_the_header():
         assert post({"args": [1]}, KEY).json()["parameter"] == "Idempotency-Key"
 
 
-def test_concurrent_requests_get_their_own_jobs_and_validators_run_off_the_event_loop():
+def post_at_once(app, task, requests):
+    """Post bodies with their headers from one event loop, and return the responses."""
+
+    async def authorize(request):
+        return Grant("ada")
+
+    async def post_all():
+        async with httpx.AsyncClient(
+            transport=httpx.ASGITransport(Api(app, authorize=authorize)), base_url="http://api"
+        ) as client:
+            return await asyncio.gather(*(client.post(f"/v1/tasks/{task}/jobs", json=body, headers=h) for body, h in requests))
+
+    app.tasks[task].signature.check()
+    return asyncio.run(post_all())
+
+
+@pytest.mark.all_stores
+def test_concurrent_requests_share_an_insert_and_get_their_own_responses(store_url):
+    with serving(store_url) as (app, _):
+        app.task(name="x")(lambda order: None)
+        calls = [{"args": [1]}, {}, [{"args": [2]}, {"args": [3]}], {"args": [4], "options": {"key": "k"}}, []]
+        requests = [(call, {}) for call in calls] + [({"args": [order]}, KEY) for order in (5, 5, 6)]
+        responses = post_at_once(app, "x", requests)
+        assert [each.status_code for each in responses] == [201, 422, 201, 201, 200, 201, 200, 422]
+        one, _, many, keyed, _, first, repeat, _ = (each.json() for each in responses)
+        assert [job["kwargs"]["order"] for job in (one, *many, keyed, first, repeat)] == [1, 2, 3, 4, 5, 5]
+        assert len(app.jobs()) == 5
+        assert len({job["created_at"] for job in (one, *many, first)}) == 1
+
+
+def test_a_validator_that_blocks_delays_no_other_request():
+    both = threading.Barrier(2, timeout=20)
+
     @dataclass
     class Order:
         id: int
 
         def __post_init__(self):
-            threads.add(threading.current_thread())
+            both.wait()
 
-    async def post_all(task, argument):
-        async with httpx.AsyncClient(transport=httpx.ASGITransport(api), base_url="http://api") as client:
-            url = f"/v1/tasks/{task}/jobs"
-            calls = (client.post(url, json={"args": [argument(n)]}, headers={"Idempotency-Key": str(n)}) for n in [0, 1, 2] * 2)
-            return [response.json()["kwargs"]["order"] for response in await asyncio.gather(*calls)]
-
-    async def authorize(request):
-        return Grant("ada")
-
-    threads = set()
     with serving() as (app, _):
 
-        @app.task(name="ship")
+        @app.task(name="x")
         def ship(order: Order) -> None: ...
 
-        ship.signature.check()
-        api = Api(app, authorize=authorize)
-        assert asyncio.run(post_all("pay", int)) == [0, 1, 2] * 2
-        assert asyncio.run(post_all("ship", lambda n: {"id": n})) == [{"id": n} for n in [0, 1, 2] * 2]
-        assert len(app.jobs()) == 6
-    assert threading.current_thread() not in threads
+        assert [each.status_code for each in post_at_once(app, "x", [({"args": [{"id": 1}]}, {})] * 2)] == [201, 201]
 
 
 @pytest.mark.all_stores
@@ -311,3 +329,25 @@ def test_a_duplicate_of_a_lasting_key_shows_only_the_id_of_a_job_that_is_gone():
         repeat = post(call)
         assert (repeat.status_code, repeat.json()) == (200, {"id": first["id"], "existed": True})
         assert post({"args": [7], "options": {"key": "k", "key_until": "always"}}).json()["parameter"] == "key_until"
+
+
+def test_a_request_that_the_store_refuses_fails_no_concurrent_one(tmp_path):
+    with serving(f"sqlite:///{tmp_path}/jobs.db") as (app, post):
+        post({"args": [1]})
+        with closing(sqlite3.connect(tmp_path / "jobs.db")) as db:
+            db.execute(
+                "create trigger no before insert on rota_jobs when new.queue = 'no' begin select raise(abort, 'no'); end"
+            )
+        requests = [({"args": [2], "options": {"queue": queue}}, {}) for queue in ("yes", "no", "yes")]
+        assert [each.is_success for each in post_at_once(app, "pay", requests)] == [True, False, True]
+        assert len(app.jobs()) == 3
+
+
+def test_the_header_is_refused_inside_a_transaction(tmp_path):
+    with (
+        serving(f"sqlite:///{tmp_path}/jobs.db") as (app, post),
+        closing(sqlite3.connect(tmp_path / "jobs.db", check_same_thread=False)) as db,
+    ):
+        post({"args": [1]})
+        with app.within(db):
+            assert post([{"args": [2]}], KEY).status_code == 501

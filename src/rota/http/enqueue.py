@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from contextlib import nullcontext, suppress
+from dataclasses import dataclass, field
 from datetime import datetime
 from functools import lru_cache
 from inspect import Parameter
-from typing import Annotated, Any, Literal, TypeVar
+from itertools import islice, zip_longest
+from typing import Annotated, Any, Literal
 from urllib.parse import quote
 
 import msgspec
@@ -16,31 +18,31 @@ from msgspec.structs import asdict, replace
 from starlette.concurrency import run_in_threadpool
 from starlette.responses import Response
 
-from rota._utils.clock import Micros, machine_now
+from rota._utils.clock import machine_now
 from rota.app import Rota
 from rota.codec import Signature, encode_untyped
 from rota.codec.converters.annotations import is_plain
 from rota.codec.json_values import encode_json
 from rota.codec.schema import signature_of
 from rota.codec.typed_json import RefusedJson, check_typed
-from rota.errors import ArgumentsError, ConfigError, PayloadTooLarge, StoreError
+from rota.errors import ArgumentsError, ConfigError, PayloadTooLarge, RotaError, StoreError, StoreUnavailable
+from rota.http.batches import Batches
 from rota.http.context import Context, respond
-from rota.http.idempotency import HEADER, IdempotentRequest
+from rota.http.idempotency import HEADER, IdempotentRequest, look_up
 from rota.http.problems import HttpError
-from rota.http.shared_reads import SharedRead
 from rota.model import JobRow, NewJob, State
 from rota.rules.pending_requests import KEY_PREFIX
+from rota.stores.shared.chunks import is_linked
 from rota.tasks.job import Job, not_found
 from rota.tasks.redaction import CELERY_ENVELOPE
 from rota.tasks.task import BoundTask, Task
 
 MAX_CALLS = 1_000
 """The most jobs that one request may enqueue."""
-_SMALL_BODY = 1_024
-"""The most bytes of JSON that are handled on the event loop."""
+_MAX_SHARED_BODY = 4_096
+"""The size of the largest body that is handled together with others, which wait for it."""
 _RESERVED = ("*", "$outputs", CELERY_ENVELOPE)
 """The members of a payload that are not arguments."""
-T = TypeVar("T")
 _Task = Task[..., Any, Any]
 _Moment = Annotated[datetime, Meta(tz=True)]
 
@@ -83,34 +85,111 @@ async def post(context: Context) -> Response:
     if kind != "application/json":
         raise HttpError(415, "send the body as JSON, with the header Content-Type: application/json")
     body = await context.body()
-    is_small = len(body) <= _SMALL_BODY
-    calls, many, request = await _run(task, is_small, lambda: _parse(context, task, body))
-    if request is not None and (ids := await request.earlier_jobs()) is not None:
-        rows = await _get(context.app, ids)
-        return await _show(context, task, [(rows.get(id, id), True) for id in ids], many)
-    # Validators and the functions that compute keys may block, and the option `after` reads the store.
-    is_quick = is_small and _takes_plain_json(task) and not any(map(_may_have_parents, calls))
-    jobs = await _run(task, is_quick, lambda: _new_jobs(context, task, calls, many))
-    jobs = jobs if request is None else request.marked(jobs)
-    if many or task.client.hooks.has_enqueue:
-        handles = await run_in_threadpool(lambda: _insert(context, task, jobs, many))
+    client = task.client
+    # All else runs in threads: besides the store, validators, hooks and the functions that compute keys may block.
+    is_alone = client.hooks.has_enqueue or context.app.eager or client.defers_jobs() or not _takes_plain_json(task)
+    each = _Post(context, task, body)
+    if is_alone or len(body) > _MAX_SHARED_BODY:
+        await client.in_thread(lambda: _prepare(context.app, [each]))
     else:
-        handles = [await task.client.aenqueue(jobs[0])]  # concurrent requests share a commit
-    if request is not None and all(each.existed for each in handles):
-        await request.earlier_jobs()  # a concurrent request may have taken the key, with another body
-    return await _show(context, task, await _read_back(context, jobs, handles), many)
+        await _shared.submit(context.app, each)
+    if each.outcome is None and each.stored is None:
+        if each.many or client.hooks.has_enqueue:
+            each.stored = await run_in_threadpool(lambda: _insert(context, task, each.jobs, each.many))
+        else:
+            each.stored = [await client.aenqueue(each.jobs[0])]  # concurrent requests share a commit
+    if each.outcome is None:
+        await client.in_thread(lambda: _finish(context.app, [each]))
+    if isinstance(each.outcome, Exception):
+        raise each.outcome
+    assert each.outcome is not None
+    return each.outcome
 
 
-async def _run(task: _Task, is_quick: bool, call: Callable[[], T]) -> T:
-    """Run a call in a thread, unless it is quicker than the hand-over."""
-    return call() if is_quick else await task.client.in_thread(call)
+@dataclass
+class _Post:
+    """A request on its way through the steps below. Each step takes many, so that they can share its reads and writes."""
+
+    context: Context
+    task: _Task
+    body: bytes
+    calls: list[Raw] = field(default_factory=list)
+    many: bool = False
+    once: IdempotentRequest | None = None
+    jobs: list[NewJob] = field(default_factory=list)
+    """Its new jobs. A repeat has none."""
+    stored: list[Job[Any]] | None = None
+    outcome: Response | Exception | None = None
 
 
-def _parse(context: Context, task: _Task, body: bytes) -> tuple[list[Raw], bool, IdempotentRequest | None]:
-    calls, many = _split(body)
-    if (key := context.request.headers.get(HEADER)) is None:
-        return calls, many, None
-    return calls, many, IdempotentRequest(context.app, context.grant.user, task.name, key, body, len(calls))
+def _enqueue_together(app: Rota, posts: list[_Post]) -> None:
+    """Take requests as far as one insert can. It leaves out jobs that could wait for a lock, and so delay the others."""
+    _prepare(app, posts)
+    new = [each for each in posts if each.outcome is None and each.stored is None]
+    if free := [each for each in new if not any(job.key is not None or is_linked(job) for job in each.jobs)]:
+        try:
+            handles = iter(app._client.enqueue([job for each in free for job in each.jobs]))
+        except StoreUnavailable as error:
+            for each in free:
+                each.outcome = error
+        except RotaError:  # then each is inserted by itself, which its ids make harmless
+            pass
+        else:
+            for each in free:
+                each.stored = list(islice(handles, len(each.jobs)))
+    _finish(app, [each for each in posts if each.stored is not None])
+
+
+_shared = Batches(_enqueue_together)
+
+
+def _prepare(app: Rota, posts: list[_Post]) -> None:
+    """Give each request its new jobs, or the stored ones if it is a repeat."""
+
+    def parse(each: _Post) -> None:
+        each.calls, each.many = _split(each.body)
+        if (header := each.context.request.headers.get(HEADER)) is not None:
+            each.once = IdempotentRequest(app, each.context.grant.user, each.task.name, header, each.body, len(each.calls))
+
+    def build(each: _Post) -> None:
+        if each.once is not None and (ids := each.once.earlier_jobs(known)) is not None:
+            each.stored = [Job(each.task.client, id, None, True) for id in ids]
+        else:
+            jobs = _new_jobs(each.context, each.task, each.calls, each.many)
+            each.jobs = jobs if each.once is None else each.once.marked(jobs)
+
+    _for_each(posts, parse)
+    known = look_up(app, [each.once for each in posts if each.once is not None])
+    _for_each(posts, build)
+
+
+def _finish(app: Rota, posts: list[_Post]) -> None:
+    """Read the stored jobs back, and give each request its response."""
+    rows: dict[str, JobRow] = {}
+    if app.eager:
+        rows = {job.id: job.row for each in posts for job in each.stored or ()}
+    elif ids := list({job.id for each in posts for job in each.stored or ()}):
+        with suppress(StoreError):  # an error would be retried, although the jobs are stored
+            rows = {row.id: row for row in app.store.get(ids)}
+
+    def finish(each: _Post) -> None:
+        stored = each.stored or []
+        if each.once is not None and each.jobs and all(job.existed for job in stored):
+            each.once.earlier_jobs(look_up(app, [each.once]))  # a concurrent request may have had another body
+        found = [(rows.get(job.id) or _unread(app, job, new), job.existed) for job, new in zip_longest(stored, each.jobs)]
+        each.outcome = _response(each.context, found, each.many)
+
+    _for_each(posts, finish)
+
+
+def _for_each(posts: list[_Post], step: Callable[[_Post], None]) -> None:
+    """Take a step for each request that has no outcome. An error becomes the outcome of its own request."""
+    for each in posts:
+        try:
+            if each.outcome is None:
+                step(each)
+        except Exception as error:  # noqa: BLE001  # raised by `post`
+            each.outcome = error
 
 
 def _takes_plain_json(task: _Task) -> bool:
@@ -122,13 +201,6 @@ def _takes_plain_json(task: _Task) -> bool:
 @lru_cache(1024)
 def _are_plain(signature: Signature) -> bool:
     return signature._schema is not None and all(map(is_plain, signature._schema.types.values()))
-
-
-def _may_have_parents(call: Raw) -> bool:
-    try:
-        return bool(_read(call).options.after)
-    except HttpError:
-        return False
 
 
 def _new_jobs(context: Context, task: _Task, calls: list[Raw], many: bool) -> list[NewJob]:
@@ -147,11 +219,6 @@ def _insert(context: Context, task: _Task, jobs: list[NewJob], many: bool) -> li
         return [task.client.enqueue([job])[0] for job in jobs]
 
 
-async def _show(context: Context, task: _Task, stored: Sequence[tuple[JobRow | str, bool]], many: bool) -> Response:
-    size = sum(len(row.args) + len(row.context or "") + len(row.result or "") for row, _ in stored if isinstance(row, JobRow))
-    return await _run(task, not many and size <= _SMALL_BODY, lambda: _response(context, stored, many))
-
-
 def _response(context: Context, stored: Sequence[tuple[JobRow | str, bool]], many: bool) -> Response:
     shown = [({"id": row} if isinstance(row, str) else context.shown(row)) | {"existed": existed} for row, existed in stored]
     status = 200 if all(existed for _, existed in stored) else 201
@@ -161,32 +228,14 @@ def _response(context: Context, stored: Sequence[tuple[JobRow | str, bool]], man
     return respond(shown[0], status, {"Location": f"{root}/v1/jobs/{shown[0]['id']}"})
 
 
-@SharedRead
-def _get(app: Rota, ids: list[str]) -> dict[str, JobRow]:
-    return {row.id: row for row in app.store.get(list(dict.fromkeys(ids)))}
-
-
-async def _read_back(context: Context, jobs: list[NewJob], handles: list[Job[Any]]) -> list[tuple[JobRow | str, bool]]:
-    """Return each job and whether it existed. One that is gone or unreadable is shown as sent: an error would be retried.
+def _unread(app: Rota, stored: Job[Any], job: NewJob | None) -> JobRow | str:
+    """Return a job that is gone or unreadable as it was sent.
 
     The job of a lasting key or an earlier request may have ended long ago, so then only its id is returned.
     """
-    if context.app.eager:
-        return [(handle.row, handle.existed) for handle in handles]
-    rows: dict[str, JobRow] = {}
-    with suppress(StoreError):
-        rows = await _get(context.app, [handle.id for handle in handles])
-    now = context.app.now() or machine_now()
-    return [
-        (
-            rows.get(each.id) or (each.id if each.existed and (job.key_for or job.request) else _as_sent(job, each.id, now)),
-            each.existed,
-        )
-        for job, each in zip(jobs, handles, strict=True)
-    ]
-
-
-def _as_sent(job: NewJob, id: str, now: Micros) -> JobRow:
+    if job is None or (stored.existed and (job.key_for or job.request)):
+        return stored.id
+    id, now = stored.id, app.now() or machine_now()
     due = now + job.delay if job.run_at is None else job.run_at
     state = State.SCHEDULED if due > now or job.after else State.QUEUED
     row = JobRow(id, job.task, job.queue, state, job.priority, due, now, 0, 0, job.max_attempts, job.args, job.key)

@@ -7,24 +7,32 @@ validation and the hooks, whose results may have changed since.
 from __future__ import annotations
 
 import json
+from collections.abc import Sequence
 from hashlib import sha256
+from typing import NamedTuple
 
 import msgspec
 from msgspec import Raw
 from msgspec.structs import replace
-from starlette.concurrency import run_in_threadpool
 
 from rota.app import Rota
 from rota.http import earlier_requests
 from rota.http.problems import HttpError
-from rota.http.shared_reads import SharedRead
 from rota.model import NewJob
-from rota.model.lasting_keys import NO_TASK, KeyName, LastingKey, RequestCall
+from rota.model.lasting_keys import NO_TASK, LastingKey, RequestCall
 from rota.stores.fallback import extended
 
 HEADER = "Idempotency-Key"
 MAX_LENGTH = 255
 _decode_exactly = json.JSONDecoder(parse_float=Raw, parse_int=Raw).decode
+
+
+class Known(NamedTuple):
+    """What the store has of some requests."""
+
+    requests: dict[str, LastingKey]
+    job_keys: set[str]
+    """Those of their `earlier_names` that a job has."""
 
 
 class IdempotentRequest:
@@ -43,17 +51,16 @@ class IdempotentRequest:
         # The header is a salt: without it, a reader of the store could test guesses of the secret arguments.
         self._digest = _digest(msgspec.json.encode([header, _decode_exactly(body.decode())], order="sorted"))
 
-    async def earlier_jobs(self) -> list[str] | None:
+    def earlier_jobs(self, known: Known) -> list[str] | None:
         """Return the ids that the first request with this key got, if there was one. Refuses another body."""
-        stored, used = await _look_up(self._app, [self])
-        if (found := stored.get(self.key)) is not None:
+        if (found := known.requests.get(self.key)) is not None:
             if found.digest != self._digest:
                 raise _other_body()
             return list(found.jobs)
         keys = [key for _, key in self.earlier_names]
-        if used.isdisjoint(keys):
+        if known.job_keys.isdisjoint(keys):
             return None
-        ids = await run_in_threadpool(earlier_requests.complete, self._app, self._task, keys, self._digest)
+        ids = earlier_requests.complete(self._app, self._task, keys, self._digest)
         if ids is None:
             raise _other_body()
         if 0 < len(ids) < len(keys):
@@ -65,12 +72,14 @@ class IdempotentRequest:
         return [replace(job, request=RequestCall(self.key, self._digest, jobs[0].id, at)) for at, job in enumerate(jobs)]
 
 
-@SharedRead
-def _look_up(app: Rota, requests: list[IdempotentRequest]) -> tuple[dict[str, LastingKey], set[str]]:
+def look_up(app: Rota, requests: Sequence[IdempotentRequest]) -> Known:
+    """Read what the store has of these requests, in two round trips."""
+    if not requests:
+        return Known({}, set())
     store = extended(app.store)
     stored = {found.key: found for found in store.find_keys([(NO_TASK, each.key) for each in requests])}
-    names: list[KeyName] = [name for each in requests if each.key not in stored for name in each.earlier_names]
-    return stored, set(store.used_keys(names) if names else ())
+    names = [name for each in requests if each.key not in stored for name in each.earlier_names]
+    return Known(stored, set(store.used_keys(names) if names else ()))
 
 
 def _digest(data: bytes) -> str:

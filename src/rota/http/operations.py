@@ -20,7 +20,7 @@ _ALWAYS = (401, 403, 501, 503)
 
 def enqueue(id: str, task: str, call: Schema, job: Schema) -> Operation:
     """Return the operation that enqueues jobs of one task."""
-    gone = record(id=TEXT, existed=BOOLEAN) | {"description": "The job of a lasting key or of a repeated request, if it is gone.", "maxProperties": 2}
+    gone = record(id=TEXT, existed=BOOLEAN) | {"description": "An existing job that is gone.", "maxProperties": 2}
     enqueued = {"anyOf": [{"allOf": [job, record(existed=BOOLEAN)]}, gone]}
     jobs = {"anyOf": [enqueued, array(enqueued)]}
     return _operation(
