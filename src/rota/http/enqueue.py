@@ -153,7 +153,7 @@ def _prepare(app: Rota, posts: list[_Post]) -> None:
 
     def build(each: _Post) -> None:
         if each.once is not None and (ids := each.once.earlier_jobs(known)) is not None:
-            each.stored = [Job(each.task.client, id, None, True) for id in ids]
+            each.stored = [Job(app._client, id, None, True) for id in ids]
         else:
             jobs = _new_jobs(each.context, each.task, each.calls, each.many)
             each.jobs = jobs if each.once is None else each.once.marked(jobs)
