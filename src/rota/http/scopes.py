@@ -45,7 +45,8 @@ def scoped_options(grant: Grant, given: dict[str, Any]) -> dict[str, Any]:
     for name in given.keys() & {"key", "sequence", "fair"}:
         if grant.scopes(name):
             try:
-                scoped[name] = scoped_name(grant, fair_text(given[name]) if name == "fair" else check_name(name, given[name]))
+                text = fair_text(given[name]) if name == "fair" else check_name(name, given[name])
+                scoped[name] = scoped_name(grant, text or "")
             except (ConfigError, ValueError) as error:
                 raise HttpError(422, str(error), parameter=name) from None
         elif grant.is_restricted and str(given[name]).startswith(PREFIX):
