@@ -1,9 +1,11 @@
 """The caller of a restricted grant reaches no job but its own."""
 
+from contextvars import ContextVar
+
 import pytest
 from starlette.testclient import TestClient
 
-from rota import ConfigError
+from rota import ConfigError, Rota
 from rota.http import Api, Grant
 from rota.http.access import OPTIONS, SCOPED_OPTIONS
 from rota.http.enqueue import CallOptions
@@ -119,3 +121,34 @@ def test_a_grant_can_list_its_options(app, quote):
 def test_a_grant_refuses_unknown_options(terms):
     with pytest.raises(ConfigError, match="pass a list"):
         Grant("ada", **terms)
+
+
+def test_a_fairness_key_is_escaped_once(app, quote):
+    assert Caller(app).post(fair='a"b').json()["fair"] == quote.using(fair='a"b').enqueue("x").to_dict()["fair"]
+
+
+def test_the_duplicate_of_a_lasting_key_needs_no_parent(app, quote):
+    caller, private = Caller(app), quote.enqueue("private")
+    options = {"key": "k", "key_until": "forever", "after": (parent := caller.post().json()["id"])}
+    first = caller.post(**options).json()
+    app.drain()
+    app.get(parent).delete()
+    assert caller.post(**options).json()["id"] == first["id"]
+    refused = [options | {"key": "new"}, options | {"after": [parent, private.id]}]
+    assert [caller.post(**each).status_code for each in refused] == [422, 422]
+
+
+tenant = ContextVar("tenant", default="nobody")
+
+
+def test_a_job_gets_the_context_that_a_sync_authorize_sets():
+    def authorize(request):
+        tenant.set(request.headers["who"])
+        return Grant(request.headers["who"], actions=["enqueue"])
+
+    with Rota("memory://", context=[tenant]) as app:
+        seen = []
+        app.task(name="quote")(lambda: seen.append(tenant.get()))
+        TestClient(Api(app, authorize=authorize)).post("/v1/tasks/quote/jobs", json={}, headers={"who": "acme"})
+        app.drain()
+    assert seen == ["acme"]

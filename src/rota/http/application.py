@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import inspect
 import logging
-from collections.abc import Iterable, Sequence
+from collections.abc import Awaitable, Iterable, Sequence
+from contextvars import copy_context
 from functools import cached_property
 from wsgiref.types import WSGIApplication
 
@@ -151,10 +152,20 @@ class Api:
         except ConfigError as error:
             raise StoreError(str(error)) from error
 
+    async def _authorize_in_thread(self, request: Request) -> Grant | Awaitable[Grant | None] | None:
+        """The context variables that it sets, such as a tenant, hold for the rest of the request."""
+        context = copy_context()
+        before = dict(context)
+        decision = await run_in_threadpool(context.run, self._authorize, request)
+        for variable, value in context.items():
+            if variable not in before or before[variable] is not value:
+                variable.set(value)
+        return decision
+
     async def _grant(self, request: Request, *, is_stripped: bool) -> Grant:
         try:
             is_async = inspect.iscoroutinefunction(self._authorize)
-            decision = self._authorize(request) if is_async else await run_in_threadpool(self._authorize, request)
+            decision = self._authorize(request) if is_async else await self._authorize_in_thread(request)
             grant = await decision if inspect.isawaitable(decision) else decision
         except ConfigError as error:  # it is not the caller's mistake
             raise TypeError(f"authorize failed: {error}") from error

@@ -33,6 +33,7 @@ from rota.http.problems import HttpError
 from rota.http.scopes import may_follow, owned, scoped_options
 from rota.model import JobRow, NewJob, State
 from rota.rules.pending_requests import KEY_PREFIX
+from rota.stores.fallback import extended, implements
 from rota.stores.shared.chunks import is_linked
 from rota.tasks.job import Job, not_found
 from rota.tasks.redaction import CELERY_ENVELOPE
@@ -333,10 +334,17 @@ def _with_options(context: Context, task: _Task, options: CallOptions) -> BoundT
     except ConfigError as error:
         raise _invalid(error, _wrong_option(task, given)) from None
     if parents := [options.after] if isinstance(options.after, str) else options.after:
-        granted = {row.id for row in task.client.rows(parents) if may_follow(context.grant, row)}
-        if unknown := next((id for id in parents if id not in granted), None):
+        granted = {row.id: may_follow(context.grant, row) for row in task.client.rows(parents)}
+        may_be_pruned = len(granted) < len(parents) and _is_lasting(task, given.get("key"))  # the store then decides
+        if unknown := next((id for id in parents if not granted.get(id, may_be_pruned)), None):
             raise _invalid(not_found(unknown), "after")
     return bound
+
+
+def _is_lasting(task: _Task, key: str | None) -> bool:
+    if key is None or task.client.app.eager or not implements(store := task.client.app.lazy_store.open(), "find_keys"):
+        return False
+    return bool(extended(store).find_keys([(task.name, key)]))
 
 
 def _wrong_option(task: _Task, given: dict[str, Any]) -> str:

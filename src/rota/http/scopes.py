@@ -14,7 +14,6 @@ from rota.errors import ConfigError
 from rota.http.access import SCOPED_OPTIONS, Grant
 from rota.http.problems import HttpError
 from rota.model import JobRow, NewJob
-from rota.rules.keys import fair_text
 from rota.rules.options import NAME_LIMIT, check_name
 from rota.tasks.job_record import Record
 from rota.tasks.metadata import with_member
@@ -45,8 +44,7 @@ def scoped_options(grant: Grant, given: dict[str, Any]) -> dict[str, Any]:
     for name in given.keys() & {"key", "sequence", "fair"}:
         if grant.scopes(name):
             try:
-                text = fair_text(given[name]) if name == "fair" else check_name(name, given[name])
-                scoped[name] = scoped_name(grant, text or "")
+                scoped[name] = scoped_name(grant, str(given[name]) if name == "fair" else check_name(name, given[name]))
             except (ConfigError, ValueError) as error:
                 raise HttpError(422, str(error), parameter=name) from None
         elif grant.is_restricted and str(given[name]).startswith(PREFIX):
