@@ -127,7 +127,7 @@ def test_show_as_json_has_the_attempts_with_their_errors(shop: Shop, call: Call)
         "unread",
     }
     (attempt,) = told["attempts"]
-    assert set(attempt) == {"attempt", "outcome", "ended_at", "took", "worker", "error"}
+    assert set(attempt) == {"attempt", "outcome", "cause", "ended_at", "took", "worker", "error"}
     assert attempt["outcome"] == "failed"
     assert attempt["error"]["message"] == "order 1 was refunded"
     assert set(attempt["error"]) == {"type", "message", "trace"}

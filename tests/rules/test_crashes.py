@@ -1,7 +1,7 @@
 """Which of a job's attempts count as lost."""
 
-from rota.model import AttemptRow, Claimed, Failure
-from rota.rules.crashes import BLAME, has_blame, losses_of, recorded_losses
+from rota.model import AttemptRow, Cause, Claimed
+from rota.rules.crashes import has_blame, losses_of, recorded_losses
 
 
 def test_neither_failed_attempts_nor_those_before_a_manual_retry_are_losses():
@@ -9,8 +9,8 @@ def test_neither_failed_attempts_nor_those_before_a_manual_retry_are_losses():
     assert losses_of(Claimed("id", "task", "default", "{}", claim=5, excused=4, max_attempts=5, losses=4)) == 0
 
 
-def attempts(*outcomes, message=""):
-    return [AttemptRow(claim, 1, None, 0, outcome, 0, Failure("", message)) for claim, outcome in enumerate(outcomes, 1)]
+def attempts(*outcomes, cause=None):
+    return [AttemptRow(claim, 1, None, 0, outcome, 0, None, cause) for claim, outcome in enumerate(outcomes, 1)]
 
 
 def test_recorded_losses_are_those_since_the_last_manual_retry():
@@ -21,6 +21,6 @@ def test_recorded_losses_are_those_since_the_last_manual_retry():
 
 
 def test_only_the_latest_attempt_that_ran_puts_the_blame_on_a_job():
-    assert has_blame(attempts("again", "lost", "released", "released", message=BLAME))
-    assert not has_blame(attempts("lost", "again", message=BLAME))
-    assert not has_blame(attempts("lost", message=BLAME) + attempts("lost"))
+    assert has_blame(attempts("lost", cause=Cause.LOST_ALONE) + attempts("released", "released"))
+    assert not has_blame(attempts("lost", cause=Cause.LOST_ALONE) + attempts("again"))
+    assert not has_blame(attempts("lost", cause=Cause.LOST_ALONE) + attempts("lost"))

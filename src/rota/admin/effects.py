@@ -9,14 +9,16 @@ from msgspec import Struct
 from rota._utils.clock import Micros
 from rota.admin.followers import cancelled_followers
 from rota.admin.search import is_retrying
-from rota.model import JobRow, State, Transition
-from rota.model.starts import INTERRUPTED_PREFIX
+from rota.model import Cause, JobRow, State, Transition
+from rota.rules.legacy_causes import cause_of
 from rota.stores.base import Store
 from rota.stores.fallback import extended
 from rota.stores.previews import previews
 
 _MAX_FOLLOWERS = 1_000
 """The most followers that are read."""
+_INTERRUPTIONS = ("WorkerLost", "Interrupted", "ChildDied")
+"""The error types that an interrupted attempt can have. The attempts of other jobs are not read."""
 
 
 class Effects(Struct, frozen=True):
@@ -64,10 +66,17 @@ def effects_of(
         followers=len(causes),
         early=early or (None if State.SCHEDULED in possible else 0),
         succeeded=succeeded or (None if State.SUCCEEDED in possible else 0),
-        interrupted=sum((job.reason or "").startswith(INTERRUPTED_PREFIX) for job in finished),
+        interrupted=_count_interrupted(store, jobs),
         keyed=sum(job.key is not None for job in finished),
         in_sequence=sum(job.sequence is not None for job in finished) - halting,
     )
+
+
+def _count_interrupted(store: Store, jobs: Sequence[JobRow]) -> int:
+    reads, failed = extended(store), [job.id for job in jobs if job.state is State.FAILED]
+    types = reads.error_types(failed) if failed else {}
+    ids = [id for id, kind in types.items() if kind.rpartition(".")[2] in _INTERRUPTIONS]
+    return sum(cause_of(last) == Cause.INTERRUPTED for id in ids for last in reads.last_attempts(id, 1)[0])
 
 
 def _waiting_followers(store: Store, jobs: Sequence[JobRow]) -> int:

@@ -21,9 +21,9 @@ from rota.admin.schedules import due_stored, stored_samples
 from rota.admin.stalls import stalled_workers
 from rota.model import Activity, Count, Filter, JobRow, State, StoreWarning, WorkerRow
 from rota.model.jobs import EXPIRED
-from rota.model.queries import MAX_ERROR_LENGTH, FailedJob
+from rota.model.queries import FailedJob
 from rota.rules import health as rules
-from rota.rules.crashes import BLAME, describe_crash
+from rota.rules.crashes import describe_crash
 from rota.rules.hangs import TaskTraits
 from rota.rules.health import Problem, ProblemKind, Severity, due_counts, expired_workers, problems, since_resume
 from rota.rules.history import MINUTE
@@ -194,8 +194,7 @@ def _stranded(store: Store, cancelled: list[JobRow]) -> list[JobRow]:
 
 def _crashing(store: Store, failing: Sequence[FailedJob], tasks: Mapping[str, TaskTraits], now: Micros) -> list[Problem]:
     """Name one job of each task that has recently killed a worker."""
-    lost = [job for job in failing if job.error_type == "WorkerLost" and now - job.failed_at < rules.FAILURE_REPORTED_FOR]
-    ids = [job.id for job in lost if BLAME in job.error or len(job.error) >= MAX_ERROR_LENGTH][:_MAX_EXAMINED]
+    ids = [job.id for job in failing if job.error_type == "WorkerLost" and now - job.failed_at < rules.FAILURE_REPORTED_FOR]
     found: dict[str, Problem] = {}
     for job in previews(store).get(ids) if ids else ():
         if job.task not in found and is_blamed(store, job):

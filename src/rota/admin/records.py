@@ -21,6 +21,7 @@ from rota.model.lasting_keys import LastingKey
 from rota.model.workflows import NEVER
 from rota.rules.explain import Explanation
 from rota.rules.health import Problem
+from rota.rules.legacy_causes import cause_of
 from rota.rules.limit_status import LimitStatus
 from rota.tasks.job import Job
 from rota.tasks.job_record import Record as Record
@@ -52,6 +53,7 @@ def attempt_record(row: AttemptRow) -> Record:
     return {
         "attempt": row.attempt,
         "outcome": row.outcome,
+        "cause": cause_of(row),
         "ended_at": iso_timestamp(row.ended_at),
         "took": to_seconds(row.took),
         "worker": row.worker,

@@ -47,7 +47,9 @@ from rota.celery.values import store_at
 from rota.errors import StoreUnavailable
 from rota.execution.attempt import Attempt, Ended
 from rota.execution.isolated import ChildDied
+from rota.model import Cause
 from rota.model.control import Suspend, find_job_control
+from rota.rules.legacy_causes import cause_of
 from rota.rules.limit_partitions import BadKey
 from rota.tasks.current_job import attempt_of
 
@@ -174,7 +176,9 @@ class Runner:
             if state == states.RETRY:
                 with tolerating("job %s cannot be closed to retries", job.id):
                     refuse_retries(store_at(self._url), job.id, f"it was {_SUPERSEDED}; search for {message.id}")
-                raise Abandon(f"{_SUPERSEDED}, with other arguments or options: {value}") from value.exc
+                superseded = Abandon(f"{_SUPERSEDED}, with other arguments or options: {value}")
+                superseded._cause = Cause.SUPERSEDED
+                raise superseded from value.exc
         if state == states.RETRY:
             raise Abandon(f"the task raised Celery's Retry, but no retry was sent from its thread: {value}") from value.exc
         if state == states.SUCCESS and message is not first:
@@ -193,9 +197,7 @@ class Runner:
     def _refusal(self, job: CurrentJob) -> str | None:
         """Return why the job must not run again, in case a retry has overtaken the refusal or comes from an older tool."""
         [why] = retry_refusals(store_at(self._url), [job.id])
-        if why is None and any(
-            each.failure and each.failure.message.startswith(_SUPERSEDED) for each in self._rota.get(job.id).attempts()
-        ):
+        if why is None and Cause.SUPERSEDED in map(cause_of, self._rota.get(job.id).attempts()):
             return _SUPERSEDED
         return why
 

@@ -27,7 +27,7 @@ from rota.execution.isolated_main import MAY_END, STOP, JobRequest, Setting, ser
 from rota.execution.log_relay import LogSettings, RecordData, log_forwarded
 from rota.execution.process_tree import kill_tree
 from rota.execution.task_loader import TaskSource, source_of
-from rota.model import Cancelled, Outcome, Released, Succeeded
+from rota.model import Cancelled, Cause, Failed, Outcome, Released, Succeeded
 from rota.model.jobs import EXPIRED
 from rota.model.starts import INTERRUPTED_PREFIX
 from rota.rules.outcomes import End, Raised, Stopped
@@ -128,7 +128,10 @@ class Child:
                 return outcome
             return self._terminate(attempt, on_start, end)
         except (EOFError, OSError) as error:
-            return conclude(attempt, self._died(attempt, error))
+            outcome = conclude(attempt, self._died(attempt, error))
+            if attempt.task.at_most_once and isinstance(outcome, Failed):
+                return Failed(outcome.failure, cause=Cause.INTERRUPTED)
+            return outcome
 
     def wait_until_ready(self, stopping: threading.Event, deadline: float) -> None:
         """Wait until the started process can take a job. It is killed if `stopping` is set or `deadline` passes first."""

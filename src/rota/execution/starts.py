@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from rota._utils.clock import monotonic
 from rota.errors import NotSupported
 from rota.execution.attempt import LOST, Attempt
-from rota.model import Failed, Failure, Outcome, Released, Start, StartResult
+from rota.model import Cause, Failed, Failure, Outcome, Released, Start, StartResult
 from rota.model.starts import INTERRUPTED_PREFIX
 from rota.rules.crashes import losses_of, runs_alone
 from rota.stores.base import Store
@@ -90,4 +90,5 @@ def final_outcome(attempt: Attempt, outcome: Outcome) -> Outcome:
 
 
 def _interrupted(reason: str) -> Failed:
-    return Failed(Failure("Interrupted", reason if reason.startswith("interrupted") else INTERRUPTED_PREFIX + reason))
+    message = reason if reason.startswith("interrupted") else INTERRUPTED_PREFIX + reason
+    return Failed(Failure("Interrupted", message), cause=Cause.INTERRUPTED)

@@ -22,7 +22,19 @@ from rota.model.histogram import Histogram
 from rota.model.history import Activity, Depth, HistoryRange, HistoryRow
 from rota.model.jobs import AttemptRow, Inserted, JobRow, NewJob, Progress, ScheduleRow, TaskRow
 from rota.model.limits import Adopted, Charge, FastClaim, Handover, LimitRow, LimitState, Permits, PlainOnly, Reserved, Tally
-from rota.model.outcomes import SUCCEEDED, Again, Cancelled, Cooldown, Failed, Failure, Outcome, Released, Snoozed, Succeeded
+from rota.model.outcomes import (
+    SUCCEEDED,
+    Again,
+    Cancelled,
+    Cause,
+    Cooldown,
+    Failed,
+    Failure,
+    Outcome,
+    Released,
+    Snoozed,
+    Succeeded,
+)
 from rota.model.schedules import DueSchedules, ScheduleChange, ScheduledRun, ScheduleKey, ScheduleRecords, StoredSchedule
 from rota.model.starts import Start, StartResult
 from rota.model.states import FINAL, TRANSITIONS, UNFINISHED, State, Transition
@@ -57,6 +69,7 @@ __all__ = [
     "AttemptRow",
     "Backlog",
     "Cancelled",
+    "Cause",
     "Changed",
     "Charge",
     "ClaimRequest",

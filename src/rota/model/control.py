@@ -6,6 +6,7 @@ from datetime import timedelta
 
 from rota._utils.clock import SECOND, Micros, to_duration
 from rota.errors import ConfigError
+from rota.model.outcomes import Cause
 
 
 class JobControl(Exception):
@@ -43,6 +44,8 @@ class Abandon(JobControl):
     Traceback (most recent call last):
     rota.model.control.Abandon: order 42 was refunded
     """
+
+    _cause: Cause | None = None
 
     def __init__(self, reason: str) -> None:
         super().__init__(reason)

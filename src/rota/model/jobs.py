@@ -208,3 +208,5 @@ class AttemptRow(Struct, frozen=True):
     """`failed`, `again`, `snoozed`, `released`, `cancelled` or `lost`."""
     took: Micros
     failure: Failure | None
+    cause: str | None = None
+    """A `rota.model.Cause`, if one applies and the store keeps it. Releases up to 0.2.0 recorded none."""

@@ -2,11 +2,28 @@
 
 from __future__ import annotations
 
+from enum import StrEnum
+
 from msgspec import Struct
 
 from rota._utils.clock import Micros
 from rota._utils.dataclass_view import like_dataclass
 from rota.model.workflows import Continuation
+
+
+class Cause(StrEnum):
+    """Why an attempt ended, where Rota acts on more than its outcome. Later releases may add values."""
+
+    CALL_FAILED = "call_failed"
+    """A call of a batch failed that it shared with other items. This used no attempt."""
+    UNSTARTED = "unstarted"
+    """Its worker was lost before its last attempt had a recorded start. This used no attempt."""
+    LOST_ALONE = "lost_alone"
+    """It was lost repeatedly, and this time it had started and was its worker's only job."""
+    INTERRUPTED = "interrupted"
+    """It runs at most once, and may have done any part of its work."""
+    SUPERSEDED = "superseded"
+    """Celery's `retry` has continued it as another job."""
 
 
 @like_dataclass
@@ -51,6 +68,7 @@ class Failed(Struct, frozen=True):
 
     failure: Failure
     closing: Cooldown | None = None
+    cause: Cause | None = None
 
 
 class Again(Struct, frozen=True):
@@ -86,6 +104,7 @@ class Released(Struct, frozen=True):
     """Whether it keeps its due time, and so its position in the queue. `wait` must then be 0. A store may ignore this."""
     withdraws_start: bool = False
     """Whether the task function was never called, although its start may have been recorded. See `ExtendedStore`."""
+    cause: Cause | None = None
 
 
 class Cancelled(Struct, frozen=True):

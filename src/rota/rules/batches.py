@@ -7,10 +7,10 @@ from collections.abc import Sequence
 from msgspec.structs import replace
 
 from rota._utils.clock import SECOND, Micros
-from rota.model import Again, AttemptRow, Cancelled, Claimed, Failure, Outcome, Released, Snoozed, Succeeded
+from rota.model import Again, AttemptRow, Cancelled, Cause, Claimed, Failure, Outcome, Released, Snoozed, Succeeded
 from rota.model.batches import group_in
 from rota.model.control import Retry
-from rota.rules.crashes import UNSTARTED
+from rota.rules.legacy_causes import cause_of
 
 MAX_SIZE = 10_000
 """The most items in a call. An enqueue counts that many, and one request stores their outcomes."""
@@ -46,7 +46,7 @@ def failures_of(job: Claimed, attempts: Sequence[AttemptRow]) -> int:
             left -= 1
             failures -= failure.type == _RETRY
         elif each.outcome == "released":
-            failures += failure.message.startswith((_SPLIT, UNSTARTED))
+            failures += cause_of(each) in (Cause.CALL_FAILED, Cause.UNSTARTED)
     return failures
 
 
@@ -62,7 +62,7 @@ def is_last_retry(job: Claimed) -> bool:
 
 def split(failure: Failure) -> Released:
     """Return the outcome of the items of a call that failed at their last attempt."""
-    return Released(_SPLIT + failure.reason)
+    return Released(_SPLIT + failure.reason, cause=Cause.CALL_FAILED)
 
 
 def slack_of(job: Claimed, outcome: Outcome) -> Micros:
@@ -70,8 +70,8 @@ def slack_of(job: Claimed, outcome: Outcome) -> Micros:
     match outcome:
         case Again(failure):
             whole = failure.type == _RETRY
-        case Released(reason, keeps_position=keeps_position):
-            whole = not keeps_position and not reason.startswith(_SPLIT)
+        case Released(keeps_position=keeps_position, cause=cause):
+            whole = not keeps_position and cause is None
         case _:
             whole = isinstance(outcome, Snoozed)
     group = group_in(job.context)

@@ -4,15 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from rota.model import AttemptRow, Claimed, JobRow
+from rota.model import AttemptRow, Cause, Claimed, JobRow
+from rota.rules.legacy_causes import cause_of
 
 SUSPECT_AFTER = 2
 """The number of lost attempts that make a job a suspect. One loss is usually a deploy or a machine."""
 _ALONE_AFTER = 4
-BLAME = ", and it had no other job"
-"""Ends the message of a suspect's lost attempt that had started, if its worker had no other job. `rescue.lua` repeats it."""
-UNSTARTED = "its worker was lost before it started"
-"""The reason of a last attempt that a rescue gave back, because no start was recorded. `rescue.lua` repeats it."""
 
 
 def losses_of(job: Claimed) -> int:
@@ -43,7 +40,7 @@ def max_suspects(losses: int, slots: int) -> int:
 def has_blame(attempts: Sequence[AttemptRow]) -> bool:
     """Return whether a job's latest attempt was lost while the job was a suspect and its worker's only job."""
     last = next((each for each in reversed(attempts) if each.outcome != "released"), None)
-    return last is not None and last.outcome == "lost" and last.failure is not None and last.failure.message.endswith(BLAME)
+    return last is not None and cause_of(last) == Cause.LOST_ALONE
 
 
 def describe_crash(task: str, isolated: bool) -> str:

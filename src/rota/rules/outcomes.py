@@ -59,8 +59,8 @@ def decide(end: End, job: Claimed, policy: RetryPolicy, draw: float, limits: Seq
             return Snoozed(snooze.wait)
         case Raised(Suspend() as suspend, _):
             return Snoozed(suspend.wait, suspend.parked, str(suspend), suspend.listens)
-        case Raised(Abandon(), failure):
-            return Failed(failure)
+        case Raised(Abandon() as abandon, failure):
+            return Failed(failure, cause=abandon._cause)
         case Raised(Retry() as retry, failure) if retry.limit:
             return _with_cooldown(retry, failure, job, limits)
         case Raised(_, failure) if job.attempt >= job.max_attempts:

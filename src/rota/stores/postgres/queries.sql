@@ -263,7 +263,7 @@ with done as (
 ), recorded as (
     insert into rota_attempts (job, {attempt_columns})
     select id, claim, claim - excused, worker, :now, entry ->> {end.outcome}, (entry ->> {end.took})::bigint,
-           entry ->> {end.error_type}, entry ->> {end.message}, entry ->> {end.trace}
+           entry ->> {end.error_type}, entry ->> {end.message}, entry ->> {end.trace}, entry ->> {end.cause}
     from done
 )
 {insert_finished} entry ->> {end.state}, due, (select :now), (entry ->> {end.took})::bigint, null, entry ->> {end.reason}
@@ -313,7 +313,7 @@ with owned as materialized (
 ), recorded as (
     insert into rota_attempts (job, {attempt_columns})
     select id, claim, claim - excused, :worker, :now, entry ->> {end.outcome}, (entry ->> {end.took})::bigint,
-           entry ->> {end.error_type}, entry ->> {end.message}, entry ->> {end.trace}
+           entry ->> {end.error_type}, entry ->> {end.message}, entry ->> {end.trace}, entry ->> {end.cause}
     from owned
 )
 select id from owned
@@ -947,10 +947,10 @@ where jobs ?| :ids::text[] and permit.job::uuid in :ids
 {row.held_by}::jsonb ->> 0, {row.held_by}::jsonb ->> 1
 
 -- name: load_attempts
--- Import attempts: [job, claim, attempt, worker, ended_at, outcome, took, type, message, trace].
+-- Import attempts: [job, claim, attempt, worker, ended_at, outcome, took, type, message, trace, cause].
 insert into rota_attempts (job, {attempt_columns})
 select (entry ->> 0)::uuid, (entry ->> 1)::integer, (entry ->> 2)::integer, entry ->> 3, (entry ->> 4)::bigint, entry ->> 5,
-       (entry ->> 6)::bigint, entry ->> 7, entry ->> 8, entry ->> 9
+       (entry ->> 6)::bigint, entry ->> 7, entry ->> 8, entry ->> 9, entry ->> 10
 from jsonb_array_elements(:jobs) as entry
 
 -- name: load_partitions

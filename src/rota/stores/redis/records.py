@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import assert_never
 
-from msgspec import Struct, msgpack
+from msgspec import Struct, json, msgpack
 from msgspec.structs import replace
 
 from rota._utils.clock import Micros
@@ -131,7 +131,7 @@ _encode = msgpack.Encoder().encode
 
 _MAX_EXACT = 2**53
 """Integers up to this value are exact in Lua, whose numbers are doubles."""
-_COMPLETION_VALUES = 16
+_COMPLETION_VALUES = 17
 """The number of values that `_encode_completion` returns at most. A completion's charges follow them."""
 _MAX_INLINE = 1000
 """Arguments of up to this many bytes are stored inline, as in `scripts/prelude/base.lua`."""
@@ -217,25 +217,15 @@ def encode_completions(completions: Sequence[Completion]) -> tuple[object, list[
 def _encode_completion(end: Completion) -> tuple[object, ...]:
     """Return [id, claim, outcome, took, keep, wait, excuse, looks, reason, result, type, message, trace, keeps start, listens].
 
-    A continuation follows these. Values at the end are omitted if they are not set.
+    A continuation and a cause follow these. Values at the end are omitted if they are not set.
     """
     outcome, head = end.outcome, (compact_id(end.id), end.claim)
     match outcome:
         case Succeeded(result, dropped):
             return (*head, "succeeded", end.took, end.keep, None, None, None, dropped and storable(dropped), result)
-        case Failed(failure):
-            return (
-                *head,
-                "failed",
-                end.took,
-                end.keep,
-                None,
-                None,
-                None,
-                storable(failure.reason),
-                None,
-                *_failure_fields(failure),
-            )
+        case Failed(failure, _, cause):
+            failed = (storable(failure.reason), None, *_failure_fields(failure), None, None, None, cause)
+            return (*head, "failed", end.took, end.keep, None, None, None, *failed)
         case Cancelled(reason):
             text = storable(reason)
             return (*head, "cancelled", end.took, end.keep, None, None, None, text, None, None, text)
@@ -243,10 +233,10 @@ def _encode_completion(end: Completion) -> tuple[object, ...]:
             return (*head, "again", end.took, True, wait, 0, 0, storable(failure.reason), None, *_failure_fields(failure))
         case Snoozed(wait, parked, _, listens, continuation):
             return (*head, "snoozed", end.took, True, -1 if parked else wait, 1, 0, *[None] * 6, listens, continuation)
-        case Released(reason, wait, looks, keeps_position, withdraws_start):
+        case Released(reason, wait, looks, keeps_position, withdraws_start, cause):
             text = storable(reason)
             release = (None if keeps_position else wait, 1, looks, text, None, None, text, None, not withdraws_start)
-            return (*head, "released", end.took, True, *release)
+            return (*head, "released", end.took, True, *release, None, None, cause)
         case never:
             assert_never(never)
 
@@ -389,16 +379,19 @@ def _text(value: str | bool | None, field: str, texts: Texts) -> str | None:
     return next((kept[at + 1] for at in range(0, len(kept), 2) if kept[at] == field), None)
 
 
-def attempt(packed: bytes) -> AttemptRow:
-    """Decode a stored attempt."""
-    return attempt_row(_attempt(packed))
+def attempts(packed: Sequence[bytes], causes: str | bytes | None) -> list[AttemptRow]:
+    """Decode a job's stored attempts, given its `CAUSES`."""
+    return attempt_rows([_attempt(each) for each in packed], causes)
 
 
-def attempt_row(values: Attempt) -> AttemptRow:
-    """Build an `AttemptRow`. An attempt without an exception has a failure only if a reason was given."""
-    claim, number, worker, ended_at, outcome, took, kind, message, trace = values
-    failure = None if message is None else Failure(kind or "", message, trace or "")
-    return AttemptRow(claim, number, worker, ended_at, outcome, took, failure)
+def attempt_rows(attempts: Sequence[Attempt], causes: str | bytes | None) -> list[AttemptRow]:
+    """Build the rows of a job's attempts. One without an exception has a failure only if a reason was given."""
+    by_claim = json.decode(causes or "{}", type=dict[int, str])
+    rows = []
+    for claim, number, worker, ended_at, outcome, took, kind, message, trace in attempts:
+        failure = None if message is None else Failure(kind or "", message, trace or "")
+        rows.append(AttemptRow(claim, number, worker, ended_at, outcome, took, failure, by_claim.get(claim)))
+    return rows
 
 
 def workers(reply: bytes) -> list[WorkerRow]:

@@ -400,7 +400,15 @@ class RedisStore:
         client = self._ready()
         found = client.send(b"LRANGE", client.key(f"attempts:{records.compact_id(id)}"), b"0", b"-1")
         assert isinstance(found, list)
-        return [records.attempt(packed) for packed in found]
+        return self._with_causes(id, found)
+
+    def _with_causes(self, id: str, attempts: Sequence[bytes]) -> list[AttemptRow]:
+        if not attempts:
+            return []
+        client = self._ready()
+        causes = client.send(b"HGET", client.key(f"texts:{records.compact_id(id)}"), b"causes")
+        assert isinstance(causes, bytes | None)
+        return records.attempts(attempts, causes)
 
     def find(self, which: Filter, limit: int, before: str | None = None) -> list[JobRow]:
         return search.find(self._ready(), which, limit, before)
@@ -537,7 +545,7 @@ class RedisStore:
             assert isinstance(found, list)
             last, total = [*last, *found][-limit:], total + len(found)
             if len(found) < limit:
-                return [records.attempt(packed) for packed in last], total - len(last)
+                return self._with_causes(id, last), total - len(last)
 
     def claim_items(self, request: ItemClaim, now: Micros | None = None) -> list[Claimed]:
         own, pauses = [records.compact_id(id) for id in request.own], [request.queue, pause_name(request.task)]

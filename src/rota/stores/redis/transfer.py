@@ -20,7 +20,9 @@ _MAX_REPLY_BYTES = 8 * 1024 * 1024
 """Maximum bytes of jobs exported per call. A single larger job is still exported."""
 
 _present = msgpack.Decoder(str | None).decode
-_dumped = msgpack.Decoder(tuple[str | None, list[tuple[JobReply, list[records.Attempt], list[logs.StoredLog]]]]).decode
+_dumped = msgpack.Decoder(
+    tuple[str | None, list[tuple[JobReply, list[records.Attempt], str | None, list[logs.StoredLog]]]]
+).decode
 _loaded = msgpack.Decoder(int | str | None).decode
 
 
@@ -80,7 +82,7 @@ def declarations(client: Client) -> list[TaskRow]:
 
 
 def _exported(
-    client: Client, reply: JobReply, attempts: Sequence[records.Attempt], stored: list[logs.StoredLog]
+    client: Client, reply: JobReply, attempts: Sequence[records.Attempt], causes: str | None, stored: list[logs.StoredLog]
 ) -> ExportedJob:
     job = records.row(reply)
     permits = tuple(sorted((name, key) for name, key in reply.fields.permits or reply.permits or ()))
@@ -91,7 +93,7 @@ def _exported(
     claim = reply.fields.start_claim
     start = None if claim is None else Start(job.id, claim, bool(reply.fields.at_most_once))
     own_logs = tuple(logs.rows(job.id, stored))
-    return ExportedJob(job, tuple(map(records.attempt_row, attempts)), looks, permits, links, ticket, kept, start, own_logs)
+    return ExportedJob(job, tuple(records.attempt_rows(attempts, causes)), looks, permits, links, ticket, kept, start, own_logs)
 
 
 def _encode_job(exported: ExportedJob) -> tuple[object, ...]:
@@ -121,4 +123,4 @@ def _attempt(attempt: AttemptRow) -> tuple[object, ...]:
     failure = attempt.failure
     values = (None, None, None) if failure is None else (failure.type, failure.message, failure.trace)
     head = (attempt.claim, attempt.attempt, attempt.worker, attempt.ended_at, attempt.outcome, attempt.took)
-    return (*head, *values)
+    return (*head, *values, attempt.cause)

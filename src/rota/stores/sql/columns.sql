@@ -17,7 +17,7 @@ finished_at, took, {result}, reason, progress, false as cancelling, null, null, 
 cast(null as integer), cast(null as bigint), cast(null as integer), cast(null as bigint), sequence, halt, false, fair, version
 
 -- fragment: attempt_columns
-claim, attempt, worker, ended_at, outcome, took, error_type, error_message, error_trace
+claim, attempt, worker, ended_at, outcome, took, error_type, error_message, error_trace, cause
 
 -- fragment: rescue_columns
 id, task, queue, claim - excused, worker, max_attempts, cancelling, started = claim, at_most_once, losses

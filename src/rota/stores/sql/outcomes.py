@@ -32,3 +32,4 @@ class End(Struct, frozen=True, array_like=True, omit_defaults=True, gc=False):
     listens: bool | None = None
     own_wait: Micros | None = None
     """The part of `wait` that is not `Completion.slack`, if there is any."""
+    cause: str | None = None

@@ -137,7 +137,8 @@ select id, claim from rota_jobs where id in :ids and worker = :worker
 -- name: record_attempts
 -- Record the outcome of these jobs' current attempts.
 insert into rota_attempts (job, {attempt_columns})
-select id, claim, claim - excused, worker, :now, :outcome, case when claimed_at > :now then 0 else :now - claimed_at end, :type, :message, ''
+select id, claim, claim - excused, worker, :now, :outcome, case when claimed_at > :now then 0 else :now - claimed_at end,
+       :type, :message, '', :cause
 from rota_jobs
 where id in :ids
 

@@ -188,8 +188,8 @@ def completion_calls(worker: str, completions: Sequence[Completion], now: Micros
             succeed[id] = End(claim, took, completion.outcome.result, dropped and _storable(dropped))
             continue
         match completion.outcome:
-            case Failed(failure):
-                end = _with_failure(End(claim, took, state="failed", outcome="failed"), failure)
+            case Failed(failure, _, cause):
+                end = _with_failure(End(claim, took, state="failed", outcome="failed", cause=cause), failure)
                 fail[id] = end if completion.keep else replace(end, only_halting=True)
                 if not completion.keep:
                     drop[id], dropped_outcomes[id] = End(claim), End(claim, state="failed", reason=end.reason)
@@ -208,9 +208,9 @@ def completion_calls(worker: str, completions: Sequence[Completion], now: Micros
                 continued += () if continuation is None else _continuation_calls(worker, id, claim, continuation)
                 end = End(claim, took, outcome="snoozed", wait=0 if parked else wait, excused=1, looks=0)
                 requeue[id] = replace(end, parked=parked, listens=listens)
-            case Released(reason, delay, looks, keeps_position, withdraws_start):
+            case Released(reason, delay, looks, keeps_position, withdraws_start, cause):
                 text = _storable(reason)
-                end = End(claim, took, reason=text, outcome="released", message=text, excused=1, looks=looks)
+                end = End(claim, took, reason=text, outcome="released", message=text, excused=1, looks=looks, cause=cause)
                 requeue[id] = replace(end, wait=None if keeps_position else delay, keeps_start=not withdraws_start)
             case never:
                 assert_never(never)
@@ -332,8 +332,8 @@ def failed_job(row: Row) -> FailedJob:
 
 def attempt(row: Row) -> AttemptRow:
     """Convert an attempt's row. It has a failure only if an error or a reason was stored."""
-    *fields, kind, message, trace = row
-    fields.append(None if message is None else Failure(kind or "", message, trace or ""))
+    *fields, kind, message, trace, cause = row
+    fields += [None if message is None else Failure(kind or "", message, trace or ""), cause]
     return AttemptRow(*fields)
 
 

@@ -158,8 +158,8 @@ def _links(exported: ExportedJob) -> Iterable[tuple[object, ...]]:
 def _attempt(exported: ExportedJob, attempt: AttemptRow) -> tuple[object, ...]:
     failure = attempt.failure or Failure("", "", "")
     message = None if attempt.failure is None else failure.message
-    *fields, _ = astuple(attempt)
-    return (exported.job.id, *fields, failure.type, message, failure.trace)
+    *fields, _, cause = astuple(attempt)
+    return (exported.job.id, *fields, failure.type, message, failure.trace, cause)
 
 
 def _restore_partitions(run: Run, unfinished: Iterable[ExportedJob], now: Micros | None) -> None:

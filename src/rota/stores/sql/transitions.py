@@ -8,11 +8,11 @@ from itertools import starmap
 from typing import NamedTuple
 
 from rota._utils.clock import SECOND, Micros
-from rota.model import FINAL, TRANSITIONS, Adopted, Changed, Completion, Edit, JobRow, Lost, Settled, State, Transition
+from rota.model import FINAL, TRANSITIONS, Adopted, Cause, Changed, Completion, Edit, JobRow, Lost, Settled, State, Transition
 from rota.model.jobs import EXPIRED
 from rota.model.starts import INTERRUPTED_PREFIX
 from rota.model.workflows import Restart
-from rota.rules.crashes import BLAME, SUSPECT_AFTER, UNSTARTED
+from rota.rules.crashes import SUSPECT_AFTER
 from rota.rules.dependencies import RESTARTED
 from rota.stores.base.dialect import Params, Row
 from rota.stores.shared.completion import visible_state, was_requeued
@@ -56,7 +56,7 @@ def rescue(run: Run, limit: int, now: Micros | None) -> list[Lost]:
     claimed = list(starmap(_Claim, run("claimed_by", {"workers": list(names), "limit": limit})))
     lost: list[Lost] = []
     unstarted: list[_Claim] = []
-    groups: dict[tuple[State, str], list[str]] = {}
+    groups: dict[tuple[State, str, Cause | None], list[str]] = {}
     held = Counter(job.worker for job in claimed)
     for job in claimed:
         last = job.attempt >= job.max_attempts
@@ -65,13 +65,16 @@ def rescue(run: Run, limit: int, now: Micros | None) -> list[Lost]:
             continue
         state = State.CANCELLED if job.cancelling else State.FAILED if last or job.at_most_once else State.QUEUED
         lost.append(Lost(job.id, job.task, job.queue, job.attempt, job.worker, state, names[job.worker]))
-        prefix = INTERRUPTED_PREFIX if job.at_most_once and state is State.FAILED else ""
         alone = held[job.worker] == 1 and len(claimed) < limit
-        blame = BLAME if alone and job.started and min(job.losses, job.attempt - 1) >= SUSPECT_AFTER else ""
-        groups.setdefault((state, f"{prefix}worker lost: the lease of {lost[-1].who} ran out{blame}"), []).append(job.id)
-    for (state, reason), group in groups.items():
-        _record_lost(run, state, group, reason, now)
-    _release_jobs(run, unstarted, UNSTARTED, now)
+        reason, cause = f"worker lost: the lease of {lost[-1].who} ran out", None
+        if job.at_most_once and state is State.FAILED:
+            reason, cause = INTERRUPTED_PREFIX + reason, Cause.INTERRUPTED
+        elif alone and job.started and min(job.losses, job.attempt - 1) >= SUSPECT_AFTER:
+            reason, cause = f"{reason}, and it had no other job", Cause.LOST_ALONE
+        groups.setdefault((state, reason, cause), []).append(job.id)
+    for (state, reason, cause), group in groups.items():
+        _record_lost(run, state, group, reason, now, cause)
+    _release_jobs(run, unstarted, "its worker was lost before it started", now, Cause.UNSTARTED)
     ids = [job.id for job in claimed]
     if len(claimed) < limit:
         _delete_workers(run, list(names), ids, now)
@@ -271,17 +274,19 @@ def _delete_workers(run: Run, workers: list[str], ids: list[str], now: Micros | 
         run("postpone_rescue", {"workers": kept, "wait": SECOND, "now": now})
 
 
-def _release_jobs(run: Run, claimed: Sequence[_Claim], reason: str, now: Micros | None) -> list[str]:
+def _release_jobs(
+    run: Run, claimed: Sequence[_Claim], reason: str, now: Micros | None, cause: Cause | None = None
+) -> list[str]:
     """Requeue the jobs without using an attempt, unless they are to be cancelled or run at most once. Return the ids of all."""
     cancelled = [job.id for job in claimed if job.cancelling]
     interrupted = [job.id for job in claimed if job.at_most_once and not job.cancelling]
     requeued = [job.id for job in claimed if not (job.at_most_once or job.cancelling)]
     if interrupted:
-        _finalize(run, interrupted, State.FAILED, "lost", INTERRUPTED_PREFIX + reason, now)
+        _finalize(run, interrupted, State.FAILED, "lost", INTERRUPTED_PREFIX + reason, now, Cause.INTERRUPTED)
     if cancelled:
         _finalize(run, cancelled, State.CANCELLED, "cancelled", "cancelled while running", now)
     if requeued:
-        run("record_attempts", {"ids": requeued, "outcome": "released", "type": None, "message": reason, "now": now})
+        _record(run, requeued, "released", reason, now, cause)
         run("requeue", {"ids": requeued, "excuse": 1, "reason": reason})
         run("notify", {})
     return [job.id for job in claimed]
@@ -318,18 +323,27 @@ def _delete_finished(run: Run, ids: list[str]) -> None:
         run(query, {"ids": ids})
 
 
-def _record_lost(run: Run, state: State, ids: list[str], reason: str, now: Micros | None) -> None:
+def _record_lost(run: Run, state: State, ids: list[str], reason: str, now: Micros | None, cause: Cause | None) -> None:
     if state in FINAL:
-        _finalize(run, ids, state, "lost", reason, now)
+        _finalize(run, ids, state, "lost", reason, now, cause)
     else:
-        run("record_attempts", {"ids": ids, "outcome": "lost", "type": "WorkerLost", "message": reason, "now": now})
+        _record(run, ids, "lost", reason, now, cause)
         run("requeue", {"ids": ids, "excuse": 0, "reason": reason})
 
 
-def _finalize(run: Run, ids: list[str], state: State, outcome: str, reason: str, now: Micros | None) -> None:
-    kind = "WorkerLost" if outcome == "lost" else None
-    run("record_attempts", {"ids": ids, "outcome": outcome, "type": kind, "message": reason, "now": now})
+def _finalize(
+    run: Run, ids: list[str], state: State, outcome: str, reason: str, now: Micros | None, cause: Cause | None = None
+) -> None:
+    _record(run, ids, outcome, reason, now, cause)
     run("finalize", {"ids": ids, "state": state.value, "reason": reason, "now": now})
+
+
+def _record(run: Run, ids: list[str], outcome: str, reason: str, now: Micros | None, cause: Cause | None) -> None:
+    kind = "WorkerLost" if outcome == "lost" else None
+    run(
+        "record_attempts",
+        {"ids": ids, "outcome": outcome, "type": kind, "message": reason, "cause": cause and cause.value, "now": now},
+    )
 
 
 def _lock_states(run: Run, ids: list[str]) -> dict[str, State]:

@@ -175,7 +175,7 @@ insert into rota_attempts (job, {attempt_columns})
 select j.id, j.claim, j.claim - j.excused, j.worker, :now, json_extract(e.value, '$[{end.outcome}]'),
            json_extract(e.value, '$[{end.took}]'),
        json_extract(e.value, '$[{end.error_type}]'), json_extract(e.value, '$[{end.message}]'),
-           json_extract(e.value, '$[{end.trace}]')
+           json_extract(e.value, '$[{end.trace}]'), json_extract(e.value, '$[{end.cause}]')
 from {current_claims}
 
 -- name: fail
@@ -587,11 +587,11 @@ where permit.key in :ids
 json_extract({row.held_by}, '$[0]'), json_extract({row.held_by}, '$[1]')
 
 -- name: load_attempts
--- Import attempts: [job, claim, attempt, worker, ended_at, outcome, took, type, message, trace].
+-- Import attempts: [job, claim, attempt, worker, ended_at, outcome, took, type, message, trace, cause].
 insert into rota_attempts (job, {attempt_columns})
 select json_extract(value, '$[0]'), json_extract(value, '$[1]'), json_extract(value, '$[2]'), json_extract(value, '$[3]'),
        json_extract(value, '$[4]'), json_extract(value, '$[5]'), json_extract(value, '$[6]'), json_extract(value, '$[7]'),
-       json_extract(value, '$[8]'), json_extract(value, '$[9]')
+       json_extract(value, '$[8]'), json_extract(value, '$[9]'), json_extract(value, '$[10]')
 from json_each(:jobs)
 
 -- name: load_partitions

@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 
 import pytest
 
-from rota.model import Again, Claimed, Failure, Outcome, Released, Start, StartResult, State, Transition
+from rota.model import Again, Cause, Claimed, Failed, Failure, Outcome, Released, Start, StartResult, State, Transition
 from rota.rules.crashes import has_blame
 from rota.stores.base import ExtendedStore, Store
 from rota.testing.contract.helpers import LEASE, MINUTE, NOW, OUTCOMES, change, claim, finish, having, join, row, running, state
@@ -88,6 +88,18 @@ class Starts:
         if not job.losses:
             pytest.skip("the store does not count lost attempts")
         assert blamed == [False, False, True, False, False]
+
+    def test_attempts_keep_their_causes_whatever_their_messages(self, store: Store) -> None:
+        store = having(store, "record_starts")
+        job = running(store, worker := join(store, records_starts=True), max_attempts=1)
+        store.lost(10, NOW + LEASE)
+        for outcome in (Released("any words"), Failed(Failure("Error", "any words"), cause=Cause.SUPERSEDED)):
+            [job] = claim(store, worker := join(store))
+            finish(store, worker, job, outcome)
+        causes = [each.cause for each in store.attempts(job.id)]
+        if not any(causes):
+            pytest.skip("the store does not keep causes")
+        assert causes == [Cause.UNSTARTED, None, Cause.SUPERSEDED]
 
     def test_rescue_fails_every_last_attempt_of_a_worker_that_records_no_starts(self, store: Store) -> None:
         store = having(store, "record_starts")

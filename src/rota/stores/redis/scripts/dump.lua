@@ -1,6 +1,6 @@
 -- flags: read-only
 -- Export jobs in id order: [now, after, limit, max_bytes]. Stops at `max_bytes`, but returns at least one job. Returns the id
--- to continue after if no id in the page had a job (else nil), and the jobs with their attempts and logs.
+-- to continue after if no id in the page had a job (else nil), and the jobs with their attempts, causes and logs.
 
 local after, limit, max_bytes = input[2], input[3], input[4]
 local reply, bytes = {}, 0
@@ -9,8 +9,8 @@ fetch(ids)
 for _, id in ipairs(ids) do
   local job, packed = load(id)
   if job then
-    local exported = array(3) .. job_reply(id, job, packed) .. list(call('LRANGE', attempts_key(id), 0, -1))
-      .. list(call('HVALS', logs_key(id)))
+    local exported = array(4) .. job_reply(id, job, packed) .. list(call('LRANGE', attempts_key(id), 0, -1))
+      .. pack(call('HGET', texts_key(id), CAUSES) or nil) .. list(call('HVALS', logs_key(id)))
     bytes = bytes + #exported
     if bytes > max_bytes and #reply > 0 then break end
     reply[#reply + 1] = exported

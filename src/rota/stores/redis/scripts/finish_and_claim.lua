@@ -14,7 +14,7 @@
 
 local END_ID, END_CLAIM, END_OUTCOME, END_TOOK, END_KEEP, END_WAIT, END_EXCUSE, END_LOOKS = 1, 2, 3, 4, 5, 6, 7, 8
 local END_REASON, END_RESULT, END_KIND, END_MESSAGE, END_TRACE = 9, 10, 11, 12, 13
-local END_KEEPS_START, END_LISTENS, END_CONTINUATION, END_CHARGES, END_SLACK = 14, 15, 16, 17, 18
+local END_KEEPS_START, END_LISTENS, END_CONTINUATION, END_CAUSE, END_CHARGES, END_SLACK = 14, 15, 16, 17, 18, 19
 local COOLDOWN_DURATION, CHARGE_UNITS, CHARGE_SPAN = 3, 3, 4
 
 local worker, succeeded, ends, queues, limit, cooldowns, max_bytes, skip_paused, handover, skip, offer = unpack(input, 2, 12)
@@ -95,7 +95,7 @@ local function finish(id, job, ended)
   end
   if ended[END_CONTINUATION] and not job[CANCELLING] then continue_job(id, job, ended[END_CONTINUATION]) end
   if outcome ~= 'succeeded' then
-    record_attempt(id, job, outcome, took, ended[END_KIND], ended[END_MESSAGE], ended[END_TRACE])
+    record_attempt(id, job, outcome, took, ended[END_KIND], ended[END_MESSAGE], ended[END_TRACE], ended[END_CAUSE])
   end
   if FINAL[outcome] then
     set_text(id, job, RESULT, result)

@@ -51,7 +51,10 @@ for _, each in ipairs(jobs) do
     for _, field in ipairs({ARGS, CONTEXT, RESULT, REASON, PROGRESS}) do set_text(id, job, field, job[field]) end
     if not FINAL[job[STATE]] then acquire_key(id, job) end
     if job[KEY] then add(KEY_INDEX, 0, key_member(job[KEY], id)) end
-    for _, attempt in ipairs(attempts) do call('RPUSH', attempts_key(id), record(unpack(attempt, 1, 9))) end
+    for _, attempt in ipairs(attempts) do
+      call('RPUSH', attempts_key(id), record(unpack(attempt, 1, 9)))
+      if attempt[10] then record_cause(id, attempt[1], attempt[10]) end
+    end
     for _, log in ipairs(logs) do call('HSET', logs_key(id), log[1], record(unpack(log))) end
     if #logs > 0 then call('SADD', LOGGED, id) end
     if job[LINKED] or job[SEQUENCE] then load_links(id, job, links, ticket, kept) end

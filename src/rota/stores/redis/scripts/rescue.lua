@@ -11,16 +11,20 @@ local function rescue(worker, name, records_starts, id, alone)
   local attempt = job[CLAIM] - job[EXCUSED]
   local last = attempt >= job[MAX_ATTEMPTS]
   if last and records_starts and not (job[START_CLAIM] or job[CANCELLING]) then
-    release_job(worker, id, 'its worker was lost before it started')
+    release_job(worker, id, 'its worker was lost before it started', 'unstarted')
     released = released + 1
     return
   end
   local who = name == '' and worker or name .. ' (' .. worker .. ')'
   local reason = 'worker lost: the lease of ' .. who .. ' ran out'
   local losses = math.min(job[LOSSES] or 0, attempt - 1) -- an older process resets the attempts without the losses
-  if alone and job[START_CLAIM] and losses >= 2 then reason = reason .. ', and it had no other job' end -- see rules/crashes.py
-  if job[AT_MOST_ONCE] and not job[CANCELLING] then reason = 'interrupted: ' .. reason end
-  record_attempt(id, job, 'lost', now - (job[CLAIMED] or now), 'WorkerLost', reason, '')
+  local cause
+  if job[AT_MOST_ONCE] and not job[CANCELLING] then
+    reason, cause = 'interrupted: ' .. reason, 'interrupted'
+  elseif alone and job[START_CLAIM] and losses >= 2 then -- see rules/crashes.py
+    reason, cause = reason .. ', and it had no other job', 'lost_alone'
+  end
+  record_attempt(id, job, 'lost', now - (job[CLAIMED] or now), 'WorkerLost', reason, '', cause)
   if job[CANCELLING] then
     finish_job(id, job, 'cancelled', reason)
   elseif last or job[AT_MOST_ONCE] then

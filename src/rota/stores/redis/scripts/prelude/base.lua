@@ -52,6 +52,10 @@ local HALT, LISTENING, WOKEN = 36, 37, 38
 local FAIR, BATCH, LOSSES, TASK_VERSION = 39, 40, 41, 42
 local FIELDS = 42
 
+-- The field among a job's out-of-line texts that has the causes of its attempts, as a JSON object by claim. Release 0.2.0 rejects
+-- a longer record of an attempt, and deletes the texts with the job.
+local CAUSES = 'causes'
+
 local MAX_INLINE = 1000
 
 local PLAIN_HEAD = string.char(0x90 + DUE)

@@ -35,6 +35,7 @@ local function continue_job(id, job, continuation)
   end
   if mark then Links.add(id, CONTINUED, 1, {nil, false, false, 'succeeded', mark}) end
   call('DEL', attempts_key(id))
+  call('HDEL', texts_key(id), CAUSES)
   set_text(id, job, ARGS, args)
   set_text(id, job, PROGRESS, nil)
   job[EXCUSED], job[LOSSES], job[WAITS], job[TASK_VERSION] = job[CLAIM] - 1, nil, nil, nil

@@ -223,8 +223,14 @@ local function drop_missing(id)
   mark_damaged()
 end
 
+local function record_cause(id, claim, cause)
+  local before = call('HGET', texts_key(id), CAUSES)
+  call('HSET', texts_key(id), CAUSES, (before and before:sub(1, -2) .. ',' or '{') .. '"' .. claim .. '":"' .. cause .. '"}')
+end
+
 -- Record the outcome of an unsuccessful attempt.
-local function record_attempt(id, job, outcome, took, kind, message, trace)
+local function record_attempt(id, job, outcome, took, kind, message, trace, cause)
+  if cause then record_cause(id, job[CLAIM], cause) end
   local attempt = job[CLAIM] - job[EXCUSED]
   call('RPUSH', attempts_key(id), record(job[CLAIM], attempt, job[WORKER], now, outcome, took, kind, message, trace))
 end

@@ -40,7 +40,7 @@ end
 
 -- Requeue a worker's job without using an attempt, unless it is to be cancelled or runs at most once. Returns whether the
 -- worker had the job.
-local function release_job(worker, id, reason)
+local function release_job(worker, id, reason, cause)
   local job = owned(worker, id)
   if not job then return false end
   local took = math.max(0, now - (job[CLAIMED] or now))
@@ -48,10 +48,10 @@ local function release_job(worker, id, reason)
     record_attempt(id, job, 'cancelled', took, nil, 'cancelled while running', '')
     finish_job(id, job, 'cancelled', 'cancelled while running')
   elseif job[AT_MOST_ONCE] then
-    record_attempt(id, job, 'lost', took, 'WorkerLost', 'interrupted: ' .. reason, '')
+    record_attempt(id, job, 'lost', took, 'WorkerLost', 'interrupted: ' .. reason, '', 'interrupted')
     finish_job(id, job, 'failed', 'interrupted: ' .. reason)
   else
-    record_attempt(id, job, 'released', took, nil, reason, '')
+    record_attempt(id, job, 'released', took, nil, reason, '', cause)
     job[EXCUSED] = job[EXCUSED] + 1
     if job[START_CLAIM] then job[EXPIRES] = nil end -- it has started
     requeue(id, job, reason)

@@ -1,0 +1,28 @@
+"""Reads causes from the messages of records that have none: those of releases up to 0.2.0, and of stores written for them.
+
+No other module may act on the wording of a message.
+"""
+
+from __future__ import annotations
+
+from rota.model import AttemptRow, Cause
+
+
+def cause_of(attempt: AttemptRow) -> str | None:
+    """Return the `Cause` of an attempt, whichever release recorded it."""
+    if attempt.cause is not None or attempt.failure is None:
+        return attempt.cause
+    kind, message = attempt.failure.type.rpartition(".")[2], attempt.failure.message
+    match attempt.outcome, kind:
+        case ("lost", "WorkerLost") | ("failed", "Interrupted" | "ChildDied") if message.startswith("interrupted"):
+            return Cause.INTERRUPTED
+        case "lost", "WorkerLost" if message.endswith(", and it had no other job"):
+            return Cause.LOST_ALONE
+        case "released", "" if message == "its worker was lost before it started":
+            return Cause.UNSTARTED
+        case "released", "" if message.startswith("its call failed, so it gets its last attempt alone: "):
+            return Cause.CALL_FAILED
+        case "failed", "Abandon" if message.startswith("retried as another job, with other arguments or options: "):
+            return Cause.SUPERSEDED
+        case _:
+            return None

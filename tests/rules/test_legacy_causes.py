@@ -1,0 +1,25 @@
+"""The messages of release 0.2.0 are understood, and a task's own error text is not mistaken for them."""
+
+import pytest
+
+from rota.model import AttemptRow, Cause, Failure
+from rota.rules.legacy_causes import cause_of
+
+LOST = "worker lost: the lease of w ran out"
+
+
+@pytest.mark.parametrize(
+    ("outcome", "kind", "message", "cause"),
+    [
+        ("lost", "WorkerLost", LOST, None),
+        ("lost", "WorkerLost", f"{LOST}, and it had no other job", Cause.LOST_ALONE),
+        ("lost", "WorkerLost", f"interrupted: {LOST}", Cause.INTERRUPTED),
+        ("failed", "Interrupted", "interrupted from the keyboard", Cause.INTERRUPTED),
+        ("released", "", "its worker was lost before it started", Cause.UNSTARTED),
+        ("released", "", "its call failed, so it gets its last attempt alone: down", Cause.CALL_FAILED),
+        ("failed", "rota.signals.Abandon", "retried as another job, with other arguments or options: x", Cause.SUPERSEDED),
+    ],
+)
+def test_only_the_records_that_rota_wrote_have_a_cause(outcome, kind, message, cause):
+    assert cause_of(AttemptRow(1, 1, None, 0, outcome, 0, Failure(kind, message))) == cause
+    assert cause_of(AttemptRow(1, 1, None, 0, "failed", 0, Failure("ValueError", message))) is None
