@@ -42,16 +42,18 @@ def test_jobs_that_were_lost_together_are_not_named(app: Rota) -> None:
 def test_a_worker_that_runs_a_job_alone_is_not_stalled(app: Rota) -> None:
     task = app.task(lambda: None, name="convert", max_attempts=3)
     task.enqueue()
-    crash(app, 2)
+    task.enqueue()
+    crash(app, 4)
     start(app, "last")
     task.enqueue()
     assert stalled_workers(app.store, app.stats().counts, app.store.workers(), app.store.vitals().now + 120 * SECOND) == []
 
 
-def test_explain_reports_that_a_claimed_job_runs_alone(app: Rota) -> None:
+def test_explain_reports_that_a_claimed_job_may_run_alone(app: Rota) -> None:
     task = app.task(lambda: None, name="convert", max_attempts=3)
     suspect = task.enqueue()
-    crash(app, 2)
+    task.enqueue()
+    crash(app, 4)
     other = task.enqueue()
     start(app, "last")
-    assert ["runs alone" in str(app.explain(job.id)) for job in (suspect, other)] == [True, False]
+    assert ["run alone" in str(app.explain(job.id)) for job in (suspect, other)] == [True, False]

@@ -1,15 +1,24 @@
-"""Which of an item's attempts have split its batch."""
+"""How far an item's failures have split its batch."""
 
-from rota import Retry
-from rota.model import AttemptRow, Claimed, Failure
-from rota.rules.batches import failures_of, item_failure
+import pytest
 
-BROKEN = Failure("ValueError", "broken")
-RETRY = item_failure(Retry(1), BROKEN)
+from rota.model import Claimed
+from rota.rules.batches import call_size
 
 
-def test_only_the_attempts_since_a_manual_retry_count():
-    before = [("again", RETRY), ("again", RETRY), ("failed", BROKEN)]
-    since = [("again", RETRY), ("again", BROKEN), ("snoozed", None), ("lost", BROKEN)]
-    rows = [AttemptRow(claim, 1, None, 0, outcome, 0, failure) for claim, (outcome, failure) in enumerate(before + since, 1)]
-    assert failures_of(Claimed("id", "task", "default", "{}", claim=8, excused=4, max_attempts=5), rows) == 2
+@pytest.mark.parametrize(
+    ("attempt", "losses", "spared", "size"),
+    [
+        (1, 0, 0, 100),
+        (1, 0, 3, 13),
+        (5, 0, 0, 100),
+        (5, 0, 1, 1),
+        (3, 2, 1, 13),
+        (3, 2, 2, 1),
+        (1, 4, 0, 100),
+        (3, 0, None, 25),
+    ],
+)
+def test_only_shared_failures_and_losses_halve_a_call(attempt, losses, spared, size):
+    job = Claimed("id", "task", "default", "{}", attempt, 0, max_attempts=5, losses=losses, spared=spared)
+    assert call_size(100, job) == size

@@ -9,7 +9,8 @@ from simulation.world import World
 
 
 @pytest.mark.parametrize("kinds", [("plain",), ("batched",), ("plain", "wide", "batched", "ordered")], ids="-".join)
-def test_only_the_jobs_that_end_their_workers_fail(kinds: tuple[str, ...], seed: int) -> None:
+@pytest.mark.parametrize("attempts", [3, 5])
+def test_only_the_jobs_that_end_their_workers_fail(kinds: tuple[str, ...], attempts: int, seed: int) -> None:
     def scenario(world: World) -> None:
         rng, fatal = world.random, []
         for _ in range(rng.randint(1, 3)):
@@ -22,8 +23,41 @@ def test_only_the_jobs_that_end_their_workers_fail(kinds: tuple[str, ...], seed:
         world.settle()
         world.settle()
         assert {row.state for row in world.app.store.get(fatal)} == {State.FAILED}
+        sound = [row for row in world.app.store.get(list(world.promises.specs)) if row.id not in fatal]
+        assert max(row.attempt for row in sound) <= 3, "only the first two losses use an attempt"
 
-    World("crashes", seed, kinds, max_attempts=5).check(scenario)
+    World("crashes", seed, kinds, max_attempts=attempts).check(scenario)
+
+
+@pytest.mark.parametrize("culprit", [False, True])
+def test_a_worker_is_soon_back_at_its_full_rate_after_the_last_crash(culprit: bool, seed: int) -> None:
+    slots, seconds = 32, 20
+
+    def scenario(world: World) -> None:
+        kernel, runs = world.kernel, world.promises.runs
+        ids = [
+            world.enqueue("plain", seconds / 2 if each == 5 else seconds, fatal=culprit and each == 5) for each in range(slots)
+        ]
+        link = world.start_worker(slots)
+        for _ in range(0 if culprit else world.random.randint(2, 4)):
+            started = len(runs)
+            while len(runs) == started:
+                kernel.sleep(1)
+            kernel.sleep(1)
+            world.kill(link)
+            link = world.start_worker(slots)
+        while culprit and world.promises.row(ids[5]).state is not State.FAILED:
+            kernel.sleep(1)
+        for _ in range(7 * slots):
+            world.enqueue("plain", seconds)
+        kernel.sleep(4 * seconds)
+        started = len(runs)
+        kernel.sleep(2 * seconds)
+        assert len(runs) - started >= 1.8 * slots
+        kernel.sleep(8 * seconds)
+        world.settle()
+
+    World("crashes", seed, ("plain",), max_attempts=3).check(scenario)
 
 
 def test_the_items_that_share_their_last_attempt_survive_one_that_ends_the_worker(seed: int) -> None:

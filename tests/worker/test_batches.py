@@ -117,13 +117,36 @@ def test_one_bad_item_fails_alone_in_the_end(clocked, clock):
             raise ValueError("seven")
 
     jobs = many(index, range(16))
-    for _ in range(4):
+    for _ in range(8):
         clocked.drain()
         assert clocked.drain() == []
         clock.move(seconds=5)
-    assert sizes == [16, 8, 8, 4, 4, 1, 1, 1, 1]
+    assert sizes == [16, 8, 8, 4, 4, 2, 2, 1, 1, 1, 1, 1]
     assert [number for number, state in enumerate(states(jobs)) if state != "succeeded"] == [7]
     assert (jobs[7].status, jobs[7].reason) == ("failed", "seven")
+    assert [job.row.attempt for job in jobs] == [1] * 7 + [4] + [1] * 8
+    assert [each.cause for each in jobs[7].attempts()] == ["call_failed"] * 4 + [None] * 4
+
+
+@pytest.mark.all_stores(quick=True)
+def test_the_halves_of_a_call_wait_the_first_backoff_and_take_no_new_items(clocked, clock):
+    calls = []
+
+    @clocked.batch(size=4, wait=1, retry=[5, HOUR], max_attempts=2)
+    def index(numbers: list[int]) -> None:
+        calls.append(numbers)
+        if 0 in numbers:
+            raise ValueError("zero")
+
+    many(index, range(4))
+    for first in (10, 20, 30):
+        clocked.drain()
+        clock.move(seconds=5)
+        many(index, range(first, first + 3))
+        clock.move(seconds=1)
+    clocked.drain()
+    assert sorted(call for call in calls if call[0] < 10) == [[0], [0], [0, 1], [0, 1, 2, 3], [1], [2, 3]]
+    assert [call for call in calls if call[0] >= 10] == [[first, first + 1, first + 2] for first in (10, 20, 30)]
 
 
 class Throttled(Retry):
@@ -132,15 +155,15 @@ class Throttled(Retry):
 
 @pytest.mark.all_stores(quick=True)
 @pytest.mark.parametrize(
-    ("errors", "expected"),
+    ("errors", "expected", "attempt"),
     [
-        ([Retry(5), Throttled(5), Retry(5, limit=True)], [8, 8, 8, 8]),
-        ([Retry(5), type("Retry", (Exception,), {})(), Retry(5)], [8, 8, 4, 4, *[1] * 8]),
-        ([Retry(5), Retry(5), Retry(5), ValueError()], [8, 8, 8, 8, *[1] * 8]),
+        ([Retry(5), Throttled(5), Retry(5, limit=True)], [8, 8, 8, 8], 4),
+        ([Retry(5), type("Retry", (Exception,), {})(), Retry(5)], [8, 8, 4, 4, 4, 4], 3),
+        ([Retry(5), Retry(5), Retry(5), ValueError()], [8, 8, 8, 8, *[1] * 8], 4),
     ],
     ids=["throttled", "failed once", "failed at the last attempt"],
 )
-def test_only_a_failure_splits_a_batch(clocked, clock, errors, expected):
+def test_only_a_failure_splits_a_batch(clocked, clock, errors, expected, attempt):
     sizes, rounds = [], []
 
     @clocked.batch(size=8, wait=HOUR, retry=5, max_attempts=4, concurrency=2)
@@ -154,7 +177,7 @@ def test_only_a_failure_splits_a_batch(clocked, clock, errors, expected):
         rounds.append(clocked.drain())
         clock.move(seconds=5)
     assert sizes == expected
-    assert {(job.refresh().status, job.row.attempt) for job in jobs} == {("succeeded", 4)}
+    assert {(job.refresh().status, job.row.attempt) for job in jobs} == {("succeeded", attempt)}
 
 
 def test_each_item_has_its_own_result_exception_and_hooks(memory):

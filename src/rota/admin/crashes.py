@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from rota.model import JobRow, State
-from rota.rules.crashes import SUSPECT_AFTER, has_blame, recorded_losses, runs_alone
+from rota.rules.crashes import ALONE_AFTER, SUSPECT_AFTER, has_blame, recorded_losses
 from rota.stores.base import Store
 from rota.stores.fallback import extended
 
@@ -19,5 +19,5 @@ def is_blamed(store: Store, job: JobRow) -> bool:
 
 
 def is_alone(store: Store, job: JobRow) -> bool:
-    """Return whether the worker of this running job claims no others because of it."""
-    return job.attempt > SUSPECT_AFTER and runs_alone(job, recorded_losses(job, store.attempts(job.id)))
+    """Return whether the worker of this running job may claim no others because of it."""
+    return job.attempt > SUSPECT_AFTER and recorded_losses(job, store.attempts(job.id)) >= ALONE_AFTER

@@ -935,8 +935,8 @@ def fail_before_start(attempt: Attempt, error: Exception) -> Outcome:
 def conclude(attempt: Attempt, end: End) -> Outcome:
     """Apply the task's retry policy to the end of an attempt, or of the call that it leads, and return the outcome."""
     outcome = _decide(attempt, end, random.random())  # noqa: S311  # for jitter, not for secrets
-    if attempt.shares_last_attempt and isinstance(end, Raised) and not isinstance(end.error, JobControl):
-        return split(end.failure)
+    if attempt.others and isinstance(end, Raised) and not isinstance(end.error, JobControl):
+        return split(attempt.job, outcome, end.failure)
     return outcome
 
 

@@ -15,8 +15,7 @@ from rota.execution.inputs import filled_arguments
 from rota.model import Cancelled, Claimed, Outcome
 from rota.model.batches import ItemClaim, group_in
 from rota.model.jobs import EXPIRED
-from rota.rules.batches import LEFT_OUT, call_size, estimated_cost, failures_of, is_last_retry
-from rota.rules.crashes import losses_of
+from rota.rules.batches import LEFT_OUT, call_size, estimated_cost, failures_of
 from rota.rules.limit_partitions import costs_of
 from rota.rules.limit_sizes import Rate
 from rota.rules.outcomes import Raised
@@ -43,8 +42,7 @@ class Collector:
         """The claimed items that are not part of the call, with their outcomes."""
         self.group = None if first.start_error or first.has_expired else group_in(first.job.context)
         """`None` if the job runs alone: it was enqueued by name, or it will fail before the function is called."""
-        self._failures = first.job.attempt - 1
-        """How often the first item has failed. Until `read_failures`, every attempt counts."""
+        self._size = call_size(task.batching.size, first.job)
         self._bursts = {each.name: each.size.burst for each in task.limits if each.cost and isinstance(each.size, Rate)}
         """By limit, the most that the call may cost."""
         self._costs: list[Counter[str]] = []
@@ -61,17 +59,6 @@ class Collector:
             self.call.costs.update(costs)
             self._paid = self._paid_by(first, costs)
 
-    def read_failures(self, store: Store) -> None:
-        """Find out how far the first item's batch was split. Call it before any item is added."""
-        job = self._first.job
-        # Without recorded starts, a rescue would fail all items of a last attempt.
-        if self._failures and self.group is not None and (not is_last_retry(job) or implements(store, "record_starts")):
-            self._failures = failures_of(job, store.attempts(job.id))
-
-    @property
-    def _size(self) -> int:
-        return call_size(self._task.batching.size, self._failures, is_last_retry(self._first.job))
-
     @property
     def has_costs(self) -> bool:
         return bool(self._bursts)
@@ -83,10 +70,10 @@ class Collector:
         return 0 if full else self._size - 1 - len(self.call.others)
 
     def belongs(self, other: Attempt) -> bool:
-        """Return whether a job that this worker has claimed was enqueued for the same call, and is at the same attempt."""
+        """Return whether a job that this worker has claimed was enqueued for the same call, and has failed as often."""
         one, two = self._first.job, other.job
         same = (one.task, one.queue, one.attempt, self._first.claimed_by) == (two.task, two.queue, two.attempt, other.worker)
-        return same and other is not self._first and group_in(two.context) == self.group
+        return same and one.spared == two.spared and other is not self._first and group_in(two.context) == self.group
 
     def add(self, job: Claimed) -> None:
         """Add a claimed item to the call, or else to `rejected`."""
@@ -101,7 +88,7 @@ class Collector:
             return
         self._full |= any(self.call.costs[name] + costs[name] > burst for name, burst in self._bursts.items())
         # An edit or a deploy can change an item's keys. One that may have killed workers belongs in a smaller call.
-        if self.remaining <= 0 or keys != self._keys or losses_of(job) > self._failures:
+        if self.remaining <= 0 or keys != self._keys or failures_of(job) > failures_of(self._first.job):
             self.rejected.append((item, LEFT_OUT))
             return
         self._bytes += len(job.args)
@@ -118,7 +105,9 @@ class Collector:
         while self.group is not None and (self._size > 1 or first.job.attempt == 1):
             wanted, own = self._wanted(), (first.job.id, *(each.job.id for each in self.call.others))
             job, max_bytes = first.job, MAX_CLAIM_BYTES - self._bytes
-            request = ItemClaim(first.worker, job.task, self.group, own, job.queue, job.attempt - 1, job.due, wanted, max_bytes)
+            request = ItemClaim(
+                first.worker, job.task, self.group, own, job.queue, job.attempt - 1, job.due, wanted, max_bytes, job.spared or 0
+            )
             claimed = extended(store).claim_items(request, now)
             for each in screen(claimed):
                 self.add(each)

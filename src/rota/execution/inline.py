@@ -279,7 +279,6 @@ def _run_job(
         return attempt, fail_before_start(attempt, key_error)
     if task.batching is not None:
         collector = Collector(attempt, config.limits)
-        collector.read_failures(config.store)
         collector.claim(config.store, config.clocks.due())
         collector.pay(config.store, config.clocks.due())
         collector.drop_unpaid()
@@ -380,7 +379,7 @@ def _rescue_orphans(config: InlineConfig, worker: str, after: AfterHooks, histor
             relay = HookRelay(store, config.hooks, config.tasks, config.clocks.now)
             relay.add(lost_jobs)
             relay.flush(worker)
-        full = len(lost_jobs) == _BATCH_SIZE
+        full = len(lost_jobs) >= _BATCH_SIZE
 
 
 def perform_inline(attempt: Attempt) -> Outcome:

@@ -12,7 +12,7 @@ from rota.errors import NotSupported
 from rota.execution.attempt import LOST, Attempt
 from rota.model import Cause, Failed, Failure, Outcome, Released, Start, StartResult
 from rota.model.starts import INTERRUPTED_PREFIX
-from rota.rules.crashes import losses_of, runs_alone
+from rota.rules.crashes import ALONE_AFTER, losses_of
 from rota.stores.base import Store
 from rota.stores.fallback import extended, implements
 from rota.tasks.task import Task
@@ -35,7 +35,7 @@ def needs_record(attempt: Attempt) -> bool:
     """Return whether the attempt is about to start, and a rescue must know: to fail or blame its job, or not to expire it."""
     job = attempt.job
     starts_in_time = attempt.start_by is not None and monotonic() < attempt.start_by
-    decisive = job.claim - job.excused >= job.max_attempts or (job.losses and runs_alone(job, losses_of(job)))
+    decisive = job.claim - job.excused >= job.max_attempts or (job.losses and losses_of(job) >= ALONE_AFTER)
     if not (decisive or attempt.task.at_most_once or starts_in_time):
         return False
     return attempt.stop is None and attempt.start_error is None and not attempt.start_recorded

@@ -54,6 +54,8 @@ class ItemClaim(Struct, frozen=True):
     limit: int
     max_bytes: int
     """No further item is claimed once the claimed items' arguments are about this large."""
+    spared: int = 0
+    """The `Claimed.spared` that the items must have, so that a split call does not fill up with new items."""
 
 
 _decode = json.Decoder(Group).decode

@@ -18,6 +18,8 @@ class Cause(StrEnum):
     """A call of a batch failed that it shared with other items. This used no attempt."""
     UNSTARTED = "unstarted"
     """Its worker was lost before its last attempt had a recorded start. This used no attempt."""
+    LOST_TOGETHER = "lost_together"
+    """It was lost repeatedly, and this time its worker had other jobs. This used no attempt."""
     LOST_ALONE = "lost_alone"
     """It was lost repeatedly, and this time it had started and was its worker's only job."""
     INTERRUPTED = "interrupted"
@@ -77,6 +79,8 @@ class Again(Struct, frozen=True):
     failure: Failure
     wait: Micros
     closing: Cooldown | None = None
+    cause: Cause | None = None
+    """If set, another job may be at fault. A store that counts `Claimed.spared` then adds one, and gives the attempt back."""
 
 
 class Snoozed(Struct, frozen=True):
@@ -104,7 +108,6 @@ class Released(Struct, frozen=True):
     """Whether it keeps its due time, and so its position in the queue. `wait` must then be 0. A store may ignore this."""
     withdraws_start: bool = False
     """Whether the task function was never called, although its start may have been recorded. See `ExtendedStore`."""
-    cause: Cause | None = None
 
 
 class Cancelled(Struct, frozen=True):

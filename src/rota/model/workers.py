@@ -216,6 +216,8 @@ class Claimed(Struct, frozen=True, gc=False):
     """How many of its attempts were lost with their worker, if the store counts them. See `rota.rules.crashes`."""
     version: int | None = None
     """As in `JobRow`."""
+    spared: int | None = None
+    """How many failed calls and lost workers cost it no attempt. It is reset with `losses`. `None` if the store spares none."""
 
     @property
     def attempt(self) -> int:

@@ -7,10 +7,10 @@ from collections.abc import Sequence
 from msgspec.structs import replace
 
 from rota._utils.clock import SECOND, Micros
-from rota.model import Again, AttemptRow, Cancelled, Cause, Claimed, Failure, Outcome, Released, Snoozed, Succeeded
+from rota.model import Again, Cancelled, Cause, Claimed, Failure, Outcome, Released, Snoozed, Succeeded
 from rota.model.batches import group_in
 from rota.model.control import Retry
-from rota.rules.legacy_causes import cause_of
+from rota.rules.crashes import ALONE_AFTER, losses_of
 
 MAX_SIZE = 10_000
 """The most items in a call. An enqueue counts that many, and one request stores their outcomes."""
@@ -20,34 +20,20 @@ LEFT_OUT = Released("its batch ran without it", keeps_position=True)
 
 _RETRY = "rota.signals.Retry"
 """The error type in the record of an item's attempt that ended with `Retry`, or with a subclass of it."""
-_SPLIT = "its call failed, so it gets its last attempt alone: "
 
 
-def call_size(size: int, failures: int, last: bool) -> int:
-    """Return the most items in a call. Each failure halves it, and after any failure the last attempt runs alone.
+def call_size(size: int, job: Claimed) -> int:
+    """Return the most items in a call that this job leads. Each failure halves it.
 
-    >>> [call_size(100, failures, failures == 4) for failures in range(5)], call_size(100, 0, True)
-    ([100, 50, 25, 13, 1], 100)
+    After a failure, a last attempt gets a call of its own. So does an item that may have to run alone in its worker.
     """
-    return 1 if failures and last else -(-size >> failures)
+    failures = failures_of(job)
+    return 1 if (failures and is_last_retry(job)) or losses_of(job) >= ALONE_AFTER else -(-size >> failures)
 
 
-def failures_of(job: Claimed, attempts: Sequence[AttemptRow]) -> int:
-    """Return how often an item has failed since it was enqueued or retried by hand, from the records of its attempts.
-
-    A `Retry` uses an attempt, but is no failure. A last attempt that failed in a shared call is one, but was given back.
-    """
-    failures = left = job.attempt - 1
-    for each in reversed(attempts):
-        if not left:
-            break
-        failure = each.failure or Failure("", "")
-        if each.outcome in ("again", "lost"):
-            left -= 1
-            failures -= failure.type == _RETRY
-        elif each.outcome == "released":
-            failures += cause_of(each) in (Cause.CALL_FAILED, Cause.UNSTARTED)
-    return failures
+def failures_of(job: Claimed) -> int:
+    """Return how many of an item's shared calls have failed or were lost. If its store does not say, any attempt may be one."""
+    return job.attempt - 1 if job.spared is None else min(job.losses, job.attempt - 1) + job.spared
 
 
 def item_failure(error: BaseException, failure: Failure) -> Failure:
@@ -60,9 +46,14 @@ def is_last_retry(job: Claimed) -> bool:
     return job.attempt > 1 and job.attempt >= job.max_attempts
 
 
-def split(failure: Failure) -> Released:
-    """Return the outcome of the items of a call that failed at their last attempt."""
-    return Released(_SPLIT + failure.reason, cause=Cause.CALL_FAILED)
+def split(job: Claimed, outcome: Outcome, failure: Failure) -> Outcome:
+    """Return the outcome of a call of several items that raised, given the `outcome` that its first item would have alone.
+
+    No item uses an attempt, so the backoff does not grow from one half to the next.
+    """
+    if isinstance(outcome, Again):
+        return replace(outcome, cause=Cause.CALL_FAILED)
+    return Again(failure, 0, cause=Cause.CALL_FAILED) if is_last_retry(job) else outcome
 
 
 def slack_of(job: Claimed, outcome: Outcome) -> Micros:
@@ -70,8 +61,8 @@ def slack_of(job: Claimed, outcome: Outcome) -> Micros:
     match outcome:
         case Again(failure):
             whole = failure.type == _RETRY
-        case Released(keeps_position=keeps_position, cause=cause):
-            whole = not keeps_position and cause is None
+        case Released(keeps_position=keeps_position):
+            whole = not keeps_position
         case _:
             whole = isinstance(outcome, Snoozed)
     group = group_in(job.context)

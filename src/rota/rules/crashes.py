@@ -9,32 +9,63 @@ from rota.rules.legacy_causes import cause_of
 
 SUSPECT_AFTER = 2
 """The number of lost attempts that make a job a suspect. One loss is usually a deploy or a machine."""
-_ALONE_AFTER = 4
+ALONE_AFTER = 4
+"""The number of losses from which a worker begins with one such job, and runs it alone."""
+SPARED_UNTIL = 8
+"""The number of losses from which every loss uses an attempt, so that a culprit ends even if it is never alone."""
+_SPARED = (Cause.CALL_FAILED, Cause.UNSTARTED, Cause.LOST_TOGETHER)
 
 
 def losses_of(job: Claimed) -> int:
-    """Return how many of the job's earlier attempts were lost. An older process resets the attempts, but not that count."""
-    return min(job.losses, job.attempt - 1)
+    """Return how often the job was lost. An older process resets the attempts, but not that count."""
+    return total_losses(min(job.losses, job.attempt - 1), job.spared or 0)
+
+
+def total_losses(counted: int, spared: int) -> int:
+    """Return a job's losses, given those that used an attempt. What it was spared adds to them once it is a suspect."""
+    return counted + spared if counted >= SUSPECT_AFTER else counted
 
 
 def recorded_losses(job: JobRow, attempts: Sequence[AttemptRow]) -> int:
-    """Return the same for a running job, from the records of its attempts."""
-    counted = [each.outcome for each in attempts if each.outcome in ("again", "lost")]
-    return counted[::-1][: job.attempt - 1].count("lost")
+    """Return the losses of a running job, from the records of its attempts."""
+    left, counted, spared = job.attempt - 1, 0, 0
+    for each in reversed(attempts):
+        if not left:
+            break
+        if cause_of(each) in _SPARED:
+            spared += 1
+        elif each.outcome in ("again", "lost"):
+            left -= 1
+            counted += each.outcome == "lost"
+    return total_losses(counted, spared)
 
 
-def runs_alone(job: Claimed | JobRow, losses: int) -> bool:
-    """Return whether this attempt needs a worker to itself: any other job could kill it, or would share the blame."""
-    return losses >= (SUSPECT_AFTER if job.attempt >= job.max_attempts else _ALONE_AFTER)
+def may_be_spared(losses: int) -> bool:
+    """Return whether a further loss uses no attempt if the worker has other jobs. `rescue.lua` repeats this."""
+    return SUSPECT_AFTER <= losses < SPARED_UNTIL
 
 
-def max_suspects(losses: int, slots: int) -> int:
-    """Return how many suspects a worker may run at once, if one has lost this many attempts.
+def runs_alone(job: Claimed, survivors: int) -> bool:
+    """Return whether this attempt needs a worker to itself: any other job could kill it, or would share the blame.
 
-    >>> [max_suspects(losses, slots) for slots in (8, 500) for losses in (2, 3)]
-    [4, 1, 250, 31]
+    `survivors` is how many jobs with at least as many losses have ended on this worker.
     """
-    return max(1, slots // (2 if losses <= SUSPECT_AFTER else 16))
+    losses = losses_of(job)
+    if job.spared is None:
+        return losses >= (SUSPECT_AFTER if job.attempt >= job.max_attempts else ALONE_AFTER)
+    return losses >= (SPARED_UNTIL if survivors else ALONE_AFTER)
+
+
+def max_suspects(losses: int, slots: int, survivors: int) -> int:
+    """Return how many suspects a worker may run at once, if one has this many losses.
+
+    Each survivor adds one, so a group doubles in the time of a job. A crash leaves a new worker, which has no survivors.
+
+    >>> [max_suspects(losses, slots, 0) for slots in (8, 500) for losses in (2, 3, 4)], max_suspects(4, 500, 7)
+    ([4, 1, 1, 250, 31, 1], 8)
+    """
+    first = 1 if losses >= ALONE_AFTER else slots // (2 if losses <= SUSPECT_AFTER else 16)
+    return max(1, first) + survivors
 
 
 def has_blame(attempts: Sequence[AttemptRow]) -> bool:

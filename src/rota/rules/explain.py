@@ -31,8 +31,8 @@ _MAX_LISTED = 10
 _MAX_ITEMS = 3
 """The most other items of a call that a sentence names."""
 _ALONE = (
-    "It was repeatedly lost with its worker, so it runs alone: "
-    "its task is called once that worker's other jobs have ended, and the worker claims no others meanwhile."
+    "It was repeatedly lost with its worker, so it may have to run alone: "
+    "its task is then called once that worker's other jobs have ended, and the worker claims no others meanwhile."
 )
 _LOCKED = (
     "An open transaction has enqueued with its key and so locked it: it cannot start until that transaction ends "
@@ -101,7 +101,7 @@ def explain(
     means that an open transaction has locked the job, `wait` is what a scheduled job waits for, and `stalls` are the
     stalled workers that could run it. `load` is that of the workers that could run a queued job, and `task` is the job's task
     if its code is known. `items` is how many items wait for the job's batch. `blamed` means that it kills its workers,
-    and `alone` that its running attempt needs a worker to itself.
+    and `alone` that its running attempt may need a worker to itself.
     """
     if seal is None:
         text = [

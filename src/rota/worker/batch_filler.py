@@ -63,7 +63,6 @@ class BatchFiller:
     def _collect(self, first: Attempt, collector: Collector) -> None:
         if collector.group is None:
             return
-        collector.read_failures(self._store)
         screen = partial(self._slots.screen, worker=first.claimed_by, permits={})
         self._absorb(collector)
         collector.claim(self._store, self._now(), screen)

@@ -272,4 +272,4 @@ class Heartbeat:
             for each in self._limit_changes:
                 each.update_workers(workers)
         wait = self._interval if rescued.next_in is None else min(rescued.next_in / SECOND, self._interval)
-        self._rescue_at = now if len(rescued.lost) == _RESCUE_BATCH else now + max(wait, 0.05)
+        self._rescue_at = now if len(rescued.lost) >= _RESCUE_BATCH else now + max(wait, 0.05)

@@ -11,12 +11,12 @@ from rota.worker.dispatch.quarantine import MIN_DRAIN_TIMEOUT
 from simulation.parts.test_dispatcher import delay_once, dispatch
 
 
-def lost(worker, times, count=1, **options):
+def lost(worker, times, count=1, queue="default"):
     """Enqueue jobs, lose them with this many other workers, and return their ids."""
-    ids = [job.id for job in worker.task.using(**options).enqueue_many([()] * count)]
+    ids = [job.id for job in worker.task.using(queue=queue).enqueue_many([()] * count)]
     for _ in range(times):
         worker.store.join(row := worker.registration.new_row(), None)
-        worker.store.claim(ClaimRequest(row.id, ("default",), count), None)
+        worker.store.claim(ClaimRequest(row.id, (queue,), count), None)
         worker.store.expire(row.id, None)
         assert len(worker.store.lost(count, None).lost) == count
     return ids
@@ -55,15 +55,47 @@ def end(worker, *ids, then=0.1):
     worker.sleep(then)
 
 
-@pytest.mark.parametrize(("losses", "attempts", "at_once"), [(1, 2, 32), (2, 5, 16), (3, 5, 2), (2, 3, 1), (4, 25, 1)])
-def test_fewer_jobs_run_at_once_with_each_loss_after_the_first(parts, losses, attempts, at_once):
-    worker = parts(slots=32, max_attempts=attempts)
-    ids = lost(worker, losses, 32)
+def survive(worker, then):
+    for attempt in worker.slots.snapshot()[0]:
+        attempt.start_clock()
+        attempt.stop_clock()
+    end(worker, *running(worker), then=then)
+
+
+@pytest.mark.parametrize(("losses", "at_once"), [(1, 32), (2, 16), (3, 2), (4, 1), (7, 1)])
+def test_fewer_jobs_run_at_once_with_each_loss_and_twice_as_many_when_they_survive(parts, losses, at_once):
+    worker = parts(slots=32, max_attempts=3)
+    ids = lost(worker, losses, 96)
     serve(worker)
-    for _ in range(32 // at_once):
-        assert len(running(worker)) == at_once
-        end(worker, *running(worker), then=3)
-    assert {(row.state, row.attempt) for row in worker.store.get(ids)} == {(State.SUCCEEDED, losses + 1)}
+    for wave in range(6):
+        if at_once << wave <= 32:
+            assert len(running(worker)) == at_once << wave
+        survive(worker, then=31)
+    while running(worker):
+        survive(worker, then=31)
+    assert {(row.state, row.attempt) for row in worker.store.get(ids)} == {(State.SUCCEEDED, min(losses + 1, 3))}
+
+
+def test_a_job_whose_losses_are_no_longer_spared_runs_alone_whatever_has_survived(parts):
+    worker = parts(slots=8, max_attempts=3)
+    lost(worker, 8, 4)
+    serve(worker)
+    for _ in range(4):
+        assert len(running(worker)) == 1
+        survive(worker, then=3)
+
+
+@pytest.mark.parametrize(("first", "idle", "second", "at_once"), [(3, 0, 3, 4), (3, 400, 3, 2), (2, 0, 3, 2)])
+def test_survivors_say_nothing_about_more_losses_or_a_much_later_crash(parts, first, idle, second, at_once):
+    worker = parts(slots=32, max_attempts=3)
+    lost(worker, second, 8, queue="later")
+    lost(worker, first, 2)
+    serve(worker)
+    survive(worker, then=1 + idle)
+    for job in worker.app.jobs(queue="later"):
+        worker.app.edit(job.id, queue="default")
+    worker.sleep(31)
+    assert len(running(worker)) == at_once
 
 
 def test_other_jobs_take_the_slots_that_suspects_may_not(parts):
@@ -76,10 +108,10 @@ def test_other_jobs_take_the_slots_that_suspects_may_not(parts):
 
 
 @pytest.mark.parametrize("options", [{}, {"concurrency": 3}, {"rate": "1000/s"}])
-def test_a_last_attempt_is_alone_from_the_outcome_before_it_to_its_own(parts, options):
-    worker = parts(slots=4, max_attempts=3, **options)
+def test_a_job_is_alone_from_the_outcome_before_it_to_its_own(parts, options):
+    worker = parts(slots=4, max_attempts=5, **options)
     [neighbour] = worker.hold()
-    [suspect] = lost(worker, 2)
+    [suspect] = lost(worker, 4)
     fresh = worker.task.enqueue().id
     serve(worker)
     for before, after in ((neighbour.job.id, suspect), (suspect, fresh)):
@@ -95,10 +127,10 @@ def test_a_last_attempt_is_alone_from_the_outcome_before_it_to_its_own(parts, op
 
 
 def test_a_long_job_stalls_its_worker_once_and_the_next_wait_is_longer(parts):
-    worker = parts(slots=4, max_attempts=3)
+    worker = parts(slots=4, max_attempts=5)
     [long] = worker.hold()
     long.start_clock()
-    [suspect] = lost(worker, 2)
+    [suspect] = lost(worker, 4)
     second = worker.task.enqueue().id
     serve(worker)
     worker.sleep(MIN_DRAIN_TIMEOUT + 1)
@@ -133,8 +165,8 @@ def test_a_thread_that_outlives_its_timeout_keeps_a_suspect_from_running(parts):
 
 
 def test_a_job_that_waits_for_another_does_not_keep_it_from_running(parts):
-    worker = parts(slots=4, max_attempts=3)
-    parent, child = lost(worker, 2, 2)
+    worker = parts(slots=4, max_attempts=5)
+    parent, child = lost(worker, 4, 2)
     serve(worker)
     [attempt] = worker.slots.in_flight
     attempt.note_wait()
@@ -144,14 +176,14 @@ def test_a_job_that_waits_for_another_does_not_keep_it_from_running(parts):
 
 @pytest.mark.parametrize("cause", ["shutdown", "pause"])
 def test_a_suspect_that_waits_to_be_alone_is_released_without_using_its_attempt(parts, cause):
-    worker = parts(slots=4, max_attempts=3)
+    worker = parts(slots=4, max_attempts=5)
     worker.hold()
-    [suspect] = lost(worker, 2)
+    [suspect] = lost(worker, 4)
     dispatcher = serve(worker)
     dispatcher.stop(math.inf) if cause == "shutdown" else worker.app.pause("default")
     worker.sleep(2)
     [row] = worker.store.get([suspect])
-    assert (row.state, row.attempt) == (State.QUEUED, 2)
+    assert (row.state, row.attempt) == (State.QUEUED, 4)
 
 
 def test_the_suspect_with_the_most_losses_bounds_the_others(parts):

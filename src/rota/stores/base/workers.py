@@ -59,6 +59,9 @@ class WorkerRegistry(Protocol):
         any other fails, with the attempt outcome `lost` and the reason "worker lost: …". A job whose cancellation was requested
         is cancelled. A worker that comes back is fenced: it is no longer registered. `next_in` is zero while more jobs remain.
         `ExtendedStore` has the rules for recorded starts.
+
+        A store that counts `Claimed.spared` gives the attempt back as `rota.rules.crashes.may_be_spared` says. It exceeds
+        `limit` rather than leave such a job as its worker's only one.
         """
         ...
 

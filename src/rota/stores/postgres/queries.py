@@ -31,6 +31,7 @@ _TYPES = {
     **dict.fromkeys(("position", "expires", "expires_at", "max_due", "max_bytes", "first_due", "first_expiry"), "bigint"),
     **dict.fromkeys(("count", "records_starts", "at_most_once", "attempted", "by_key"), "boolean"),
     "known_n": "integer",
+    "spared": "integer",
     "job_version": "integer",
     "listener": "bigint",
     "poll": "bigint",

@@ -161,7 +161,7 @@ where before < :max_bytes
 -- fragment: claimed_columns
 -- The fields of `Claimed`.
 id, task, queue, args, claim, excused, max_attempts, priority, due, key, looks, context, created_at, expires_at - (select :now),
-fair, losses, version
+fair, losses, version, coalesce(spared, 0) as spared
 
 -- name: claim
 -- Claim the first queued jobs for a registered worker, with an index scan per queue. The worker's row is locked first, so that
@@ -298,6 +298,7 @@ with owned as materialized (
         woken = null,
         reason = (:ends -> (id::text)) ->> {end.reason},
         excused = excused + ((:ends -> (id::text)) ->> {end.excused})::integer,
+        spared = case when (:ends -> (id::text)) ->> {end.cause} is null then spared else coalesce(spared, 0) + 1 end,
         looks = ((:ends -> (id::text)) ->> {end.looks})::integer,
         expires_at = case when (:ends -> (id::text)) ->> {end.outcome} = 'released'
            and (:ends -> (id::text)) ->> {end.took} = '0' then expires_at end,
@@ -606,7 +607,7 @@ select name, key from rota_rooms as r where {partition_is_due} order by look_at 
 -- What `claimed_columns` reads, as it will be after the claim, and the partition that last held the job.
 id, task, queue, args, claim + 1 as claim, excused, max_attempts, priority, due,
 case when key_waiting then null else key end as key, looks, context, created_at, expires_at, fair, losses, version,
-held_limit, held_key
+coalesce(spared, 0) as spared, held_limit, held_key
 
 -- name: candidates
 -- The first queued jobs of these queues, as they will be once claimed, and the partition that last held each. The columns are

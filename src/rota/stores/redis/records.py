@@ -80,6 +80,7 @@ class Fields(Struct, array_like=True, frozen=True, gc=False):
     batch: str | None = None
     losses: int | None = None
     version: int | None = None
+    spared: int | None = None
 
 
 Texts = list[str] | None
@@ -224,19 +225,18 @@ def _encode_completion(end: Completion) -> tuple[object, ...]:
         case Succeeded(result, dropped):
             return (*head, "succeeded", end.took, end.keep, None, None, None, dropped and storable(dropped), result)
         case Failed(failure, _, cause):
-            failed = (storable(failure.reason), None, *_failure_fields(failure), None, None, None, cause)
-            return (*head, "failed", end.took, end.keep, None, None, None, *failed)
+            return (*head, "failed", end.took, end.keep, None, None, None, *_failure_fields(failure, cause))
         case Cancelled(reason):
             text = storable(reason)
             return (*head, "cancelled", end.took, end.keep, None, None, None, text, None, None, text)
-        case Again(failure, wait):
-            return (*head, "again", end.took, True, wait, 0, 0, storable(failure.reason), None, *_failure_fields(failure))
+        case Again(failure, wait, _, cause):
+            return (*head, "again", end.took, True, wait, int(cause is not None), 0, *_failure_fields(failure, cause))
         case Snoozed(wait, parked, _, listens, continuation):
             return (*head, "snoozed", end.took, True, -1 if parked else wait, 1, 0, *[None] * 6, listens, continuation)
-        case Released(reason, wait, looks, keeps_position, withdraws_start, cause):
+        case Released(reason, wait, looks, keeps_position, withdraws_start):
             text = storable(reason)
             release = (None if keeps_position else wait, 1, looks, text, None, None, text, None, not withdraws_start)
-            return (*head, "released", end.took, True, *release, None, None, cause)
+            return (*head, "released", end.took, True, *release)
         case never:
             assert_never(never)
 
@@ -267,8 +267,10 @@ def storable(text: str) -> str:
     return text if text.isascii() else text.encode("utf-8", "backslashreplace").decode()
 
 
-def _failure_fields(failure: Failure) -> tuple[str, str, str]:
-    return storable(failure.type), storable(failure.message), storable(failure.trace)
+def _failure_fields(failure: Failure, cause: str | None) -> tuple[str | None, ...]:
+    """Return the values of a completion from its reason to its cause."""
+    reason, *error = map(storable, (failure.reason, failure.type, failure.message, failure.trace))
+    return (reason, None, *error, None, None, None, cause)
 
 
 def pubsub_message(reply: object) -> tuple[bytes, bytes, object]:
@@ -307,6 +309,7 @@ def claimed(reply: JobReply) -> Claimed:
         job.fair,
         job.losses or 0,
         job.version,
+        job.spared or 0,
     )
 
 

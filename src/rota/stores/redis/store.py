@@ -549,7 +549,7 @@ class RedisStore:
 
     def claim_items(self, request: ItemClaim, now: Micros | None = None) -> list[Claimed]:
         own, pauses = [records.compact_id(id) for id in request.own], [request.queue, pause_name(request.task)]
-        terms = (request.queue, pauses, request.attempts, request.limit, request.max_bytes)
+        terms = (request.queue, pauses, request.attempts, request.limit, request.max_bytes, request.spared)
         return records.claimed_jobs(self._ready().run("claim_items", request.worker, request.group, own, *terms, now=now))
 
     def count_items(self, group: Group, now: Micros | None = None) -> int:

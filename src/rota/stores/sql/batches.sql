@@ -36,6 +36,7 @@ and (state <> 'scheduled' or claim = 0 or due <= (select :now) or {in_slack})
 -- The items of an `ItemClaim`. The bound on retried items keeps the search from passing a backlog of new ones.
 from rota_jobs
 where {may_join} and {own_time_has_come} and due <= :until and queue = :queue and claim - excused = :number
+  and coalesce(spared, 0) = :spared
   and exists (select 1 from rota_workers where id = :worker)
   and not exists (select 1 from rota_queues where name in :names and (paused_until is null or paused_until > :now))
 order by due, id

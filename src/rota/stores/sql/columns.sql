@@ -20,7 +20,8 @@ cast(null as integer), cast(null as bigint), cast(null as integer), cast(null as
 claim, attempt, worker, ended_at, outcome, took, error_type, error_message, error_trace, cause
 
 -- fragment: rescue_columns
-id, task, queue, claim - excused, worker, max_attempts, cancelling, started = claim, at_most_once, losses
+id, task, queue, claim - excused, worker, max_attempts, cancelling, started = claim, at_most_once, losses,
+coalesce(spared, 0)
 
 -- fragment: new_due
 coalesce({new.run_at}, :now + {new.delay})

@@ -144,10 +144,11 @@ where id in :ids
 
 -- name: requeue
 -- Requeue these running jobs. The attempt counts as lost unless it is excused. A job whose start is recorded no longer expires.
--- An older process resets the attempts without the losses, so those are capped.
+-- An older process resets the attempts without the losses, so those are capped. `number` is 1 if the job is spared.
 update rota_jobs
 set state = 'queued', worker = null, claimed_at = null, excused = excused + :excuse, reason = :reason,
     losses = case when losses < claim - excused then losses else claim - excused - 1 end + 1 - :excuse,
+    spared = nullif(coalesce(spared, 0) + :number, 0),
     expires_at = case when started = claim then null else expires_at end
 where id in :ids
 
@@ -191,7 +192,7 @@ update rota_jobs
 set args = :args, context = :context, fair = :fair, queue = :queue, priority = :priority, max_attempts = :max_attempts,
     due = case when waits > 0 then due else :run_at end, not_before = case when waits > 0 then :run_at end,
     state = case when :run_at > :now or waits > 0 then 'scheduled' else 'queued' end, expires_at = :expires_at, max_due = :max_due,
-    replaced = coalesce(replaced, 0) + :number, excused = claim, looks = 0, losses = 0, reason = null,
+    replaced = coalesce(replaced, 0) + :number, excused = claim, looks = 0, losses = 0, spared = null, reason = null,
     version = null, held_limit = null, held_key = null
 where id = :job_id
 
@@ -331,6 +332,7 @@ update rota_jobs set cancelling = true where id in :ids
 -- waits for other jobs, and so is due `:never`, only loses its own delay.
 update rota_jobs
 set state = case when waits > 0 and due = :never then state else 'queued' end, excused = claim, looks = 0, losses = 0,
+    spared = null,
     not_before = case when not_before is not null then :now end,
     listening = case when waits > 0 and due = :never then listening end,
     due = case when waits > 0 and due = :never then due

@@ -202,15 +202,16 @@ def completion_calls(worker: str, completions: Sequence[Completion], now: Micros
                     dropped_outcomes[id] = End(claim, state="succeeded", reason=why and _storable(why), result=result)
             case Cancelled(reason):
                 drop[id], dropped_outcomes[id] = End(claim), End(claim, state="cancelled", reason=_storable(reason))
-            case Again(failure, wait):
-                requeue[id] = _with_failure(End(claim, took, outcome="again", wait=wait, excused=0, looks=0), failure)
+            case Again(failure, wait, _, cause):
+                end = End(claim, took, outcome="again", wait=wait, excused=int(cause is not None), looks=0, cause=cause)
+                requeue[id] = _with_failure(end, failure)
             case Snoozed(wait, parked, _, listens, continuation):
                 continued += () if continuation is None else _continuation_calls(worker, id, claim, continuation)
                 end = End(claim, took, outcome="snoozed", wait=0 if parked else wait, excused=1, looks=0)
                 requeue[id] = replace(end, parked=parked, listens=listens)
-            case Released(reason, delay, looks, keeps_position, withdraws_start, cause):
+            case Released(reason, delay, looks, keeps_position, withdraws_start):
                 text = _storable(reason)
-                end = End(claim, took, reason=text, outcome="released", message=text, excused=1, looks=looks, cause=cause)
+                end = End(claim, took, reason=text, outcome="released", message=text, excused=1, looks=looks)
                 requeue[id] = replace(end, wait=None if keeps_position else delay, keeps_start=not withdraws_start)
             case never:
                 assert_never(never)

@@ -14,7 +14,7 @@ select 1 from rota_jobs where id in :ids and worker = :worker and claim = :numbe
 
 -- name: reset_attempts
 -- Count a job's running attempt as its first.
-update rota_jobs set excused = claim - 1, losses = 0 where id in :ids and worker = :worker and claim = :number
+update rota_jobs set excused = claim - 1, losses = 0, spared = null where id in :ids and worker = :worker and claim = :number
 
 -- name: has_written
 -- Whether the transaction may have written anything.

@@ -12,7 +12,7 @@ from rota.model import FINAL, TRANSITIONS, Adopted, Cause, Changed, Completion, 
 from rota.model.jobs import EXPIRED
 from rota.model.starts import INTERRUPTED_PREFIX
 from rota.model.workflows import Restart
-from rota.rules.crashes import SUSPECT_AFTER
+from rota.rules.crashes import SUSPECT_AFTER, may_be_spared, total_losses
 from rota.rules.dependencies import RESTARTED
 from rota.stores.base.dialect import Params, Row
 from rota.stores.shared.completion import visible_state, was_requeued
@@ -39,7 +39,12 @@ class _Claim(NamedTuple):
     """Whether a start is recorded under this claim."""
     at_most_once: bool | None
     """Whether it runs at most once and has started."""
-    losses: int
+    counted_losses: int
+    spared: int
+
+    @property
+    def losses(self) -> int:
+        return total_losses(min(self.counted_losses, self.attempt - 1), self.spared)
 
 
 def rescue(run: Run, limit: int, now: Micros | None) -> list[Lost]:
@@ -57,26 +62,35 @@ def rescue(run: Run, limit: int, now: Micros | None) -> list[Lost]:
     lost: list[Lost] = []
     unstarted: list[_Claim] = []
     groups: dict[tuple[State, str, Cause | None], list[str]] = {}
-    held = Counter(job.worker for job in claimed)
+    held, full = Counter(job.worker for job in claimed), len(claimed) >= limit
+    for worker in list(held) if full else ():
+        rest = list(starmap(_Claim, run("claimed_by", {"workers": [worker], "limit": held[worker] + 2})))[held[worker] :]
+        held[worker] += len(rest)
+        if len(rest) == 1 and rest[0].losses >= SUSPECT_AFTER:  # the next rescue would take it for the worker's only job
+            claimed += rest
     for job in claimed:
         last = job.attempt >= job.max_attempts
         if last and job.worker in recording and not (job.started or job.at_most_once or job.cancelling):
             unstarted.append(job)
             continue
-        state = State.CANCELLED if job.cancelling else State.FAILED if last or job.at_most_once else State.QUEUED
+        alone = held[job.worker] == 1
+        spared = may_be_spared(job.losses) and not (alone or job.at_most_once or job.cancelling)
+        fails = (last and not spared) or job.at_most_once
+        state = State.CANCELLED if job.cancelling else State.FAILED if fails else State.QUEUED
         lost.append(Lost(job.id, job.task, job.queue, job.attempt, job.worker, state, names[job.worker]))
-        alone = held[job.worker] == 1 and len(claimed) < limit
         reason, cause = f"worker lost: the lease of {lost[-1].who} ran out", None
         if job.at_most_once and state is State.FAILED:
             reason, cause = INTERRUPTED_PREFIX + reason, Cause.INTERRUPTED
-        elif alone and job.started and min(job.losses, job.attempt - 1) >= SUSPECT_AFTER:
+        elif spared:
+            cause = Cause.LOST_TOGETHER
+        elif alone and job.started and job.losses >= SUSPECT_AFTER:
             reason, cause = f"{reason}, and it had no other job", Cause.LOST_ALONE
         groups.setdefault((state, reason, cause), []).append(job.id)
     for (state, reason, cause), group in groups.items():
         _record_lost(run, state, group, reason, now, cause)
     _release_jobs(run, unstarted, "its worker was lost before it started", now, Cause.UNSTARTED)
     ids = [job.id for job in claimed]
-    if len(claimed) < limit:
+    if not full:
         _delete_workers(run, list(names), ids, now)
     else:
         _release_permits(run, ids, now)
@@ -287,7 +301,7 @@ def _release_jobs(
         _finalize(run, cancelled, State.CANCELLED, "cancelled", "cancelled while running", now)
     if requeued:
         _record(run, requeued, "released", reason, now, cause)
-        run("requeue", {"ids": requeued, "excuse": 1, "reason": reason})
+        run("requeue", {"ids": requeued, "excuse": 1, "number": int(cause is not None), "reason": reason})
         run("notify", {})
     return [job.id for job in claimed]
 
@@ -328,7 +342,8 @@ def _record_lost(run: Run, state: State, ids: list[str], reason: str, now: Micro
         _finalize(run, ids, state, "lost", reason, now, cause)
     else:
         _record(run, ids, "lost", reason, now, cause)
-        run("requeue", {"ids": ids, "excuse": 0, "reason": reason})
+        spared = int(cause is Cause.LOST_TOGETHER)
+        run("requeue", {"ids": ids, "excuse": spared, "number": spared, "reason": reason})
 
 
 def _finalize(

@@ -115,7 +115,8 @@ from (select rowid from rota_jobs where queue = :queue and state = 'queued' and 
 -- fragment: claimed_columns
 -- The fields of `Claimed`, for a job that is about to be claimed. Large arguments are left to `large_args`.
 id, task, queue, case when length(args) < :max_inline then args end, claim + 1, excused, max_attempts, priority, due,
-case when key_waiting then null else key end, looks, context, created_at, expires_at - :now, fair, losses, version
+case when key_waiting then null else key end, looks, context, created_at, expires_at - :now, fair, losses, version,
+coalesce(spared, 0)
 
 -- name: claim
 -- Claim the jobs with these row ids, which were found in this transaction, if the worker is registered.
@@ -212,12 +213,13 @@ set state = case when woken and requeued.listens then 'queued'
     not_before = :now + requeued.own_wait,
     reason = requeued.reason, listening = nullif(requeued.listens, false), woken = null,
     excused = excused + requeued.excuse, looks = requeued.looks, worker = null, claimed_at = null,
+    spared = case when requeued.cause is null then spared else coalesce(spared, 0) + 1 end,
     expires_at = case when requeued.unstarted then expires_at end,
     at_most_once = case when requeued.keeps_start then at_most_once end
 from (
     select key as id, json_extract(value, '$[{end.claim}]') as claim, json_extract(value, '$[{end.wait}]') as wait,
            json_extract(value, '$[{end.reason}]') as reason, json_extract(value, '$[{end.excused}]') as excuse,
-           json_extract(value, '$[{end.looks}]') as looks,
+           json_extract(value, '$[{end.looks}]') as looks, json_extract(value, '$[{end.cause}]') as cause,
            json_extract(value, '$[{end.outcome}]') = 'released' and json_extract(value, '$[{end.took}]') = 0 as unstarted,
            json_extract(value, '$[{end.parked}]') as parked, json_extract(value, '$[{end.keeps_start}]') as keeps_start,
            json_extract(value, '$[{end.listens}]') as listens, json_extract(value, '$[{end.own_wait}]') as own_wait

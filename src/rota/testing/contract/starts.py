@@ -89,6 +89,37 @@ class Starts:
             pytest.skip("the store does not count lost attempts")
         assert blamed == [False, False, True, False, False]
 
+    @pytest.mark.parametrize("limit", [1, 2, 10])
+    def test_suspects_that_are_lost_together_use_no_attempt_until_their_eighth_loss(self, store: Store, limit: int) -> None:
+        store = having(store, "record_starts")
+        worker = join(store, records_starts=True)
+        jobs = [running(store, worker, max_attempts=3) for _ in range(3)]
+        if jobs[0].spared is None:
+            pytest.skip("the store spares no attempts")
+        seen = []
+        while jobs:
+            seen.append([(job.attempt, job.spared) for job in jobs])
+            for job in jobs:
+                _start(store, worker, job)
+            while store.lost(limit, NOW + LEASE).lost:
+                pass
+            ids, jobs = [job.id for job in jobs], claim(store, worker := join(store, records_starts=True), limit=3)
+        assert seen == [[each] * 3 for each in [(1, 0), (2, 0), *((3, spared) for spared in range(7))]]
+        assert [each.cause for each in store.attempts(ids[0])] == [None, None, *[Cause.LOST_TOGETHER] * 6, None]
+
+    def test_a_shared_failure_uses_no_attempt_and_is_counted_until_a_manual_retry(self, store: Store) -> None:
+        job = running(store, worker := join(store))
+        if job.spared is None:
+            pytest.skip("the store spares no attempts")
+        seen = []
+        for cause, retried in [(Cause.CALL_FAILED, False), (None, False), (Cause.CALL_FAILED, False), (None, True)]:
+            finish(store, worker, job, Again(Failure("OSError", "down"), 0, cause=cause))
+            if retried:
+                change(store, Transition.RETRY, job.id)
+            [job] = claim(store, worker)
+            seen.append((job.attempt, job.spared))
+        assert seen == [(1, 1), (2, 1), (2, 2), (1, 0)]
+
     def test_attempts_keep_their_causes_whatever_their_messages(self, store: Store) -> None:
         store = having(store, "record_starts")
         job = running(store, worker := join(store, records_starts=True), max_attempts=1)

@@ -14,6 +14,7 @@ from rota._utils.ids import new_id
 from rota.errors import StoreError
 from rota.model import (
     AttemptRow,
+    Cause,
     ExportedJob,
     Failure,
     Filter,
@@ -149,6 +150,13 @@ class Transfers:
         page = store.dump(None, 1_000)
         assert 1 <= len(page) < 7
         assert [(each.job.id, each.job.args) for each in dumped(store)] == [(each.id, big) for each in jobs]
+
+    def test_the_causes_of_attempts_arrive(self, store: Store) -> None:
+        sent = exported(State.QUEUED, [attempt(1), *(replace(attempt(n), cause=Cause.CALL_FAILED.value) for n in (2, 3))])
+        load(store, sent)
+        if not any(each.cause for each in store.attempts(sent.job.id)):
+            pytest.skip("the store does not keep causes")
+        assert dumped(store) == [sent]
 
     @every_state
     def test_a_job_arrives_as_it_was(self, store: Store, wanted: State) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+from collections import Counter
 from collections.abc import Callable, Iterable
 from operator import attrgetter
 
@@ -23,6 +24,8 @@ MIN_DRAIN_TIMEOUT = 5.0
 CHECK_INTERVAL = 0.5
 _MIN_DELAY, _MAX_DELAY = 0.1, 30.0
 """Seconds after which a suspect that had to be released is due again."""
+_FORGET_AFTER = 300.0
+"""Seconds without a suspect after which the survivors of earlier crashes no longer count."""
 _DISPLACED = Released("its worker runs another job alone", keeps_position=True)
 _APART = "it was repeatedly lost with its worker, and waits for other such jobs to end"
 _ALONE = "it was repeatedly lost with its worker, and waits for a worker that can run it alone"
@@ -32,10 +35,11 @@ Start = Callable[[list[Attempt]], None]
 
 
 class Quarantine:
-    """Runs few suspects at once, and empties the worker for one that must run alone. Used only by the dispatcher thread.
+    """Runs few suspects at once, and more as they survive. Used only by the dispatcher thread.
 
-    A long job must not idle the other slots, so the wait is bounded. After a wait in vain the worker carries on, and releases
-    such suspects until the jobs that it waited for have ended. Its next wait allows for jobs twice as long.
+    It empties the worker for one that must run alone. A long job must not idle the other slots, so that wait is bounded. After
+    a wait in vain the worker carries on, and releases such suspects until the jobs that it waited for have ended. Its next wait
+    allows for jobs twice as long.
     """
 
     def __init__(self, slots: Slots, poller: Poller, shutdown: Shutdown) -> None:
@@ -49,7 +53,11 @@ class Quarantine:
         self._give_up_at = 0.0
         self._blockers: list[Attempt] = []
         """The attempts that outlasted the last wait."""
-        self._suspects: list[Attempt] = []
+        self._suspects: dict[Attempt, int] = {}
+        """The suspects that were admitted, with their losses at that time."""
+        self._survived = Counter[int]()
+        """How many suspects have run and ended here, by their losses."""
+        self._screened_at = 0.0
         self.claims_singly = False
         """Whether the last claim had a job that runs alone. More of them are likely, and a larger claim would be released."""
         self.due_at = 0.0
@@ -64,24 +72,23 @@ class Quarantine:
         self.claims_singly = False
         if max(map(_losses, attempts)) < SUSPECT_AFTER:
             return attempts, []
+        self._count_survivors()
         blockers = _active(self._blockers, self._slots.in_process())
-        if not blockers and (first := next(filter(_runs_alone, attempts), None)) is not None:
+        if not blockers and (first := next(filter(self._runs_alone, attempts), None)) is not None:
             self._hold(first, start)
             return [], [(each, _DISPLACED) for each in attempts if each is not first]
-        self._suspects = _active(self._suspects, self._slots.in_flight)
         worst = max((losses_of(each.job) for each in self._suspects), default=0)
         admitted: list[Attempt] = []
         released: list[EndedAttempt] = []
         for attempt in attempts:
             if (losses := losses_of(attempt.job)) < SUSPECT_AFTER:
                 admitted.append(attempt)
-            elif _runs_alone(attempt):
+            elif self._runs_alone(attempt):
                 released.append((attempt, self._postpone(_ALONE, blockers)))
-            elif len(self._suspects) >= max_suspects(max(worst, losses), self._slots.capacity):
-                released.append((attempt, self._postpone(_APART, self._suspects)))
+            elif len(self._suspects) >= max_suspects(most := max(worst, losses), self._slots.capacity, self._survivors(most)):
+                released.append((attempt, self._postpone(_APART, list(self._suspects))))
             else:
-                worst = max(worst, losses)
-                self._suspects.append(attempt)
+                worst, self._suspects[attempt] = most, losses
                 admitted.append(attempt)
         return admitted, released
 
@@ -101,7 +108,7 @@ class Quarantine:
         if self._start is None or alone not in slots.in_flight:
             ended = stored and alone not in unrecorded
             # The job that it waits for may have no other worker. A new step has given it all its attempts back.
-            if ended or waits_for_job(alone) or not _runs_alone(alone):
+            if ended or waits_for_job(alone) or losses_of(alone.job) < SUSPECT_AFTER:
                 self._resume()
         elif self._shutdown.begun or alone.stop or alone.job.queue in queues.paused or alone.job.task in queues.paused_tasks:
             release_jobs(slots, [alone], _ALONE)
@@ -120,11 +127,33 @@ class Quarantine:
         abandoned = self._slots.in_process() - self._slots.in_flight
         return monotonic() < self.due_at and abandoned.isdisjoint(self._blockers)
 
+    def _count_survivors(self) -> None:
+        """Drop the suspects that no longer run, and count those that ran to their end."""
+        before, present = self._suspects, self._slots.in_process()
+        self._survived.update(losses for each, losses in before.items() if each.started is not None and each not in present)
+        self._suspects = {each: before[each] for each in _active(before, self._slots.in_flight)}
+        if not self._suspects and monotonic() - self._screened_at > _FORGET_AFTER + max(map(_seconds, before), default=0):
+            self._survived.clear()
+        self._screened_at = monotonic()
+
+    def _survivors(self, losses: int) -> int:
+        """Return the survivors with at least this many losses. Those with fewer say nothing about the latest crash."""
+        return sum(count for each, count in self._survived.items() if each >= losses)
+
+    def _runs_alone(self, attempt: Attempt) -> bool:
+        job = attempt.job
+        if (losses := losses_of(job)) < SUSPECT_AFTER:
+            return False
+        # The store does not know of a thread that has outlived its timeout, and would take its crash for this job's.
+        endangered = job.attempt >= job.max_attempts and not self._slots.in_process() <= self._slots.in_flight
+        return endangered or runs_alone(job, self._survivors(losses))
+
     def _hold(self, attempt: Attempt, start: Start) -> None:
         job = attempt.job
         log.warning("job %s (%s) was lost with its worker %d times: it will run alone", job.id, job.task, losses_of(job))
         self.alone, self._start, self.claims_singly = attempt, start, True
-        self._give_up_at = monotonic() + max([MIN_DRAIN_TIMEOUT, *(2 * each.took / SECOND for each in self._blockers)])
+        self._give_up_at = monotonic() + max([MIN_DRAIN_TIMEOUT, *(2 * _seconds(each) for each in self._blockers)])
+        self._suspects[attempt] = losses_of(job)
         self._slots.defer([attempt])
 
     def _resume(self) -> None:
@@ -148,5 +177,5 @@ def _age(attempt: Attempt) -> float:
     return 0.0 if attempt.started is None else (monotonic_ns() - attempt.started) / 1e9
 
 
-def _runs_alone(attempt: Attempt) -> bool:
-    return runs_alone(attempt.job, losses_of(attempt.job))
+def _seconds(attempt: Attempt) -> float:
+    return attempt.took / SECOND

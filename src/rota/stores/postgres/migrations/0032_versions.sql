@@ -10,3 +10,6 @@ alter table rota_workers add column task_versions text;
 
 -- Why an attempt ended: a `rota.model.Cause`.
 alter table rota_attempts add column cause text;
+
+-- How many failed calls and lost workers cost a job no attempt. Null means none.
+alter table rota_jobs add column spared integer;

@@ -1,8 +1,8 @@
 -- flags: none
--- Claim the items of an `ItemClaim`: [now, worker, group, own, queue, pause names, attempts, limit, max_bytes], where the group
--- is [id, size, wait]. Returns the jobs.
+-- Claim the items of an `ItemClaim`: [now, worker, group, own, queue, pause names, attempts, limit, max_bytes, spared], where
+-- the group is [id, size, wait]. Returns the jobs.
 
-local worker, terms, own, queue, names, attempts, limit, bytes_left = unpack(input, 2, 9)
+local worker, terms, own, queue, names, attempts, limit, bytes_left, spared = unpack(input, 2, 10)
 local group, size, wait = unpack(terms)
 local key, claimed, template = items_key(group, attempts), {}, claim_template(worker)
 
@@ -23,7 +23,8 @@ while #claimed < limit and bytes_left > 0 and #ids > 0 and passed < 1000 do
     local job = load(id)
     if not job or job[BATCH] ~= group or job[WORKER] or FINAL[job[STATE]] or job[CLAIM] - job[EXCUSED] ~= attempts then
       remove(key, id) -- an earlier release has changed it
-    elseif job[QUEUE] ~= queue or job[DUE] > now + wait or (job[STATE] == 'scheduled' and job[DUE] > now + Batches.wait_of(id, job)) then
+    elseif job[QUEUE] ~= queue or (job[SPARED] or 0) ~= spared or job[DUE] > now + wait
+      or (job[STATE] == 'scheduled' and job[DUE] > now + Batches.wait_of(id, job)) then
       passed = passed + 1
     else
       unindex_job(id, job)

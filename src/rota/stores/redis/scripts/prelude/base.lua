@@ -42,6 +42,7 @@ local oom_bypass = call('DEL', base .. ':nothing')
 -- EXACT holds the digits of a DUE that is too large to be exact as a Lua number, a few centuries from now. START_CLAIM is
 -- the claim under which a start was recorded. BATCH is the group that the job's context names. LOSSES counts the
 -- attempts that were lost with their worker, and a plain job may have it. TASK_VERSION is the version that the job began with.
+-- SPARED is `Claimed.spared`, and a plain job may have it too.
 local TASK, QUEUE, CLAIM, EXCUSED, PLAIN, ARGS, PRIORITY, MAX_ATTEMPTS, CREATED, STATE, DUE = 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11
 local WORKER, CLAIMED, FINISHED, TOOK, KEY, KEY_WAITING, LOOKS, CONTEXT = 12, 13, 14, 15, 16, 17, 18, 19
 local RESULT, REASON, PROGRESS, CANCELLING, PARTITION, PERMITS, EXACT = 20, 21, 22, 23, 24, 25, 26
@@ -49,8 +50,8 @@ local EXPIRES, REPLACED, MAX_DUE = 27, 28, 29
 local WAITS, NOT_BEFORE, SEQUENCE, LINKED = 30, 31, 32, 33
 local START_CLAIM, AT_MOST_ONCE = 34, 35
 local HALT, LISTENING, WOKEN = 36, 37, 38
-local FAIR, BATCH, LOSSES, TASK_VERSION = 39, 40, 41, 42
-local FIELDS = 42
+local FAIR, BATCH, LOSSES, TASK_VERSION, SPARED = 39, 40, 41, 42, 43
+local FIELDS = 43
 
 -- The field among a job's out-of-line texts that has the causes of its attempts, as a JSON object by claim. Release 0.2.0 rejects
 -- a longer record of an attempt, and deletes the texts with the job.

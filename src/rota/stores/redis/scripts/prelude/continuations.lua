@@ -38,5 +38,5 @@ local function continue_job(id, job, continuation)
   call('HDEL', texts_key(id), CAUSES)
   set_text(id, job, ARGS, args)
   set_text(id, job, PROGRESS, nil)
-  job[EXCUSED], job[LOSSES], job[WAITS], job[TASK_VERSION] = job[CLAIM] - 1, nil, nil, nil
+  job[EXCUSED], job[LOSSES], job[SPARED], job[WAITS], job[TASK_VERSION] = job[CLAIM] - 1, nil, nil, nil, nil
 end

@@ -34,7 +34,7 @@ local function replace_holder(id, new, args, context, expires, max_delay)
   job[EXPIRES] = expires and math.max(due, now) + expires or new[EXPIRES]
   job[QUEUE], job[PRIORITY], job[MAX_ATTEMPTS], job[FAIR] = new[QUEUE], new[PRIORITY], new[MAX_ATTEMPTS], new[FAIR]
   job[REPLACED], job[EXCUSED], job[LOOKS], job[PARTITION] = (job[REPLACED] or 0) + 1, job[CLAIM], nil, nil
-  job[LOSSES], job[TASK_VERSION] = nil, nil
+  job[LOSSES], job[SPARED], job[TASK_VERSION] = nil, nil, nil
   set_text(id, job, ARGS, args)
   set_text(id, job, CONTEXT, context)
   set_text(id, job, REASON, nil)

@@ -49,7 +49,7 @@ local function retry_job(id, job, fresh, restart)
     waiting = (job[LINKED] or job[SEQUENCE]) and Dependencies.link_again(id, job)
   end
   if FINAL[state] or state == 'scheduled' or job[DUE] > now then job[DUE] = now end
-  job[STATE], job[EXCUSED], job[LOOKS], job[LOSSES] = 'queued', job[CLAIM], nil, nil
+  job[STATE], job[EXCUSED], job[LOOKS], job[LOSSES], job[SPARED] = 'queued', job[CLAIM], nil, nil, nil
   if waiting then Links.make_waiting(job) end
   index_job(id, job)
   save(id, job)

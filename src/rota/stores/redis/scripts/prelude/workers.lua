@@ -53,6 +53,7 @@ local function release_job(worker, id, reason, cause)
   else
     record_attempt(id, job, 'released', took, nil, reason, '', cause)
     job[EXCUSED] = job[EXCUSED] + 1
+    if cause then job[SPARED] = (job[SPARED] or 0) + 1 end
     if job[START_CLAIM] then job[EXPIRES] = nil end -- it has started
     requeue(id, job, reason)
   end
