@@ -75,3 +75,16 @@ def test_a_custom_store_without_transfer_locks_can_be_explained(app: Rota, monke
     job = app.send("t")
     assert app.explain(job.id).ahead == 0
     assert [problem.jobs for problem in app.check()] == [1]
+
+
+def test_a_cascade_is_traced_to_its_first_job_whatever_that_raised(app):
+    @app.task(max_attempts=1)
+    def link() -> None:
+        raise ValueError("dependency other was cancelled: deleted")
+
+    first = link.enqueue()
+    last = link.using(after=link.using(after=first).enqueue()).enqueue()
+    app.drain()
+    assert f"rota jobs retry {first.id} --followers" in str(app.explain(last.id))
+    app.delete(first.id)
+    assert "--followers" not in str(app.explain(last.id))

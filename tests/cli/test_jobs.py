@@ -124,6 +124,7 @@ def test_show_as_json_has_the_attempts_with_their_errors(shop: Shop, call: Call)
         "changes",
         "call",
         "lasting_key",
+        "cancelled_by",
         "unread",
     }
     (attempt,) = told["attempts"]

@@ -11,8 +11,6 @@ from rota.model import Link, State
 from rota.rules.dependencies import (
     CAUGHT,
     cancel_reason,
-    cancelled_by,
-    first_cause,
     is_replaceable,
     parent_ids,
     signal_refused,
@@ -49,20 +47,6 @@ def test_an_imported_job_counts_first_the_links_that_cancel_it(
 ) -> None:
     job = SimpleNamespace(waits=waits, listening=listening)
     assert uncounted(SimpleNamespace(job=job, links=[SIGNALLED, DONE, FAILED, OPEN])) == expected
-
-
-@pytest.mark.parametrize(
-    ("state", "reason", "parent", "cause"),
-    [
-        (State.CANCELLED, "dependency B was cancelled: dependency A failed: no", "B", "A"),
-        (State.CANCELLED, "dependency B was cancelled: deleted", "B", None),
-        (State.CANCELLED, None, None, None),
-        (State.FAILED, "dependency B failed", None, None),
-    ],
-)
-def test_a_reason_names_the_parent_and_the_first_cause(state, reason, parent, cause) -> None:
-    job = SimpleNamespace(state=state, reason=reason)
-    assert (cancelled_by(job), first_cause(job)) == (parent, cause)
 
 
 def test_a_kept_signal_replaces_only_a_rejected_one_or_an_uncaught_timeout() -> None:

@@ -1,9 +1,11 @@
 """The messages of release 0.2.0 are understood, and a task's own error text is not mistaken for them."""
 
+from types import SimpleNamespace
+
 import pytest
 
-from rota.model import AttemptRow, Cause, Failure
-from rota.rules.legacy_causes import cause_of
+from rota.model import AttemptRow, Cause, Failure, State
+from rota.rules.legacy_causes import cancelled_by, cause_of
 
 LOST = "worker lost: the lease of w ran out"
 
@@ -23,3 +25,16 @@ LOST = "worker lost: the lease of w ran out"
 def test_only_the_records_that_rota_wrote_have_a_cause(outcome, kind, message, cause):
     assert cause_of(AttemptRow(1, 1, None, 0, outcome, 0, Failure(kind, message))) == cause
     assert cause_of(AttemptRow(1, 1, None, 0, "failed", 0, Failure("ValueError", message))) is None
+
+
+@pytest.mark.parametrize(
+    ("state", "stored", "reason", "parent"),
+    [
+        (State.CANCELLED, "C", "any words", "C"),
+        (State.CANCELLED, None, "dependency B was cancelled: dependency A failed: no", "B"),
+        (State.CANCELLED, None, None, None),
+        (State.FAILED, None, "dependency B failed", None),
+    ],
+)
+def test_the_reason_names_the_parent_only_if_none_is_stored(state, stored, reason, parent):
+    assert cancelled_by(SimpleNamespace(state=state, cancelled_by=stored, reason=reason)) == parent

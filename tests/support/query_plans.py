@@ -61,7 +61,7 @@ ITEMS: Mapping[str, object] = {"worker": "w", "queue": "q1", "names": ["q1"], "n
 
 HOT: Mapping[str, Mapping[str, object]] = {
     **UNDER_LIMITS,
-    "claim_items": {**BOUNDS, **GROUP, **ITEMS},
+    "claim_items": {**BOUNDS, **GROUP, **ITEMS, "spared": 0},
     "start_full_batch": {**GROUP, "job_id": None},
     "stop_leading": {"worker": "w", "ids": IDS},
     "insert": {"jobs": f'[["{IDS[0]}","t","q","[]",0,null,0,5,"k",false]]', "now": None},

@@ -9,6 +9,7 @@ from rota._utils.clock import SECOND, Micros
 from rota.admin.calls import last_call, running_jobs
 from rota.admin.counts import unfinished_counts
 from rota.admin.crashes import is_alone, is_blamed
+from rota.admin.followers import first_cause
 from rota.admin.hangs import MAX_RUNNING
 from rota.admin.limits import list_limits
 from rota.admin.queues import active_pauses, task_pauses
@@ -44,7 +45,7 @@ def explanation(
     task, blamed = (tasks or {}).get(job.task), is_blamed(store, job)
     call = last_call(store, job)
     if job.state.final:
-        return explain(job, current, seal=lock, task=task, blamed=blamed, call=call)
+        return explain(job, current, seal=lock, task=task, blamed=blamed, call=call, cause=first_cause(store, job))
     partition = _blocking_partition(store, registry, job, now) if job.state in (State.HELD, State.QUEUED) else None
     holders = [] if partition is None or not partition.running else _holders(store, registry, job, partition)
     ahead = _position(store, job) if job.state is State.QUEUED else None

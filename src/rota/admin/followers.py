@@ -14,7 +14,7 @@ from rota._utils.ids import is_id
 from rota.admin.jobs import BATCH_SIZE, change
 from rota.admin.restarts import check_step
 from rota.model import FINAL, UNFINISHED, Changed, JobRow, State, Transition
-from rota.rules.dependencies import cancelled_by
+from rota.rules.legacy_causes import cancelled_by
 from rota.rules.restarts import check_from_step
 from rota.stores.base import Feature, Store, WorkflowStore, supports
 from rota.stores.fallback import extended
@@ -25,6 +25,8 @@ log = logging.getLogger("rota")
 _SETTLE_SECONDS = 10.0
 _MAX_LISTED = 3
 """The most ids that the command for reviving followers lists."""
+_MAX_CASCADE = 1_000
+"""The most jobs that are read to find the beginning of a cascade."""
 _DEAD = (None, State.FAILED, State.CANCELLED)
 
 Commit = Callable[[Callable[[], list[Changed]], Collection[State], Container[str]], list[Changed]]
@@ -163,6 +165,18 @@ def find_stranded(store: Store, rows: Iterable[JobRow]) -> list[str]:
     states = {row.id: row.state for row in _rows(store, set(causes.values()))}
     states |= {id: kept.state for id in {*causes.values()} - states.keys() if (kept := extended(store).kept_outcome(id))}
     return [id for id, parent in causes.items() if states.get(parent) not in _DEAD]
+
+
+def first_cause(store: Store, job: JobRow) -> str | None:
+    """Return the id of the job that began the cascade in which this one was cancelled, if the whole chain is still stored."""
+    row = job
+    for _ in range(_MAX_CASCADE):
+        if (parent := cancelled_by(row)) is None:
+            return None if row is job else row.id
+        if not (found := previews(store).get([parent])):
+            break
+        [row] = found
+    return None
 
 
 def cancelled_again(store: Store, changed: Iterable[Changed]) -> dict[str, str]:

@@ -174,6 +174,8 @@ class JobRow(Struct, frozen=True):
     """The fairness key."""
     version: int | None = None
     """The version of its task that the job began with. `None` means 1, or that it has not begun."""
+    cancelled_by: str | None = None
+    """The id of the parent whose end cancelled it, if the store keeps that. Releases up to 0.2.0 did not."""
 
     @property
     def halted(self) -> bool:

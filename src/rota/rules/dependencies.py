@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterable
 
 from rota.errors import JobNotFound, MoveRefused
-from rota.model import ExportedJob, JobRow, Link, State
+from rota.model import ExportedJob, Link, State
 from rota.rules.steps import ERROR, GATHER, INBOX, ONCE, REJECTED, SIGNAL, STREAM, split_name, stored_name, wait_mark
 
 DELETED = "deleted"
@@ -29,7 +29,6 @@ CAUGHT = stored_name("", ERROR)
 KEEPS_SIGNALS = (State.FAILED, State.CANCELLED)
 """The final states in which a job can store a signal for its retry."""
 
-_CAUSE = re.compile(r"dependency (\S+) (?:failed|was cancelled)")
 _CASCADED = re.compile(r"\Adependency \S+ was cancelled: (?=dependency \S+ (?:failed|was cancelled))")
 
 
@@ -41,20 +40,6 @@ def cancel_reason(parent: str, outcome: State, reason: str | None) -> str:
     """
     summary = f"dependency {parent} {'failed' if outcome is State.FAILED else 'was cancelled'}"
     return f"{summary}: {_CASCADED.sub('', reason)}" if reason and reason != "cancelled" else summary
-
-
-def cancelled_by(job: JobRow) -> str | None:
-    """Return the id of the parent because of which a job was cancelled, if that is why it was."""
-    found = _CAUSE.match(job.reason or "") if job.state is State.CANCELLED else None
-    return None if found is None else found[1]
-
-
-def first_cause(job: JobRow) -> str | None:
-    """Return the id of the job that began the cascade in which this one was cancelled, unless that job was deleted."""
-    if cancelled_by(job) is None or job.reason is None or job.reason.endswith(f"was cancelled: {DELETED}"):
-        return None
-    found = _CAUSE.match(_CASCADED.sub("", job.reason))
-    return None if found is None else found[1]
 
 
 def unknown_parent(job: str, parent: str) -> JobNotFound:

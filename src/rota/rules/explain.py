@@ -15,7 +15,6 @@ from rota.model.batches import group_in
 from rota.model.calls import Call
 from rota.model.jobs import EXPIRED
 from rota.rules.crashes import describe_crash
-from rota.rules.dependencies import first_cause
 from rota.rules.hangs import TaskTraits, timeout_of
 from rota.rules.limit_status import LimitStatus
 from rota.rules.occupancy import Occupancy, able_workers, occupancy_sentences
@@ -93,6 +92,7 @@ def explain(
     blamed: bool = False,
     alone: bool = False,
     call: Call | None = None,
+    cause: str | None = None,
 ) -> Explanation:
     """Explain a job's state.
 
@@ -101,13 +101,14 @@ def explain(
     means that an open transaction has locked the job, `wait` is what a scheduled job waits for, and `stalls` are the
     stalled workers that could run it. `load` is that of the workers that could run a queued job, and `task` is the job's task
     if its code is known. `items` is how many items wait for the job's batch. `blamed` means that it kills its workers,
-    and `alone` that its running attempt may need a worker to itself.
+    and `alone` that its running attempt may need a worker to itself. `cause` is the job whose end led to its cancellation.
     """
     if seal is None:
         text = [
             *_dependencies(job, wait),
             _batch(job, items),
             *_sentences(job, now, workers, room, holders, ahead, pause, locked or _all_stalled(job, now, workers, stalls)),
+            "" if cause is None else f"To run it after that job, use rota jobs retry {cause} --followers.",
             *([] if load is None else occupancy_sentences(load, now)),
             _call(job, call),
             _ALONE if alone else "",
@@ -183,8 +184,6 @@ def _sentences(
             return [_finished(job, now), halts, advice]
         case State.CANCELLED if job.reason == EXPIRED:
             return [_finished(job, now), f"It did not start in time. To run it anyway, use rota jobs retry {job.id}."]
-        case State.CANCELLED if (cause := first_cause(job)) is not None:
-            return [_finished(job, now), f"To run it after that job, use rota jobs retry {cause} --followers."]
         case State.SUCCEEDED | State.CANCELLED:
             return [_finished(job, now)]
         case _:

@@ -5,7 +5,19 @@ No other module may act on the wording of a message.
 
 from __future__ import annotations
 
-from rota.model import AttemptRow, Cause
+import re
+
+from rota.model import AttemptRow, Cause, JobRow, State
+
+_DEPENDENCY = re.compile(r"dependency (\S+) (?:failed|was cancelled)")
+
+
+def cancelled_by(job: JobRow) -> str | None:
+    """Return the id of the parent because of which a job was cancelled, whichever release did that."""
+    if job.state is not State.CANCELLED:
+        return None
+    found = None if job.cancelled_by else _DEPENDENCY.match(job.reason or "")
+    return job.cancelled_by if found is None else found[1]
 
 
 def cause_of(attempt: AttemptRow) -> str | None:

@@ -81,6 +81,7 @@ class Fields(Struct, array_like=True, frozen=True, gc=False):
     losses: int | None = None
     version: int | None = None
     spared: int | None = None
+    cancelled_by: str | None = None
 
 
 Texts = list[str] | None
@@ -359,6 +360,7 @@ def row(reply: JobReply) -> JobRow:
         listening=bool(job.listening),
         fair=job.fair,
         version=job.version,
+        cancelled_by=job.cancelled_by and canonical_id(job.cancelled_by),
     )
     if reply.claim is None:
         return row

@@ -109,6 +109,7 @@ def _encode_job(exported: ExportedJob) -> tuple[object, ...]:
             *(job.waits, job.not_before, job.sequence, bool(exported.links) or None),
             *((None, None) if start is None else (start.claim, start.at_most_once or None)),
             *(job.halt or None, job.listening or None, None, job.fair, None, None, job.version),
+            *(None, job.cancelled_by and records.compact_id(job.cancelled_by)),
         ),
         [_attempt(each) for each in exported.attempts],
         workflows.encode_links(exported),

@@ -8,13 +8,14 @@ case when worker is null then state else 'running' end
 id, task, queue, {job_state} as state, priority, due, created_at, claim, excused, max_attempts, {args}, key, worker, claimed_at,
 cast(null as bigint) as finished_at, cast(null as bigint) as took, cast(null as text) as result, reason, progress, cancelling,
 case when state = 'held' then held_limit end, case when state = 'held' then held_key end, key_waiting, {context}, expires_at,
-replaced, max_due, waits, not_before, sequence, halt, listening, fair, version
+replaced, max_due, waits, not_before, sequence, halt, listening, fair, version, cast(null as text) as cancelled_by
 
 -- fragment: finished_columns
 -- The same for a row of rota_history.
 id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, {args}, key, worker, claimed_at,
 finished_at, took, {result}, reason, progress, false as cancelling, null, null, key_waiting, {context}, cast(null as bigint),
-cast(null as integer), cast(null as bigint), cast(null as integer), cast(null as bigint), sequence, halt, false, fair, version
+cast(null as integer), cast(null as bigint), cast(null as integer), cast(null as bigint), sequence, halt, false, fair, version,
+cancelled_by
 
 -- fragment: attempt_columns
 claim, attempt, worker, ended_at, outcome, took, error_type, error_message, error_trace, cause

@@ -142,6 +142,10 @@ select id, claim, claim - excused, worker, :now, :outcome, case when claimed_at 
 from rota_jobs
 where id in :ids
 
+-- name: set_cancelled_by
+-- Record the parent whose end has cancelled these jobs.
+update rota_history set cancelled_by = :cause where id in :ids
+
 -- name: requeue
 -- Requeue these running jobs. The attempt counts as lost unless it is excused. A job whose start is recorded no longer expires.
 -- An older process resets the attempts without the losses, so those are capped. `number` is 1 if the job is spared.
@@ -513,11 +517,11 @@ from {each_job}
 -- Import finished jobs.
 insert into rota_history (id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, args, key, worker,
                           claimed_at, finished_at, took, result, reason, progress, key_waiting, context, sequence, halt, ticket,
-                          fair, version)
+                          fair, version, cancelled_by)
 select {row.id}, {row.task}, {row.queue}, {row.state}, {row.priority}, {row.due}, {row.created_at}, {row.claim}, {row.excused},
        {row.max_attempts}, {row.args}, {row.key}, {row.worker}, {row.claimed_at}, {row.finished_at}, {row.took}, {row.result},
        {row.reason}, {row.progress}, {row.key_waiting}, {row.context}, {row.sequence}, nullif({row.halt}, false), {row.ticket},
-       {row.fair}, {row.version}
+       {row.fair}, {row.version}, {row.cancelled_by}
 from {each_job}
 
 -- name: load_start

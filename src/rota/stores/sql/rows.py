@@ -306,9 +306,9 @@ def find_params(where: Filter, limit: int, before: str | None) -> Params:
 def job(row: Row) -> JobRow:
     *fields, cancelling, limit, key, key_waiting, context = row[:_COMMON_COLUMNS]
     fields[3] = State(row[3])
-    *rest, halt, listening, fair, version = row[_COMMON_COLUMNS:]
+    *rest, halt, listening, fair, version, cancelled_by = row[_COMMON_COLUMNS:]
     fields += [bool(cancelling), None if limit is None else (limit, key), bool(key_waiting), context, *rest]
-    fields += [bool(halt), bool(listening), fair, version]
+    fields += [bool(halt), bool(listening), fair, version, cancelled_by]
     return JobRow(*fields)
 
 

@@ -89,14 +89,18 @@ def _count(send: Send, ended: Sequence[_Pending], now: Micros | None) -> tuple[S
     locked = {id for id, _, _ in unfinished} - busy
     earlier = {id: other for found in predecessors for id, other in found if other is not None and id in locked}
     counted = [each for each in ended if each.link.job not in busy and not (each.link.n == 0 and each.link.job in earlier)]
-    reasons: dict[str, str] = {}
+    causes: dict[str, tuple[str, str]] = {}
     for each in counted:
         if each.link.strict and each.outcome is not State.SUCCEEDED and each.link.job in locked:
-            reasons.setdefault(each.link.job, cancel_reason(each.link.parent, each.outcome, each.reason))
-    cancelled: dict[str, list[str]] = {}
-    for id, reason in reasons.items():
-        cancelled.setdefault(reason, []).append(id)
-    live = [each for each in counted if each.link.job in locked and each.link.job not in reasons]
+            causes.setdefault(each.link.job, (each.link.parent, cancel_reason(each.link.parent, each.outcome, each.reason)))
+    cancelled: dict[tuple[str, str], list[str]] = {}
+    for id, cause in causes.items():
+        cancelled.setdefault(cause, []).append(id)
+    cancellations: list[Call] = []
+    for (parent, reason), ids in cancelled.items():
+        cancellations.append(("finalize", {"ids": ids, "state": "cancelled", "reason": reason, "now": now}))
+        cancellations.append(("set_cancelled_by", {"ids": ids, "cause": parent}))
+    live = [each for each in counted if each.link.job in locked and each.link.job not in causes]
     waits = Counter(each.link.job for each in live if each.link.parent is not None)
     # A signal or a child that did not succeed wakes its job. Any other child does so only if it was the last of its gather.
     woken: dict[str | None, set[str]] = {}
@@ -110,7 +114,7 @@ def _count(send: Send, ended: Sequence[_Pending], now: Micros | None) -> tuple[S
             ("subtract_waits", {"ids": list(waits), "entries": as_json(dict(waits))}),
             ("release_linked", {"ids": list(waits), "now": now}),
             *(("wake", {"ids": list(ids), "name": name, "now": now}) for name, ids in woken.items()),
-            *(("finalize", {"ids": ids, "state": "cancelled", "reason": text, "now": now}) for text, ids in cancelled.items()),
+            *cancellations,
         ]
     )
     _delete_orphans(one_by_one(send), jobs - locked - busy)

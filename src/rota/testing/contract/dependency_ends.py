@@ -124,6 +124,19 @@ class DependencyEnds:
         assert last.reason == f"dependency {chain[-2].id} was cancelled: dependency {root.id} failed: it broke"
         assert (last.due, state(store, sibling)) == (NOW, State.QUEUED)
 
+    def test_a_follower_names_the_parent_that_cancelled_it_until_it_is_retried(self, store: Store) -> None:
+        store = having(store, "save_step")
+        parent = running(store, worker := join(store))
+        follower = queued(store, after=after(parent.id))
+        finish(store, worker, parent, Failed(BROKEN))
+        settle(store)
+        if row(store, follower).cancelled_by is None:
+            pytest.skip("the store does not keep the parent")
+        assert row(store, follower).cancelled_by == parent.id
+        store.change(Transition.RETRY, [parent.id, follower], now=NOW)
+        change(store, Transition.CANCEL, follower)
+        assert row(store, follower).cancelled_by is None
+
     @pytest.mark.parametrize("how", ["not kept", "pruned", "deleted"])
     def test_link_outlasts_its_parent(self, store: Store, how: str) -> None:
         store = having(store, "save_step")

@@ -151,8 +151,9 @@ class Transfers:
         assert 1 <= len(page) < 7
         assert [(each.job.id, each.job.args) for each in dumped(store)] == [(each.id, big) for each in jobs]
 
-    def test_the_causes_of_attempts_arrive(self, store: Store) -> None:
-        sent = exported(State.QUEUED, [attempt(1), *(replace(attempt(n), cause=Cause.CALL_FAILED.value) for n in (2, 3))])
+    def test_causes_arrive(self, store: Store) -> None:
+        attempts = [attempt(1), *(replace(attempt(number), cause=Cause.CALL_FAILED.value) for number in (2, 3))]
+        sent = exported(State.CANCELLED, attempts, cancelled_by=exported().job.id)
         load(store, sent)
         if not any(each.cause for each in store.attempts(sent.job.id)):
             pytest.skip("the store does not keep causes")

@@ -13,3 +13,6 @@ alter table rota_attempts add column cause text;
 
 -- How many failed calls and lost workers cost a job no attempt. Null means none.
 alter table rota_jobs add column spared integer;
+
+-- The parent whose end cancelled a job.
+alter table rota_history add column cancelled_by text;

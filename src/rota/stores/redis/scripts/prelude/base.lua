@@ -50,8 +50,8 @@ local EXPIRES, REPLACED, MAX_DUE = 27, 28, 29
 local WAITS, NOT_BEFORE, SEQUENCE, LINKED = 30, 31, 32, 33
 local START_CLAIM, AT_MOST_ONCE = 34, 35
 local HALT, LISTENING, WOKEN = 36, 37, 38
-local FAIR, BATCH, LOSSES, TASK_VERSION, SPARED = 39, 40, 41, 42, 43
-local FIELDS = 43
+local FAIR, BATCH, LOSSES, TASK_VERSION, SPARED, CANCELLED_BY = 39, 40, 41, 42, 43, 44
+local FIELDS = 44
 
 -- The field among a job's out-of-line texts that has the causes of its attempts, as a JSON object by claim. Release 0.2.0 rejects
 -- a longer record of an attempt, and deletes the texts with the job.

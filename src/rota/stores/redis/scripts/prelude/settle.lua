@@ -79,6 +79,7 @@ function Settle.count_link(id, field)
     return woken
   end
   if link[STRICT] and link[OUTCOME] ~= 'succeeded' then
+    if job[STATE] ~= 'running' then job[CANCELLED_BY] = link[PARENT] end
     cancel_job(id, job, Settle.cancel_reason(link))
     return false
   end

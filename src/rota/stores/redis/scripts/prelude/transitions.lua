@@ -45,7 +45,7 @@ local function retry_job(id, job, fresh, restart)
     if not was_retried[id] then retried_jobs[#retried_jobs + 1], was_retried[id] = id, true end
     set_text(id, job, RESULT, nil)
     set_text(id, job, PROGRESS, nil)
-    job[WORKER], job[CLAIMED], job[FINISHED], job[TOOK] = nil, nil, nil, nil
+    job[WORKER], job[CLAIMED], job[FINISHED], job[TOOK], job[CANCELLED_BY] = nil, nil, nil, nil, nil
     waiting = (job[LINKED] or job[SEQUENCE]) and Dependencies.link_again(id, job)
   end
   if FINAL[state] or state == 'scheduled' or job[DUE] > now then job[DUE] = now end
