@@ -92,7 +92,8 @@ class World:
             self._meanwhile(jobs[0], value[0])
             if any(job.script[:1] == ["crash"] for job in jobs):
                 for job in jobs:
-                    is_split = len(jobs) > 1 and 0 < job.attempts == job.max_attempts - 1
+                    is_retried = job.max_attempts > 1 and (options["retry"] is not None or job.attempts == job.max_attempts - 1)
+                    is_split = len(jobs) > 1 and is_retried
                     self._end(job, "split" if is_split else "crash")
                 raise ERRORS["crash"]()
             return [self._end(job) for job in jobs]
@@ -189,8 +190,9 @@ class World:
             job.ended = "succeeded"
             job.results.append(f"{job.value}#{len(job.results)}")
             return job.results[-1]
-        if how == "split":  # it gets its last attempt again, alone
-            job.ended, job.earliest, job.latest = "cancelled" if job.cancelling else None, now, now
+        if how == "split":  # it uses no attempt, and a last one has no backoff
+            due = now if job.attempts == job.max_attempts - 1 else now + self.promises.specs[job.task].get("retry", 5)
+            job.ended, job.earliest, job.latest = "cancelled" if job.cancelling else None, due, due
             return OSError()
         job.attempts += how != "snooze"
         pause = PAUSE if how in ("retry", "snooze") else self.promises.specs[job.task].get("retry", 5)

@@ -34,7 +34,7 @@ def test_a_digest_reports_any_change(files: tuple[str, str]) -> None:
     for statement in (
         "update rota_jobs set priority = 1 where rowid = 1",
         "update rota_jobs set priority = 0, args = '{}' where rowid = 1",
-        "insert into rota_attempts select id, 1, 1, null, 1, 'again', 1, null, 'm', null from rota_jobs where rowid = 2",
+        "insert into rota_attempts select id, 1, 1, null, 1, 'again', 1, null, 'm', null, null from rota_jobs where rowid = 2",
         "update rota_attempts set error_trace = 't'",
         "update rota_jobs set looks = 1 where rowid = 3",
         "delete from rota_jobs where rowid = 3",
@@ -74,7 +74,7 @@ values ('ffffffff-0000-7000-8000-000000000000', 't', 'q', '{}', 0, 0, 'queued', 
         ("update rota_jobs set priority = 7, due = 1 where rowid = 3", r"the job \S+ differs in priority, due$"),
         ("update rota_jobs set looks = 7 where rowid = 3", r"the job \S+ differs in looks$"),
         (
-            "insert into rota_attempts select id, 9, 9, null, 1, 'lost', 1, null, null, null from rota_jobs where rowid = 3",
+            "insert into rota_attempts select id, 9, 9, null, 1, 'lost', 1, '', '', '', null from rota_jobs where rowid = 3",
             r"the job \S+ differs in attempt 1$",
         ),
         (
