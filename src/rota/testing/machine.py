@@ -16,6 +16,7 @@ from rota._utils.clock import SECOND, Micros
 from rota._utils.ids import new_id
 from rota.model import (
     FINAL,
+    Cause,
     ClaimRequest,
     Completion,
     Edit,
@@ -30,6 +31,7 @@ from rota.model import (
     Transition,
     WorkerRow,
 )
+from rota.rules.crashes import SUSPECT_AFTER
 from rota.stores.base import Store
 from rota.testing.store_model import Job, StoreModel
 from rota.testing.strategies import (
@@ -239,14 +241,16 @@ class StoreMachine(RuleBasedStateMachine):
         dead = self.model.dead(self.now)
         held = sum(len(self.model.claimed_by(worker)) for worker in dead)
         rescued = self.store.lost(limit, now=self.now)
-        assert len(rescued.lost) == min(limit, held)
+        suspects = sum(self.model.jobs[lost.id].losses >= SUSPECT_AFTER for lost in rescued.lost)
+        assert len(rescued.lost) - suspects <= min(limit, held) <= len(rescued.lost)
         for lost in rescued.lost:
             job = self.model.jobs[lost.id]
             assert (lost.worker, lost.attempt) == (job.worker, job.attempt)
-            assert lost.state is self.model.lose(lost.id, self.now)
+            spared = any(each.cause == Cause.LOST_TOGETHER for each in self.store.attempts(lost.id)[-1:])
+            assert lost.state is self.model.lose(lost.id, self.now, spared)
         # A store that rescued a full batch need not check whether the dead workers have more jobs.
         known = {seen.id for seen in self.store.workers()}
-        if len(rescued.lost) == limit and known != self.model.leases.keys() - set(dead):
+        if len(rescued.lost) >= limit and known != self.model.leases.keys() - set(dead):
             for worker in set(dead) - known:
                 del self.model.leases[worker]
         else:

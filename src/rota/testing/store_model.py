@@ -29,6 +29,7 @@ from rota.model import (
     Succeeded,
     Transition,
 )
+from rota.rules.crashes import SUSPECT_AFTER
 
 
 @dataclass
@@ -46,6 +47,8 @@ class Job:
     state: State
     claim: int = 0
     excused: int = 0
+    losses: int = 0
+    """The attempts that it has lost since a manual retry."""
     worker: str | None = None
     cancelling: bool = False
     finished_at: Micros | None = None
@@ -132,14 +135,16 @@ class StoreModel:
     def dead(self, now: Micros) -> list[str]:
         return [worker for worker, lease_until in self.leases.items() if lease_until <= now]
 
-    def lose(self, id: str, now: Micros) -> State:
-        """Rescue the job that the store chose from a dead worker."""
+    def lose(self, id: str, now: Micros, spared: bool = False) -> State:
+        """Rescue the job that the store chose from a dead worker. `spared` is whether the store gave the attempt back."""
         job = self.jobs[id]
         assert job.worker in self.dead(now), f"{id} was rescued although {job.worker} is alive"
         if job.cancelling:
             self._end(job, State.CANCELLED, now, None)
-        elif job.attempt < job.max_attempts:
-            self._requeue(job, "lost", wait=0, now=now, excused=False)
+        elif spared or job.attempt < job.max_attempts:
+            assert not spared or job.losses >= SUSPECT_AFTER, f"one of the first losses of {id} did not count"
+            job.losses += not spared
+            self._requeue(job, "lost", wait=0, now=now, excused=spared)
         else:
             self._end(job, State.FAILED, now, "lost")
         return job.state
@@ -251,7 +256,7 @@ class StoreModel:
         job.due_is_free = job.state is State.QUEUED
         if not job.due_is_free:
             job.due = now
-        job.state, job.excused = State.QUEUED, job.claim
+        job.state, job.excused, job.losses = State.QUEUED, job.claim, 0
         job.worker = job.claimed_by = job.finished_at = None
 
     def prunable(self, ages: Mapping[State, Micros], now: Micros) -> list[Job]:
