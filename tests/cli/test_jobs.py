@@ -124,10 +124,11 @@ def test_show_as_json_has_the_attempts_with_their_errors(shop: Shop, call: Call)
         "changes",
         "call",
         "lasting_key",
+        "cancelled_by",
         "unread",
     }
     (attempt,) = told["attempts"]
-    assert set(attempt) == {"attempt", "outcome", "ended_at", "took", "worker", "error"}
+    assert set(attempt) == {"attempt", "outcome", "cause", "ended_at", "took", "worker", "error"}
     assert attempt["outcome"] == "failed"
     assert attempt["error"]["message"] == "order 1 was refunded"
     assert set(attempt["error"]) == {"type", "message", "trace"}

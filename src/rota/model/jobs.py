@@ -177,6 +177,8 @@ class JobRow(Struct, frozen=True):
     """The fairness key."""
     version: int | None = None
     """The version of its task that the job began with. `None` means 1, or that it has not begun."""
+    cancelled_by: str | None = None
+    """The id of the parent whose end cancelled it, if the store keeps that. Releases up to 0.2.0 did not."""
 
     @property
     def halted(self) -> bool:
@@ -211,3 +213,5 @@ class AttemptRow(Struct, frozen=True):
     """`failed`, `again`, `snoozed`, `released`, `cancelled` or `lost`."""
     took: Micros
     failure: Failure | None
+    cause: str | None = None
+    """A `rota.model.Cause`, if one applies and the store keeps it. Releases up to 0.2.0 recorded none."""

@@ -2,11 +2,30 @@
 
 from __future__ import annotations
 
+from enum import StrEnum
+
 from msgspec import Struct
 
 from rota._utils.clock import Micros
 from rota._utils.dataclass_view import like_dataclass
 from rota.model.workflows import Continuation
+
+
+class Cause(StrEnum):
+    """Why an attempt ended, where Rota acts on more than its outcome. Later releases may add values."""
+
+    CALL_FAILED = "call_failed"
+    """A call of a batch failed that it shared with other items. This used no attempt."""
+    UNSTARTED = "unstarted"
+    """Its worker was lost before its last attempt had a recorded start. This used no attempt."""
+    LOST_TOGETHER = "lost_together"
+    """It was lost repeatedly, and this time its worker had other jobs. This used no attempt."""
+    LOST_ALONE = "lost_alone"
+    """It was lost repeatedly, and this time it had started and was its worker's only job."""
+    INTERRUPTED = "interrupted"
+    """It runs at most once, and may have done any part of its work."""
+    SUPERSEDED = "superseded"
+    """Celery's `retry` has continued it as another job."""
 
 
 @like_dataclass
@@ -51,6 +70,7 @@ class Failed(Struct, frozen=True):
 
     failure: Failure
     closing: Cooldown | None = None
+    cause: Cause | None = None
 
 
 class Again(Struct, frozen=True):
@@ -59,6 +79,8 @@ class Again(Struct, frozen=True):
     failure: Failure
     wait: Micros
     closing: Cooldown | None = None
+    cause: Cause | None = None
+    """If set, another job may be at fault. A store that counts `Claimed.spared` then adds one, and gives the attempt back."""
 
 
 class Snoozed(Struct, frozen=True):

@@ -188,8 +188,8 @@ def completion_calls(worker: str, completions: Sequence[Completion], now: Micros
             succeed[id] = End(claim, took, completion.outcome.result, dropped and _storable(dropped))
             continue
         match completion.outcome:
-            case Failed(failure):
-                end = _with_failure(End(claim, took, state="failed", outcome="failed"), failure)
+            case Failed(failure, _, cause):
+                end = _with_failure(End(claim, took, state="failed", outcome="failed", cause=cause), failure)
                 fail[id] = end if completion.keep else replace(end, only_halting=True)
                 if not completion.keep:
                     drop[id], dropped_outcomes[id] = End(claim), End(claim, state="failed", reason=end.reason)
@@ -202,8 +202,9 @@ def completion_calls(worker: str, completions: Sequence[Completion], now: Micros
                     dropped_outcomes[id] = End(claim, state="succeeded", reason=why and _storable(why), result=result)
             case Cancelled(reason):
                 drop[id], dropped_outcomes[id] = End(claim), End(claim, state="cancelled", reason=_storable(reason))
-            case Again(failure, wait):
-                requeue[id] = _with_failure(End(claim, took, outcome="again", wait=wait, excused=0, looks=0), failure)
+            case Again(failure, wait, _, cause):
+                end = End(claim, took, outcome="again", wait=wait, excused=int(cause is not None), looks=0, cause=cause)
+                requeue[id] = _with_failure(end, failure)
             case Snoozed(wait, parked, _, listens, continuation):
                 continued += () if continuation is None else _continuation_calls(worker, id, claim, continuation)
                 end = End(claim, took, outcome="snoozed", wait=0 if parked else wait, excused=1, looks=0)
@@ -305,9 +306,9 @@ def find_params(where: Filter, limit: int, before: str | None) -> Params:
 def job(row: Row) -> JobRow:
     *fields, cancelling, limit, key, key_waiting, context = row[:_COMMON_COLUMNS]
     fields[3] = State(row[3])
-    *rest, halt, listening, fair, version = row[_COMMON_COLUMNS:]
+    *rest, halt, listening, fair, version, cancelled_by = row[_COMMON_COLUMNS:]
     fields += [bool(cancelling), None if limit is None else (limit, key), bool(key_waiting), context, *rest]
-    fields += [bool(halt), bool(listening), fair, version]
+    fields += [bool(halt), bool(listening), fair, version, cancelled_by]
     return JobRow(*fields)
 
 
@@ -332,8 +333,8 @@ def failed_job(row: Row) -> FailedJob:
 
 def attempt(row: Row) -> AttemptRow:
     """Convert an attempt's row. It has a failure only if an error or a reason was stored."""
-    *fields, kind, message, trace = row
-    fields.append(None if message is None else Failure(kind or "", message, trace or ""))
+    *fields, kind, message, trace, cause = row
+    fields += [None if message is None else Failure(kind or "", message, trace or ""), cause]
     return AttemptRow(*fields)
 
 

@@ -14,6 +14,7 @@ from rota._utils.ids import new_id
 from rota.errors import StoreError
 from rota.model import (
     AttemptRow,
+    Cause,
     ExportedJob,
     Failure,
     Filter,
@@ -149,6 +150,14 @@ class Transfers:
         page = store.dump(None, 1_000)
         assert 1 <= len(page) < 7
         assert [(each.job.id, each.job.args) for each in dumped(store)] == [(each.id, big) for each in jobs]
+
+    def test_causes_arrive(self, store: Store) -> None:
+        attempts = [attempt(1), *(replace(attempt(number), cause=Cause.CALL_FAILED.value) for number in (2, 3))]
+        sent = exported(State.CANCELLED, attempts, cancelled_by=exported().job.id)
+        load(store, sent)
+        if not any(each.cause for each in store.attempts(sent.job.id)):
+            pytest.skip("the store does not keep causes")
+        assert dumped(store) == [sent]
 
     @every_state
     def test_a_job_arrives_as_it_was(self, store: Store, wanted: State) -> None:
