@@ -52,7 +52,7 @@ def test_each_side_effect_happens_once_across_a_kill_and_a_reload(page, tmp_path
         job.wait(60)
         links = page.evaluate("JSON.parse(sessionStorage.links)")
         with httpx.Client(base_url=site, timeout=60, trust_env=False) as client:
-            assert client.post(links["decision"], json={"ok": False}).status_code == 409
+            assert client.post(links["decision"], json={"ok": False}).json()["sent"] is False
             last_but_one = re.findall(r"event: item\nid: (.*)", client.get(links["events"]).text)[-2]
             resumed = client.get(links["events"], headers={"Last-Event-ID": last_but_one}).text
     assert re.findall("event: (.*)", resumed) == ["item", "status", "end"]

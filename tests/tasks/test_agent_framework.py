@@ -49,6 +49,7 @@ def test_parallel_tools_beside_two_approvals_each_act_once(memory, approvals):
     memory.drain()
     for what in approvals:
         assert sorted(effects) == sorted(expected)
+        assert not [step for step in job.steps() if step.kind == "warning"]
         job.signal(f"approve {what}", "ann")
         memory.drain()
         expected.append(f"{what} by ann")

@@ -125,7 +125,16 @@ async def first_in_the_task_itself(first, *others):
     await asyncio.gather(*tasks)
 
 
+async def in_async_generator(*calls):
+    async def results():
+        yield await in_task_group(*calls)
+
+    async for _ in results():
+        pass
+
+
 JOINS = {
+    "async generator": in_async_generator,
     "gather": lambda *calls: asyncio.gather(*(asyncio.gather(call()) for call in calls)),
     "wait_for": lambda *calls: asyncio.wait_for(asyncio.gather(*(call() for call in calls)), 3600),
     "shield": lambda *calls: asyncio.shield(in_task_group(*calls)),

@@ -126,6 +126,7 @@ class _Walk:
             self._visited.add(each)
             frames, awaited = self._frames(each), None
             with suppress(*_MOVED_ON):
+                self._visited.update(blocking.relays(frames))
                 awaited = self._awaited(each, frames)
             if awaited is None:
                 self.survey.busy_at = self.survey.busy_at or self._line((*outer, *frames))
@@ -194,7 +195,7 @@ class _Walk:
     def _awaited(self, each: Any, frames: Frames) -> list[Any] | None:
         """Return what must be idle for this to be idle, or `None` if it is busy."""
         if each in self._waiting or not (is_thread(each) or hasattr(each, "done")):
-            return []  # the latter is the lock on which a thread waits for futures
+            return []  # the latter is a lock or an event that only other branches release
         if is_thread(each):
             return blocking.joined_by_thread(frames)
         if not hasattr(each, "get_coro"):

@@ -26,8 +26,13 @@ _JOINS = {
     (_ANYIO, "TaskGroup.__aexit__"): "self._tasks",
     ("anyio._core._tasks", "TaskHandle.wait"): "self._cancel_scope._host_task",
     ("anyio._core._tasks", "TaskHandle.__await__"): "self._cancel_scope._host_task",
+    ("pydantic_graph.graph_builder", "_GraphIterator.iter_graph"): "self.task_group._tasks",
+    ("pydantic_graph.beta.graph", "_GraphIterator.iter_graph"): "self.task_group._tasks",
+    ("pydantic_ai.agent", "_WrapRunHandoff.do_run"): "self.run_done",  # set by the branch that runs the agent
 }
 """The coroutines that wait for futures, each with the variable that holds those."""
+_RELAYS = {("pydantic_ai._tool_execution", "_iter_completed_or_buffered"): "signal_wait"}
+"""The coroutines that hold a task which only other branches can wake."""
 _THREAD_JOINS = {
     ("concurrent.futures._base", "Future.result"): "self",
     ("concurrent.futures._base", "Future.exception"): "self",
@@ -45,7 +50,7 @@ _RUNNERS = {
 _TASK_RUNNERS = {("asgiref.sync", "AsyncToSync.main_wrap"): "call_result"}
 _LOOPS = {("asyncio.runners", "Runner.run"): "task", ("asyncio.base_events", "BaseEventLoop.run_until_complete"): "future"}
 """The functions in which a thread runs an event loop until a future is done."""
-_PRIMITIVES = ("asyncio.locks", "asyncio.queues", _ANYIO)
+_PRIMITIVES = ("asyncio.locks", "asyncio.queues", "anyio.streams.memory", _ANYIO)
 _COLLECTIONS = (list, tuple, set, frozenset, dict)
 _MAX_NEARBY = 100
 _SHARED, _SHARED_PACKAGES = (type, ModuleType, FrameType, Context), ("asyncio", "_asyncio", "uvloop", "rota")
@@ -61,11 +66,21 @@ def context_of(task: Any) -> Context | None:
 
 def task_frames(task: Any) -> list[FrameType]:
     """Return the frames of a task's coroutines, outermost first."""
-    frames, coroutine = [], task.get_coro()
-    while (frame := getattr(coroutine, "cr_frame", None) or getattr(coroutine, "gi_frame", None)) is not None:
-        frames.append(frame)
-        coroutine = getattr(coroutine, "cr_await", None) or getattr(coroutine, "gi_yieldfrom", None)
-    return frames
+    frames, each = [], task.get_coro()
+    while True:
+        if type(each).__name__ in ("async_generator_asend", "async_generator_athrow", "anext_awaitable"):
+            each = next(iter(gc.get_referents(each)), None)
+        elif (frame := _first(each, "cr_frame", "gi_frame", "ag_frame")) is not None:
+            frames.append(frame)
+            each = _first(each, "cr_await", "gi_yieldfrom", "ag_await")
+        else:
+            return frames
+
+
+def relays(frames: Sequence[FrameType]) -> list[Any]:
+    """Return the blocked tasks that these frames hold only to hear from other branches."""
+    tasks = (_lookup(frame, _RELAYS) for frame in frames)
+    return [task for task in tasks if (waiter := getattr(task, "_fut_waiter", None)) is not None and not waiter.done()]
 
 
 def joined_by_task(frames: Sequence[FrameType]) -> list[Any] | None:
@@ -179,6 +194,10 @@ def nearby(work: object) -> Iterator[object]:
             continue
         elif not issubclass(kind, _SHARED) and str(kind.__module__).partition(".")[0] not in _SHARED_PACKAGES:
             found += filter(gc.is_tracked, gc.get_referents(each))
+
+
+def _first(value: object, *attributes: str) -> Any:
+    return next((found for name in attributes if (found := getattr(value, name, None)) is not None), None)
 
 
 def _listed(found: Any) -> list[Any]:
