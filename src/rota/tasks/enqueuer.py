@@ -11,7 +11,7 @@ from rota.model import Changed, Completion, JobRow, Link, NewJob, State, Transit
 from rota.rules.options import Options
 from rota.rules.schedules import Timing
 from rota.rules.settings import Settings
-from rota.stores.base import SignalStore, WorkflowStore
+from rota.stores.base import SignalStore, Store, WorkflowStore
 from rota.stores.lazy import LazyStore
 from rota.tasks.hooks import AnyHook, Hooks, When
 from rota.tasks.job import Job
@@ -37,6 +37,8 @@ class TaskApp(Protocol):
     def settings(self) -> Settings: ...
     @property
     def lazy_store(self) -> LazyStore: ...
+    @property
+    def store(self) -> Store: ...
     @property
     def runtime(self) -> Runtime: ...
     @property

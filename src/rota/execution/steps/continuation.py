@@ -54,7 +54,7 @@ class Continuations:
             run.fail(
                 NotSupported("eager mode runs a job once, so it cannot continue as new: use rota.testing.fresh_store(app)")
             )
-        if not implements(store := run.client.app.lazy_store.open(), "take_message"):
+        if not implements(store := run.client.app.store, "take_message"):
             run.fail(NotSupported(f"the store {store.url} does not support continue_as_new: use SQLite, Postgres or Redis"))
         self.args = run.attempt.task.signature.encode(args, kwargs, run.client.max_payload)
         raise Continue

@@ -145,7 +145,7 @@ class Waits:
 
     def _has_message(self, store: WorkflowStore, message: str) -> bool:
         if not self._run.client.app.eager:
-            extended(self._run.client.app.lazy_store.open(), needs="take_message")
+            extended(self._run.client.app.store, needs="take_message")
         return bool(store.links(self._run.job.id, 1, inbox_name(message)))
 
     def _take(self, message: str, stored: str) -> None:
@@ -154,7 +154,7 @@ class Waits:
         run.check_not_stopped()
         if run.has_ended:
             raise Suspend(0, "has ended", parked=True)
-        store = extended(run.client.app.lazy_store.open())
+        store = extended(run.client.app.store)
         if not run.basis.write(None, lambda _, known: store.take_message(*run.claim, known, inbox, stored)):
             run.lose()
 
