@@ -1,6 +1,6 @@
 """A digest of the plain values that a step is called with, and its place beside the step's value.
 
-The digest is a hash without a key, so whoever reads the store can test guesses against it. Secrets belong in the types that it
+The digest is a hash without a key, so a reader of the store can test guesses against it. Secrets belong in the types that it
 leaves out, such as `SecretStr`.
 
 Digests are stored. Other rules for them need another marker, and another field in `FailedTry`.
