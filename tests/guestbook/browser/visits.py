@@ -10,8 +10,16 @@ from typing import Any, Literal
 from playwright.sync_api import Browser, ConsoleMessage, Error, Page
 
 AXE = files("axe_playwright_python") / "axe.min.js"
+# Which error Chromium reports for a server that stops depends on how far the request had come.
+_SERVER_GONE = (
+    "CONNECTION_",
+    "SOCKET_NOT_CONNECTED",
+    "EMPTY_RESPONSE",
+    "CONTENT_LENGTH_MISMATCH",
+    "INCOMPLETE_CHUNKED_ENCODING",
+)
 _NO_COMPLAINTS = tuple(
-    f"Failed to load resource: {why}" for why in ("the server responded", "net::ERR_CONNECTION_", "net::ERR_EMPTY_RESPONSE")
+    f"Failed to load resource: {why}" for why in ("the server responded", *(f"net::ERR_{error}" for error in _SERVER_GONE))
 )
 PATIENCE = 20_000
 """How many milliseconds something on a page may take."""
