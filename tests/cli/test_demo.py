@@ -115,12 +115,16 @@ def did(job: str, at: int) -> Effect:
     return Effect(job, "demo.x", 1, True, at)
 
 
-def wrong(kept: Expectations, rows: list[JobRow], effects: list[Effect]) -> int:
-    return sum(1 for each in run_checks(kept, rows, effects) if not each.passed)
+def wrong(kept: Expectations, rows: list[JobRow], effects: list[Effect], lost: str = "crash") -> int:
+    return sum(1 for each in run_checks(kept, rows, effects, {lost}) if not each.passed)
 
 
 def test_sums_that_add_up_hold() -> None:
     assert wrong(*books()) == 0
+
+
+def test_a_crashing_job_that_failed_for_another_reason_is_noticed() -> None:
+    assert wrong(*books(), lost="another") == 1
 
 
 def test_a_job_that_vanished_is_noticed() -> None:

@@ -4,8 +4,9 @@ from types import SimpleNamespace
 
 import pytest
 
-from rota.model import AttemptRow, Cause, Failure, State
-from rota.rules.legacy_causes import cancelled_by, cause_of
+from rota.model import AttemptRow, Cause, Failure, Link, State
+from rota.model.legacy_causes import cancelled_by, cause_of, fault_in
+from rota.rules.dependencies import is_missing
 
 LOST = "worker lost: the lease of w ran out"
 
@@ -38,3 +39,15 @@ def test_only_the_records_that_rota_wrote_have_a_cause(outcome, kind, message, c
 )
 def test_the_reason_names_the_parent_only_if_none_is_stored(state, stored, reason, parent):
     assert cancelled_by(SimpleNamespace(state=state, cancelled_by=stored, reason=reason)) == parent
+
+
+def test_the_fault_of_an_older_worker_is_read_from_its_trouble():
+    assert fault_in("cannot store outcomes: disk full") == "cannot_store"
+    assert fault_in("cannot prune finished jobs: denied") == "cannot_prune"
+    assert fault_in("RuntimeError: cannot store outcomes: disk full") is fault_in(None) is None
+
+
+def test_the_error_of_a_failed_child_is_not_the_mark_of_a_missing_one():
+    stored = "it is no longer stored, so it has to be enqueued again"
+    assert is_missing(Link("job", "step", 1, "child", outcome=State.CANCELLED, reason=stored))
+    assert not is_missing(Link("job", "step", 1, "child", outcome=State.FAILED, reason=stored))

@@ -10,7 +10,7 @@ from rota._utils.clock import Micros
 from rota.admin.followers import cancelled_followers
 from rota.admin.search import is_retrying
 from rota.model import Cause, JobRow, State, Transition
-from rota.rules.legacy_causes import cause_of
+from rota.model.legacy_causes import cause_of
 from rota.stores.base import Store
 from rota.stores.fallback import extended
 from rota.stores.previews import previews

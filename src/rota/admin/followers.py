@@ -14,7 +14,7 @@ from rota._utils.ids import is_id
 from rota.admin.jobs import BATCH_SIZE, change
 from rota.admin.restarts import check_step
 from rota.model import FINAL, UNFINISHED, Changed, JobRow, State, Transition
-from rota.rules.legacy_causes import cancelled_by
+from rota.model.legacy_causes import cancelled_by
 from rota.rules.restarts import check_from_step
 from rota.stores.base import Feature, Store, WorkflowStore, supports
 from rota.stores.fallback import extended

@@ -18,10 +18,10 @@ from rota.errors import JobNotFound
 from rota.model import AttemptRow, Changed, Migration, State, TransferLock, Waiting, WorkerRow
 from rota.model.calls import Call
 from rota.model.lasting_keys import LastingKey
+from rota.model.legacy_causes import cause_of
 from rota.model.workflows import NEVER
 from rota.rules.explain import Explanation
 from rota.rules.health import Problem
-from rota.rules.legacy_causes import cause_of
 from rota.rules.limit_status import LimitStatus
 from rota.tasks.job import Job
 from rota.tasks.job_record import Record as Record
@@ -175,6 +175,7 @@ def worker_record(row: WorkerRow) -> Record:
         "started_at": iso_timestamp(row.started_at),
         "lease_until": iso_timestamp(row.lease_until),
         "trouble": row.trouble,
+        "fault": row.reported_fault,
     }
 
 

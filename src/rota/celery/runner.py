@@ -49,7 +49,7 @@ from rota.execution.attempt import Attempt, Ended
 from rota.execution.isolated import ChildDied
 from rota.model import Cause
 from rota.model.control import Suspend, find_job_control
-from rota.rules.legacy_causes import cause_of
+from rota.model.legacy_causes import cause_of
 from rota.rules.limit_partitions import BadKey
 from rota.tasks.current_job import attempt_of
 

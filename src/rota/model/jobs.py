@@ -59,7 +59,7 @@ class NewJob(Struct, frozen=True, gc=False):
 
 
 EXPIRED = "expired"
-"""The reason of a job that was cancelled because it did not start in time."""
+"""The code that stores keep as the reason of a job that did not start in time. It is part of the format, not a message."""
 
 
 class Inserted(Struct, frozen=True, gc=False):
@@ -179,6 +179,11 @@ class JobRow(Struct, frozen=True):
     """The version of its task that the job began with. `None` means 1, or that it has not begun."""
     cancelled_by: str | None = None
     """The id of the parent whose end cancelled it, if the store keeps that. Releases up to 0.2.0 did not."""
+
+    @property
+    def expired(self) -> bool:
+        """Whether the job was cancelled because it did not start in time."""
+        return self.state is State.CANCELLED and self.reason == EXPIRED
 
     @property
     def halted(self) -> bool:

@@ -1,4 +1,4 @@
-"""Job states and the transitions between them."""
+"""Job states and the transitions between them, and the faults of a worker."""
 
 from __future__ import annotations
 
@@ -95,3 +95,12 @@ TRANSITIONS: Mapping[Transition, Mapping[State, frozenset[State]]] = {
 }
 """For each transition, the states it starts from and the states it can lead to. The state diagram in the docs is built from it.
 """
+
+
+class Fault(StrEnum):
+    """What a running worker fails to do. Later releases may add values."""
+
+    CANNOT_STORE = "cannot_store"
+    """It cannot store the outcomes of its jobs."""
+    CANNOT_PRUNE = "cannot_prune"
+    """It cannot delete finished jobs."""

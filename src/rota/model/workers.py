@@ -8,9 +8,10 @@ from msgspec import Struct
 
 from rota._utils.clock import Micros
 from rota._utils.dataclass_view import like_dataclass
+from rota.model.legacy_causes import fault_in
 from rota.model.limits import Charge, FastClaim, Handover, Permits, PlainOnly, Reserved
 from rota.model.outcomes import Outcome
-from rota.model.states import State
+from rota.model.states import Fault, State
 
 
 class AdmissionResult(Struct, frozen=True):
@@ -29,12 +30,6 @@ class AdmissionResult(Struct, frozen=True):
     """The time until a held job can start, or `None` if that depends on a running job ending."""
     starts: Reserved | None = None
     """The start times of the claimed jobs under a rate, if `ClaimRequest.starts` asked for them."""
-
-
-UNSTORED = "cannot store outcomes: "
-"""Begins the `trouble` of a row that reports this about the worker of the same name."""
-UNPRUNED = "cannot prune finished jobs: "
-"""Likewise."""
 
 
 @like_dataclass
@@ -64,6 +59,13 @@ class WorkerRow(Struct, frozen=True):
     """The queues that it leaves out although `queues` is `None`."""
     task_versions: dict[str, int] = {}
     """The versions of those of its tasks that have one above 1."""
+    fault: str | None = None
+    """The `Fault` that this row reports about the running worker of the same name. `trouble` then has the error."""
+
+    @property
+    def reported_fault(self) -> str | None:
+        """The `fault`, whichever release wrote the row."""
+        return self.fault or (fault_in(self.trouble) if self.crashed else None)
 
     @property
     def crashed(self) -> bool:
@@ -73,12 +75,12 @@ class WorkerRow(Struct, frozen=True):
     @property
     def cannot_store(self) -> bool:
         """Whether the row reports a worker that cannot store the outcomes of its jobs."""
-        return self.crashed and (self.trouble or "").startswith(UNSTORED)
+        return self.reported_fault == Fault.CANNOT_STORE
 
     @property
     def cannot_prune(self) -> bool:
         """Whether the row reports a worker that cannot delete finished jobs."""
-        return self.crashed and (self.trouble or "").startswith(UNPRUNED)
+        return self.reported_fault == Fault.CANNOT_PRUNE
 
     @property
     def outdated(self) -> bool:

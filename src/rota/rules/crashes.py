@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from rota.model import AttemptRow, Cause, Claimed, JobRow
-from rota.rules.legacy_causes import cause_of
+from rota.model.legacy_causes import cause_of
 
 SUSPECT_AFTER = 2
 """The number of lost attempts that make a job a suspect. One loss is usually a deploy or a machine."""

@@ -16,7 +16,10 @@ ABANDONED = "the job that enqueued it was cancelled"
 RESTARTED = "the job that enqueued it started over"
 """The reason of a job that was cancelled because a retry forgot the step that enqueued it."""
 MISSING = "it is no longer stored, so it has to be enqueued again"
-"""The reason in a link to a child that a retry would have repeated, had it not been pruned or deleted."""
+"""The reason in a link to a child that a retry would have repeated, had it not been pruned or deleted.
+
+Releases stored this value, so it is part of the format. Test for it with `is_missing`.
+"""
 AT_MOST_ONCE = stored_name("", ONCE)
 """Added to the name of a gather, the name of the mark that keeps a retry from repeating its jobs.
 
@@ -30,6 +33,11 @@ KEEPS_SIGNALS = (State.FAILED, State.CANCELLED)
 """The final states in which a job can store a signal for its retry."""
 
 _CASCADED = re.compile(r"\Adependency \S+ was cancelled: (?=dependency \S+ (?:failed|was cancelled))")
+
+
+def is_missing(link: Link) -> bool:
+    """Return whether a link's child has to be enqueued again. A failed child's reason is its task's own text."""
+    return link.outcome is State.CANCELLED and link.reason == MISSING
 
 
 def cancel_reason(parent: str, outcome: State, reason: str | None) -> str:

@@ -13,7 +13,6 @@ from rota._utils.dataclass_view import like_dataclass
 from rota.model import JobRow, PauseRow, State, TransferLock, WorkerRow
 from rota.model.batches import group_in
 from rota.model.calls import Call
-from rota.model.jobs import EXPIRED
 from rota.rules.crashes import describe_crash
 from rota.rules.hangs import TaskTraits, timeout_of
 from rota.rules.limit_status import LimitStatus
@@ -182,7 +181,7 @@ def _sentences(
             halts = f"It halts the sequence {job.sequence!r} until it is retried or deleted." if job.halted else ""
             advice = f"Fix the cause. Unless the error calls for other options, run it again with rota jobs retry {job.id}."
             return [_finished(job, now), halts, advice]
-        case State.CANCELLED if job.reason == EXPIRED:
+        case State.CANCELLED if job.expired:
             return [_finished(job, now), f"It did not start in time. To run it anyway, use rota jobs retry {job.id}."]
         case State.SUCCEEDED | State.CANCELLED:
             return [_finished(job, now)]
@@ -449,7 +448,7 @@ def _finished(job: JobRow, now: Micros) -> str:
         if job.finished_at is None
         else f" {format_duration(max(0, now - job.finished_at))} ago, at {format_time(job.finished_at)}"
     )
-    started = not (job.state is State.CANCELLED and job.reason == EXPIRED)
+    started = not job.expired
     attempt = f", on attempt {job.attempt} of {job.max_attempts}" if job.attempt and started else ""
     ran = "" if job.took is None or not started else f", after {format_runtime(job.took)}"
     reason = "" if job.reason is None else f"{', but' if job.state is State.SUCCEEDED else ':'} {job.reason}"

@@ -7,7 +7,7 @@ from typing import Protocol
 
 from rota._utils.clock import monotonic
 from rota.errors import RotaError
-from rota.model.workers import UNSTORED
+from rota.model.states import Fault
 from rota.worker.trouble import TroubleReport
 
 REPORT_AFTER = 10.0
@@ -58,4 +58,4 @@ class OutcomeWatch:
                 self._trouble.withdraw()
 
     def _report(self) -> None:
-        self._trouble.renew(UNSTORED + (self._outcomes.last_error or "the store does not reply to the write"))
+        self._trouble.renew(Fault.CANNOT_STORE, self._outcomes.last_error or "the store does not reply to the write")

@@ -10,7 +10,7 @@ from rota._utils.clock import Micros, monotonic
 from rota.codec import message_of
 from rota.errors import RotaError, SchemaMismatch, StoreUnavailable
 from rota.model import State
-from rota.model.workers import UNPRUNED
+from rota.model.states import Fault
 from rota.rules import pruning
 from rota.stores.base import Store
 from rota.worker import primitives
@@ -60,7 +60,7 @@ class Pruner:
                 failure = repr(error)
                 wait = pruning.MAX_INTERVAL
                 with suppress(RotaError):
-                    self._trouble.renew(UNPRUNED + message_of(error))
+                    self._trouble.renew(Fault.CANNOT_PRUNE, message_of(error))
         with suppress(RotaError):
             self._trouble.withdraw()
 

@@ -35,7 +35,8 @@ OF_STATES = r"all|keyed|keys|counts|scheduled|expiring|finished:(succeeded|faile
 OF_LINES = r"(queued|held)(:priorities:.*|:-?\d+:.*)?"
 OF_LIMITS = r"rooms|holding|remembered|(room|looks|opens):.*"
 OF_WORKERS = (
-    r"workers|worker_limits|worker_versions|worker_starts|worker_exclusions|leases|sleepers|offers|strangers|running:.*"
+    r"workers|worker_limits|worker_versions|worker_starts|worker_exclusions|worker_faults|"
+    r"leases|sleepers|offers|strangers|running:.*"
 )
 OF_OPERATORS = r"version|tasks|declared|task_expiry|limits|pauses|history:.*"
 

@@ -76,7 +76,8 @@ def run_demo(url: str | None, seconds: float, display: Display) -> bool:
                 _run_until_done(app, shop, workers, display, before)
                 took = monotonic() - started
             expectations = shop.expectations
-            checks = run_checks(expectations, _rows(app, list(expectations.expected)), effects.read(Path(folder)))
+            lost = {id for id in expectations.crashed if [each.outcome for each in app.store.attempts(id)][-1:] == ["lost"]}
+            checks = run_checks(expectations, _rows(app, list(expectations.expected)), effects.read(Path(folder)), lost)
             display.end(checks, took, next_steps(None if url is None else app.store.url))
         return all(check.passed for check in checks)
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Sequence, Set
 from dataclasses import dataclass
 
 from rota import State
@@ -20,8 +20,11 @@ class Check:
     passed: bool
 
 
-def run_checks(expectations: Expectations, rows: Sequence[JobRow], effects: Sequence[Effect]) -> list[Check]:
-    """Run all checks, in display order. `rows` are the demo's jobs as stored at the end."""
+def run_checks(expectations: Expectations, rows: Sequence[JobRow], effects: Sequence[Effect], lost: Set[str]) -> list[Check]:
+    """Run all checks, in display order. `rows` are the demo's jobs as stored at the end.
+
+    `lost` has the ids of those whose last attempt was lost with its worker.
+    """
     own_effects = [effect for effect in effects if effect.job in expectations.expected]
     return [
         _enqueued(expectations, rows),
@@ -30,7 +33,7 @@ def run_checks(expectations: Expectations, rows: Sequence[JobRow], effects: Sequ
         _completed_once(rows, own_effects),
         _attempts(rows, own_effects),
         _none_ran_late(rows, own_effects),
-        _crash_detected(expectations, rows),
+        _crash_detected(expectations, rows, lost),
         _priority_respected(expectations, own_effects),
     ]
 
@@ -80,9 +83,9 @@ def _none_ran_late(rows: Sequence[JobRow], effects: Sequence[Effect]) -> Check:
     return Check(description, not late)
 
 
-def _crash_detected(expectations: Expectations, rows: Sequence[JobRow]) -> Check:
+def _crash_detected(expectations: Expectations, rows: Sequence[JobRow], lost: Set[str]) -> Check:
     crashed = [row for row in rows if row.id in expectations.crashed]
-    ended = [row for row in crashed if row.state is State.FAILED and "worker lost" in (row.reason or "")]
+    ended = [row for row in crashed if row.state is State.FAILED and row.id in lost]
     reason = ended[0].reason if ended else "no reason was recorded"
     description = (
         f"the job that kills its process failed after {max((row.attempt for row in crashed), default=0)} attempts: {reason}"

@@ -28,8 +28,8 @@ from rota.dashboard.views.jobs import actions_for
 from rota.errors import JobNotFound, MoveRefused, WaitTimeout
 from rota.model import State, Transition
 from rota.model.batches import BATCH_NAME
+from rota.model.legacy_causes import cancelled_by
 from rota.rules.job_logs import LEVELS, matches
-from rota.rules.legacy_causes import cancelled_by
 from rota.stores.fallback import extended
 from rota.stores.previews import cut_job, previews
 from rota.tasks.job import not_found

@@ -21,7 +21,7 @@ from rota.execution.steps.waits import Waits
 from rota.model import Link, State, Transition, Waiting
 from rota.model.control import Abandon, Suspend
 from rota.model.step_advice import mismatch, retry_from
-from rota.rules.dependencies import AT_MOST_ONCE, LEADS_TO_ONCE, MISSING
+from rota.rules.dependencies import AT_MOST_ONCE, LEADS_TO_ONCE, is_missing
 from rota.rules.options import check_flag
 from rota.rules.replay import FailedTry
 from rota.rules.steps import GATHER, ONCE, Match, call_keys, match_calls, stored_name
@@ -96,9 +96,9 @@ class Gathers:
     def _advice(self, name: str, failed: Link) -> str:
         """Name the way out if a plain retry would not repeat this job of a gather."""
         links = partial(self._run.reader().links, self._run.job.id, 1)
-        if failed.reason != MISSING and links(name + AT_MOST_ONCE):
+        if not is_missing(failed) and links(name + AT_MOST_ONCE):
             return f" (they run at most once, so retry them yourself first; to enqueue all anew, {retry_from(name)})"
-        if failed.reason == MISSING or (links(name + LEADS_TO_ONCE) and not self._run.client.rows([failed.parent or ""])):
+        if is_missing(failed) or (links(name + LEADS_TO_ONCE) and not self._run.client.rows([failed.parent or ""])):
             return f" (check what it did, and {retry_from(name)})"
         return ""
 
@@ -128,7 +128,7 @@ class Gathers:
         if deadline is None:
             raise self._until_finished(f"waits for {jobs}")
         links = self._links(call.step) if fail_fast and counts.failed else ()
-        failed = next((each for each in links if each.outcome not in (None, State.SUCCEEDED) and each.reason != MISSING), None)
+        failed = next((each for each in links if each.outcome not in (None, State.SUCCEEDED) and not is_missing(each)), None)
         if failed is None:
             self._waits.listen_until(deadline, f"waits for {jobs}")
             call.over_at = deadline
@@ -153,7 +153,7 @@ class Gathers:
         Nothing is known of what those jobs did, so a call is not repeated if it could lead to a job that runs at most once.
         """
         run, client = self._run, self._run.client
-        missing = {link.n: call for link, call in calls if link.reason == MISSING}
+        missing = {link.n: call for link, call in calls if is_missing(link)}
         if (
             not missing
             or client.may_run_at_most_once(children.task)

@@ -17,7 +17,7 @@ from rota.execution.steps.runner import Steps
 from rota.execution.steps.waits import SignalTimeout, Waits
 from rota.model import Link, State, Waiting
 from rota.model.control import Halt, Suspend
-from rota.rules.dependencies import MISSING
+from rota.rules.dependencies import is_missing
 from rota.rules.replay import TOP
 from rota.rules.steps import split_name
 from rota.stores.base import WorkflowStore
@@ -202,4 +202,4 @@ class _Gathers(Gathers):
         raise _end()
 
     def _replace_missing(self, name: str, children: Children, calls: list[tuple[Link, Sequence[Any]]]) -> int:
-        return sum(link.reason == MISSING for link, _ in calls)
+        return sum(is_missing(link) for link, _ in calls)

@@ -449,7 +449,7 @@ class ExtendedStore(Store, HistoryStore, JournalStore, KeyStore, Protocol):
         - Claims and rows report the version, also of a finished job, and `dump` and `load` transfer it.
         - A debounced call clears it. So does a retry that drops steps, if the job has none afterwards. Other retries keep it.
         - `links` with the name `VERSION_LINK` returns it as a `version_link`, which may be among the `known` links of a write.
-        - `workers` reports `WorkerRow.task_versions`.
+        - `workers` reports `WorkerRow.task_versions` and `WorkerRow.fault`.
         - The first version shuts out older workers (`require`).
         """
         ...

@@ -115,8 +115,10 @@ _job_reply = msgpack.Decoder(JobReply).decode
 _jobs = msgpack.Decoder(list[JobReply]).decode
 _Worker = tuple[str, str, int, list[str] | None, list[str], int, Micros, str, Micros, str | None]
 """[name, host, pid, queues, tasks, concurrency, lease, version, started at, trouble]"""
-_Registered = tuple[str, _Worker, Micros, bool, list[tuple[str, str]] | None, bool, list[str], dict[str, int] | None]
-"""[id, row, lease until, asleep, limits, records starts, excluded, task versions]"""
+_Registered = tuple[
+    str, _Worker, Micros, bool, list[tuple[str, str]] | None, bool, list[str], dict[str, int] | None, str | None
+]
+"""[id, row, lease until, asleep, limits, records starts, excluded, task versions, fault]"""
 _workers = msgpack.Decoder(list[_Registered]).decode
 _version_counts = msgpack.Decoder(list[tuple[str, str, int, int, float, str]]).decode
 _heartbeat = msgpack.Decoder(tuple[bool, list[str], list[str], int | None]).decode
@@ -404,8 +406,8 @@ def attempt_rows(attempts: Sequence[Attempt], causes: str | bytes | None) -> lis
 def workers(reply: bytes) -> list[WorkerRow]:
     """Decode workers, oldest first."""
     rows = [
-        WorkerRow(id, *values[:9], lease_until, asleep, values[9], limits, starts, excluded, versions or {})
-        for id, values, lease_until, asleep, limits, starts, excluded, versions in _workers(reply)
+        WorkerRow(id, *values[:9], lease_until, asleep, values[9], limits, starts, excluded, versions or {}, fault)
+        for id, values, lease_until, asleep, limits, starts, excluded, versions, fault in _workers(reply)
     ]
     return sorted(rows, key=lambda worker: (worker.started_at, worker.id))
 

@@ -217,6 +217,7 @@ class RedisStore:
             worker.records_starts,
             worker.excluded or None,
             worker.task_versions or None,
+            worker.fault,
         )
         added = msgpack.decode(self._ready().run("register_worker", *values, now=now))
         if not isinstance(added, bool):

@@ -69,9 +69,9 @@ select name, queue, priority, max_attempts, expires, at_most_once from rota_task
 -- name: join
 -- Register a worker. Adds nothing if its id exists.
 insert into rota_workers (id, name, host, pid, queues, tasks, concurrency, lease, version, started_at, lease_until, trouble, limits,
-                          supports, records_starts, excluded, task_versions)
+                          supports, records_starts, excluded, task_versions, fault)
 values (:id, :name, :host, :pid, :served, :tasks, :concurrency, :lease, :version, :now, :now + :lease, :trouble, :limits, :supports,
-        :records_starts, :excluded, :task_versions)
+        :records_starts, :excluded, :task_versions, :fault)
 on conflict do nothing
 returning id
 
@@ -82,7 +82,7 @@ update rota_workers set queues = '[]' where id = :worker
 -- name: workers
 -- Every registered worker, oldest first.
 select id, name, host, pid, queues, tasks, concurrency, lease, version, started_at, lease_until, asleep, trouble, limits,
-       records_starts, excluded, task_versions
+       records_starts, excluded, task_versions, fault
 from rota_workers
 order by started_at, id
 

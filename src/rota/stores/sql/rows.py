@@ -354,6 +354,7 @@ def worker_params(worker: WorkerRow, now: Micros | None) -> Params:
         "records_starts": worker.records_starts,
         "excluded": as_json(worker.excluded) if worker.excluded else None,
         "task_versions": as_json(worker.task_versions) if worker.task_versions else None,
+        "fault": worker.fault,
         "now": now,
     }
 

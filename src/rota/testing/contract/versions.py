@@ -127,6 +127,10 @@ class TaskVersions:
         old, newer = join(store), join(store, task_versions={"tests.task": 2})
         assert {each.id: each.task_versions for each in store.workers()} == {old: {}, newer: {"tests.task": 2}}
 
+    def test_a_worker_is_seen_with_its_fault(self, store: Store) -> None:
+        plain, report = join(store), join(store, fault="cannot_prune", trouble="in any words", concurrency=0)
+        assert {each.id: each.cannot_prune for each in store.workers()} == {plain: False, report: True}
+
     def test_a_transfer_keeps_versions(self, store: Store) -> None:
         store = having(store, "pin_version", "dump")
         worker = join(store)

@@ -51,8 +51,8 @@ from rota.codec.pending import readable_payload, slots_of
 from rota.codec.text import clean
 from rota.codec.text import show as preview
 from rota.model import AttemptRow, JobRow, Link, State, Waiting
+from rota.model.legacy_causes import cancelled_by
 from rota.model.signal_waits import SignalWait
-from rota.rules.legacy_causes import cancelled_by
 from rota.rules.prefetch import is_starting
 from rota.stores.previews import cut_job, previews
 from rota.stores.shared.worker_names import worker_labels
@@ -247,6 +247,7 @@ def show(ctx: click.Context, id: str, as_json: bool) -> None:
         workflow = {
             "parents": waiting_record(parents),
             "cancelled_by": cancelled_by(row),
+            "expired": row.expired,
             "steps": [step_record(each) for each in steps],
             "expects": {name: str(kind) for name, kind in marks.expected.items()},
             "unread": [{"name": name, "value": decode_payload(text)} for name, text in unread.messages],

@@ -8,6 +8,9 @@ alter table rota_history add column version integer;
 -- The versions above 1 of a worker's tasks, as a JSON object by name.
 alter table rota_workers add column task_versions text;
 
+-- The `rota.model.states.Fault` that a row reports about a running worker.
+alter table rota_workers add column fault text;
+
 -- Why an attempt ended: a `rota.model.Cause`.
 alter table rota_attempts add column cause text;
 

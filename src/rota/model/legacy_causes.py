@@ -7,9 +7,12 @@ from __future__ import annotations
 
 import re
 
-from rota.model import AttemptRow, Cause, JobRow, State
+from rota.model.jobs import AttemptRow, JobRow
+from rota.model.outcomes import Cause
+from rota.model.states import Fault, State
 
 _DEPENDENCY = re.compile(r"dependency (\S+) (?:failed|was cancelled)")
+_FAULTS = {"cannot store outcomes: ": Fault.CANNOT_STORE, "cannot prune finished jobs: ": Fault.CANNOT_PRUNE}
 
 
 def cancelled_by(job: JobRow) -> str | None:
@@ -18,6 +21,11 @@ def cancelled_by(job: JobRow) -> str | None:
         return None
     found = None if job.cancelled_by else _DEPENDENCY.match(job.reason or "")
     return job.cancelled_by if found is None else found[1]
+
+
+def fault_in(trouble: str | None) -> Fault | None:
+    """Return the fault that the `trouble` of a worker's row names."""
+    return next((fault for prefix, fault in _FAULTS.items() if (trouble or "").startswith(prefix)), None)
 
 
 def cause_of(attempt: AttemptRow) -> str | None:
