@@ -177,7 +177,7 @@ def test_the_worker_reloads_changed_code(project: Project) -> None:
 
 @pytest.mark.parametrize("project", ["sqlite"], indirect=True)
 def test_help_and_usage_errors_are_shown(project: Project) -> None:
-    assert "Commands:" in project.rota("--help")
+    assert "Inspect and manage:" in project.rota("--help")
     assert "--concurrency" in project.rota("worker", "--help")
     command = [project.programs / "rota", "jobs", "--status", "unknown"]
     done = subprocess.run(command, capture_output=True, text=True, check=False, **project.options)

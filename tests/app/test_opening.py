@@ -11,6 +11,10 @@ from pathlib import Path
 import pytest
 
 from rota import ConfigError, Rota, StoreUnavailable
+from rota.stores.option_names import STORE_OPTIONS
+from rota.stores.postgres import open_postgres
+from rota.stores.redis.store import open_redis
+from rota.stores.sqlite import open_sqlite
 
 
 def refused(url: object, **options: object) -> str:
@@ -29,12 +33,16 @@ def test_nothing_is_opened_before_the_first_use(tmp_path: Path) -> None:
         assert path.exists()
 
 
-@pytest.mark.parametrize("url", ["mysql://localhost/jobs", "jobs.db", "", "postgress://localhost/jobs"])
+@pytest.mark.parametrize("url", ["jobs.db", "", "postgress://localhost/jobs"])
 def test_an_unknown_scheme_names_those_that_are_known(url: str) -> None:
     said = refused(url)
     assert said.startswith("no store is known for ")
-    assert "memory://, postgres://, postgresql://, redis://" in said
-    assert "sqlite://" in said
+    assert "memory://, postgresql://, redis://, sqlite://" in said
+
+
+@pytest.mark.parametrize("url", ["mysql://localhost/jobs", "mysql+pymysql://ada:secret@localhost/jobs"])
+def test_a_database_without_a_store_gets_advice(url: str) -> None:
+    assert refused(url).startswith("Rota has no store for MySQL. Your own data can stay there: keep the jobs in sqlite:")
 
 
 def test_a_url_is_text(tmp_path: Path) -> None:
@@ -55,8 +63,17 @@ def test_a_url_without_a_location_shows_an_example(url: str) -> None:
 
 
 def test_an_option_that_the_store_does_not_take_is_named() -> None:
-    said = refused("memory://", keep_suceeded=5)
-    assert said.startswith("the store memory:// does not take these options (keep_suceeded)")
+    assert refused("memory://", schema="jobs").startswith("the store memory:// does not take these options (schema)")
+
+
+@pytest.mark.parametrize(("typo", "meant"), [("keep_suceeded", "keep_succeeded"), ("shema", "schema")])
+def test_a_misspelled_option_fails_before_the_store_is_used(typo: str, meant: str) -> None:
+    with pytest.raises(ConfigError, match=f"no option '{typo}': did you mean '{meant}'"):
+        Rota("postgresql://production/shop", **{typo: "7d"})
+
+
+def test_every_option_of_a_built_in_store_is_known() -> None:
+    assert {name for opener in (open_postgres, open_redis, open_sqlite) for name in opener.__kwdefaults__} == STORE_OPTIONS
 
 
 def test_a_missing_directory_is_named(tmp_path: Path) -> None:

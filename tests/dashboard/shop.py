@@ -16,7 +16,7 @@ from rota import Job, Limit, Rota, current_job
 from rota.dashboard import Access, Dashboard
 from support.app_helpers import admitted
 
-PAGES = ("/", "/queues", "/tasks", "/jobs", "/failures", "/workers", "/limits", "/schedules", "/audit")
+PAGES = ("/", "/queues", "/tasks", "/jobs", "/workflows", "/failures", "/workers", "/limits", "/schedules", "/audit")
 SAME_ORIGIN = {"Sec-Fetch-Site": "same-origin"}
 
 

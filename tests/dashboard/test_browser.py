@@ -244,6 +244,19 @@ def test_an_outage_is_reported_and_ends_by_itself(visits: Visits) -> None:
         expect(watching.get_by_role("alert", include_hidden=True)).to_be_empty()
 
 
+def test_a_phone_shows_jobs_first_and_the_sorted_column_of_tasks(visits: Visits, url: str) -> None:
+    page = visits.page(viewport=SCREENS["phone"])
+    page.goto(f"{url}/jobs")
+    expect(page.locator("tbody tr").nth(1)).to_be_in_viewport(ratio=1)
+    expect(page.get_by_role("link", name="Delete all")).to_be_hidden()
+    click(page, "Filters and actions")
+    expect(page.get_by_role("link", name="Delete all")).to_be_visible()
+    expect(page.get_by_label("Error contains")).to_be_visible()
+    for query in ("", "?sort=p99"):
+        page.goto(f"{url}/tasks{query}")
+        expect(page.locator("th[aria-sort]")).to_be_in_viewport(ratio=1)
+
+
 def test_the_keyboard_and_the_theme_switch(page: Page, url: str) -> None:
     page.goto(f"{url}/")
     page.keyboard.press("Tab")

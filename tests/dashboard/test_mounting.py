@@ -20,12 +20,14 @@ from urllib.parse import urljoin, urlsplit
 
 import pytest
 from flask import Flask
+from starlette.testclient import TestClient
 from werkzeug.middleware.dispatcher import DispatcherMiddleware
 from werkzeug.test import Client
 
 from dashboard.shop import PAGES, SAME_ORIGIN, Shop, client_of, elements
 from rota import Rota
 from rota.dashboard import Access, Dashboard
+from rota.http import Api, Grant
 from support.workers import eventually
 
 ROOT = Path(__file__).parents[2]
@@ -100,6 +102,36 @@ def test_in_fastapi_under_a_prefix(shop: Shop) -> None:
             thread.join()
     assert urljoin(f"{root}queues/pause", headers["Location"]) == f"{root}queues"
     assert [queue.pause.by for queue in shop.app.queues() if queue.paused] == ["ada"]
+
+
+def litestar_mount(prefix: str, application: Any) -> Any:
+    """Mount an application as Litestar does: without its prefix, with a trailing slash, and with no `root_path`."""
+
+    async def host(scope: Any, receive: Any, send: Any) -> None:
+        await application({**scope, "path": scope["path"].removeprefix(prefix).rstrip("/") + "/"}, receive, send)
+
+    return TestClient(host, "http://localhost")
+
+
+@pytest.mark.parametrize("slash", ["", "/"])
+def test_under_a_host_that_rewrites_the_path_every_link_stays_under_the_prefix(shop: Shop, slash: str) -> None:
+    client = litestar_mount("/admin/rota", Dashboard(shop.app, authorize=lambda _: "operator").asgi)
+    for path in ("", "/queues", f"/jobs/{shop.held.id}"):
+        page = client.get(f"/admin/rota{path}{slash}")
+        assert page.status_code == 200
+        links = {urljoin(str(page.url), link) for link in re.findall(r'href="([^"#]+)', page.text)}
+        assert {"http://localhost/admin/rota/jobs", "http://localhost/admin/rota/static/icon.svg"} <= links
+        assert all(link.startswith("http://localhost/admin/rota/") for link in links)
+    assert client.get("/admin/rota/static/layout.css").status_code == 200
+
+
+@pytest.mark.parametrize("slash", ["", "/"])
+def test_the_http_api_works_under_such_a_host_too(memory: Rota, slash: str) -> None:
+    memory.task(name="ping")(lambda: None)
+    client = litestar_mount("/api", Api(memory, authorize=lambda _: Grant("shop", actions=["enqueue", "read"], tasks=["ping"])))
+    created = client.post(f"/api/v1/tasks/ping/jobs{slash}", json={})
+    assert created.headers["Location"] == f"/api/v1/jobs/{created.json()['id']}"
+    assert client.get(created.headers["Location"]).json()["task"] == "ping"
 
 
 @contextmanager

@@ -13,7 +13,7 @@ import pytest
 from werkzeug.test import Client
 
 from dashboard.shop import PAGES, Shop, client_of, elements, fill, follow, listed, text
-from rota import Limit, Rota, Snooze
+from rota import Every, Limit, Rota, Snooze
 from rota.admin import search
 from rota.stores import open_store
 from rota.stores.base import Store
@@ -246,3 +246,22 @@ def test_a_job_page_says_until_when_its_key_lasts(app: Rota) -> None:
     for until, shown in (("forever", "Key expires Never"), ("49h", "Key expires in 2")):
         job = app.named("charge").using(key=until, key_until=until).enqueue()
         assert shown in text(client_of(app).get(f"/jobs/{job.id}"))
+
+
+def test_the_overview_says_how_many_of_the_waiting_jobs_are_paused(memory: Rota) -> None:
+    for task, queue in [("a", "news"), ("a", "news"), ("b", "mail"), ("c", "mail")]:
+        memory.named(task).using(queue=queue).enqueue()
+    assert "0 held by limits" in client_of(memory).get("/").text
+    memory.pause("news")
+    memory.pause_task("b")
+    assert '<span class="note">3 paused</span>' in client_of(memory).get("/").text
+    assert '<span class="note">1 paused</span>' in client_of(memory).get("/?queue=mail").text
+
+
+def test_schedules_are_also_given_in_words(memory: Rota) -> None:
+    task = memory.task(name="report")(lambda: None)
+    task.schedule("30 6 * * mon")
+    task.save_schedule(Every("14d", name="fortnightly"))
+    page = client_of(memory).get("/schedules").text
+    assert "At 06:30 on Monday" in page
+    assert "Every 2 weeks" in page

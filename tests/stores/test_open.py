@@ -18,8 +18,8 @@ def run(code: str) -> str:
 
 
 def test_an_unknown_scheme_is_refused_naming_the_known_ones() -> None:
-    with pytest.raises(ConfigError, match=r"mysql.*memory://, postgres://, postgresql://, redis://.*sqlite://"):
-        open_store("mysql://localhost/jobs")
+    with pytest.raises(ConfigError, match=r"ftp.*memory://, postgresql://, redis://, sqlite://"):
+        open_store("ftp://localhost/jobs")
 
 
 def test_a_url_without_a_scheme_is_refused() -> None:

@@ -16,7 +16,7 @@ def test_a_failure_shows_in_what_the_jobs_differ(shop: Shop) -> None:
     shop.send_receipt.enqueue(41)
     shop.send_receipt.using(queue="slow").enqueue(42, "de")
     with pytest.raises(AssertionError) as error:
-        assert_enqueued(shop.send_receipt.using(queue="mail"), 42)
+        assert_enqueued(shop.send_receipt.using(queue="mail"), 42, "en")
     assert said(error) == [
         "no such job was enqueued: shop.send_receipt(order_id=42, lang='en') with queue='mail'",
         "this task has 2 jobs:",
@@ -44,7 +44,7 @@ def test_a_failure_shows_where_long_texts_differ(shop: Shop) -> None:
 
     write.enqueue(f"{'x' * 500}y{'z' * 500}", "n" * 500)
     with pytest.raises(AssertionError) as error:
-        assert_enqueued(write, f"{'x' * 500}w{'z' * 500}")
+        assert_enqueued(write, f"{'x' * 500}w{'z' * 500}", "")
     [expected] = [line for line in said(error) if line.startswith("        - ")]
     [found] = [line for line in said(error) if line.startswith("        + ")]
     assert ("w" in expected, found) == (True, expected.replace("-", "+").replace("w", "y"))

@@ -34,6 +34,47 @@ def test_a_job_is_found_by_its_arguments_however_they_were_given(shop_anywhere: 
     assert_not_enqueued(shop_anywhere.close_order)
 
 
+def test_an_argument_that_is_left_out_is_not_compared(shop: Shop) -> None:
+    task, named = shop.send_receipt, shop.app.named("shop.send_receipt")
+    job = task.enqueue(7, lang="de")
+    for target, args, kwargs in [(task, (7,), {}), (task, (), {"order_id": 7}), (named, (7,), {})]:
+        assert assert_enqueued(target, *args, **kwargs) == job
+        with pytest.raises(AssertionError, match=re.escape("expected no such job: shop.send_receipt(order_id=7)")):
+            assert_not_enqueued(target, *args, **kwargs)
+    assert_not_enqueued(task, 7, "en")
+
+
+def test_of_several_matches_the_one_with_the_defaults_is_returned(shop: Shop) -> None:
+    job = shop.send_receipt.enqueue(7, "en")
+    shop.send_receipt.enqueue(7, "de")
+    assert assert_enqueued(shop.send_receipt, 7) == job
+
+
+def test_variadic_arguments_that_are_left_out_are_not_compared(shop: Shop) -> None:
+    @shop.app.task
+    def tag(id: int, *labels: str, **extra: int) -> None: ...
+
+    job = tag.enqueue(1, "a", size=2, rank=3)
+    assert assert_enqueued(tag, 1) == assert_enqueued(tag, 1, rank=3) == job
+    assert_not_enqueued(tag, 1, "b")
+    assert_not_enqueued(tag, 1, rank=4)
+
+
+def test_positions_and_names_of_an_undeclared_task_are_not_told_apart(shop: Shop) -> None:
+    by_name, by_position = shop.app.named("by_name"), shop.app.named("by_position")
+    by_name.enqueue(user=7)
+    by_position.enqueue(7, lang="de")
+    with pytest.raises(AssertionError, match="1 job may match"):
+        assert_not_enqueued(by_name, 7)
+    with pytest.raises(AssertionError, match="1 job may match"):
+        assert_not_enqueued(by_position, user=7)
+    with pytest.raises(NotSupported, match="cannot tell which is 'user'"):
+        enqueued(shop.app, task=by_position, args={"user": 7})
+    assert_enqueued(by_position, 7)
+    assert_not_enqueued(by_position, 8)
+    assert_not_enqueued(by_position, user=7, lang="en")
+
+
 def test_a_job_that_has_run_was_enqueued(shop_anywhere: Shop) -> None:
     shop_anywhere.close_order.enqueue(7)
     shop_anywhere.app.drain()

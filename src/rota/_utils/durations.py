@@ -66,3 +66,20 @@ def _parts(text: str) -> list[tuple[str, str]]:
         parts.append((found[1], found[2]))
         position = found.end()
     return parts if position == len(text) else []
+
+
+def format_seconds(seconds: float) -> str:
+    """Format a duration for a message: exactly below two minutes, and otherwise in its two largest units.
+
+    >>> format_seconds(0.25), format_seconds(300), format_seconds(7_300), format_seconds(259_200)
+    ('0.25 s', '5 min', '2 h 2 min', '3 days')
+    """
+    if not 120 <= seconds < float("inf"):
+        return f"{seconds:g} s"
+    minutes = round(seconds / 60)
+    if minutes < 120:
+        return f"{minutes} min"
+    if minutes < 48 * 60:
+        return f"{minutes // 60} h {minutes % 60} min".removesuffix(" 0 min")
+    hours = round(minutes / 60)
+    return f"{hours // 24} days {hours % 24} h".removesuffix(" 0 h")

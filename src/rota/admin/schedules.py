@@ -14,7 +14,9 @@ from rota._utils.clock import Micros, machine_now, to_datetime
 from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import NEVER, NewJob, ScheduleKey, ScheduleRow, State, StoredSchedule
+from rota.rules.cron import in_words
 from rota.rules.cron_syntax import oversized_step
+from rota.rules.intervals import interval_in_words, parse_every
 from rota.rules.options import check_name
 from rota.rules.schedule_options import inherited
 from rota.rules.schedules import Timing, differs, last_runs, new_schedule, overdue, run_times
@@ -150,6 +152,15 @@ def listed_stored(stored: StoredSchedule, now: Micros) -> Schedule:
 def timing_text(schedule: Schedule) -> str:
     """Return the expression, with its time zone unless it is an interval."""
     return schedule.cron if schedule.cron.startswith("@every") else f"{schedule.cron} in {schedule.zone}"
+
+
+def timing_in_words(schedule: Schedule) -> str | None:
+    """Describe when a schedule runs, or return `None` if this release cannot read its expression."""
+    try:
+        every = parse_every(schedule.cron)
+    except ConfigError:
+        return None
+    return in_words(schedule.cron) if every is None else interval_in_words(every.interval)
 
 
 def timing_warning(schedule: Schedule) -> str | None:

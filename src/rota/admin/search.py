@@ -80,6 +80,8 @@ class Search(Struct, frozen=True):
     """Only jobs that wait for the signal of this name."""
     fair: str | None = None
     """The exact fairness key. A redacted key never matches."""
+    workflow: bool = False
+    """Only jobs that have steps, dependencies or children."""
 
     def __post_init__(self) -> None:
         where(self.states, self.queue, self.task, self.key)
@@ -94,6 +96,7 @@ class Search(Struct, frozen=True):
         check_flag("failing", self.failing)
         check_flag("stranded", self.stranded)
         check_flag("awaiting_signal", self.awaiting_signal)
+        check_flag("workflow", self.workflow)
         check_signal_name(self.signal)
         parse_query(self.query or "")
         if self.since is not None and self.until is not None and self.since > self.until:
@@ -282,7 +285,7 @@ class _Scan:
         self.before = before
         self._loaded: dict[str, JobRow] = {}
         self._awaiting = None if self._named else _awaiting(store, search, waits or (lambda: read_waits(store)))
-        self._candidates = self._examine(before)
+        self._candidates = _workflows(store, self._examine(before)) if search.workflow else self._examine(before)
         self._last_read: str | None = None
 
     def matches(self, first_batch: int) -> Iterator[JobRow]:
@@ -415,6 +418,13 @@ class _Scan:
 def is_retrying(job: JobRow, error_type: str | None) -> bool:
     """Return whether a job waits for a retry. `error_type` is that of its last attempt."""
     return job.state in WAITING and job.attempt > 0 and bool(error_type)
+
+
+def _workflows(store: Store, candidates: Iterator[tuple[str, bool]]) -> Iterator[tuple[str, bool]]:
+    """Let only the jobs that have links pass, without loading the others."""
+    while batch := list(islice(candidates, _BATCH)):
+        linked = set(extended(store).with_links([id for id, passes in batch if passes]))
+        yield from ((id, id in linked) for id, _ in batch)
 
 
 def _awaiting(store: Store, search: Search, waits: Callable[[], Waits]) -> set[str] | None:

@@ -17,7 +17,6 @@ from rota._utils.clock import Clock, Micros, to_duration, to_timestamp
 from rota._utils.lazy_modules import LazyModule
 from rota._utils.progress import no_progress
 from rota._utils.text import safe_repr
-from rota._utils.threads import in_new_thread
 from rota._utils.write_guard import check_may_write
 from rota.app.async_methods import async_variant
 from rota.app.client import Client
@@ -47,6 +46,7 @@ from rota.rules.times import timestamp_of
 from rota.rules.versions import check_version
 from rota.stores.base import Store
 from rota.stores.lazy import LazyStore
+from rota.stores.option_names import check_option_names
 from rota.stores.transactions import check_known
 from rota.stores.transactions.scope import ConnectionScope
 from rota.tasks.batch_task import BatchDecorator, BatchOptions, BatchTask, batch_decorator, is_item_function
@@ -61,7 +61,7 @@ from rota.tasks.names import is_second_import, name_conflict, name_of
 from rota.tasks.origin import current_origin, declaration_watchers
 from rota.tasks.propagation import ContextPropagator
 from rota.tasks.resources import Resource
-from rota.tasks.runtime import Runtime
+from rota.tasks.runtime import Runtime, run_lending_loop
 from rota.tasks.schedules import Entry, ScheduleRegistry
 from rota.tasks.soft_timeout import check_soft_timeout
 from rota.tasks.stored_schedules import StoredSchedules
@@ -98,7 +98,7 @@ class Rota:
     `url` selects the store: `sqlite:///jobs.db` (three slashes: relative to the current directory), `sqlite:////var/jobs.db`,
     `postgresql://user@host/database`, `redis://host:6379/0` or `memory://`. The default is the environment variable `ROTA_URL`,
     or `sqlite:///rota.db` if that is not set. Extra keywords are passed to the store, for example `schema="jobs"` on Postgres.
-    The store is opened on first use.
+    The store is opened on first use, but a keyword that no store takes raises `ConfigError` at once.
 
     - `keep_succeeded`, `keep_failed`, `keep_cancelled`: how long finished jobs are retained, in seconds or as a `timedelta`.
       `None` keeps them forever; `0` deletes them as they finish. The defaults are a day, forever and a week.
@@ -150,6 +150,7 @@ class Rota:
         url = _url(url)
         if clock is not None and not callable(clock):
             raise ConfigError(f"clock={safe_repr(clock)}: pass a function that returns an aware datetime")
+        check_option_names(store_options, Rota.__init__.__kwdefaults__ or ())
         check_flag("eager", eager)
         check_flag("history", history)
         self.settings = settings(keep_succeeded, keep_failed, keep_cancelled, max_payload, history, job_logs, strict_steps)
@@ -1206,7 +1207,7 @@ class Rota:
         self.lazy_store.close()
 
     async def aclose(self) -> None:
-        await in_new_thread(self.close)
+        await run_lending_loop(self.close)
 
     def __enter__(self) -> Rota:
         return self

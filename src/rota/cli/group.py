@@ -21,30 +21,50 @@ from rota.cli.signals import unblock_signals
 from rota.codec.text import visible
 from rota.errors import RotaError
 
-_MODULES = {
-    "worker": "rota.cli.commands.worker:worker",
-    "jobs": "rota.cli.commands.jobs.list:jobs",
-    "send": "rota.cli.commands.send:send",
-    "queues": "rota.cli.commands.queues:queues",
-    "tasks": "rota.cli.commands.tasks:tasks",
-    "workers": "rota.cli.commands.workers:workers",
-    "limits": "rota.cli.commands.limits:limits",
-    "schedules": "rota.cli.commands.schedules:schedules",
-    "keys": "rota.cli.commands.keys:keys",
-    "top": "rota.cli.commands.top.command:top",
-    "dashboard": "rota.cli.commands.dashboard:dashboard",
-    "api": "rota.cli.commands.api:api",
-    "stats": "rota.cli.commands.stats:stats",
-    "check": "rota.cli.commands.check:check",
-    "metrics": "rota.cli.commands.metrics:metrics",
-    "audit": "rota.cli.commands.audit:audit",
-    "purge": "rota.cli.commands.purge:purge",
-    "migrate": "rota.cli.commands.migrate:migrate",
-    "move": "rota.cli.commands.move:move",
-    "celery": "rota.cli.commands.celery:celery",
-    "demo": "rota.cli.commands.demo:demo",
-    "bench": "rota.cli.commands.bench:bench",
+_SECTIONS = {
+    "Run": {
+        "worker": "rota.cli.commands.worker:worker",
+        "send": "rota.cli.commands.send:send",
+        "api": "rota.cli.commands.api:api",
+        "celery": "rota.cli.commands.celery:celery",
+    },
+    "Inspect and manage": {
+        "jobs": "rota.cli.commands.jobs.list:jobs",
+        "queues": "rota.cli.commands.queues:queues",
+        "tasks": "rota.cli.commands.tasks:tasks",
+        "workers": "rota.cli.commands.workers:workers",
+        "limits": "rota.cli.commands.limits:limits",
+        "schedules": "rota.cli.commands.schedules:schedules",
+        "keys": "rota.cli.commands.keys:keys",
+    },
+    "Monitor": {
+        "check": "rota.cli.commands.check:check",
+        "stats": "rota.cli.commands.stats:stats",
+        "top": "rota.cli.commands.top.command:top",
+        "dashboard": "rota.cli.commands.dashboard:dashboard",
+        "metrics": "rota.cli.commands.metrics:metrics",
+        "audit": "rota.cli.commands.audit:audit",
+    },
+    "Maintain": {
+        "migrate": "rota.cli.commands.migrate:migrate",
+        "purge": "rota.cli.commands.purge:purge",
+        "move": "rota.cli.commands.move:move",
+    },
+    "Try out": {
+        "demo": "rota.cli.commands.demo:demo",
+        "bench": "rota.cli.commands.bench:bench",
+    },
 }
+"""Where each command is defined, by its heading in the help."""
+_MODULES = {name: path for commands in _SECTIONS.values() for name, path in commands.items()}
+_ELSEWHERE = {
+    **{name: f"Use `rota jobs {name}`." for name in ("retry", "cancel", "delete", "edit", "show", "explain", "logs", "signal")},
+    **{name: f"Use `rota queues {name}`, `rota tasks {name}` or `rota schedules {name}`." for name in ("pause", "resume")},
+    "status": "Use `rota stats` for counts and workers, `rota check` for problems, or `rota jobs show ID` for one job.",
+    "list": "Use `rota jobs`.",
+    "enqueue": "Use `rota send`.",
+}
+"""Advice for words that are not commands at this level."""
 
 
 class CommandError(click.ClickException):
@@ -69,6 +89,13 @@ class LazyGroup(click.Group):
         command: click.Command = getattr(import_module(module), name)
         return command
 
+    def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        width = max(map(len, _MODULES))
+        for heading, names in _SECTIONS.items():
+            commands = [(name, command) for name in names if (command := self.get_command(ctx, name)) is not None]
+            with formatter.section(heading):
+                formatter.write_dl([(name.ljust(width), each.get_short_help_str(formatter.width)) for name, each in commands])
+
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         if not ctx.resilient_parsing and "ROTA_SUPERVISED" not in os.environ:  # the supervisor has warned
             for name in repeated_options(self, args):
@@ -79,7 +106,7 @@ class LazyGroup(click.Group):
             raise _with_hint(error) from None
 
     def resolve_command(self, ctx: click.Context, args: list[str]) -> tuple[str | None, click.Command | None, list[str]]:
-        if not ctx.resilient_parsing and (hint := celery_hint("command", args[:1])):
+        if not ctx.resilient_parsing and (hint := _ELSEWHERE.get(args[0]) or celery_hint("command", args[:1])):
             ctx.fail(f"No such command {args[0]!r}. {hint}")
         return super().resolve_command(ctx, args)
 

@@ -15,6 +15,7 @@ from werkzeug.exceptions import Forbidden, HTTPException, NotFound
 from werkzeug.utils import redirect, send_from_directory
 from werkzeug.wrappers import Request, Response
 
+from rota._utils.asgi import mounted
 from rota._utils.clock import SECOND, to_duration
 from rota.app import Rota
 from rota.app.named_stores import checked_stores
@@ -39,6 +40,11 @@ _ERRORS: tuple[tuple[type[RotaError], int, str], ...] = (
     (NotSupported, 501, "The store does not support this"),
     (RotaError, 400, "Invalid input"),
 )
+
+
+class _Asgi(WSGIMiddleware):
+    async def __call__(self, scope: Any, receive: Any, send: Any) -> None:
+        await super().__call__(cast(Any, mounted(scope)), receive, send)
 
 
 class Dashboard:
@@ -112,7 +118,7 @@ class Dashboard:
     @cached_property
     def asgi(self) -> Callable[[Any, Any, Any], Awaitable[None]]:
         """The dashboard as an ASGI application. Requests run in threads, so they never block the event loop."""
-        return WSGIMiddleware(cast(Any, self))
+        return _Asgi(cast(Any, self))
 
     def __call__(self, environ: WSGIEnvironment, start_response: StartResponse) -> Iterable[bytes]:
         request = Request(environ, populate_request=False)

@@ -25,6 +25,7 @@ from rota.admin.bulk import BulkChange, Change
 from rota.admin.failures import MAX_FAILURES, FailingJobs, Failures, read_failures, read_retrying
 from rota.admin.jobs import BATCH_SIZE
 from rota.admin.queues import task_pauses
+from rota.admin.schedules import timing_in_words
 from rota.app import Rota
 from rota.codec.text import clean, one_line
 from rota.dashboard import charts, formats
@@ -56,7 +57,7 @@ _TEMPLATES = Environment(
     lstrip_blocks=True,
     auto_reload=False,
 )
-_TEMPLATES.filters.update(formats.FILTERS)
+_TEMPLATES.filters.update(formats.FILTERS, in_words=timing_in_words)
 _TEMPLATES.globals.update(is_starting=is_starting, failing_rate=FAILING_RATE, max_failures=MAX_FAILURES)
 _TEMPLATES.globals.update(version=__version__, no_value=formats.NO_VALUE, bars=charts.bars, periods=charts.PERIOD_NAMES)
 
@@ -92,8 +93,8 @@ class BasePage:
     def __init__(self, site: Options, request: Request, path: str) -> None:
         self.site = site
         self.request = request
-        self.path = path
-        """The request's path below `root`."""
+        self.path = path if path == "/" else path.removesuffix("/")
+        """The request's path below `root`, without a trailing slash."""
         self.access: Access | None = None
         self.unsearched: list[str] = []
         """The stores that were unavailable to a search by id."""

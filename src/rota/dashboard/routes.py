@@ -20,6 +20,7 @@ from rota.dashboard.views import (
     stores,
     tasks,
     workers,
+    workflows,
 )
 
 ROUTES = Map(
@@ -43,6 +44,7 @@ ROUTES = Map(
         Rule("/jobs/arguments", endpoint=arguments.edit, methods=["GET", "POST"]),
         Rule("/jobs/stack", endpoint=job.stack, methods=["POST"]),
         Rule("/jobs/<id>", endpoint=job.show, methods=["GET"]),
+        Rule("/workflows", endpoint=workflows.index, methods=["GET"]),
         Rule("/failures", endpoint=failures.index, methods=["GET"]),
         Rule("/workers", endpoint=workers.index, methods=["GET"]),
         Rule("/limits", endpoint=limits.index, methods=["GET"]),

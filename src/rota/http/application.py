@@ -16,6 +16,7 @@ from starlette.responses import Response
 from starlette.routing import Match, Route, Router
 from starlette.types import ASGIApp, Receive, Scope, Send
 
+from rota._utils.asgi import mounted
 from rota.app import Rota
 from rota.errors import ConfigError, RotaError, StoreError
 from rota.http import browsers, signals, signed
@@ -98,6 +99,7 @@ class Api:
         await (self._application if scope["type"] == "http" else Router())(scope, receive, send)
 
     async def _serve(self, scope: Scope, receive: Receive, send: Send) -> None:
+        scope = mounted(scope)
         try:
             view, parameters = self._match(scope)
             with self._bodies.limited(scope, receive) as limited:
@@ -128,6 +130,8 @@ class Api:
             allowed |= route.methods or set() if match is Match.PARTIAL else set()
         if allowed:
             raise HttpError(405, f"use {' or '.join(sorted(allowed))}", {"Allow": ", ".join(sorted(allowed))})
+        if scope["path"].endswith("/"):  # only now, because the name of a signal may end in a slash
+            return self._match({**scope, "path": scope["path"].rstrip("/")})
         raise HttpError(404, "there is no such route: openapi.json lists them")
 
     async def _respond(self, view: View, request: Request) -> Response:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from datetime import timedelta
 
 from rota._utils.clock import SECOND, Micros, to_duration
+from rota._utils.durations import format_seconds
 from rota.errors import ConfigError
 from rota.model.outcomes import Cause
 
@@ -63,7 +64,7 @@ class Snooze(JobControl):
 
     def __init__(self, delay: float | timedelta | str) -> None:
         self.wait: Micros = max(to_duration(delay, "delay"), SECOND // 10)
-        super().__init__(f"snoozed for {self.wait / SECOND:g} s")
+        super().__init__(f"snoozed for {format_seconds(self.wait / SECOND)}")
 
 
 class Suspend(BaseException):

@@ -80,6 +80,18 @@ def run_times(expression: str, zone: str, after: Micros) -> Iterator[Micros]:
                 yield (after := run_at)
 
 
+def in_words(expression: str) -> str | None:
+    """Describe a cron expression in English, or return `None` if it is invalid.
+
+    >>> in_words("0 6 * * mon")
+    'At 06:00 on Monday'
+    """
+    try:
+        return str(cronsim.CronSim(expression, to_datetime(0)).explain())
+    except (cronsim.CronSimError, ValueError):
+        return None
+
+
 def _normalize(expression: str) -> str:
     plain = standard_form(expression)
     if next(run_times(plain, "UTC", 0), None) is None:  # cronsim searches 50 years ahead; calendars repeat within 28

@@ -17,6 +17,7 @@ from rota.rules.times import parse_time, timestamp_of
 
 _EXPRESSION = re.compile(r"\s*@every\s+(.+?)(?:\s+from\s+(.+?))?\s*", re.IGNORECASE | re.DOTALL)
 _UNITS = (("d", 86_400), ("h", 3_600), ("min", 60), ("s", 1))
+_WORDS = (("week", 604_800), ("day", 86_400), ("hour", 3_600), ("minute", 60), ("second", 1))
 _LATEST_START = 2**53 - LONGEST
 """Every store holds the runs of a century after this time exactly."""
 
@@ -84,3 +85,16 @@ def parse_every(expression: str, *, name: str = "default", catch_up: float | tim
         return None
     start = None if found[2] is None else parse_time(found[2])
     return Every(found[1], start=start, name=name, catch_up=catch_up)
+
+
+def interval_in_words(interval: Micros) -> str:
+    """Describe an interval in English.
+
+    >>> interval_in_words(3_600 * SECOND), interval_in_words(5_400 * SECOND)
+    ('Every hour', 'Every 1 hour and 30 minutes')
+    """
+    parts, seconds = [], interval // SECOND
+    for unit, length in _WORDS:
+        number, seconds = divmod(seconds, length)
+        parts += [f"{number} {unit}{'' if number == 1 else 's'}"] if number else []
+    return "Every " + (parts[0].removeprefix("1 ") if len(parts) == 1 else f"{', '.join(parts[:-1])} and {parts[-1]}")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from rota._utils.clock import SECOND, Micros, to_datetime
+from rota._utils.durations import format_seconds
 
 
 def format_time(micros: Micros) -> str:
@@ -17,12 +18,7 @@ def format_duration(micros: Micros) -> str:
     seconds = micros / SECOND
     if seconds < 120:
         return f"{seconds:.1f} s" if seconds < 10 else f"{seconds:.0f} s"
-    minutes = round(seconds / 60)
-    if minutes < 120:
-        return f"{minutes} min"
-    if minutes < 48 * 60:
-        return f"{minutes // 60} h {minutes % 60} min"
-    return f"{minutes // 1440} days {minutes % 1440 // 60} h"
+    return format_seconds(seconds)
 
 
 def format_runtime(micros: Micros) -> str:

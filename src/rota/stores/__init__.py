@@ -29,6 +29,15 @@ _BUILT_IN = {
     },
 }
 
+_UNSUPPORTED = {
+    "mysql": "MySQL",
+    "mariadb": "MariaDB",
+    "mssql": "SQL Server",
+    "oracle": "Oracle",
+    "mongodb": "MongoDB",
+    **dict.fromkeys(("amqp", "amqps", "pyamqp"), "RabbitMQ"),
+    "sqs": "Amazon SQS",
+}
 _POSTGRES_OPTIONS = frozenset({"listen_url", "notify"})
 _TRIAL_TIMEOUT = 1.0
 """Seconds to wait for a locked SQLite file when the caller may be holding the lock."""
@@ -115,7 +124,12 @@ def _opener(scheme: str, url: str) -> Callable[..., Store]:
     plain, plus, _ = scheme.partition("+")
     if plus and plain in _BUILT_IN:
         raise ConfigError(f"{scheme}:// names a driver that Rota does not know: write {plain}://")
-    known = ", ".join(f"{name}://" for name in sorted({*_BUILT_IN, *others.names}))
+    if plain in _UNSUPPORTED:
+        raise ConfigError(
+            f"Rota has no store for {_UNSUPPORTED[plain]}. Your own data can stay there: keep the jobs in sqlite:///jobs.db on "
+            "one machine, or in postgresql:// or redis:// for several"
+        )
+    known = ", ".join(f"{name}://" for name in sorted({"memory", "postgresql", "redis", "sqlite", *others.names}))
     if not url:
         raise ConfigError(f"no store is known for an empty URL: it must start with one of {known}")
     if url[0] in "\"'`":

@@ -73,6 +73,7 @@ _REFUSALS = {
     "set_arguments": "the store {url} cannot change the arguments of a job: enqueue a new job instead",
     "scan_from": "the store {url} cannot list the oldest jobs first: list the newest first",
     "save_logs": "the store {url} cannot keep the logs of jobs: omit `job_logs`, or use SQLite, Postgres or Redis",
+    "with_links": "the store {url} cannot list workflows: use SQLite, Postgres or Redis",
     "save_step": "the store {url} does not support steps and dependencies: use SQLite, Postgres or Redis",
 }
 

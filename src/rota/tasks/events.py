@@ -10,6 +10,7 @@ from typing import assert_never
 from msgspec import Struct
 
 from rota._utils.clock import SECOND, Micros
+from rota._utils.durations import format_seconds
 from rota.codec.failures import reporting, task_traceback
 from rota.model import (
     Again,
@@ -68,9 +69,11 @@ class Event(Struct, frozen=True):
             case EventKind.FAILED | EventKind.AGAIN:
                 return f"failed {self.task} on attempt {self.attempt}: {self.reason}"
             case EventKind.SNOOZED if self.reason is not None:
-                return f"suspended {self.task}{f' for {self.wait / SECOND:g} s' if self.wait else ''}: {self.reason}"
+                return (
+                    f"suspended {self.task}{f' for {format_seconds(self.wait / SECOND)}' if self.wait else ''}: {self.reason}"
+                )
             case EventKind.SNOOZED:
-                return f"snoozed {self.task} for {(self.wait or 0) / SECOND:g} s"
+                return f"snoozed {self.task} for {format_seconds((self.wait or 0) / SECOND)}"
             case EventKind.RELEASED:
                 return f"released {self.task}: {self.reason}"
             case EventKind.CANCELLED if self.reason == EXPIRED:

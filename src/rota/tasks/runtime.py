@@ -56,6 +56,10 @@ def caller_left() -> bool:
     return loan is not None and loan.ended and environment is not None and environment.events.loop is loan.events.loop
 
 
+def _is_on_another_loop(environment: Environment, events: EventLoop) -> bool:
+    return environment.borrowed and environment.events.loop is not events.loop
+
+
 class Runtime:
     """An app's resources and environments: one for each loop of the program that runs jobs, and one with Rota's own loop."""
 
@@ -122,13 +126,19 @@ class Runtime:
                 environment.close()
 
     def close(self) -> None:
-        """Close the resources that inline runs opened, unless a worker still uses them."""
+        """Close the resources that inline runs opened, unless a worker still uses them.
+
+        On behalf of a coroutine, it leaves those on another loop of the program, which close when that loop ends. That loop may
+        be blocked until the coroutine returns, as a test's is while it leaves a web framework's test client.
+        """
         self._fork.check()
+        loan = _loan.get()
         with self._lock:
-            kept, self._kept = self._kept, []
+            others = [] if loan is None else [each for each in self._kept if _is_on_another_loop(each, loan.events)]
+            kept, self._kept = [each for each in self._kept if each not in others], others
         for environment in reversed(kept):
             self.release(environment)
-        if kept:
+        if kept and not others:
             atexit.unregister(self.close)
 
     def _reset(self) -> None:

@@ -8,6 +8,8 @@ from contextlib import asynccontextmanager
 from typing import Any
 
 import pytest
+from starlette.applications import Starlette
+from starlette.testclient import TestClient
 
 from rota import Job, Rota, State
 from rota.errors import ConfigError
@@ -176,3 +178,27 @@ def test_a_plain_application_ends_its_own_life_where_the_worker_cannot_begin() -
         asyncio.run(server.live(lambda: None))
     assert told == ["lifespan.startup", "lifespan.shutdown"]
     assert [said.split(":")[0] for said in server.said] == ["lifespan.startup.failed"]
+
+
+def test_leaving_a_test_client_does_not_wait_for_the_blocked_loop_of_the_test(app: Rota, caplog) -> None:
+    events = []
+
+    @app.resource
+    async def pool():
+        yield "pool"
+        await asyncio.sleep(0)
+        events.append("closed")
+
+    @app.task
+    async def use() -> None:
+        events.append(pool.get())
+
+    async def test() -> None:
+        with TestClient(Starlette(lifespan=app.lifespan(worker=False))):
+            await use.aenqueue()
+            await app.adrain()
+        events.append("left")
+
+    asyncio.run(test())
+    assert events == ["pool", "left", "closed"]
+    assert "were not closed" not in caplog.text

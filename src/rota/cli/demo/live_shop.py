@@ -20,6 +20,8 @@ from rota.worker import Worker
 
 _WORKERS = (("web-1", ["mail", "payments"], 8), ("web-2", ["mail", "payments", "photos"], 8), ("office", ["reports"], 4))
 _TENANTS = ("north", "south", "online")
+_NEEDS_APPROVAL = 50_000
+"""The amount in cents above which an order waits for a person."""
 _random = random.Random()  # noqa: S311
 
 
@@ -103,6 +105,25 @@ def declare_tasks(app: Rota) -> None:
     def count_stock() -> None:
         _work(0.5)
 
+    @app.batch(name="shop.index_orders", queue="reports", size=50, wait=5)
+    def index_orders(orders: list[int]) -> None:
+        log.info("indexing %d orders", len(orders))
+        _work(0.2)
+
+    @app.task(name="shop.fulfil_order", queue="payments", version=2)
+    def fulfil_order(order: int, cents: int, photos: int) -> None:
+        job = current_job()
+        job.step("reserve stock", lambda: {"shelf": f"B{order % 40}"})
+        if cents > _NEEDS_APPROVAL and not job.receive("approval", bool, timeout=2 * 86_400):
+            raise Abandon(f"order {order} was not approved")
+        job.gather("previews", make_thumbnail, [(f"{order}-{number}.jpg", 320) for number in range(photos)])
+        job.sleep("allow changes", 60)
+        job.step("ship", lambda: {"tracking": f"DE{order:09}"})
+
+    @app.task(name="shop.send_summary", queue="mail")
+    def send_summary(to: str) -> None:
+        _work(0.08)
+
     count_stock.schedule("* * * * *")
     build_report.schedule(Cron("0 6 * * mon", zone="UTC", name="weekly"), "online", 120)
 
@@ -112,12 +133,14 @@ def _work(seconds: float) -> None:
 
 
 def _enqueue_backlog(app: Rota) -> None:
-    """Enqueue jobs that fail, jobs that a limit holds, and jobs for a paused queue."""
+    """Enqueue jobs that fail, jobs that a limit holds, jobs for a paused queue, and workflows."""
     tasks = app.tasks
     app.pause("newsletters", by="marketing")
     tasks["shop.send_newsletter"].enqueue_many((f"reader{number}@example.com",) for number in range(240))
     tasks["shop.send_receipt"].using(delay=1_800).enqueue_many((order, "late@example.com") for order in range(36))
-    tasks["shop.build_report"].enqueue_many((_TENANTS[number % 3], 40 + 7 * number) for number in range(15))
+    reports = tasks["shop.build_report"].enqueue_many((_TENANTS[number % 3], 40 + 7 * number) for number in range(15))
+    tasks["shop.send_summary"].using(after=reports).enqueue("owner@example.com")
+    tasks["shop.fulfil_order"].enqueue_many([(9_001, 129_900, 4), (9_002, 64_500, 2), (9_003, 4_990, 3)])
     tasks["shop.notify_partner"].enqueue_many([(500,), (1_000,)])
     tasks["shop.make_thumbnail"].enqueue_many((f"scan-{number}.tiff", 320) for number in range(3))
     for order in range(200, 1_200, 200):
@@ -131,6 +154,9 @@ def _take_orders(app: Rota, closed: Event) -> None:
             return
         _charge(app, order)
         tasks["shop.send_receipt"].enqueue(order, f"customer{order % 97}@example.com")
+        tasks["shop.index_orders"].enqueue(order)
+        if order % 25 == 0:
+            tasks["shop.fulfil_order"].enqueue(order, _random.randint(2_000, 55_000), _random.randint(2, 12))
         if order % 2:
             tasks["shop.make_thumbnail"].enqueue(f"{order}.jpg", 320)
         if order % 3 == 0:

@@ -14,6 +14,7 @@ from textwrap import indent
 import msgspec
 
 from rota._utils.clock import SECOND
+from rota._utils.durations import format_seconds
 from rota._utils.log_records import extra_of
 from rota.codec.text import escape, json_visible, one_line, visible
 from rota.tasks.current_job import running_job
@@ -102,7 +103,7 @@ def _event_text(event: Event) -> str:
     elif event.attempt > 1 and event.kind is EventKind.SUCCEEDED:
         details.append(f"attempt {event.attempt}")
     if event.kind is EventKind.AGAIN:
-        details.append(f"again in {(event.wait or 0) / SECOND:g} s")
+        details.append(f"again in {format_seconds((event.wait or 0) / SECOND)}")
     elif event.kind is EventKind.FAILED:
         details.append("no more attempts" if event.attempt >= event.max_attempts else "given up")
     return f"{one_line(str(event))}  [{', '.join(details)}]"

@@ -16,6 +16,8 @@ _GAP = 2
 """Spaces between two columns."""
 _MIN_WIDTH = 12
 """Minimum width to which a flexible column is truncated."""
+_MAX_END = 26
+"""The most characters that a column keeps free for the end of a dotted name."""
 
 
 @dataclass(frozen=True)
@@ -24,7 +26,7 @@ class Column:
 
     - `flexible`: may be truncated to fit.
     - `drop`: omitted if the table is too wide, highest value first; 0 means never.
-    - `cut_middle`: truncate in the middle, for values that share a prefix, such as task names.
+    - `cut_middle`: truncate in the middle, for values that share a prefix. A dotted name, as a task has, keeps its last part.
     """
 
     name: str
@@ -69,7 +71,8 @@ def table_lines(columns: Sequence[Column], rows: Sequence[Row], width: int | Non
     cells = [[cell if isinstance(cell, Cell) else Cell(cell) for cell in row] for row in values]
     shown = [[_one_line(cell.text) for cell in row] for row in cells]
     natural = [max([_width(column.name), *(_width(row[index]) for row in shown)]) for index, column in enumerate(columns)]
-    widths = _fit(columns, natural, width)
+    minimums = [_minimum(column, [row[index] for row in shown]) for index, column in enumerate(columns)]
+    widths = _fit(columns, natural, minimums, width)
     last = max(widths)
     headers = [
         _fit_cell(columns[index], columns[index].name.upper(), column_width, index == last)
@@ -104,21 +107,33 @@ def screen_width() -> int | None:
     return shutil.get_terminal_size().columns if sys.stdout and sys.stdout.isatty() else None
 
 
-def _fit(columns: Sequence[Column], natural: Sequence[int], available: int | None) -> dict[int, int]:
+def _minimum(column: Column, texts: Sequence[str]) -> int:
+    """Return the width below which a flexible column is not truncated."""
+    ends = [1 + _width(_last_part(text)) for text in texts if column.cut_middle]
+    return max([_MIN_WIDTH, *(min(end, _MAX_END) for end in ends)])
+
+
+def _last_part(text: str) -> str:
+    """Return the function's name in a name such as `shop.tasks.send_receipt`, and nothing for other text."""
+    return text.rpartition(".")[2] if "." in text and all(part.isidentifier() for part in text.split(".")) else ""
+
+
+def _fit(columns: Sequence[Column], natural: Sequence[int], minimums: Sequence[int], available: int | None) -> dict[int, int]:
     """Return the width of each visible column, by index."""
     widths = dict(enumerate(natural))
     if available is None:
         return widths
     droppable = sorted((index for index, column in enumerate(columns) if column.drop), key=lambda index: -columns[index].drop)
     for index in droppable:
-        minimums = [min(width, _MIN_WIDTH) if columns[each].flexible else width for each, width in widths.items()]
-        if sum(minimums) + _GAP * (len(minimums) - 1) <= available:
+        least = [min(width, minimums[each]) if columns[each].flexible else width for each, width in widths.items()]
+        if sum(least) + _GAP * (len(least) - 1) <= available:
             break
         del widths[index]
     while sum(widths.values()) + _GAP * (len(widths) - 1) > available:
         flexible = [index for index in widths if columns[index].flexible and widths[index] > _MIN_WIDTH]
         if not flexible:
             break
+        flexible = [index for index in flexible if widths[index] > minimums[index]] or flexible
         widths[max(flexible, key=lambda index: widths[index])] -= 1
     return widths
 
@@ -126,7 +141,8 @@ def _fit(columns: Sequence[Column], natural: Sequence[int], available: int | Non
 def _fit_cell(column: Column, text: str, width: int, last: bool) -> str:
     """Truncate or pad text to the width. The last column is not padded."""
     if _width(text) > width:
-        text = _cut(text, width, tail=(width - 1) * 2 // 3 if column.cut_middle else 0)
+        tail = max((width - 1) * 2 // 3, min(width - 1, _width(_last_part(text)))) if column.cut_middle else 0
+        text = _cut(text, width, tail)
     fill = " " * (width - _width(text))
     if column.right:
         return fill + text

@@ -66,7 +66,7 @@ const charts = (() => {
     const plot = new uPlot({
       width: element.clientWidth,
       height: element.clientHeight,
-      padding: [8, 14, 0, 0],
+      padding: [8, 28, 0, 0], // half of the last label may lie beyond the end of the axis
       legend: { show: false },
       ...(zone.utc && { tzDate: (seconds) => uPlot.tzDate(new Date(seconds * 1000), "UTC") }),
       cursor: { y: false, drag: { x: false, y: false }, sync: { key: "page" } },

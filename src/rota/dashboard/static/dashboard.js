@@ -56,7 +56,7 @@ document.addEventListener("change", ({ target }) => {
 function inUse(node) {
   if (!(node instanceof Element)) return false;
   if (node.matches("#selection")) return node.querySelector(`input[name=id]:checked${search ? "" : ", tbody :focus-visible"}`) !== null;
-  return node.matches(".filters, .choice, [popover]:popover-open");
+  return node.matches(".filters, #unfold, .choice, [popover]:popover-open");
 }
 
 function update(page) {
@@ -115,6 +115,11 @@ document.addEventListener("click", (event) => {
   event.preventDefault();
   for (const box of all("#selection input:checked")) box.checked = false;
   continueSearching();
+});
+
+// On a phone the list of jobs comes first, and its filters and bulk actions appear on request.
+byId("unfold")?.addEventListener("click", ({ currentTarget: button }) => {
+  button.setAttribute("aria-expanded", byId("content").classList.toggle("unfolded"));
 });
 
 let live = preferences.get("live") !== "off";
@@ -183,6 +188,7 @@ document.addEventListener("keydown", (event) => {
 localizeTimes(document);
 showSelection();
 charts.draw();
+for (const tab of all(".tabs [aria-current]")) tab.parentElement.scrollLeft = tab.offsetLeft - tab.parentElement.clientWidth / 3;
 addEventListener("pageshow", showSelection);
 if (byId("live")) {
   showStatus();

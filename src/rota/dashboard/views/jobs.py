@@ -46,7 +46,7 @@ def index(page: Page) -> Response:
     totals[forms.AWAITING_SIGNAL] = len(awaiting)
     found, oldest_first = SearchPage([], 0, None), values.get("order") == "asc"
     if problem is None and any(totals[state] for state in states):  # otherwise the search could only use up its budget
-        found = _search(page, search, before, oldest_first)
+        found = continue_search(page, search, before, oldest_first=oldest_first)
     waiting = [job.id for job in found.jobs if job.attempt and not job.state.final]
     types = extended(page.store).error_types(waiting) if waiting else {}
     busiest = sorted(page.all_counts, key=lambda count: -count.jobs)
@@ -83,17 +83,19 @@ def searched_id(filters: Mapping[str, str]) -> str | None:
     return id if filters.keys() == {"q"} and is_id(id) else None
 
 
-def _search(page: Page, search: Search, before: str | None, oldest_first: bool) -> SearchPage:
+def continue_search(
+    page: Page, search: Search, before: str | None, *, oldest_first: bool = False, size: int = PAGE_SIZE
+) -> SearchPage:
     """Run the next steps of a search. The link that continues it carries what was found, so any process can take over."""
     values, redactor = page.request.args, page.site.redactor
-    ids, scanned = forms.found_ids(values, PAGE_SIZE - 1), forms.integer(values, "scanned") or 0
+    ids, scanned = forms.found_ids(values, size - 1), forms.integer(values, "scanned") or 0
     jobs = sorted(previews(page.store).get(ids), key=lambda job: job.id, reverse=not oldest_first) if ids else []
     deadline = monotonic() + (SEARCH_SECONDS if scanned else 0)
     while True:
         step = search_jobs(
             previews(page.store),
             search,
-            limit=PAGE_SIZE - len(jobs),
+            limit=size - len(jobs),
             before=before,
             now=page.app.now(),
             redactor=redactor,

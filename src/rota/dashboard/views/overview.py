@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
+from collections import Counter
+
 from werkzeug.wrappers import Response
 
 from rota.admin import Problem, health
 from rota.admin.arguments import can_enqueue
+from rota.admin.queues import active_pauses
 from rota.admin.signal_waits import Waits, read_waits
 from rota.dashboard.charts import PERIODS, history_charts, period_of
 from rota.dashboard.page import Page
 from rota.dashboard.views.queues import queue_rows, task_backlogs
+from rota.model import State
 from rota.rules.health import HANGS, Severity, most_severe_first
 
 _MAX_QUEUES = 8
@@ -47,6 +51,7 @@ def show(page: Page) -> Response:
         can_enqueue=task in app.tasks and can_enqueue(app.tasks[task]),
         all_problems={severity: len(alike) for severity, alike in by_severity.items()},
         states=page.totals(queue, task),
+        paused=_paused_jobs(page, queue, task),
         groups=page.failures(queue, task).groups[:_MAX_GROUPS] if queue or task else [],
         activity=None if series is None else series.total,
         charts=[] if series is None else history_charts(series, page.now, of_task=task is not None),
@@ -61,6 +66,20 @@ def problems_of(page: Page) -> list[Problem]:
     problems = health.check_jobs(page.store, app.now(), site.ignore, page.counts, page.failing, app.tasks)
     problems += health.check(page.store, site.max_wait, app.now(), site.max_pause, declared, site.ignore, counts=page.counts)
     return most_severe_first(problems)
+
+
+def _paused_jobs(page: Page, queue: str | None, task: str | None) -> Counter[State]:
+    """Return the number of jobs whose queue or task is paused, by state."""
+    queues = {pause.queue for pause in active_pauses(page.store.pauses(), page.now)}
+    paused: Counter[State] = Counter()
+    for count in page.counts:
+        if (
+            queue in (None, count.queue)
+            and task in (None, count.task)
+            and (count.queue in queues or count.task in page.paused_tasks)
+        ):
+            paused[count.state] += count.jobs
+    return paused
 
 
 def _first_of_each_kind(problems: list[Problem]) -> list[Problem]:

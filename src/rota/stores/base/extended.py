@@ -479,6 +479,10 @@ class ExtendedStore(Store, HistoryStore, JournalStore, KeyStore, Protocol):
         """Return those of these jobs that may have followers, at less cost than `followers` for each."""
         ...
 
+    def with_links(self, ids: Sequence[str]) -> list[str]:
+        """Return those of these jobs that have a link, and so steps, dependencies or children."""
+        ...
+
     def unsettled_counts(self, now: Micros | None = None) -> list[Count]:
         """Count the scheduled jobs that are not due, but that `promote` would queue or cancel now, by queue and task.
 

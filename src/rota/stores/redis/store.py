@@ -608,12 +608,16 @@ class RedisStore:
         return workflows.replace_children(self._ready(), worker, job, claim, name, children, now)
 
     def followed(self, ids: Sequence[str]) -> list[str]:
+        return self._select("followed", ids)
+
+    def with_links(self, ids: Sequence[str]) -> list[str]:
+        return self._select("with_links", ids)
+
+    def _select(self, script: str, ids: Sequence[str]) -> list[str]:
+        """Return the ids that a script keeps of these."""
         client = self._ready()
-        return [
-            records.canonical_id(id)
-            for batch in batched(map(records.compact_id, ids))
-            for id in _strings(client.run("followed", batch))
-        ]
+        batches = batched(map(records.compact_id, ids))
+        return [records.canonical_id(id) for batch in batches for id in _strings(client.run(script, batch))]
 
     def unsettled_counts(self, now: Micros | None = None) -> list[Count]:
         return workflows.unsettled_counts(self._ready(), now)

@@ -627,6 +627,9 @@ class SqlStore:
     def followed(self, ids: Sequence[str]) -> list[str]:
         return [id for (id,) in self._database.read("followed", {"ids": list(ids)})]
 
+    def with_links(self, ids: Sequence[str]) -> list[str]:
+        return [id for (id,) in self._database.read("with_links", {"ids": list(ids)})]
+
     def unsettled_counts(self, now: Micros | None = None) -> list[Count]:
         found = self._database.read("unsettled_counts", {"now": now})
         return [Count(queue, task, State.SCHEDULED, jobs, since) for queue, task, jobs, since in found]

@@ -331,6 +331,10 @@ update rota_jobs set halt = true where id in :ids
 -- Those of these jobs that have a link from a job that was enqueued after them, or that gathered them.
 select distinct parent from rota_links where parent in :ids and n > 0
 
+-- name: with_links
+-- Those of these jobs that have a link.
+select distinct job from rota_links where job in :ids
+
 -- fragment: insert_kept
 insert into rota_links (job, n, is_strict, output, stage, parent, name, outcome, reason, result)
 select {no_job}, 0, false, false, 'counted',

@@ -16,7 +16,14 @@ from rota.errors import ArgumentsError, ConfigError, NotSupported
 from rota.model import JobRow, State
 from rota.tasks.job import Job
 from rota.testing.assertions.dependencies import comparable, has_outputs, parents_of
-from rota.testing.assertions.matching import Expected, Target, arguments_by_name, check_names, convert_arguments
+from rota.testing.assertions.matching import (
+    Expected,
+    Target,
+    arguments_by_name,
+    check_names,
+    convert_arguments,
+    may_be_under_another_name,
+)
 from rota.testing.assertions.messages import describe_uncertain, expect_none, expect_nothing, expect_one, uncertain_matches
 from rota.testing.assertions.queries import ALL, arows_of, check_app, check_kept, connection_of, pending_jobs, rows_of
 from rota.testing.assertions.values import encode_arguments, equivalent
@@ -73,9 +80,10 @@ async def aenqueued(
 def assert_enqueued(task: Target, /, *args: Any, **kwargs: Any) -> Job[Any]:
     """Assert that a job of the task was enqueued with these arguments, and return it. Without arguments, any job matches.
 
-    Options bound to the task are compared too: `assert_enqueued(greet.using(queue="mail", delay=60), "Ada")`. If several jobs
-    match, the last is returned. Raises an `AssertionError` that shows how the task's jobs differ, or `ArgumentsError` if the
-    task does not accept these arguments.
+    Optional arguments that you leave out may have any value. Options bound to the task are compared too:
+    `assert_enqueued(greet.using(queue="mail", delay=60), "Ada")`. If several jobs match, the last is returned, preferring those
+    with the defaults. Raises an `AssertionError` that shows how the task's jobs differ, or `ArgumentsError` if the task does
+    not accept these arguments.
     """
     __tracebackhide__ = True
     expected = Expected.of(task, args, kwargs)
@@ -162,7 +170,7 @@ def _filter_jobs(
         if expected is None:
             check_names(app, args, (arguments for _, arguments in pairs))
         as_json = encode_arguments(args)
-        matches = [row for row, arguments in pairs if _contains(arguments, args, as_json)]
+        matches = [row for row, arguments in pairs if _contains(row, arguments, args, as_json, certain=expected is not None)]
     if expected is not None and expected.given:
         compared = [(row, expected.differences(row)) for row in matches]
         if uncertain := uncertain_matches(compared):
@@ -171,5 +179,21 @@ def _filter_jobs(
     return [Job(app._client, row.id, row) for row in matches]
 
 
-def _contains(arguments: Mapping[str, object], subset: Mapping[str, object], subset_json: Mapping[str, bytes | None]) -> bool:
-    return all(name in arguments and equivalent(arguments[name], value, subset_json[name]) for name, value in subset.items())
+def _contains(
+    row: JobRow,
+    arguments: Mapping[str, object],
+    subset: Mapping[str, object],
+    as_json: Mapping[str, bytes | None],
+    *,
+    certain: bool,
+) -> bool:
+    """Return whether a job has these arguments. With `certain`, raise `NotSupported` if it may have them by position."""
+    unknown = [name for name in subset if certain and may_be_under_another_name(name, arguments)]
+    compared = [name for name in subset if name not in unknown]
+    matches = all(name in arguments and equivalent(arguments[name], subset[name], as_json[name]) for name in compared)
+    if matches and unknown:
+        raise NotSupported(
+            f"a job of {row.task} has arguments by position, and this app cannot tell which is {unknown[0]!r}: "
+            "declare the task, or use assert_enqueued with positional arguments"
+        )
+    return matches

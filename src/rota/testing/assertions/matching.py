@@ -27,9 +27,12 @@ from rota.tasks.task import CALL_OPTIONS, BoundTask, Task
 from rota.testing.assertions.dependencies import LinkedRow, after_option, output_for, parents_of, with_outputs
 from rota.testing.assertions.values import diff_lines, encode_arguments, encode_value, equivalent, format_arguments, short_repr
 
+_POSITIONAL = "argument "
+"""With its number, the key of an argument whose name is not known."""
 _REQUEUED = "no longer known, because the job was requeued"
 _REPLACED = "no longer known, because a later call replaced the job"
 _WAITED = "no longer known, because the job waited for other jobs"
+_UNNAMED = "not known, because only the task's code relates positions to names"
 _CLAIMED = "no longer known, because the job was claimed"
 
 
@@ -72,7 +75,7 @@ class Expected:
     payload: str | None
     """The encoded arguments. `None` matches any arguments."""
     arguments: Mapping[str, object]
-    """Keyed by parameter name, including defaults."""
+    """Those that the test gave, keyed by parameter name. No others are compared."""
     options: Options
     given: frozenset[str]
     """The names of the options to compare."""
@@ -96,7 +99,7 @@ class Expected:
                 f"{brief(target)} is not a task: pass a task of your app, optionally with .using(…), or app.named(…)"
             )
         payload, parents = _payload(app, name, args, kwargs or {}) if args or kwargs else (None, ())
-        arguments = {} if payload is None else arguments_by_name(app, name, payload, parents)
+        arguments = {} if payload is None else _given_arguments(app, name, payload, parents)
         return cls(app, name, payload, arguments, options, given, target._connection, encode_arguments(arguments))
 
     @property
@@ -128,14 +131,22 @@ class Expected:
                     found.append(Difference(name, actual, expected, known))
         return found
 
+    def is_whole_call_of(self, row: JobRow) -> bool:
+        """Return whether a matching job also has the defaults for the arguments that the test left out."""
+        if self.payload is None or self.payload == row.args or self.has_outputs:
+            return True
+        whole = arguments_by_name(self.app, self.task, self.payload)
+        found, encoded = arguments_by_name(self.app, self.task, row.args, parents_of(row)), encode_arguments(whole)
+        return found.keys() == whole.keys() and all(equivalent(found[name], whole[name], encoded[name]) for name in whole)
+
     def _argument_differences(self, found: Mapping[str, object]) -> list[Difference]:
-        names = [*self.arguments, *(name for name in found if name not in self.arguments)]
-        pairs = [(name, found.get(name, MISSING), self.arguments.get(name, MISSING)) for name in names]
-        return [
-            Difference(name, actual, expected, argument=True)
-            for name, actual, expected in pairs
-            if not equivalent(actual, expected, self.encoded.get(name))
-        ]
+        differences = []
+        for name, expected in self.arguments.items():
+            if may_be_under_another_name(name, found):
+                differences.append(Difference(name, _UNNAMED, expected, known=False))
+            elif not equivalent(actual := found.get(name, MISSING), expected, self.encoded.get(name)):
+                differences.append(Difference(name, actual, expected, argument=True))
+        return differences
 
     def _stored_as(self, name: str) -> str:
         return "expires_at" if name == "expires" and self.options.expires_at is not None else name
@@ -263,8 +274,24 @@ def arguments_by_name(app: Rota, task: str, text: str, parents: Sequence[Depende
         args, kwargs = split_payload(text, lambda slot: output_for(slot, parents))
         plain = {"*": [_decoded(each) for each in args]} | {name: _decoded(each) for name, each in kwargs.items()}
     by_position = plain.pop("*", []) if isinstance(plain, dict) else [plain]
-    numbered: dict[str, object] = {f"argument {number}": value for number, value in enumerate(by_position, 1)}
+    numbered: dict[str, object] = {f"{_POSITIONAL}{number}": value for number, value in enumerate(by_position, 1)}
     return numbered | (plain if isinstance(plain, dict) else {})
+
+
+def _given_arguments(app: Rota, task: str, text: str, parents: Sequence[Dependency]) -> Mapping[str, object]:
+    """Like `arguments_by_name`, without the parameters that the call left out."""
+    arguments = arguments_by_name(app, task, text, parents)
+    if (known := app.tasks.get(task)) is None:
+        return arguments
+    args, kwargs = known.signature.decode(text)
+    omitted = _parameters(known).keys() - known.signature._resolve().signature.bind(*args, **kwargs).arguments.keys()
+    return {name: value for name, value in arguments.items() if name not in omitted}
+
+
+def may_be_under_another_name(name: str, arguments: Mapping[str, object]) -> bool:
+    """Return whether a job of an undeclared task may have by position what a test gives by name, or the reverse."""
+    by_position = name.startswith(_POSITIONAL)
+    return name not in arguments and any(other.startswith(_POSITIONAL) != by_position for other in arguments)
 
 
 def _decoded(value: object) -> object:

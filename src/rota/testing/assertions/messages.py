@@ -29,9 +29,9 @@ def expect_one(expected: Expected, same: list[JobRow], others: list[JobRow], pen
     """
     __tracebackhide__ = True
     compared = [(row, expected.differences(row)) for row in same]
-    for row, differences in reversed(compared):
-        if not differences:
-            return Job(expected.app._client, row.id, row)
+    if matches := [row for row, differences in compared if not differences]:
+        row = ([each for each in matches if expected.is_whole_call_of(each)] or matches)[-1]
+        return Job(expected.app._client, row.id, row)
     lines = [f"no such job was enqueued: {expected}"]
     if same:
         lines.append(f"this task has {_count_jobs(len(same))}:")
@@ -83,8 +83,14 @@ def describe_uncertain(expected: Expected, uncertain: Pairs) -> list[str]:
         f"{_count_jobs(len(uncertain))} may match:",
         *_describe_differences(expected.app, uncertain[:_MAX_JOBS]),
         *_more(len(uncertain)),
-        f"check before the job runs, or leave out {names}",
+        f"{_advice(expected, uncertain)}, or leave out {names}",
     ]
+
+
+def _advice(expected: Expected, uncertain: Pairs) -> str:
+    if any(each.name in expected.arguments for _, differences in uncertain for each in differences):
+        return "give the arguments by position or by name as the job has them"
+    return "check before the job runs"
 
 
 def _describe_pending(app: Rota, pending: list[JobRow]) -> list[str]:

@@ -124,6 +124,10 @@ def _as_row(new: NewJob, now: Micros) -> JobRow:
         fair=new.fair,
         parents=new.after,
         key_for=new.key_for,
+        context=new.context,
+        expires_at=due + new.expires if new.expires_at is None and new.expires is not None else new.expires_at,
+        replaced=0 if new.replace else None,
+        max_due=None if new.max_delay is None else now + new.max_delay,
     )
 
 

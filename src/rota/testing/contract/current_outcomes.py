@@ -9,6 +9,7 @@ from rota._utils.clock import SECOND
 from rota.model import Claimed, Count, Failed, KeptOutcome, Outcome, Snoozed, State, Succeeded, Transition
 from rota.rules.dependencies import CAUGHT, MISSING, RESTARTED
 from rota.stores.base import ExtendedStore, Store
+from rota.stores.fallback import implements
 from rota.testing.contract.helpers import (
     BROKEN,
     MINUTE,
@@ -60,6 +61,8 @@ class CurrentOutcomes:
         if how in ("deleted", "retried"):
             change(store, Transition.DELETE if how == "deleted" else Transition.RETRY, parent.id)
         assert store.followed([parent.id, *followers]) == [parent.id]
+        if implements(store, "with_links"):
+            assert sorted(store.with_links([parent.id, *followers])) == sorted(followers)
         for follower in followers:
             _prune(store, State.SUCCEEDED)
             assert store.kept_outcome(parent.id) == KeptOutcome(parent.id, "a task", State.SUCCEEDED, "7")

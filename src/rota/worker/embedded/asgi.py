@@ -5,10 +5,13 @@ from __future__ import annotations
 import logging
 from collections.abc import AsyncIterator, Awaitable, Callable, MutableMapping
 from contextlib import AbstractAsyncContextManager, AsyncExitStack, asynccontextmanager
+from contextvars import copy_context
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from rota.errors import StoreUnavailable
 from rota.tasks.app_protocol import App
+from rota.tasks.runtime import lending_loop
 from rota.worker.embedded.worker import EmbeddedWorker, run_in_thread
 
 if TYPE_CHECKING:
@@ -40,7 +43,7 @@ class Lifespan:
     @asynccontextmanager
     async def __call__(self, application: Any) -> AsyncIterator[Any]:
         async with AsyncExitStack() as stack:
-            stack.push_async_callback(run_in_thread, self._app.close, _noop)
+            stack.push_async_callback(self._close)
             state = None if self._inner is None else await stack.enter_async_context(self._inner(application))
             if self._make is not None:
                 worker = self._make()
@@ -60,6 +63,10 @@ class Lifespan:
                 await application(scope, receive, send)
 
         return serve
+
+    async def _close(self) -> None:
+        with lending_loop():
+            await run_in_thread(partial(copy_context().run, self._app.close), _noop)
 
     def _open(self) -> None:
         try:

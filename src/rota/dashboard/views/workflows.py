@@ -1,0 +1,66 @@
+"""The list of jobs that have steps, dependencies or children, with where each stands."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from werkzeug.wrappers import Response
+
+from rota.admin import Search, SearchPage
+from rota.admin.waits import steps_of, wait_of
+from rota.codec.values import brief
+from rota.dashboard import forms
+from rota.dashboard.page import Page
+from rota.dashboard.views.jobs import continue_search
+from rota.errors import ConfigError
+from rota.model import JobRow, State
+from rota.rules.waits import Wait
+from rota.stores.fallback import extended
+from rota.tasks.saved_steps import SavedStep
+
+PAGE_SIZE = 25
+_TABS = {
+    "unfinished": tuple(state for state in State if not state.final),
+    "failed": (State.FAILED,),
+    "succeeded": (State.SUCCEEDED,),
+    "cancelled": (State.CANCELLED,),
+}
+
+
+@dataclass(frozen=True)
+class WorkflowRow:
+    job: JobRow
+    step: SavedStep | None
+    """The step in which the job waits, or else the last that it saved."""
+    number: int
+    """The position of that step, from 1."""
+    wait: Wait | None
+
+
+def index(page: Page) -> Response:
+    values = page.request.args
+    tab, task = values.get("state") or "unfinished", values.get("task") or None
+    if tab not in _TABS:
+        raise ConfigError(f"state={brief(tab)}: use one of {', '.join(_TABS)}")
+    extended(page.store, "with_links")
+    search, before = Search(_TABS[tab], task=task, workflow=True), forms.cursor(values)
+    searchable = sum(count.jobs for count in page.all_counts if count.state in search.states)
+    found = continue_search(page, search, before, size=PAGE_SIZE) if searchable else SearchPage([], 0, None)
+    return page.render(
+        "workflows.html",
+        live=not found.truncated and "scanned" not in values,
+        tabs=_TABS,
+        filters={"state": tab, "task": task},
+        found=found,
+        rows=[_row(page, job) for job in found.jobs],
+        searchable=searchable,
+        is_first_page=before is None if "scanned" not in values else "first" in values,
+    )
+
+
+def _row(page: Page, job: JobRow) -> WorkflowRow:
+    (steps, earlier), wait = steps_of(page.store, job), wait_of(page.store, job, page.now)
+    named = [step for step in steps if step.kind != "warning"]
+    waiting = [step for step in named if wait is not None and (step.pending or step.name == wait.step)]
+    step = next(reversed(waiting or named), None)
+    return WorkflowRow(job, step, 0 if step is None else earlier + named.index(step) + 1, wait)
