@@ -27,10 +27,12 @@ KEYS: dict[str, Options] = {
 _STEPS = ("one", "two", "sleep", "receive", "timed", "gather", "turn #1")
 _USUAL = ("enqueue",) * 7 + ("run", "wait", "wait")
 _RARE = (
-    *("cancel", "retry", "retry", "delete", "edit", "signal", "pause", "jump", "purge", "schedule"),
+    *("cancel", "retry", "retry", "delete", "edit", "signal", "pause", "jump", "purge", "purge", "schedule", "size"),
     *("deploy", "deploy", "deploy", "deploy", "together", "together"),
 )
-_REQUIRED = frozenset({"n", "task", "script", "specs", "calls", "name", "seconds", "size", "wait", "status", "keep_result"})
+_REQUIRED = frozenset(
+    {"n", "task", "script", "specs", "calls", "name", "seconds", "size", "wait", "status", "keep_result", "key_parity"}
+)
 """The arguments that shrinking keeps, besides the tasks."""
 
 
@@ -92,7 +94,16 @@ class _Planner:
             case "deploy":
                 return self.next_release()
             case "schedule":
-                return {"task": rng.choice(self.names), **self.some(0.3, key=["once"], priority=[1])}
+                return {
+                    "task": rng.choice(self.names),
+                    **self.some(0.3, key=["once"], priority=[1], start=[20], until=[30, 100]),
+                }
+            case "size":
+                return {
+                    "task": rng.choice(self.keyed or self.names),
+                    "key_parity": rng.randint(0, 1),
+                    "size": rng.choice([1, 3, None]),
+                }
             case "run" | "purge":
                 return {}
         return job
@@ -100,7 +111,7 @@ class _Planner:
     def task_options(self, name: str) -> Options:
         rng = self.random
         spec = self.some(0.25, max_attempts=[1, 2, 3], retry=[None, 0, 20], expires=[15, 100], queue=["q"])
-        spec |= self.some(0.25, concurrency=[1, 2], rate=[4, 30])
+        spec |= self.some(0.25, concurrency=[1, 2], rate=[4, 30], keep_succeeded=[100, None], keep_cancelled=[100, None])
         spec["keep_result"] = name == "a" or rng.random() < 0.8
         if name in self.keyed:
             spec |= self.some(0.5, fair=[True], per_key=[True])

@@ -88,6 +88,10 @@ class Promises:
         self.running: list[object] = []
         """The partition of each call in progress."""
         self.last_start: dict[object, float] = {}
+        self.key_sizes: dict[tuple[object, str], int | None] = {}
+        """By partition and kind of limit."""
+        self.schedules: list[tuple[str, datetime, datetime]] = []
+        """The task, start and end of each schedule that was saved."""
         self.places = count(1)
 
     @property
@@ -107,6 +111,9 @@ class Promises:
         self.check(not (job.ended and job.ours), f"nothing starts once {job.ended}", job)
         self.check(not self._is_paused(current.id), "nothing starts during a pause", job)
         self.check(not self._ahead(job), "a sequence keeps its order", job, [each.value for each in self._ahead(job)])
+        if (at := current.scheduled_at) is not None:
+            is_inside = any(task == job.task and start <= at <= until for task, start, until in self.schedules)
+            self.check(is_inside, "a schedule runs only from its start to its end", job, at)
         if self._may_keep_outcome(job):
             return
         self.check(self._is_released(job), "a follower waits for its parents", job, [each.status for each in job.parents])
@@ -132,9 +139,20 @@ class Promises:
 
     def check_limits(self, job: Record, value: str) -> None:
         spec, partition = self.specs[job.task], self.partition(job.task, value)
+        spec = spec | {
+            kind: size for kind in ("rate", "concurrency") if kind in spec and (size := self.key_sizes.get((partition, kind)))
+        }
         self.check(self.now - self.last_start.get(partition, -NEVER) >= spec.get("rate", 0) * 0.9, "a rate spaces starts", job)
         self.check(self.running.count(partition) < spec.get("concurrency", NEVER), "a concurrency limit holds", job)
         self.last_start[partition] = self.now
+
+    def check_retention(self) -> None:
+        """Check a purge against the last listing, which was made before it."""
+        left = {row.id for row in self.app.jobs(limit=1000)}
+        for id, row in self.rows.items():
+            if (option := f"keep_{row.status}") in self.specs[row.task]:
+                kept, age = self.specs[row.task][option] or NEVER, (self.clock.now - row.finished_at).total_seconds()
+                self.check((id in left) == (age <= kept), "a job stays as long as its task says", self.jobs[id], age, kept)
 
     def look(self, *, retrying: bool = False) -> None:
         """List the store, and check each change of state."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, suppress
+from datetime import timedelta
 from typing import Any
 
 from applications.plans import KEYS, Options, Plan
@@ -305,11 +306,24 @@ class World:
         else:
             (self.app.pause_task if name in self.tasks else self.app.pause)(name, until=seconds)
 
-    def schedule(self, task: str, **using: Any) -> None:
-        self.tasks[task].using(**using).save_schedule(Every("45s"), "tick")
+    def schedule(self, task: str, start: int | None = None, until: int | None = None, **using: Any) -> None:
+        now = self.promises.clock.now
+        first, last = (seconds and now + timedelta(seconds=seconds) for seconds in (start, until))
+        self.promises.schedules.append((task, first or now, last or now + timedelta(days=1)))
+        self.tasks[task].using(**using).save_schedule(Every("45s", start=first, until=last), "tick")
+
+    def size(self, task: str, key_parity: int, size: int | None) -> None:
+        """Give one key of a task's limits this many permits, and this many times ten seconds between starts."""
+        for kind, value in (("concurrency", size), ("rate", size and 10 * size)):
+            if self.promises.specs[task].get("per_key") and kind in self.promises.specs[task]:
+                text = value and (f"1/{value}s" if kind == "rate" else value)
+                self.app.set_limit(f"{kind} of {task} by value", text, key=key_parity)
+                self.promises.key_sizes[(task, key_parity), kind] = value
 
     def purge(self) -> None:
+        self.promises.look()
         self.app.purge()
+        self.promises.check_retention()
 
     def jump(self, seconds: int) -> None:
         """Let time pass without a worker."""

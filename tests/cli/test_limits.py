@@ -17,7 +17,7 @@ pytestmark = pytest.mark.all_stores
 
 ROOM = {
     "name", "key", "tasks", "size", "declared", "set", "running", "held", "full", "opens_at", "started_at", "closed_until",
-    "burst", "left",
+    "burst", "left", "key_size",
 }  # fmt: skip
 
 LIMITED = """
@@ -59,6 +59,17 @@ def test_limits_are_listed_with_their_running_jobs(limited: list[Job[Any]], call
     heads, *lines = [line.split() for line in call("limits").splitlines()]
     assert heads == ["LIMIT", "KEY", "SIZE", "SET", "RUNNING", "HELD", "AVAILABLE", "TASKS"]
     assert lines == [["partner", '"a"', "?", "-", "0", "2", "?", "-"], ["partner", '"b"', "?", "-", "0", "-", "?", "-"]]
+
+
+def test_one_key_gets_its_own_size_also_while_it_is_idle(limited: list[Job[Any]], coded: list[str], call: Call) -> None:
+    assert call("limits", "set", "partner", "2/h", "--key", "a", *coded) == "set key \"a\" of limit 'partner' to '2/h'\n"
+    call("limits", "set", "partner", "3/h", "--key", "42")
+    rows = [line.split()[1:3] for line in call("limits", *coded).splitlines() if line.startswith("partner")]
+    assert sorted(rows) == [['"a"', "2/h"], ['"b"', "1/h"], ["42", "3/h"]]
+    assert "That key has a size of its own, 2/h." in " ".join(call("jobs", "explain", limited[2].id, *coded).split())
+    assert "set key 42 of limit 'partner' to '3/h'" in call("audit")
+    assert call("limits", "clear", "partner", "--key", '"42"').startswith("cleared the size of key 42")
+    assert "has no size of its own" in call("limits", "clear", "partner", "--key", "42")
 
 
 def test_a_terminal_shows_the_sizes_that_are_known(limited: list[Job[Any]], url: str, coded: list[str], tmp_path: Path) -> None:

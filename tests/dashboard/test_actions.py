@@ -10,7 +10,7 @@ import pytest
 from werkzeug.test import Client
 
 from dashboard.shop import SAME_ORIGIN, Shop, client_of, follow, listed, post, submit, text
-from rota import Rota
+from rota import Limit, Rota
 from rota.admin import search
 from rota.dashboard.views import bulk
 from support.app_helpers import states
@@ -159,3 +159,13 @@ def test_a_confirmation_warns_that_a_halted_sequence_will_go_on(memory: Rota) ->
     assert "1 job halted a sequence" in text(client.get("/jobs/change?action=delete&scope=all&state=failed"))
     assert "halted a sequence" not in text(client.get(f"/jobs/change?action=delete&id={second.id}"))
     assert "sequence" not in text(client.get(f"/jobs/change?action=retry&id={first.id}"))  # it keeps its place
+
+
+def test_one_key_of_a_limit_gets_its_own_size_and_loses_it(shop: Shop) -> None:
+    shop.app.task(name="sync", rate=Limit("60/m", key=lambda tenant: tenant, name="api"))(lambda tenant: None)
+    client, form = client_of(shop.app), {"name": "api", "key": "acme"}
+    assert "api 60/m per key" in (page := text(post(client, "/limits/override", form | {"size": "600/m"})))
+    assert '"acme" Own size 600/m' in page
+    assert post(client, "/limits/override", form | {"size": "5"}).status_code == 400
+    assert "Own size" not in text(post(client, "/limits/override", form | {"size": ""}))
+    assert "cleared the size of key \"acme\" of limit 'api'" in text(client.get("/audit"))

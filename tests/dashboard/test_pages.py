@@ -27,12 +27,12 @@ pytestmark = pytest.mark.all_stores
 
 def test_every_page_works_empty_and_full_on_every_store(app: Rota) -> None:
     client = client_of(app)
-    hints = ("No jobs yet", "No queues", "No tasks", "No jobs", "No failed jobs", "No workers", "No limits", "No schedules")
-    for path, hint in zip(PAGES, (*hints, "No changes"), strict=True):
+    hints = ("No jobs yet", "No queues", "No tasks", "No jobs", "No unfinished workflows", "No failed jobs", "No workers")
+    for path, hint in zip(PAGES, (*hints, "No limits", "No schedules", "No changes"), strict=True):
         assert hint in text(client.get(path))
     shop = fill(app)
-    facts = ("Waiting 4 1 held", "reports", "charge", "10 jobs", "ValueError", "1 live worker", "exports", "0 3 1 1 *")
-    for path, fact in zip(PAGES, (*facts, "Audit log"), strict=True):
+    facts = ("Waiting 4 1 held", "reports", "charge", "10 jobs", "Workflows", "ValueError", "1 live worker", "exports")
+    for path, fact in zip(PAGES, (*facts, "0 3 1 1 *", "Audit log"), strict=True):
         assert fact in text(client.get(path))
     for job in shop.jobs:
         assert f"{job.refresh().task} {job.status.capitalize()} {job.id}" in text(client.get(f"/jobs/{job.id}"))
@@ -237,7 +237,7 @@ def test_a_store_without_optional_roles_shows_the_rest(tmp_path: Path) -> None:
         recorded(app, required_only=True)
         client = client_of(app)
         for path in (*PAGES, f"/jobs/{shop.held.id}", "/limits?name=exports"):
-            assert client.get(path).status_code == 200, path
+            assert client.get(path).status_code == (501 if path == "/workflows" else 200), path
         assert "This store keeps no history" in text(client.get("/"))
         assert "ValueError" in text(client.get("/failures"))
 

@@ -184,7 +184,8 @@ def test_a_partition_key_made_from_a_secret_is_hidden(memory: Rota) -> None:
     client = client_of(memory)
     limit = next(each["href"] for _, each in elements(client.get("/limits")) if "limits?" in each.get("href", ""))
     assert listed(client.get(limit[1:])) == [running.id, held.id]
-    for path in ("/limits", limit[1:], f"/jobs/{held.id}"):
+    assert "hunter2" not in post(client, "/limits/override", {"name": "api", "key": "hunter2", "size": "1"}).text
+    for path in ("/limits", limit[1:], f"/jobs/{held.id}", "/audit"):
         assert "hunter2" not in client.get(path).text
 
 
@@ -201,6 +202,8 @@ def test_users_text_stays_text_on_every_page(memory: Rota) -> None:
         client = client_of(memory, Access("operator", ATTACK), title=ATTACK)
         pages = [post(client, "/queues/pause", {"queue": ATTACK})]
         waiting = hostile.enqueue(ATTACK, {})
+        hostile.using(after=waiting).enqueue(ATTACK, {})
+        memory.set_limit(ATTACK, 2, key=ATTACK)
         pages += map(client.get, (*PAGES, f"/jobs/{job.id}", f"/jobs/{waiting.id}"))
         everywhere = dict.fromkeys(("q", "queue", "task", "error", "error_type", "key", "name"), ATTACK)
         pages += [client.get(path, query_string=everywhere) for path in ("/", "/jobs", "/limits")]

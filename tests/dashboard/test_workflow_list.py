@@ -42,7 +42,7 @@ def order(app: Rota):
 def test_each_workflow_shows_its_step_its_wait_and_its_version(app: Rota, order) -> None:
     signal, sleep, gather, failed, done = order.enqueue_many((how,) for how in ("signal", "sleep", "gather", "fail", "end"))
     follower = app.tasks["pack"].using(after=signal).enqueue(3)
-    app.drain("default")
+    app.drain(["default"])
     listed = rows(app)
     assert listed.keys() == {signal.id, sleep.id, gather.id, follower.id}
     assert "approval step 2 Signal approval 3 " in listed[signal.id]
@@ -57,7 +57,7 @@ def test_each_workflow_shows_its_step_its_wait_and_its_version(app: Rota, order)
 def test_a_search_continues_past_many_plain_jobs(app: Rota, order, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(search, "MAX_SCANNED", 4)
     waiting = order.enqueue("signal")
-    app.drain("default")
+    app.drain(["default"])
     app.tasks["pack"].enqueue_many((number,) for number in range(10))
     query = ""
     while link := re.search(r'workflows\?([^"]+)" data-continue', client_of(app).get(f"/workflows?{query}").text):

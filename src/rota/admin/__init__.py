@@ -8,9 +8,11 @@ from rota.admin import followers as followers
 from rota.admin import health as health
 from rota.admin import history as history
 from rota.admin import jobs as jobs
+from rota.admin import key_sizes as key_sizes
 from rota.admin import lasting_keys as lasting_keys
 from rota.admin import limits as limits
 from rota.admin import queues as queues
+from rota.admin import retention as retention
 from rota.admin import schedules as schedules
 from rota.admin import search as search
 from rota.admin import signal_waits as signal_waits

@@ -11,12 +11,14 @@ from msgspec import Struct
 from rota._utils.clock import Micros
 from rota._utils.ids import is_id
 from rota._utils.progress import no_progress
+from rota.admin import retention
 from rota.admin.celery_jobs import before_change
 from rota.admin.counts import all_counts
 from rota.admin.restarts import retry_from_step
 from rota.codec.values import brief
 from rota.errors import ConfigError, StoreError
 from rota.model import AFTER, TRANSITIONS, Changed, Edit, Filter, JobRow, RepairProgress, State, Transition
+from rota.model.retention import Retention
 from rota.model.states import WAITING
 from rota.rules.options import MAX_INT32, check_name
 from rota.rules.restarts import check_from_step
@@ -122,7 +124,10 @@ def change(
     if transition is Transition.CANCEL and State.CANCELLED not in kept:
         # Cancelled jobs are not retained, so delete them as a worker would. If this fails, the next purge deletes them.
         with suppress(StoreError):
-            store.change(Transition.DELETE, [each.id for each in changed if each.after is State.CANCELLED], now)
+            cancelled = [each.id for each in changed if each.after is State.CANCELLED]
+            if keeping := {task for task, own in extended(store).retentions().items() if own.get(State.CANCELLED)}:
+                cancelled = [row.id for row in store.get(cancelled) if row.task not in keeping]
+            store.change(Transition.DELETE, cancelled, now)
     return changed
 
 
@@ -192,13 +197,19 @@ def purge(
     now: Micros | None,
     tell: Callable[[dict[State, int]], object] = no_progress,
     guard: Guard = nullcontext,
+    *,
+    own: Mapping[str, Retention] | None = None,
 ) -> dict[State, int]:
-    """Repair the store, then delete the jobs that are past their retention period. `tell` gets each transaction's counts."""
+    """Repair the store, then delete the jobs that are past their retention period. `tell` gets each transaction's counts.
+
+    `own` has the retentions of single tasks, by default as they are stored.
+    """
     repair(store, now)
+    own = extended(store).retentions() if own is None else own
     total = dict.fromkeys(ages, 0)
     while True:
         with guard():
-            tell(step := store.prune(ages, BATCH_SIZE * 10, now))
+            tell(step := retention.prune(store, ages, BATCH_SIZE * 10, now, own))
         for state, number in step.items():
             total[state] = total.get(state, 0) + number
         if sum(step.values()) < BATCH_SIZE * 10:

@@ -93,6 +93,7 @@ def limit_record(limit: LimitStatus) -> Record:
         "size": limit.size,
         "declared": limit.declared,
         "set": limit.set,
+        "key_size": limit.key_size,
         "running": limit.running,
         "held": limit.held,
         "full": limit.full,

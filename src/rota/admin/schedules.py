@@ -18,9 +18,10 @@ from rota.rules.cron import in_words
 from rota.rules.cron_syntax import oversized_step
 from rota.rules.intervals import interval_in_words, parse_every
 from rota.rules.options import check_name
+from rota.rules.schedule_bounds import split_bounds
 from rota.rules.schedule_options import inherited
 from rota.rules.schedules import Timing, differs, last_runs, new_schedule, overdue, run_times
-from rota.rules.times import load_zone
+from rota.rules.times import load_zone, timestamp_of
 from rota.stores.base import Store
 from rota.stores.fallback import extended
 from rota.stores.previews import previews
@@ -28,7 +29,7 @@ from rota.tasks.schedules import ScheduleRegistry
 from rota.tasks.stored_schedules import TaskOptions, scheduled_job
 from rota.tasks.task import Task
 
-Status = Literal["active", "new", "changed", "overdue", "paused"]
+Status = Literal["active", "new", "changed", "overdue", "paused", "ended"]
 _UPCOMING = 5
 _SAMPLE = 100
 _PAGE = 500
@@ -61,12 +62,13 @@ class Schedule(Struct, frozen=True):
 
     - `new`: no worker has registered it yet.
     - `paused`: no run is enqueued until it is resumed.
+    - `ended`: it has no further run before its `until`.
     - `overdue`: a scheduled run is at least a minute late.
     - `changed`: this app declares a different expression or time zone from the active one.
     - `active`: none of the above.
     """
     upcoming: list[Micros]
-    """The next five run times, or none while it is paused."""
+    """The next five run times, or none if it is paused or has ended."""
     last_at: Micros | None
     """The last scheduled run that was enqueued."""
     missed: int
@@ -83,7 +85,7 @@ class Schedule(Struct, frozen=True):
 
     @property
     def next_at(self) -> Micros:
-        """The next run time. While it is paused, that is in the year 9999."""
+        """The next run time. If it is paused or has ended, that is in the year 9999."""
         return self.upcoming[0] if self.upcoming else NEVER
 
 
@@ -137,8 +139,9 @@ def schedules(
         elif entry is None:
             listed.append(_listed(found[key], _status(found[key], None, present), None, None))
         else:
-            status = "new" if row is None else _status(row, entry.cron, present)
-            listed.append(_listed(row or new_schedule(key[0], entry.cron, "", present), status, entry.job, entry.cron.catch_up))
+            state = row or new_schedule(key[0], entry.cron, "", present)
+            status = "new" if row is None and not state.ended else _status(state, entry.cron, present)
+            listed.append(_listed(state, status, entry.job, entry.cron.catch_up))
     return listed
 
 
@@ -151,7 +154,8 @@ def listed_stored(stored: StoredSchedule, now: Micros) -> Schedule:
 
 def timing_text(schedule: Schedule) -> str:
     """Return the expression, with its time zone unless it is an interval."""
-    return schedule.cron if schedule.cron.startswith("@every") else f"{schedule.cron} in {schedule.zone}"
+    fields = split_bounds(schedule.cron)[0]
+    return schedule.cron if fields.startswith("@every") else schedule.cron.replace(fields, f"{fields} in {schedule.zone}", 1)
 
 
 def timing_in_words(schedule: Schedule) -> str | None:
@@ -160,7 +164,11 @@ def timing_in_words(schedule: Schedule) -> str | None:
         every = parse_every(schedule.cron)
     except ConfigError:
         return None
-    return in_words(schedule.cron) if every is None else interval_in_words(every.interval)
+    words = in_words(schedule.cron) if every is None else interval_in_words(every.interval)
+    until = split_bounds(schedule.cron)[2]
+    return (
+        words if words is None or until is None else f"{words}, until {local_time(timestamp_of(until, 'until'), schedule.zone)}"
+    )
 
 
 def timing_warning(schedule: Schedule) -> str | None:
@@ -184,8 +192,8 @@ def run_states(store: Store, listed: Iterable[Schedule]) -> dict[str, State]:
 
 
 def _next_runs(row: ScheduleRow) -> list[Micros]:
-    """Return a schedule's next five run times, or none while it is paused."""
-    upcoming = [] if row.paused else [row.next_at]
+    """Return a schedule's next five run times, or none if it is paused or has ended."""
+    upcoming = [] if row.paused or row.ended else [row.next_at]
     with suppress(ConfigError):  # this process may lack a time zone that the workers have
         upcoming += islice(run_times(row, row.next_at), _UPCOMING - 1) if upcoming else ()
     return upcoming
@@ -199,12 +207,12 @@ def all_stored(store: Store) -> Iterator[list[StoredSchedule]]:
 
 
 def stored_samples(store: Store) -> list[StoredSchedule]:
-    """Return, of the first stored schedules of each task, one that is not paused for each queue."""
+    """Return, of the first stored schedules of each task, one that has further runs for each queue."""
     samples: dict[tuple[str, str], StoredSchedule] = {}
     after, options = ("", ""), TaskOptions(store)
     while keys := extended(store).schedule_keys(_SAMPLE, after):
         for each in map(options.apply, extended(store).stored_schedules(keys)):
-            if not each.state.paused:
+            if not (each.state.paused or each.state.ended):
                 samples.setdefault((each.job.task, each.job.queue), each)
         after = keys[-1] if keys[0][0] != keys[-1][0] else (keys[-1][0], _LAST_NAME)
     return list(samples.values())
@@ -267,7 +275,7 @@ def _status(row: ScheduleRow, declared: Timing | None, now: Micros) -> Status:
         return "paused"
     if overdue(row, now):
         return "overdue"
-    return "changed" if declared is not None and differs(declared, row) else "active"
+    return "changed" if declared is not None and differs(declared, row) else "ended" if row.ended else "active"
 
 
 def _listed(

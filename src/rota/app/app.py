@@ -41,7 +41,7 @@ from rota.rules.options import (
     edit_of,
 )
 from rota.rules.retry import DEFAULT
-from rota.rules.settings import DAY, MAX_PAYLOAD, StrictSteps, ages, check_strict_steps, settings
+from rota.rules.settings import DAY, MAX_PAYLOAD, Keep, StrictSteps, ages, check_strict_steps, settings, task_retention
 from rota.rules.times import timestamp_of
 from rota.rules.versions import check_version
 from rota.stores.base import Store
@@ -196,6 +196,9 @@ class Rota:
         strict_steps: StrictSteps = False,
         job_logs: LogMode | None = None,
         version: int = 1,
+        keep_succeeded: Keep = ...,
+        keep_failed: Keep = ...,
+        keep_cancelled: Keep = ...,
     ) -> TaskDecorator: ...
     @hint_keywords("declaration")
     def task(
@@ -220,6 +223,9 @@ class Rota:
         strict_steps: StrictSteps = False,
         job_logs: LogMode | None = None,
         version: int = 1,
+        keep_succeeded: Keep = ...,
+        keep_failed: Keep = ...,
+        keep_cancelled: Keep = ...,
     ) -> Any:
         """Declare a function as a task, with `@app.task` or `@app.task(queue="mail")`.
 
@@ -244,6 +250,7 @@ class Rota:
         - `job_logs`: which attempts keep their log: `"all"`, `"failed"` or `"off"`. The default is the app's setting.
         - `version`: raise it when a deploy changes the steps of waiting jobs. `current_job().version` is the one that a job
           began with, and a worker with a lower one leaves the job to others.
+        - `keep_succeeded`, `keep_failed`, `keep_cancelled`: how long its finished jobs are retained, as for the app.
 
         Raises `ConfigError` for an invalid option or a duplicate name.
         """
@@ -270,6 +277,7 @@ class Rota:
         check_strict_steps(strict_steps)
         check_mode(job_logs)
         check_version(version)
+        retention = task_retention(keep_succeeded, keep_failed, keep_cancelled)
 
         def declare(function: Callable[..., Any]) -> Task[..., Any, Any]:
             check_function(function)
@@ -294,6 +302,7 @@ class Rota:
                 strict_steps=strict_steps,
                 job_logs=job_logs,
                 version=version,
+                retention=retention,
             )
             self._register(task)
             return task
@@ -644,7 +653,6 @@ class Rota:
             self.store,
             self.tasks,
             served,
-            self.settings.kept,
             clocks,
             self.hooks,
             self.runtime,
@@ -849,10 +857,10 @@ class Rota:
     def limits(self) -> list[admin.LimitStatus]:
         """List each partition of each limit: its declared size and override, its running and held jobs, and whether it is full.
 
-        A keyed limit has one partition for each recently used key. Limits of other apps on the same store are included, without
-        their declared sizes.
+        A keyed limit has one partition for each key that was used recently or has a size of its own. Limits of other apps on
+        the same store are included, without their declared sizes.
         """
-        return admin.limits.list_limits(self.store, self.limit_registry, self.now())
+        return admin.limits.list_limits(self.store, self.limit_registry, self.now(), idle=None)
 
     alimits = async_variant(limits)
 
@@ -1064,30 +1072,43 @@ class Rota:
 
     apaused_tasks = async_variant(paused_tasks)
 
-    def set_limit(self, name: str, size: int | str | None) -> None:
+    def set_limit(self, name: str, size: int | str | None, *, key: object = ...) -> None:
         """Override the declared size of a limit, immediately and on all workers. Pass `None` to clear the override.
 
         For a concurrency limit, `size` is a number, as an `int` or a string. For a rate limit, it is a rate such as `"10/m"`.
-        Raises `ConfigError` for the wrong kind of size, and for a name that neither this app nor the store knows.
+        With `key`, a value of the limit's key function, only that key gets the size, which wins over an override of the whole
+        limit. Raises `ConfigError` for the wrong kind of size, and for a name that neither this app nor the store knows.
+
+        >>> from rota import Limit
+        >>> app = Rota("memory://")
+        >>> @app.task(rate=Limit("60/m", key=lambda tenant: tenant, name="api"))
+        ... def sync(tenant: str) -> None: ...
+        >>> app.set_limit("api", "600/m", key="acme")
+        >>> [(each.key, each.size) for each in app.limits()]
+        [('"acme"', '600/m')]
+        >>> app.close()
         """
-        admin.limits.set_size(self.store, self.limit_registry, name, size, self.now())
+        stored = None if key is ... else admin.key_sizes.stored_key(key)
+        admin.limits.set_size(self.store, self.limit_registry, name, size, self.now(), stored)
 
     aset_limit = async_variant(set_limit)
 
     def purge(self, /, **keep: float | timedelta | str | None) -> dict[State, int]:
         """Delete finished jobs whose retention period has ended, and return how many were deleted in each state.
 
-        The app's `keep_…` settings apply by default. Pass other periods by state, as in `purge(failed=86400)`. If keys of a
-        Redis store were deleted externally, the store is repaired first, in small steps. That takes a few seconds per 100,000
-        jobs.
+        The app's `keep_…` settings apply by default. Pass other periods by state, as in `purge(failed=86400)`. A task's
+        own retention wins over both. If keys of a Redis store were deleted externally, the store is repaired first, in small
+        steps. That takes a few seconds per 100,000 jobs.
         """
-        return admin.jobs.purge(self.store, ages(keep) if keep else self.settings.ages, self.now())
+        periods, own = admin.retention.periods(self.store, self.settings.ages, ages(keep) if keep else None, self.tasks)
+        return admin.jobs.purge(self.store, periods, self.now(), own=own)
 
     apurge = async_variant(purge)
 
     def purgeable(self, /, **keep: float | timedelta | str | None) -> dict[State, int]:
         """Return how many finished jobs `purge` would delete now, by state."""
-        return self.store.prunable(ages(keep) if keep else self.settings.ages, self.now())
+        periods, own = admin.retention.periods(self.store, self.settings.ages, ages(keep) if keep else None, self.tasks)
+        return admin.retention.prunable(self.store, periods, self.now(), own)
 
     apurgeable = async_variant(purgeable)
 

@@ -18,7 +18,8 @@ _READS = frozenset({
     "get", "halted_job", "kept_outcome", "last_items", "latest", "links", "logs", "overrides", "paused", "pauses", "queues",
     "read_history", "scan", "scan_from", "schedule_keys", "schedules", "sealed", "signal_waits", "steps", "stored_schedules",
     "there", "unfinished", "unfinished_counts", "unsettled_counts", "vitals", "waiting", "workers",
-    "find_keys", "list_keys", "used_keys", "scheduled_at", "with_links",
+    "find_keys", "list_keys", "used_keys", "scheduled_at", "with_links", "find_key_sizes", "list_key_sizes",
+    "retentions",
 })  # fmt: skip
 """Any other method counts as a write, so a new one is refused until it is listed."""
 

@@ -57,7 +57,7 @@ log = logging.getLogger("rota")
 _celerys_log = logging.getLogger("celery.worker.strategy")
 _counting = threading.Lock()
 
-OPTIONS = ("concurrency", "rate", "job_logs")
+OPTIONS = ("concurrency", "rate", "job_logs", "keep_succeeded", "keep_failed", "keep_cancelled")
 """The options of `Rota.task` that a Celery task's `rota` attribute may hold."""
 NOT_LOADED = 213
 """The exit status of a pool process that could not load the application."""

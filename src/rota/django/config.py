@@ -25,10 +25,26 @@ TASK_OPTIONS = (
     "strict_steps",
     "job_logs",
     "version",
+    "keep_succeeded",
+    "keep_failed",
+    "keep_cancelled",
 )
 APP_OPTIONS = ("keep_succeeded", "keep_failed", "keep_cancelled", "max_payload", "history", "job_logs", "strict_steps")
 DASHBOARD_OPTIONS = ("trusted_origins", "redact", "title", "links", "refresh", "max_wait", "max_pause", "ignore")
-SCHEDULE_OPTIONS = ("task", "cron", "every", "start", "args", "kwargs", "zone", "catch_up", "queue_name", "priority", "key")
+SCHEDULE_OPTIONS = (
+    "task",
+    "cron",
+    "every",
+    "start",
+    "until",
+    "args",
+    "kwargs",
+    "zone",
+    "catch_up",
+    "queue_name",
+    "priority",
+    "key",
+)
 _TYPES: dict[str, tuple[tuple[type, ...], str]] = {
     **dict.fromkeys(("database", "url", "app"), ((str,), "a string")),
     **dict.fromkeys(("store", "defaults", "tasks", "schedules", "worker", "dashboard"), ((Mapping,), "a dict")),

@@ -16,6 +16,7 @@ from rota.django.aliases import Alias, declare, declared_tasks, get_alias
 from rota.django.config import Config
 from rota.django.framework import is_task
 from rota.errors import ConfigError
+from rota.rules.cron import Cron
 from rota.rules.intervals import Every
 from rota.rules.schedules import Timing, timing_of
 from rota.tasks.task import Task
@@ -116,14 +117,15 @@ def add_schedule(config: Config, name: str, task: Task[..., Any, Any]) -> None:
 
 
 def _timing(name: str, entry: Mapping[str, Any]) -> Timing:
-    options = {"catch_up": entry["catch_up"]} if "catch_up" in entry else {}
+    options = {option: entry[option] for option in ("catch_up", "start", "until") if option in entry}
     if "every" in entry:
-        if "cron" in entry or "zone" in entry:
-            raise ConfigError("'every' is elapsed time: omit 'cron' and 'zone'")
-        return Every(entry["every"], start=entry.get("start"), name=name, **options)
-    if "start" in entry:
-        raise ConfigError("'start' is the first run of 'every': set both, or omit it")
-    return timing_of(entry.get("cron", ""), zone=entry.get("zone") or settings.TIME_ZONE or "UTC", name=name, **options)
+        if "cron" in entry:
+            raise ConfigError("'every' and 'cron' cannot be combined: omit one of them")
+        return Every(entry["every"], zone=entry.get("zone") or "UTC", name=name, **options)
+    when, zone = entry.get("cron", ""), entry.get("zone") or settings.TIME_ZONE or "UTC"
+    if options.keys() & {"start", "until"}:
+        return Cron(when, zone=zone, name=name, **options)
+    return timing_of(when, zone=zone, name=name, **options)
 
 
 def _scheduled_task(alias: Alias, name: str, entry: Mapping[str, Any]) -> Task[..., Any, Any]:

@@ -39,6 +39,9 @@ class RotaTask(Task):  # type: ignore[misc]
     strict_steps: Any = UNSET
     job_logs: Any = UNSET
     version: Any = UNSET
+    keep_succeeded: Any = UNSET
+    keep_failed: Any = UNSET
+    keep_cancelled: Any = UNSET
 
     def using(
         self,

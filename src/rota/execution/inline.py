@@ -40,7 +40,6 @@ from rota.model import (
     Permits,
     Released,
     Report,
-    State,
     Succeeded,
     WorkerRow,
 )
@@ -57,7 +56,7 @@ from rota.tasks.limits import LimitRegistry
 from rota.tasks.runtime import Runtime, caller_left
 from rota.tasks.schedules import ScheduleRegistry
 from rota.tasks.stored_schedules import StoredSchedules
-from rota.tasks.task import Task
+from rota.tasks.task import Task, declarations
 
 Tasks = Mapping[str, Task[..., Any, Any]]
 LEASE: Micros = 300 * SECOND
@@ -90,7 +89,6 @@ class InlineConfig:
     tasks: Tasks
     queues: Sequence[str] | None
     """`None` means all queues."""
-    kept: frozenset[State]
     """The final states whose jobs are retained."""
     clocks: Clocks
     hooks: Hooks
@@ -162,6 +160,9 @@ def _recording(config: InlineConfig) -> Iterator[HistoryRecorder | None]:
 def _registered_worker(config: InlineConfig) -> Iterator[str]:
     """Register a worker in the store for the duration of the block, and yield its id."""
     starts.check_store(config.store, config.tasks.values())
+    retentions = extended(config.store).retentions()  # whichever process prunes goes by these
+    if changed := [task for task in config.tasks.values() if task.retention != retentions.get(task.name, {})]:
+        config.store.declare(declarations(changed))
     if uses_logs(config.tasks.values()):
         extended(config.store, needs="save_logs")
     if config.limits is not None:
@@ -214,10 +215,10 @@ def _record(
     cooldowns, cooldown = ((), 0) if config.limits is None else config.limits.cooldowns(job, outcome)
     final = starts.final_outcome(attempt, outcome)
     charges = config.limits.charges(job, attempt.spent, attempt.paid) if config.limits is not None and attempt.spent else ()
-    keep = is_retained(final, config.kept)
+    keep = is_retained(final, attempt.kept)
     end = Completion(job.id, job.claim, final, attempt.took, keep, permits, cooldowns, cooldown, charges)
     if attempt.log is not None or attempt.call_log is not None:
-        LogSaver(store, config.kept).save_ended([(attempt, final)])
+        LogSaver(store).save_ended([(attempt, final)])
     if attempt.finishing:
         end, recorded = _reconcile_completion(config, worker, attempt, end)
     else:

@@ -8,7 +8,7 @@ from typing import Any
 
 from rota.codec import message_of
 from rota.execution.attempt import Attempt
-from rota.model import Outcome, State
+from rota.model import Outcome
 from rota.model.logs import LogRow
 from rota.rules.job_logs import encode_entries, keeps_log
 from rota.rules.outcomes import is_retained
@@ -41,9 +41,8 @@ def save_call(store: Store, first: Attempt) -> None:
 class LogSaver:
     """Saves logs in batches. One thread may use it at a time."""
 
-    def __init__(self, store: Store, kept: frozenset[State]) -> None:
+    def __init__(self, store: Store) -> None:
         self._store = store
-        self._kept = kept
         self._failing = False
 
     def save_running(self, attempts: Iterable[Attempt]) -> None:
@@ -56,12 +55,12 @@ class LogSaver:
         for attempt, outcome in outcomes:
             if (call := attempt.call_log) is not None and call.size > 1:
                 if call.outcomes is not None and implements(self._store, "save_logs"):
-                    changes += call.at_end(attempt, outcome, self._kept)
+                    changes += call.at_end(attempt, outcome, attempt.kept)
                     calls.append(call)
                 continue
             if (own := attempt.log) is None:
                 continue
-            if keeps_log(own.mode, outcome) and is_retained(outcome, self._kept):
+            if keeps_log(own.mode, outcome) and is_retained(outcome, attempt.kept):
                 own.flush()
                 if own.changed:
                     changes.append(_snapshot(attempt))

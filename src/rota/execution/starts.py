@@ -19,9 +19,11 @@ from rota.tasks.task import Task
 
 
 def check_store(store: Store, tasks: Collection[Task[..., Any, Any]]) -> None:
-    """Raise `NotSupported` if the store lacks what a task needs: batches, versions, or starts for `at_most_once`."""
+    """Raise `NotSupported` if the store lacks what a task needs: batches, versions, retention, or starts for `at_most_once`."""
     if any(task.version > 1 for task in tasks):
         extended(store, needs="pin_version")
+    if any(task.retention for task in tasks):
+        extended(store, needs="prune_tasks")
     if any(task.batching is not None for task in tasks):
         extended(store, needs="claim_items")
     if not implements(store, "record_starts") and (name := next((task.name for task in tasks if task.at_most_once), None)):

@@ -66,7 +66,7 @@ def read_snapshot(app: Rota) -> Snapshot:
         paused_tasks=set(task_pauses(pauses, now)),
         resumed=dict(resume_times(store, pauses, now)),
         workers=workers,
-        schedules=[row for row in schedules if not row.paused],
+        schedules=[row for row in schedules if not (row.paused or row.ended)],
         due_schedules=_due_schedules(app, schedules, now),
         held_by_limit=_held_by_limit(app),
         signals=summarize(store) if any(count.state is State.SCHEDULED for count in counts) else Waits().summary(),

@@ -79,6 +79,12 @@ class TaskRow(Struct, frozen=True):
     expires: Micros | None = None
     at_most_once: bool = False
     """A manual retry of a job that gathered the task's jobs does not repeat them."""
+    retention: dict[State, Micros] = {}
+    """The task's own `rota.model.retention.Retention`."""
+
+
+NO_MORE_RUNS: Micros = 2**53 - 1
+"""The `next_at` of a schedule that has ended: the latest time that every store holds exactly."""
 
 
 class ScheduleRow(Struct, frozen=True):
@@ -107,6 +113,11 @@ class ScheduleRow(Struct, frozen=True):
     @property
     def paused(self) -> bool:
         return self.next_at == NEVER
+
+    @property
+    def ended(self) -> bool:
+        """Whether its last run before its `until` has been enqueued or missed."""
+        return self.next_at == NO_MORE_RUNS
 
 
 @like_dataclass

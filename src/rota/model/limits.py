@@ -41,6 +41,18 @@ class Reserved(Struct, frozen=True):
     """When they were reserved."""
     intervals: Mapping[str, Micros]
     """The interval of each rate limit by name, with overrides applied; see `rota.rules.admission.intervals`."""
+    key_intervals: Mapping[tuple[str, str], Micros] = {}
+    """The same for the partitions whose key has a size of its own."""
+
+
+class KeySize(Struct, frozen=True, array_like=True):
+    """The size of one key of a limit, which wins over the limit's own."""
+
+    name: str
+    key: str
+    """As `rota.rules.keys.sized_key` returns it."""
+    size: str | None
+    """In the notation of `rota.rules.limit_sizes`. `None` clears it."""
 
 
 class Charge(Struct, frozen=True, array_like=True):

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from operator import attrgetter
-from typing import assert_never
+from typing import TypeVar, assert_never
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -16,6 +16,7 @@ from msgspec.structs import replace
 from rota._utils.clock import SECOND, Micros
 from rota.rules.limit_partitions import Partition
 from rota.rules.limit_sizes import Concurrency, Rate, Size
+from rota.rules.limits import overridden
 
 MIN_POLL_INTERVAL: Micros = SECOND // 20
 """No rate limit makes an idle worker poll more often than this."""
@@ -38,6 +39,8 @@ _MAX_UNCOUNTED_PERMITS = 1_000
 _MAX_CLOCK_SKEW = 60 * SECOND
 """A start further in the future than this was written by a wrong clock, or by a test, and is ignored."""
 
+_K = TypeVar("_K")
+
 Costs = Mapping[str, Mapping[str, int]]
 """The costs of jobs, by id and limit name."""
 
@@ -55,6 +58,8 @@ class Usage(Struct, frozen=True):
     """The units of a rate that were in use right after the last start, or `None` for one. Those beyond the burst are a debt."""
     wanted: int | None = None
     """The cost of a job that a rate holds. Cheaper jobs wait as long as that one, or they would keep it waiting forever."""
+    key_size: Size | None = None
+    """The size of this partition's key, if it has one of its own."""
 
 
 class Candidate(Struct, frozen=True):
@@ -163,7 +168,7 @@ def admit(
             partitions = candidate.instances
             needed = [
                 budgets.get(each)
-                or budgets.setdefault(each, _PartitionBudget(each, sizes[each.limit], usage.get(each), now, until))
+                or budgets.setdefault(each, _PartitionBudget(each, sizes[each.limit], usage.get(each, _UNUSED), now, until))
                 for each in partitions
                 if each.limit in sizes
             ]
@@ -198,21 +203,21 @@ def admit(
         for budget in needed:
             budget.take(now if start is None else start)
     after = {partition: budget.usage for partition, budget in budgets.items() if budget.admitted or budget.holds}
-    openings |= {opens_at(sizes[partition.limit], used, now) for partition, used in after.items()}
+    openings |= {opens_at(budgets[partition].size, used, now) for partition, used in after.items()}
     return Admission(tuple(decisions), after, min((at for at in openings if at is not None and at > now), default=None))
 
 
 class _PartitionBudget:
     """The remaining capacity of a partition during one call of `admit`, which may reserve start times up to `until`."""
 
-    def __init__(self, partition: Partition, size: Size, usage: Usage | None, now: Micros, until: Micros | None) -> None:
+    def __init__(self, partition: Partition, size: Size, usage: Usage, now: Micros, until: Micros | None) -> None:
         self.partition = partition
-        self.size = size
+        self.size = size = overridden(size, usage.key_size)
         self.admitted = 0
         """The number of jobs admitted so far."""
         self.holds = False
         """Whether it has held a job that has a cost."""
-        self._usage = usage or _UNUSED
+        self._usage = usage
         self._now, self._until = now, until
         self._cost = 1
         self.interval = 0
@@ -260,7 +265,19 @@ class _PartitionBudget:
 _interval = attrgetter("interval")
 
 
-def intervals(sizes: Mapping[str, Size]) -> dict[str, Micros]:
+def size_of(partition: Partition, sizes: Mapping[str, Size], usage: Usage) -> Size | None:
+    """Return the size that applies to a partition: its key's or else its limit's. `None` if the limit no longer exists."""
+    size = sizes.get(partition.limit)
+    return size if size is None or usage.key_size is None else overridden(size, usage.key_size)
+
+
+def key_intervals(sizes: Mapping[str, Size], key_sizes: Mapping[Partition, Size | None]) -> dict[tuple[str, str], Micros]:
+    """Return `intervals` for the partitions whose key has a size of its own."""
+    own = ((each, size) for each, size in key_sizes.items() if size is not None and each.limit in sizes)
+    return intervals({(each.limit, each.key): overridden(sizes[each.limit], size) for each, size in own})
+
+
+def intervals(sizes: Mapping[_K, Size]) -> dict[_K, Micros]:
     """Return the interval of each rate limit, which sets how late a job may start.
 
     That of a bucket counts as at least a second: its jobs start together, and a missed start wastes a job's whole cost.

@@ -6,6 +6,7 @@ import sys
 from collections.abc import Iterator
 from contextlib import suppress
 from datetime import datetime, timedelta, tzinfo
+from functools import lru_cache
 from itertools import islice
 from typing import TYPE_CHECKING
 
@@ -16,6 +17,7 @@ from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.rules.cron_syntax import SYNTAX_HINT, standard_form
 from rota.rules.options import check_name
+from rota.rules.schedule_bounds import Bounds, Time, bounds_of, split_bounds
 from rota.rules.times import load_zone, timestamp_of, zone_name
 
 if TYPE_CHECKING:
@@ -29,6 +31,7 @@ class Cron:
 
     - `expression`: five cron fields, six with seconds first, or an alias such as `@daily`.
     - `zone`: the time zone of the expression, such as `"Europe/Berlin"`, or a `ZoneInfo`.
+    - `start`, `until`: the earliest and the latest time of a run, each an aware `datetime` or text.
     - `name`: distinguishes the schedules of one task.
     - `catch_up`: after downtime, how late the latest scheduled run may still be enqueued (seconds or `timedelta`).
 
@@ -44,9 +47,18 @@ class Cron:
     """
 
     def __init__(
-        self, expression: str, *, zone: str | tzinfo = "UTC", name: str = "default", catch_up: float | timedelta | str = 3600.0
+        self,
+        expression: str,
+        *,
+        zone: str | tzinfo = "UTC",
+        name: str = "default",
+        catch_up: float | timedelta | str = 3600.0,
+        start: Time = None,
+        until: Time = None,
     ) -> None:
-        self.expression = _normalize(expression)
+        fields, written_start, written_until = split_bounds(expression)
+        self.expression = _normalize(fields) + str(bounds_of(start or written_start, until or written_until))
+        """The form in which it is stored and shown. It ends with `from` and `until` if the schedule has these times."""
         self.zone = zone_name(zone)
         warn_of_zone(self.zone)
         self.name = check_name("name", name)
@@ -68,6 +80,17 @@ def run_times(expression: str, zone: str, after: Micros) -> Iterator[Micros]:
 
     Raises `ConfigError` if the expression is invalid or the time zone is unknown.
     """
+    fields, bounds = _parsed(expression)
+    return bounds.cut(_matches(fields, zone, after if bounds.start is None else max(after, bounds.start - 1)))
+
+
+@lru_cache(256)
+def _parsed(expression: str) -> tuple[str, Bounds]:
+    fields, start, until = split_bounds(expression)
+    return fields, bounds_of(start, until)
+
+
+def _matches(expression: str, zone: str, after: Micros) -> Iterator[Micros]:
     start = to_datetime(after).astimezone(load_zone(zone))
     try:
         times = cronsim.CronSim(expression, start)
@@ -87,7 +110,7 @@ def in_words(expression: str) -> str | None:
     'At 06:00 on Monday'
     """
     try:
-        return str(cronsim.CronSim(expression, to_datetime(0)).explain())
+        return str(cronsim.CronSim(split_bounds(expression)[0], to_datetime(0)).explain())
     except (cronsim.CronSimError, ValueError):
         return None
 

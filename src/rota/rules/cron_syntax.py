@@ -10,6 +10,7 @@ from rota._utils.lazy_modules import LazyModule
 from rota._utils.text import trim
 from rota.codec.values import brief
 from rota.errors import ConfigError
+from rota.rules.schedule_bounds import split_bounds
 
 if TYPE_CHECKING:
     import cronsim
@@ -74,10 +75,15 @@ def standard_form(expression: str) -> str:
 def oversized_step(expression: str) -> str | None:
     """Describe a step that is larger than its field, which cron accepts but reads as the field's first value.
 
+    Also one that follows a single day of the week, which people write for "every second Monday".
+
     >>> oversized_step("*/90 * * * *")
     'the step in */90 is larger than the range of the minute, so it matches only 0'
     """
-    for field, text in zip(reversed(_FIELDS), reversed(expression.split()), strict=False):
+    texts = split_bounds(expression)[0].split()
+    if texts and (found := re.search(r"(?:^|,)(\w+/\d+)", texts[-1])):
+        return f"the step in {found[1]} counts days from that day to the end of each week, and does not skip weeks"
+    for field, text in zip(reversed(_FIELDS), reversed(texts), strict=False):
         if (found := re.fullmatch(r"\*/(\d+)", text)) and int(found[1]) > field.last - field.first + 1:
             return f"the step in {text} is larger than the range of the {field.name}, so it matches only {field.first}"
     return None

@@ -346,6 +346,8 @@ def _limit_sentences(job: JobRow, now: Micros, limit: LimitStatus | None, holder
     name = f"Limit {limit.name!r}" + (f" is full for key {limit.key}" if limit.key else " is full")
     was_full = f"Limit {limit.name!r} was full" + (f" for key {limit.key}" if limit.key else "")
     others = f"It holds {format_jobs(limit.held)}." if limit.held > (job.state is State.HELD) else ""
+    if limit.key_size is not None and limit.key_size == limit.size:
+        others = f"That key has a size of its own, {limit.key_size}. {others}".rstrip()
     another = "another" if limit.left is None else "at least another"
     until = (
         ""

@@ -5,29 +5,31 @@ from __future__ import annotations
 import re
 import sys
 from collections.abc import Iterator
-from datetime import datetime, timedelta
+from datetime import datetime, timedelta, tzinfo
 from itertools import count as count_from
 from itertools import islice
 
-from rota._utils.clock import LONGEST, SECOND, Micros, to_datetime, to_duration
+from rota._utils.clock import LONGEST, SECOND, Micros, to_datetime, to_duration, to_timestamp
+from rota._utils.spellings import warn_of_zone
 from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.rules.options import check_name
-from rota.rules.times import parse_time, timestamp_of
+from rota.rules.schedule_bounds import Time, bounds_of, split_bounds
+from rota.rules.times import load_zone, timestamp_of, zone_name
 
-_EXPRESSION = re.compile(r"\s*@every\s+(.+?)(?:\s+from\s+(.+?))?\s*", re.IGNORECASE | re.DOTALL)
+_EXPRESSION = re.compile(r"\s*@every\s+(.+?)(?:\s+in\s+(\S+))?\s*", re.IGNORECASE | re.DOTALL)
 _UNITS = (("d", 86_400), ("h", 3_600), ("min", 60), ("s", 1))
 _WORDS = (("week", 604_800), ("day", 86_400), ("hour", 3_600), ("minute", 60), ("second", 1))
-_LATEST_START = 2**53 - LONGEST
-"""Every store holds the runs of a century after this time exactly."""
+_DAY: Micros = 86_400 * SECOND
 
 
 class Every:
     """A schedule that runs at `start` and at every multiple of an interval after it, for `schedule` and `save_schedule`.
 
-    - `interval`: whole seconds, as a number, a `timedelta` or text such as `"90min"`. It is elapsed time, in no time zone.
+    - `interval`: whole seconds, as a number, a `timedelta` or text such as `"90min"`. Without a `zone`, it is elapsed time.
     - `start`: an aware `datetime`, or text. By default the first run is one interval after the schedule is first stored.
-    - `name` and `catch_up`: as for `Cron`.
+    - `zone`: with a `start` and an interval of whole days, the time zone in which every run has the hour of the first.
+    - `until`, `name` and `catch_up`: as for `Cron`.
 
     >>> from datetime import UTC
     >>> feed = Every("90min", start=datetime(2030, 1, 1, tzinfo=UTC))
@@ -44,13 +46,22 @@ class Every:
         start: datetime | str | None = None,
         name: str = "default",
         catch_up: float | timedelta | str = 3600.0,
+        until: Time = None,
+        zone: str | tzinfo = "UTC",
     ) -> None:
         self.interval = to_duration(interval, "interval")
         if self.interval % SECOND or not 0 < self.interval < LONGEST:
             raise ConfigError(f"interval={brief(interval)}: pass a whole number of seconds, from one second to under a century")
-        self.start = None if start is None else timestamp_of(start, "start")
-        if self.start is not None and self.start > _LATEST_START:
-            raise ConfigError(f"start={brief(start)}: pass a time before the year {to_datetime(_LATEST_START).year}")
+        self._bounds = bounds_of(start, until)
+        self.start, self.zone = self._bounds.start, zone_name(zone)
+        if self.zone != "UTC" and self.interval % _DAY:
+            raise ConfigError(
+                f"interval={brief(interval)} is elapsed time, so it has no time zone: omit {self.zone}, or use whole days or a "
+                "cron expression"
+            )
+        if self.zone != "UTC" and self.start is None:
+            raise ConfigError(f"an interval in {self.zone} needs a start, which gives its local hour: pass the first run")
+        warn_of_zone(self.zone)
         self.name = check_name("name", name)
         self.catch_up = to_duration(catch_up, "catch_up")
 
@@ -61,30 +72,47 @@ class Every:
         for unit, length in _UNITS:
             number, seconds = divmod(seconds, length)
             parts.append(f"{number}{unit}" if number else "")
-        return f"@every {''.join(parts)}" + ("" if self.start is None else f" from {to_datetime(self.start).isoformat()}")
+        return f"@every {''.join(parts)}" + ("" if self.zone == "UTC" else f" in {self.zone}") + str(self._bounds)
 
     def upcoming(self, after: datetime | str, count: int = 5) -> list[datetime]:
-        """Return the next run times after an aware `datetime`, in UTC. Without a `start`, the schedule starts then."""
+        """Return the next run times after an aware `datetime`, in its zone. Without a `start`, the schedule starts then."""
         if not isinstance(count, int) or not 0 <= count <= sys.maxsize:
             raise ConfigError(f"count={brief(count)}: pass the number of run times to return")
         since = timestamp_of(after, "after")
-        return [to_datetime(each) for each in islice(self.run_times(since, since), count)]
+        return [self._local(each) for each in islice(self.run_times(since, since), count)]
 
     def run_times(self, anchor: Micros, after: Micros) -> Iterator[Micros]:
         """Yield the run times after `after`. Without a `start`, they are whole intervals from `anchor`."""
         start = anchor + self.interval if self.start is None else self.start
-        return count_from(start + max(0, (after - start) // self.interval + 1) * self.interval, self.interval)
+        passed = (after - start) // self.interval
+        if self.zone == "UTC":
+            return self._bounds.cut(count_from(start + max(0, passed + 1) * self.interval, self.interval))
+        # Adding days to an aware datetime keeps its hour. Offsets differ by up to a day, so the search begins a run earlier.
+        first, step = self._local(start), timedelta(microseconds=self.interval)
+        runs = (
+            to_timestamp(first + number * step, "run time") if number else start for number in count_from(max(0, passed - 1))
+        )
+        return self._bounds.cut(run for run in runs if run > after)
+
+    def _local(self, at: Micros) -> datetime:
+        return to_datetime(at) if self.zone == "UTC" else to_datetime(at).astimezone(load_zone(self.zone))
 
     def __repr__(self) -> str:
         return f"<Every {self.name}: {self.expression}>"
 
 
 def parse_every(expression: str, *, name: str = "default", catch_up: float | timedelta | str = 3600.0) -> Every | None:
-    """Read `@every 90min`, perhaps followed by `from` and a time. Return `None` for any other kind of expression."""
-    if not isinstance(expression, str) or (found := _EXPRESSION.fullmatch(expression)) is None:
+    """Read `@every 90min`, perhaps followed by `in` and a zone, and by bounds. Return `None` for other expressions."""
+    interval, start, until = split_bounds(expression)
+    if (found := interval_and_zone(interval)) is None:
         return None
-    start = None if found[2] is None else parse_time(found[2])
-    return Every(found[1], start=start, name=name, catch_up=catch_up)
+    return Every(found[0], start=start, until=until, zone=found[1], name=name, catch_up=catch_up)
+
+
+def interval_and_zone(expression: str) -> tuple[str, str] | None:
+    """Return the parts of an expression without bounds, or `None` if it does not start with `@every`."""
+    found = _EXPRESSION.fullmatch(expression) if isinstance(expression, str) else None
+    return None if found is None else (found[1], found[2] or "UTC")
 
 
 def interval_in_words(interval: Micros) -> str:

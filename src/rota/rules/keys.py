@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import re
 from enum import Enum
 from typing import TYPE_CHECKING
 from uuid import UUID
@@ -49,6 +50,20 @@ def fair_text(value: object) -> str | None:
         return None
     text = key_text(value)
     return text[1:-1] if len(text) > len('""') and text[0] == text[-1] == '"' else text
+
+
+def sized_key(key: str) -> str:
+    """Return the key under which a partition's own size is stored. `7` and `"7"` share one, as an id from a URL is a string.
+
+    >>> sized_key('"7"'), sized_key('"007"')
+    ('7', '"007"')
+    """
+    return key[1:-1] if re.fullmatch(r'"(0|-?[1-9][0-9]*)"', key) else key
+
+
+def spellings(key: str) -> tuple[str, ...]:
+    """Return the keys of the partitions to which the size stored under this key applies, unless they have another."""
+    return (key,) if key.startswith('"') else (key, f'"{key}"')
 
 
 def _to_json(value: object) -> str:

@@ -29,8 +29,7 @@ class LimitStatus(Struct, frozen=True):
     set: str | None
     """The run-time override, if any."""
     size: str | None
-    """The effective size: the override, or else the declared size. An override of the wrong kind is ignored.
-    """
+    """The effective size: the key's, the override, or else the declared size. One of the wrong kind is ignored."""
     running: int
     held: int
     full: bool
@@ -45,16 +44,24 @@ class LimitStatus(Struct, frozen=True):
     """For a rate with a burst or costs, how many units it can save up."""
     left: int | None = None
     """How many of those units are available now. It is negative while a debt is paid off."""
+    key_size: str | None = None
+    """The size that was set for this key, if any."""
 
 
 def limit_status(
-    row: LimitRow, tasks: list[str], declared: Size | None, override: Size | None, now: Micros, cost: int | None = None
+    row: LimitRow,
+    tasks: list[str],
+    declared: Size | None,
+    override: Size | None,
+    now: Micros,
+    cost: int | None = None,
+    key_size: Size | None = None,
 ) -> LimitStatus:
-    """Combine a stored partition with the declared size and the override of its limit.
+    """Combine a stored partition with the declared size and the override of its limit, and with the size of its key.
 
     With a job's `cost`, `opens_at` is when the bucket has that cost. A dearer job may be behind that job, or cancelled.
     """
-    size = override if declared is None else overridden(declared, override)
+    size = key_size or override if declared is None else overridden(overridden(declared, override), key_size)
     closed = row.closed_until if row.closed_until is not None and row.closed_until > now else None
     opening: Micros | None = closed or now
     usage = Usage(row.running, row.started_at, closed, row.used, row.wanted if row.held else None)
@@ -79,4 +86,5 @@ def limit_status(
         closed_until=closed,
         burst=None if bucket is None else bucket.burst,
         left=None if bucket is None else bucket.burst - math.ceil(units_in_use(bucket, usage, now)),
+        key_size=None if key_size is None else str(key_size),
     )

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
+
+from msgspec import json
 
 from rota._utils.clock import SECOND, Micros
-from rota.model import State
+from rota.model import NEVER, State
+from rota.model.retention import PruneRule, Retention
 
 MIN_INTERVAL = 1.0
 MAX_INTERVAL = 60.0
@@ -13,6 +16,8 @@ MIN_BATCH = 1_000
 MAX_BATCH = 8_000
 BATCH_SECONDS = 0.05
 """How long a batch should take. On SQLite, other writers wait for it."""
+SWEEP_INTERVAL: Micros = 86_400 * SECOND
+"""How often a rule starts again from the oldest job, to find one whose transaction committed after the rule had passed it."""
 _REST_FACTOR = 20
 _ZERO_RETENTION: Micros = 60 * SECOND
 """Retention for states that are configured not to be kept: until well after their worker's next heartbeat."""
@@ -29,6 +34,30 @@ def retention(ages: Mapping[State, Micros]) -> dict[State, Micros]:
     if State.SUCCEEDED in applied:
         applied[State.SUCCEEDED] = max(applied[State.SUCCEEDED], _MIN_SUCCEEDED_RETENTION)
     return applied
+
+
+def with_own_states(ages: Mapping[State, Micros], own: Iterable[Retention]) -> dict[State, Micros]:
+    """Add the states that the app keeps forever and a task does not, so that pruning covers them."""
+    return dict(ages) | {state: NEVER for each in own for state, age in each.items() if age != NEVER and state not in ages}
+
+
+def rules(ages: Mapping[State, Micros], own: Mapping[str, Retention]) -> dict[str, PruneRule]:
+    """Return a rule for each retention in these states, under a name that changes with it. Tasks' own win over `ages`.
+
+    >>> found = rules({State.FAILED: 5 * SECOND}, {"a": {State.FAILED: NEVER}, "b": {State.FAILED: 9 * SECOND}})
+    >>> [(rule.age // SECOND, rule.tasks, rule.others) for rule in found.values()]
+    [(5, ('a', 'b'), True), (9, ('b',), False)]
+    """
+    from hashlib import sha256  # imported late: it loads megabytes of OpenSSL
+
+    found = []
+    for state, age in ages.items():
+        by_task = {task: retention(own[task])[state] for task in sorted(own) if state in own[task]}
+        found.append(PruneRule(state, age, tuple(by_task), others=True))
+        found += (
+            PruneRule(state, each, tuple(task for task in by_task if by_task[task] == each)) for each in {*by_task.values()}
+        )
+    return {sha256(json.encode(rule)).hexdigest()[:24]: rule for rule in found if rule.age != NEVER}
 
 
 def interval(ages: Mapping[State, Micros]) -> float:

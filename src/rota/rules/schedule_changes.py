@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from datetime import timedelta
+from typing import Any
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -11,7 +12,10 @@ from rota._utils.clock import SECOND, Micros
 from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import NewJob, ScheduleRecords, StoredSchedule
+from rota.rules.cron import Cron
+from rota.rules.intervals import Every, interval_and_zone
 from rota.rules.options import check_attempts, check_name, check_priority
+from rota.rules.schedule_bounds import split_bounds
 from rota.rules.schedule_options import inherited, inheriting
 from rota.rules.schedules import (
     Timing,
@@ -22,9 +26,7 @@ from rota.rules.schedules import (
     paused,
     resumed,
     retimed,
-    timing_of,
 )
-from rota.rules.times import zone_name
 
 
 class ScheduleForm(Struct, frozen=True, kw_only=True):
@@ -33,6 +35,9 @@ class ScheduleForm(Struct, frozen=True, kw_only=True):
     when: str | None = None
     """A cron expression, or `@every` and an interval."""
     zone: str | None = None
+    start: str | None = None
+    """An empty string removes it, as it does `until`."""
+    until: str | None = None
     catch_up: float | timedelta | str | None = None
     args: str | None = None
     """The encoded arguments."""
@@ -45,16 +50,19 @@ class ScheduleForm(Struct, frozen=True, kw_only=True):
     """The options that follow the task from now on."""
 
     def timing(self, name: str, old: StoredSchedule | None = None) -> Timing:
-        when = self.when if self.when is not None or old is None else old.state.cron
+        """Bounds that `when` does not have stay, except the start of an interval that is replaced."""
+        was, old_start, old_until = split_bounds("" if old is None else old.state.cron)
+        when, start, until = split_bounds(was if self.when is None else self.when)
+        if self.when is not None and (interval_and_zone(was) or interval_and_zone(when)):
+            old_start = None
+        start = start or (old_start if self.start is None else self.start)
+        until = until or (old_until if self.until is None else self.until)
         catch_up = self.catch_up if self.catch_up is not None else 3600 if old is None else old.catch_up / SECOND
-        timing = timing_of(
-            when or "", zone=self.zone or ("UTC" if old is None else old.state.zone), name=name, catch_up=catch_up
-        )
-        if self.zone and zone_name(self.zone) != timing.zone:
-            raise ConfigError(
-                f"an interval is elapsed time, so it has no time zone: omit {self.zone}, or use a cron expression"
-            )
-        return timing
+        options: dict[str, Any] = {"name": name, "catch_up": catch_up, "start": start or None, "until": until or None}
+        if (every := interval_and_zone(when)) is not None:
+            is_written = self.when is not None and every[1] != "UTC"
+            return Every(every[0], zone=every[1] if is_written else self.zone or every[1], **options)
+        return Cron(when, zone=self.zone or ("UTC" if old is None else old.state.zone), **options)
 
     def job(self, old: NewJob) -> NewJob:
         key = old.key if self.key is None else check_name("key", self.key) if self.key else None

@@ -18,6 +18,7 @@ from rota._utils.clock import SECOND, Micros
 from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import NEVER, ScheduleRow
+from rota.model.jobs import NO_MORE_RUNS
 from rota.rules import cron as cron_rules
 from rota.rules.cron import Cron
 from rota.rules.intervals import Every, parse_every
@@ -144,7 +145,8 @@ def _restart_at(row: ScheduleRow, now: Micros) -> Micros:
 
 def _advanced_to(row: ScheduleRow, catch_up: Micros, until: Micros) -> ScheduleRow:
     next_at = _next_run(row, until)
-    return replace(row, settled_at=until, next_at=next_at, keep_until=next_at + max(catch_up, _MIN_RETENTION))
+    keep_until = NEVER if next_at == NO_MORE_RUNS else next_at + max(catch_up, _MIN_RETENTION)
+    return replace(row, settled_at=until, next_at=next_at, keep_until=keep_until)
 
 
 def _latest_run(row: ScheduleRow, now: Micros) -> Micros:
@@ -164,4 +166,4 @@ def _runs_before(row: ScheduleRow, run_at: Micros) -> int:
 
 
 def _next_run(row: ScheduleRow, after: Micros) -> Micros:
-    return next(run_times(row, after))
+    return next(run_times(row, after), NO_MORE_RUNS)

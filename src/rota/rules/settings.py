@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from contextlib import suppress
 from datetime import timedelta
+from types import EllipsisType
 from typing import Literal
 
 from msgspec import Struct
@@ -12,7 +13,8 @@ from msgspec import Struct
 from rota._utils.clock import SECOND, Micros, to_duration
 from rota._utils.text import safe_repr
 from rota.errors import ConfigError
-from rota.model import FINAL, State
+from rota.model import FINAL, NEVER, State
+from rota.model.retention import Retention
 from rota.rules.job_logs import LogMode, check_mode
 
 DAY = 86_400.0
@@ -33,6 +35,26 @@ class Settings(Struct, frozen=True):
     """Whether workers record history."""
     job_logs: LogMode = "off"
     strict_steps: StrictSteps = False
+    keeps_all: bool = False
+    """Whether even a task's own retention of 0 deletes no job as it finishes, as in tests."""
+
+    def kept_with(self, own: Retention) -> frozenset[State]:
+        """Return `kept` for a task with this retention."""
+        return frozenset(state for state in FINAL if self.keeps_all or own.get(state, state in self.kept))
+
+
+Keep = float | timedelta | str | EllipsisType | None
+"""A task's retention for one state: `None` is forever, and `...` follows the app."""
+
+
+def task_retention(succeeded: Keep, failed: Keep, cancelled: Keep) -> dict[State, Micros]:
+    """Validate a task's options `keep_…`. Raises `ConfigError`."""
+    given = {State.SUCCEEDED: succeeded, State.FAILED: failed, State.CANCELLED: cancelled}
+    return {
+        state: NEVER if age is None else to_duration(age, f"keep_{state}")
+        for state, age in given.items()
+        if not isinstance(age, EllipsisType)
+    }
 
 
 def settings(

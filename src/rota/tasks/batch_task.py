@@ -24,6 +24,7 @@ from rota.rules.batches import MAX_SIZE
 from rota.rules.job_logs import LogMode
 from rota.rules.limit_partitions import batch_key, partitions_of
 from rota.rules.limits import ConcurrencyOption, Limit, RateOption
+from rota.rules.settings import Keep
 from rota.tasks.decorators import as_called, entry_point, is_coroutine_function
 from rota.tasks.names import name_of, named_function
 from rota.tasks.outputs import Output
@@ -58,6 +59,9 @@ class BatchOptions(TypedDict, total=False):
     soft_timeout: float | timedelta | str | None
     fair: Callable[[Any], object] | None
     job_logs: LogMode | None
+    keep_succeeded: Keep
+    keep_failed: Keep
+    keep_cancelled: Keep
 
 
 class BatchTask(Task[[T], R, C_co], Generic[T, R, C_co]):

@@ -86,7 +86,7 @@ class ScheduleRegistry:
                 continue
             if step is None:
                 assert row is not None
-                waits.append(_PAUSED_POLL if row.paused else row.next_at - store_now)
+                waits.append(_PAUSED_POLL if row.paused or row.ended else row.next_at - store_now)
                 continue
             waits.append(0)
             if row is None or step.run_at is None:
@@ -124,6 +124,7 @@ def warn_of_oversized_step(task: str, timing: Timing) -> None:
 def _log_change(before: ScheduleRow | None, after: ScheduleRow) -> None:
     label = f"schedule {after.name} of {after.task}"
     if before is None or (before.cron, before.zone) != (after.cron, after.zone):
-        log.info("%s is %r in %s from now on; its next run is at %s", label, after.cron, after.zone, to_datetime(after.next_at))
+        upcoming = "it has no further run" if after.ended else f"its next run is at {to_datetime(after.next_at)}"
+        log.info("%s is %r in %s from now on; %s", label, after.cron, after.zone, upcoming)
     elif after.missed > before.missed:
         log.warning("%s missed %d of its runs since %s", label, after.missed - before.missed, to_datetime(before.next_at))

@@ -30,7 +30,8 @@ from rota._utils.lazy_modules import LazyModule
 from rota.codec import Signature
 from rota.codec.values import brief
 from rota.errors import ArgumentsError, ConfigError, RotaError
-from rota.model import NewJob, TaskRow
+from rota.model import NewJob, State, TaskRow
+from rota.model.retention import Retention
 from rota.rules.cron import Cron
 from rota.rules.intervals import Every
 from rota.rules.job_logs import LogMode
@@ -393,6 +394,7 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
         strict_steps: StrictSteps = False,
         job_logs: LogMode | None = None,
         version: int = 1,
+        retention: Retention | None = None,
     ) -> None:
         super().__init__(self, options)
         self._client = desk
@@ -414,6 +416,8 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
         self._strict_steps = strict_steps
         self.job_logs: LogMode | None = job_logs
         self.version = version
+        self.retention: dict[State, Micros] = dict(retention or {})
+        """How long its finished jobs are kept, in the states for which it says so."""
         self.is_coroutine = is_coroutine
         self.limits = limits
         self.fair = fair
@@ -450,6 +454,12 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
     @client.setter
     def client(self, client: Enqueuer) -> None:
         self._client = client
+
+    @property
+    def kept(self) -> frozenset[State]:
+        """The final states in which its jobs are not deleted immediately."""
+        settings = self._client.app.settings
+        return settings.kept_with(self.retention) if self.retention else settings.kept
 
     @property
     def strict_steps(self) -> StrictSteps:
@@ -566,8 +576,11 @@ def check_schedule_options(task: str, options: Options, given: Set[str]) -> None
 
 def declarations(tasks: Iterable[Task[..., Any, Any]]) -> list[TaskRow]:
     """Return the defaults of these tasks as store records."""
-    named = [(task.name, task.options, task.at_most_once) for task in tasks]
-    return [TaskRow(name, each.queue, each.priority, each.max_attempts, each.expires, once) for name, each, once in named]
+    return [
+        TaskRow(task.name, own.queue, own.priority, own.max_attempts, own.expires, task.at_most_once, task.retention)
+        for task in tasks
+        for own in [task.options]
+    ]
 
 
 def check_isolated(task: Task[..., Any, Any]) -> None:

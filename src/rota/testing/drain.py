@@ -6,8 +6,10 @@ from collections.abc import Sequence
 from datetime import timedelta
 
 from rota._utils.clock import Micros, to_datetime, to_timestamp
+from rota.admin.limits import list_limits
 from rota.app import Rota
 from rota.errors import ConfigError, NotSupported
+from rota.model.jobs import NO_MORE_RUNS
 from rota.stores.fallback import extended
 from rota.tasks.events import Event
 from rota.testing.clock import Clock, time_after
@@ -79,9 +81,9 @@ def _next_event_time(app: Rota) -> Micros | None:
     times = [None if span is None else now + span for span in (promoted.next_in, app.store.paused(now).next_in)]
     times += [worker.lease_until for worker in app.store.workers()]
     if app.limit_registry is not None:
-        times += [status.opens_at for status in app.limits() if status.held]
+        times += [status.opens_at for status in list_limits(app.store, app.limit_registry, app.now()) if status.held]
     if app.schedule_registry is not None:
         _, rows = app.store.schedules(now)
         times += [row.next_at for row in rows if (row.task, row.name) in app.schedule_registry.entries and not row.paused]
     times.append(extended(app.store).due_schedules(0, 0, now).next_at)
-    return min((each for each in times if each is not None and each > now), default=None)
+    return min((each for each in times if each is not None and now < each != NO_MORE_RUNS), default=None)

@@ -118,6 +118,8 @@ def empty_store(store: Store) -> None:
         store.resume(pause.queue)
     for name in store.overrides():
         store.set_limit(name, None)
+    while sizes := extended(store).list_key_sizes(_BATCH_SIZE):
+        extended(store).set_key_sizes([replace(each, size=None) for each in sizes])
     while keys := extended(store).schedule_keys(_BATCH_SIZE):
         for key in keys:
             extended(store).change_schedule(key, lambda found, _: ScheduleRecords(found.declared, None))
@@ -148,7 +150,7 @@ def _set(app: Rota, attributes: Mapping[str, object]) -> None:
 
 def _keep_all_jobs(settings: Settings) -> Settings:
     """Return settings that keep finished jobs: a deleted job would look as if it had never been enqueued."""
-    return replace(settings, ages={state: age for state, age in settings.ages.items() if age}, kept=FINAL)
+    return replace(settings, ages={state: age for state, age in settings.ages.items() if age}, kept=FINAL, keeps_all=True)
 
 
 def _clear_declarations(app: Rota) -> None:

@@ -10,7 +10,7 @@ from itertools import count
 from rota._utils.clock import SECOND, monotonic
 from rota.execution.attempt import Attempt
 from rota.execution.log_saver import LogSaver
-from rota.model import Outcome, State
+from rota.model import Outcome
 from rota.stores.base import Store
 from rota.stores.fallback import extended
 from rota.worker import primitives
@@ -29,10 +29,10 @@ _STOP_TIMEOUT = 3.0
 class JobLogs:
     """The thread that saves the logs of running jobs. It also deletes those that earlier releases leave behind."""
 
-    def __init__(self, store: Store, slots: Slots, kept: frozenset[State]) -> None:
+    def __init__(self, store: Store, slots: Slots) -> None:
         self._store = store
         self._slots = slots
-        self._saver = LogSaver(store, kept)
+        self._saver = LogSaver(store)
         self._saving = primitives.lock()
         """Keeps an earlier state of a log from overwriting its last."""
         self.saved_at = -math.inf

@@ -3,16 +3,19 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 
 from rota._utils.clock import Micros, monotonic
+from rota.admin import retention
 from rota.codec import message_of
 from rota.errors import RotaError, SchemaMismatch, StoreUnavailable
 from rota.model import State
+from rota.model.retention import Retention
 from rota.model.states import Fault
 from rota.rules import pruning
 from rota.stores.base import Store
+from rota.stores.fallback import extended
 from rota.worker import primitives
 from rota.worker.trouble import TroubleReport
 
@@ -25,10 +28,17 @@ class Pruner:
     """Prunes on a timer, one batch after another until no job is past its retention."""
 
     def __init__(
-        self, store: Store, ages: Mapping[State, Micros], now: Callable[[], Micros | None], trouble: TroubleReport
+        self,
+        store: Store,
+        ages: Mapping[State, Micros],
+        now: Callable[[], Micros | None],
+        trouble: TroubleReport,
+        declared: Sequence[Retention] = (),
     ) -> None:
         self._store = store
         self._ages = ages
+        self._declared = declared
+        """The retentions of the worker's own tasks, which decide when it first prunes."""
         self._now = now
         self._trouble = trouble
         self._batch = pruning.MIN_BATCH
@@ -44,7 +54,7 @@ class Pruner:
             self._thread.join(_STOP_TIMEOUT)
 
     def _serve(self) -> None:
-        wait = pruning.interval(self._ages)
+        wait = min(map(pruning.interval, (self._ages, *self._declared)))
         failure = None
         while not self._stopping.wait(wait):
             wait = pruning.interval(self._ages)
@@ -67,10 +77,12 @@ class Pruner:
     def _prune(self) -> float:
         """Delete one batch, and return the seconds to wait before the next."""
         began = monotonic()
-        deleted = self._store.prune(pruning.retention(self._ages), self._batch, self._now())
+        own = extended(self._store).retentions()
+        ages = pruning.with_own_states(pruning.retention(self._ages), own.values())
+        deleted = retention.prune(self._store, ages, self._batch, self._now(), own)
         took = monotonic() - began
         if sum(deleted.values()) < self._batch:
             self._batch = pruning.MIN_BATCH
-            return pruning.rest(self._ages, took)
+            return min(pruning.rest(each, took) for each in (self._ages, *own.values()))
         self._batch = pruning.next_batch(self._batch, took)
         return pruning.pause(took)

@@ -151,7 +151,7 @@ class Worker(Generic[AppT]):
             with app.lazy_store.borrow() as store:
                 if not implements(store, "backlogs"):
                     raise NotSupported(f"the store {store.url} does not support queue weights: omit them, or use another store")
-        if any(task.at_most_once or task.version > 1 for task in app.tasks.values()):
+        if any(task.at_most_once or task.version > 1 or task.retention for task in app.tasks.values()):
             with app.lazy_store.borrow() as store:
                 check_store(store, app.tasks.values())
         self._keeps_logs = app.settings.job_logs != "off" or uses_logs(app.tasks.values())
@@ -424,9 +424,11 @@ class Worker(Generic[AppT]):
             dispatcher.stop(self._release_in)
         self.liveness.joined(self._registration.id)
         self._heartbeat.start()
-        self._pruner = Pruner(
-            store, self.app.settings.ages, self.app.now, TroubleReport(store, self._registration, self.app.now)
+        trouble, own = (
+            TroubleReport(store, self._registration, self.app.now),
+            [task.retention for task in self.app.tasks.values()],
         )
+        self._pruner = Pruner(store, self.app.settings.ages, self.app.now, trouble, own)
         self._pruner.start()
         if dispatcher.history is not None:
             dispatcher.history.worker = lambda: self._registration.row

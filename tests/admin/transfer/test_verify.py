@@ -95,6 +95,7 @@ def test_a_difference_is_reported_and_both_stay_locked(statement: str, words: st
         app.pause("slow")
         app.store.put_schedules([(None, DUE)])
         app.set_limit("partners", 3)
+        app.set_limit("partners", 5, key="acme")
     moved: TransferResult = move(source, target, _meddling(target, statement))
     assert [each for each in moved.differences if re.search(words, each)], moved.differences
     for url in files:

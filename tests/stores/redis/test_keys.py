@@ -38,7 +38,7 @@ OF_WORKERS = (
     r"workers|worker_limits|worker_versions|worker_starts|worker_exclusions|worker_faults|"
     r"leases|sleepers|offers|strangers|running:.*"
 )
-OF_OPERATORS = r"version|tasks|declared|task_expiry|limits|pauses|history:.*"
+OF_OPERATORS = r"version|tasks|declared|task_expiry|task_retention|pruning|limits|key_sizes|pauses|history:.*"
 
 
 @pytest.fixture

@@ -115,6 +115,10 @@ def _check_features(source: Endpoint, target: Endpoint) -> None:
         raise NotSupported(f"{target.location} does not support stored schedules: move to another store, or delete them first")
     if not implements(target.store, "load_keys") and extended(source.store).list_keys(1):
         raise NotSupported(f"{target.location} does not support lasting keys: move to another store, or release them first")
+    if not implements(target.store, "set_key_sizes") and extended(source.store).list_key_sizes(1):
+        raise NotSupported(f"{target.location} does not support sizes for keys of limits: move to another store, or clear them")
+    if not implements(target.store, "prune_tasks") and extended(source.store).retentions():
+        raise NotSupported(f"{target.location} does not support a retention for one task: move to another store")
     lacking = [each for method, each in _FEATURES.items() if not implements(target.store, method)]
     for page in source.pages() if lacking else ():
         for name, uses in lacking:

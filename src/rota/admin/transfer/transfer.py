@@ -9,7 +9,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from rota._utils.ids import new_id
-from rota.admin import lasting_keys
+from rota.admin import key_sizes, lasting_keys
 from rota.admin.schedules import all_stored
 from rota.admin.transfer.endpoints import Endpoint, open_endpoints, open_existing
 from rota.admin.transfer.preflight import check, check_distinct, check_lock_held, check_no_new_jobs, check_pauses, source_lock
@@ -202,6 +202,8 @@ def _prepare(source: Endpoint, target: Endpoint, lock: TransferLock) -> None:
         target.store.pause(pause.queue, pause.until, None, pause.by, now=pause.at)
     for name, size in source.store.overrides().items():
         target.store.set_limit(name, size)
+    for page in key_sizes.pages(source.store):
+        extended(target.store).set_key_sizes(page)
     arriving = replace(lock, leaving=False)
     target.store.seal(arriving)
     try:

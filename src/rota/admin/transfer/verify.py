@@ -10,7 +10,7 @@ from itertools import chain, zip_longest
 import msgspec
 from msgspec.structs import replace
 
-from rota.admin import lasting_keys
+from rota.admin import key_sizes, lasting_keys
 from rota.admin.schedules import all_stored
 from rota.admin.transfer.endpoints import Endpoint
 from rota.admin.transfer.series import series_differences
@@ -120,6 +120,10 @@ def _other_differences(source: Endpoint, target: Endpoint, lock: TransferLock) -
     found += [
         f"the target lacks the size of {name}" for name, size in source.store.overrides().items() if sizes.get(name) != size
     ]
+    for page in key_sizes.pages(source.store):
+        copied = extended(target.store).find_key_sizes([(each.name, each.key) for each in page])
+        lost = {each.name for each in page if str(copied.get((each.name, each.key))) != each.size}
+        found += [f"the target lacks the size of a key of {name}" for name in sorted(lost)]
     if lacking := sum(target.store.load_rooms(lock.id, partitions) for partitions in source.limit_states()):
         found.append(f"{lacking} limit partitions had different timestamps in the target")
     return found

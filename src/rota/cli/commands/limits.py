@@ -6,6 +6,7 @@ import click
 
 from rota._utils.clock import Micros
 from rota.admin.audit import limit_subject, overrides_by
+from rota.admin.limits import change_key_size, list_limits
 from rota.admin.records import limit_record
 from rota.app import Rota
 from rota.cli.audit import audit
@@ -15,6 +16,7 @@ from rota.cli.output.humanize import elapsed
 from rota.cli.output.json import write_json
 from rota.cli.output.tables import Cell, Column, name_column, screen_width, write_table
 from rota.rules.limit_status import LimitStatus
+from rota.tasks.redaction import Redactor
 
 COLUMNS = (
     name_column("limit"),
@@ -38,8 +40,8 @@ COLUMNS = (
 def limits(ctx: click.Context, max_rows: int, as_json: bool) -> None:
     """List concurrency and rate limits: each limit's size, its running and held jobs, and whether it has capacity.
 
-    A partitioned limit has a row for each recently used key. Sizes declared in task code need --app; with --url, only overrides
-    and current usage are shown.
+    A partitioned limit has a row for each key that was used recently or has a size of its own. Sizes declared in task code need
+    --app; with --url, only overrides and current usage are shown.
 
     \b
     Examples:
@@ -78,21 +80,26 @@ def limits(ctx: click.Context, max_rows: int, as_json: bool) -> None:
 @limits.command("set", short_help="Override a limit until it is cleared.")
 @click.argument("name")
 @click.argument("size")
+@click.option("--key", metavar="KEY", help="Only this key of the limit, such as a tenant.")
 @app_or_url_options
 @click.pass_context
-def set_(ctx: click.Context, name: str, size: str) -> None:
+def set_(ctx: click.Context, name: str, size: str, key: str | None) -> None:
     """Override limit NAME with SIZE. Takes effect immediately on all workers and lasts, across restarts and deploys, until
     cleared.
 
     SIZE is a number such as 5 for a concurrency limit, or a rate such as 10/m for a rate limit. Held jobs are checked against
-    the new size immediately.
+    the new size immediately. With --key, only that key gets the size, which wins over the size of the whole limit.
 
     \b
     Examples:
       rota limits set "concurrency of shop.tasks.build" 5
       rota limits set partner 1/30s --app shop.tasks:app
+      rota limits set api 600/m --key acme
     """
     app = open_existing_app(ctx)
+    if key is not None:
+        _set_key_size(app, name, size, key)
+        return
     app.set_limit(name, size)
     override = _limit_field(app, name, "set")
     audit(app, "override", f"set limit {name!r} to {size!r}", subject=limit_subject(name), value=override)
@@ -101,17 +108,22 @@ def set_(ctx: click.Context, name: str, size: str) -> None:
 
 @limits.command("clear", short_help="Remove a limit's override.")
 @click.argument("name")
+@click.option("--key", metavar="KEY", help="Only this key of the limit, such as a tenant.")
 @app_or_url_options
 @click.pass_context
-def clear(ctx: click.Context, name: str) -> None:
+def clear(ctx: click.Context, name: str, key: str | None) -> None:
     """Remove the override of limit NAME, so that the size declared in code applies again. Succeeds even if there is no
     override.
 
     \b
     Examples:
       rota limits clear partner
+      rota limits clear api --key acme
     """
     app = open_existing_app(ctx)
+    if key is not None:
+        _set_key_size(app, name, None, key)
+        return
     override = _limit_field(app, name, "set")
     app.set_limit(name, None)
     if override:
@@ -121,11 +133,20 @@ def clear(ctx: click.Context, name: str) -> None:
     echo(f"{name} was {override} and is cleared{note}" if override else f"{name} has no override{note}")
 
 
+def _set_key_size(app: Rota, name: str, size: str | None, key: str) -> None:
+    done = change_key_size(app.store, app.limit_registry, Redactor(app.tasks), name, size, key, app.now())
+    if done is not None:
+        audit(app, "override", done)
+    echo(done or f"key {key} of {name} has no size of its own")
+
+
 def limit_cells(limit: LimitStatus, now: Micros) -> dict[str, Cell | str]:
     """Return the table cells of a limit or of one of its partitions."""
     override = (
         "" if limit.set is None else limit.set if limit.set == limit.size else f"{limit.set} (ignored: wrong kind of limit)"
     )
+    if limit.key_size is not None:
+        override = f"{limit.key_size} " + ("for this key" if limit.key_size == limit.size else "(ignored: wrong kind of limit)")
     return {
         "limit": Cell(limit.name, bold=True),
         "key": limit.key or "-",
@@ -151,7 +172,8 @@ def _availability(limit: LimitStatus, now: Micros) -> Cell | str:
 
 
 def _limit_field(app: Rota, name: str, field: str) -> str | None:
-    value: str | None = next((getattr(limit, field) for limit in app.limits() if limit.name == name), None)
+    statuses = list_limits(app.store, app.limit_registry, app.now())
+    value: str | None = next((getattr(limit, field) for limit in statuses if limit.name == name), None)
     return value
 
 

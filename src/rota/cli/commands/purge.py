@@ -9,7 +9,7 @@ from contextlib import ExitStack, suppress
 import click
 
 from rota._utils.clock import Micros
-from rota.admin import jobs
+from rota.admin import jobs, retention
 from rota.admin.jobs import BATCH_SIZE
 from rota.app import Rota
 from rota.cli.audit import recording
@@ -72,13 +72,14 @@ def purge(
         echo("nothing was deleted")
         ctx.exit(1)
     if not dry_run and total:
-        counts = _purge(app, ages(keep) if keep else app.settings.ages)
+        counts = _purge(app, ages(keep) if keep else None)
     elif not dry_run:
         _prune_limit_partitions(app)
     _print_result(counts, dry_run, as_json)
 
 
-def _purge(app: Rota, periods: Mapping[State, Micros]) -> dict[State, int]:
+def _purge(app: Rota, given: Mapping[State, Micros] | None) -> dict[State, int]:
+    periods, own = retention.periods(app.store, app.settings.ages, given, app.tasks)
     counts: Counter[State] = Counter()
 
     def purged(step: dict[State, int]) -> None:
@@ -86,7 +87,7 @@ def _purge(app: Rota, periods: Mapping[State, Micros]) -> dict[State, int]:
         recorder.add(f"purged {plural(counts.total())} ({format_state_counts(counts)})", sum(step.values()))
 
     with recording(app, "purge") as recorder, interruptible(lambda: recorder.description) as guard:
-        return jobs.purge(app.store, periods, app.now(), purged, guard)
+        return jobs.purge(app.store, periods, app.now(), purged, guard, own=own)
 
 
 def _prune_limit_partitions(app: Rota) -> None:

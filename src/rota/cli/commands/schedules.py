@@ -21,7 +21,7 @@ from rota.cli.output.console import echo
 from rota.cli.output.humanize import elapsed
 from rota.cli.output.json import write_json
 from rota.cli.output.tables import Cell, Column, name_column, write_table
-from rota.cli.params import duration, timestamp
+from rota.cli.params import duration
 from rota.codec import encode_untyped
 from rota.errors import ConfigError
 from rota.model import State
@@ -41,7 +41,14 @@ _COLUMNS = (
     Column("outcome", drop=2),
     Column("missed", right=True, drop=3),
 )
-_COLOURS = {"active": "green", "new": "cyan", "changed": "yellow", "overdue": "red", "paused": "yellow"}
+_COLOURS = {
+    "active": "green",
+    "new": "cyan",
+    "changed": "yellow",
+    "overdue": "red",
+    "paused": "yellow",
+    "ended": "bright_black",
+}
 
 
 _TABLE_LIMIT = 100
@@ -107,11 +114,12 @@ def _fields(command: C) -> C:
         click.argument("name"),
         click.argument("args", nargs=-1),
         click.option("--cron", metavar="EXPRESSION", help="When it runs, such as '0 8 * * mon-fri'."),
-        click.option("--zone", help="The time zone of --cron, such as Europe/Berlin. Default: UTC."),
-        click.option("--every", metavar="DURATION", help="Run at this interval instead, such as 90min."),
         click.option(
-            "--start", type=timestamp, metavar="TIMESTAMP", help="The first run of --every. Default: after one interval."
+            "--zone", help="The time zone of --cron, or of --every in whole days, such as Europe/Berlin. Default: UTC."
         ),
+        click.option("--every", metavar="DURATION", help="Run at this interval instead, such as 90min."),
+        click.option("--start", metavar="TIMESTAMP", help="The earliest run, and the first of --every. Default: now."),
+        click.option("--until", metavar="TIMESTAMP", help="The latest run. Default: none."),
         click.option("--catch-up", type=duration, help="How late a missed run may still be enqueued. Default: 1h."),
         click.option("--json-args", metavar="JSON", help="Positional arguments as one JSON list, instead of ARGS."),
         click.option("--kwargs", metavar="JSON", help="Keyword arguments as a JSON object."),
@@ -267,18 +275,16 @@ def run(ctx: click.Context, task: str, name: str | None, as_json: bool) -> None:
 
 
 def _save(ctx: click.Context, /, *, new: bool, task: str, name: str, dry_run: bool, as_json: bool, **given: Any) -> None:
-    args, json_args, kwargs, cron, every, start = map(given.pop, ("args", "json_args", "kwargs", "cron", "every", "start"))
+    args, json_args, kwargs, cron, every = map(given.pop, ("args", "json_args", "kwargs", "cron", "every"))
     if cron is not None and every is not None:
         raise click.UsageError("--cron and --every cannot be combined: pass only one")
-    if start is not None and every is None:
-        raise click.UsageError("--start is the first run of --every: pass both")
     positional, named = parse_call(args, json_args, kwargs)
     app = open_app(ctx) if new else open_existing_app(ctx)
     if app.url.startswith("memory:"):
         raise click.UsageError("a schedule in memory:// would be lost when this command exits: use a persistent store")
     if args or json_args is not None or kwargs is not None:
         given["args"] = encode_untyped(tuple(as_declared(app, task, args, positional)), named, app.max_payload)
-    form = ScheduleForm(when=cron if every is None else Every(every, start=start).expression, **given)
+    form = ScheduleForm(when=cron if every is None else Every(every).expression, **given)
     if form == ScheduleForm():
         raise click.UsageError("nothing to change: pass new arguments, or an option such as --cron")
     change = ScheduleEdit.from_form(app._client, task, name, form, new=new)

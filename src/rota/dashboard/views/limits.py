@@ -9,6 +9,7 @@ from werkzeug.wrappers import Response
 
 from rota.admin import limit_jobs
 from rota.admin.audit import limit_subject, overrides_by
+from rota.admin.limits import change_key_size, list_limits
 from rota.dashboard import forms
 from rota.dashboard.page import Page
 from rota.errors import ConfigError, NotSupported
@@ -16,11 +17,15 @@ from rota.stores.previews import previews
 
 _MAX_PARTITIONS = 10
 """The most partitions that are listed for one limit. A keyed limit can have one for each customer."""
+_MAX_IDLE = 1_000
+"""The most sizes of keys that are read besides those in use."""
 
 
 def index(page: Page, problem: str | None = None) -> Response:
     """Show the limits. With a `problem`, the submitted override form is shown again."""
-    limits = [list(partitions) for _, partitions in groupby(page.app.limits(), lambda limit: limit.name)]
+    statuses = list_limits(page.store, page.app.limit_registry, page.app.now(), idle=_MAX_IDLE)
+    limits = [list(partitions) for _, partitions in groupby(statuses, lambda limit: limit.name)]
+    declared = {} if page.app.limit_registry is None else page.app.limit_registry.declared()
     values = page.request.args
     name, key, jobs = values.get("name"), values.get("key", ""), None
     if name:
@@ -33,6 +38,7 @@ def index(page: Page, problem: str | None = None) -> Response:
         "limits.html",
         limits=limits,
         setters=overrides_by(page.store, [partitions[0] for partitions in limits]),
+        unkeyed={name for name, limit in declared.items() if limit.key is None},
         most=_MAX_PARTITIONS,
         name=name,
         key=key,
@@ -47,10 +53,20 @@ def override(page: Page) -> Response:
     form = page.request.form
     name, size = form["name"], None if "clear" in form else form["size"].strip()
     try:
+        if key := form.get("key", "").strip():
+            return _override_key(page, name, size or None, key)
         page.app.set_limit(name, size)
     except ConfigError as error:
         return index(page, str(error))
     done = f"cleared the override of limit {name!r}" if size is None else f"set limit {name!r} to {size!r}"
-    stored = next((limit.set for limit in page.app.limits() if limit.name == name), None)
-    page.audit("override", done, subject=limit_subject(name), value=stored)
+    stored = page.store.overrides().get(name)
+    page.audit("override", done, subject=limit_subject(name), value=None if stored is None else str(stored))
+    return page.redirect("limits", f"{done[0].upper()}{done[1:]}.")
+
+
+def _override_key(page: Page, name: str, size: str | None, key: str) -> Response:
+    done = change_key_size(page.store, page.app.limit_registry, page.site.redactor, name, size, key, page.app.now())
+    if done is None:
+        return page.redirect("limits", "That key has no size of its own.", succeeded=False)
+    page.audit("override", done)
     return page.redirect("limits", f"{done[0].upper()}{done[1:]}.")

@@ -17,6 +17,7 @@ from rota.dashboard import forms
 from rota.dashboard.page import Page
 from rota.dashboard.urls import local_url
 from rota.errors import ArgumentsError, ConfigError
+from rota.rules.schedule_bounds import split_bounds
 from rota.rules.schedule_changes import ScheduleForm
 
 _PAGE_SIZE = 50
@@ -61,11 +62,14 @@ def form(page: Page) -> Response:
         return _missing(page)
     # The form never holds a secret or its placeholder: without arguments, the stored ones stay.
     is_public = not is_too_deep(job.args) and page.site.redactor.arguments(job) == json.loads(job.args)
+    when, start, until = split_bounds(schedule.cron)
     values = {
         "task": schedule.task,
         "name": schedule.name,
-        "when": schedule.cron,
-        "zone": "" if schedule.cron.startswith("@every") else schedule.zone,
+        "when": when.partition(" in ")[0],
+        "zone": "" if when.startswith("@every") and schedule.zone == "UTC" else schedule.zone,
+        "start": start or "",
+        "until": until or "",
         "catch_up": f"{(schedule.catch_up or 0) / SECOND:.12g}s",
         "args": job.args if is_public else "",
         "queue": "" if "queue" in schedule.inherited else job.queue,
@@ -168,6 +172,8 @@ def _form_of(values: Mapping[str, str]) -> ScheduleForm:
     return ScheduleForm(
         when=when,
         zone=zone or "UTC",
+        start=values.get("start", "").strip(),
+        until=values.get("until", "").strip(),
         catch_up=catch_up or None,
         args=_arguments(args) if args else None,
         queue=queue or None,

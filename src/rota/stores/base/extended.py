@@ -36,12 +36,15 @@ from rota.model import (
 )
 from rota.model.batches import Group, ItemClaim
 from rota.model.lasting_keys import KeyName, LastingKey
+from rota.model.limits import KeySize
 from rota.model.logs import LogRow
 from rota.model.queries import FailedJob, UnfinishedCount, VersionCount
+from rota.model.retention import PrunePosition, PruneRule
 from rota.model.signal_waits import SignalWait
 from rota.model.workflows import Appended, Message, Posted, Restart
 from rota.rules.admission import Costs
 from rota.rules.limit_partitions import Partition
+from rota.rules.limit_sizes import Size
 from rota.stores.base.gates import Gate
 from rota.stores.base.key_values import KeyValues
 from rota.stores.base.limits import Limits
@@ -373,6 +376,42 @@ class ExtendedStore(Store, HistoryStore, JournalStore, KeyStore, Protocol):
         Negative units are a refund, after which held jobs are rechecked. A repeated call applies again.
         """
         ...
+
+    def set_key_sizes(self, sizes: Sequence[KeySize], now: Micros | None = None) -> None:
+        """Set or clear the sizes of keys, each named once. Their held jobs are examined again.
+
+        A size applies to the partitions that `rota.rules.keys.spellings` names, wherever that of their limit would, from the
+        next claim on. Nothing prunes it. The first one shuts out older workers.
+        """
+        ...
+
+    def find_key_sizes(self, partitions: Sequence[tuple[str, str]]) -> dict[tuple[str, str], Size]:
+        """Return the own sizes of those of these partitions that have one."""
+        ...
+
+    def list_key_sizes(self, limit: int, after: tuple[str, str] = ("", "")) -> list[KeySize]:
+        """Return up to `limit` sizes of keys that follow `after`, by the code points of their limit and key."""
+        ...
+
+    def retentions(self) -> dict[str, dict[State, Micros]]:
+        """Return the `TaskRow.retention` of each task that has one. Declaring the first shuts out older workers."""
+        ...
+
+    def prune_tasks(
+        self, rule: PruneRule, since: Micros, limit: int, now: Micros | None = None, *, dry_run: bool = False
+    ) -> tuple[int, Micros]:
+        """Delete up to `limit` of the jobs that a rule selects and that finished from `since` on, as `prune` would.
+
+        Returns their number, and a time before which no such job is left. It works in short steps, however many other jobs
+        lie between them.
+        """
+        ...
+
+    def prune_positions(self) -> dict[str, PrunePosition]:
+        """Return what was last saved. Losing it costs only time."""
+        ...
+
+    def save_prune_positions(self, positions: Mapping[str, PrunePosition]) -> None: ...
 
     def permit_holders(self, name: str, key: str, limit: int) -> list[str]:
         """Return the ids of up to `limit` running jobs that hold a permit of this partition, in ascending order."""

@@ -23,3 +23,5 @@ FAIR_SHARE = Gate(schema=25, layout=6)
 TASK_VERSIONS = Gate(schema=32, layout=7)
 LASTING_KEYS = Gate(schema=33, layout=7)
 """Stored schedules with a lasting key, which an older worker would drop. Other jobs need nothing of their workers."""
+KEY_SIZES = Gate(schema=34, layout=7)
+TASK_RETENTION = Gate(schema=34, layout=7)

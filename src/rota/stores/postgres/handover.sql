@@ -6,7 +6,8 @@
 -- Only the chosen jobs are locked: a concurrent claim would skip any other locked job and might find the queue empty.
 with recursive freed as materialized (
     select r.name, r.key, part -> 3 as tasks, r.closed, p.stale, p.next, p.oldest,
-           coalesce((select case when size ~ '^[0-9]+$' then size::bigint end from rota_limits where name = r.name),
+           coalesce(substring({key_size} from '^[0-9]+$')::bigint,
+                    (select case when size ~ '^[0-9]+$' then size::bigint end from rota_limits where name = r.name),
                     (part ->> 2)::bigint)
            - coalesce(p.running, 0)
            - (select coalesce(sum(taken), 0) from rota_tallies where name = r.name and key = r.key) as free
@@ -148,3 +149,6 @@ where q.name <> all({skipped_queues})
 -- name: set_start_times
 -- Record reserved start times as the claim times of these jobs: the time by id.
 update rota_jobs set claimed_at = (:jobs ->> (id::text))::bigint where id in :ids
+
+-- fragment: size_entries
+select entry ->> 0 as name, entry ->> 1 as key, entry ->> 2 as size from jsonb_array_elements(:entries) as entry

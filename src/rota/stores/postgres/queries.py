@@ -13,6 +13,7 @@ from rota.stores.sql import queries
 
 _TABLE = re.compile(
     r"\brota_(?:jobs|history|attempts|workers|tasks|rooms|places|tallies|slots|limits|queues|schedules|metrics|logs|keys|"
+    r"key_sizes|pruning|"
     r"links|end_links|finished_counts|count_finished|check_worker|migrations|watches|stored_schedules|notify_watchers|enqueue|mark_changed)\b"
 )
 _PARAMETER = re.compile(r"(?:\bin )?(?<!:):([a-z_]+)")
@@ -29,7 +30,7 @@ _TYPES = {
     **dict.fromkeys(("names", "queues", "states", "workers", "limited", "kept_names"), "text[]"),
     **dict.fromkeys(("entries", "ranges", "held_ranges"), "jsonb"),
     **dict.fromkeys(("position", "expires", "expires_at", "max_due", "max_bytes", "first_due", "first_expiry"), "bigint"),
-    **dict.fromkeys(("count", "records_starts", "at_most_once", "attempted", "by_key"), "boolean"),
+    **dict.fromkeys(("count", "records_starts", "at_most_once", "attempted", "by_key", "others"), "boolean"),
     "known_n": "integer",
     "spared": "integer",
     "job_version": "integer",

@@ -680,7 +680,7 @@ greatest(max(number) + 1, (date_part('epoch', statement_timestamp()) * 1000000):
 -- The state of these partitions: [name, key, threshold]. If a partition has more permits than its threshold, its running jobs
 -- are counted, and the ids of permit rows without a running job are returned.
 select o.part ->> 0, o.part ->> 1, r.started_at, r.closed_until, r.opens_at, r.look_at, p.taken + t.taken, c.running + t.taken,
-       c.stale_ids, :now, c.adopted, r.used, r.wanted
+       c.stale_ids, :now, c.adopted, r.used, r.wanted, {key_size}
 from jsonb_array_elements(:partitions) as o (part)
 cross join lateral (
     select name, key, started_at, closed_until, opens_at, look_at, used, wanted

@@ -21,7 +21,8 @@ from msgspec.structs import astuple
 
 from rota._utils.clock import Micros
 from rota.model import AdmissionResult, Claimed, ClaimRequest, Permits, Reserved
-from rota.rules.admission import RETRY_HORIZON, Costs, intervals
+from rota.model.limits import KeySize
+from rota.rules.admission import RETRY_HORIZON, Costs, intervals, key_intervals
 from rota.rules.limit_partitions import Partition
 from rota.rules.limit_sizes import Concurrency, Size, read_size
 from rota.rules.turns import by_weight
@@ -76,6 +77,7 @@ class Admission(Struct, array_like=True, frozen=True):
     starts: list[Micros | bool]
     """The reserved start time of each claimed job, or `False`."""
     now: Micros
+    key_sizes: list[KeySize]
 
 
 class LimitSnapshot(NamedTuple):
@@ -104,7 +106,7 @@ class Bounds(NamedTuple):
 
 _candidates = msgpack.Decoder(tuple[list[str] | None, Candidates | None] | None).decode
 _decided = msgpack.Decoder(Admission | bool | None).decode
-_reserved = msgpack.Decoder(tuple[list[str] | None, list[Micros | bool], Micros]).decode
+_reserved = msgpack.Decoder(tuple[list[str] | None, list[Micros | bool], Micros, list[KeySize]]).decode
 _adjusted = msgpack.Decoder(tuple[list[str] | None, list[int]]).decode
 
 
@@ -133,10 +135,10 @@ class Admitter:
             snapshot = self._snapshot(limits)
             known = (snapshot.encoded, snapshot.overrides)
             reply = self._client.run("reserve_starts", needs, *known, RETRY_HORIZON, _by_number(jobs, costs), now=now)
-            present, times, reserved_at = _reserved(reply)
+            present, times, reserved_at, key_sizes = _reserved(reply)
             if present is None:
                 starts = {id: at for id, at in zip(jobs, times, strict=True) if at is not False}
-                return Reserved(starts, reserved_at, intervals(snapshot.sizes))
+                return _reservation(starts, reserved_at, snapshot.sizes, key_sizes)
             self._overrides = pairs_to_dict(present)
 
     def adjust_costs(
@@ -294,7 +296,7 @@ class _ClaimProgress:
             self.limited |= bool(needed)
         times = zip(decided.claimed, decided.starts, strict=True)
         if starts := {records.canonical_id(reply.id): at for reply, at in times if at is not False}:
-            self.starts = Reserved(starts, decided.now, intervals(sizes))
+            self.starts = _reservation(starts, decided.now, sizes, decided.key_sizes)
         self.held += decided.held
         self.limited |= decided.held > 0
         self.reserved |= decided.examined < decided.still_queued and len(decided.claimed) < bounds.slots
@@ -312,6 +314,11 @@ class _ClaimProgress:
     def result(self, request: ClaimRequest) -> AdmissionResult:
         jobs = in_start_order(request.rotation, self.jobs)
         return AdmissionResult(jobs, self.permits, self.held, self.reserved, self.more, self.next_in, self.starts)
+
+
+def _reservation(starts: Mapping[str, Micros], at: Micros, sizes: Mapping[str, Size], key_sizes: Iterable[KeySize]) -> Reserved:
+    own = {Partition(each.name, each.key): read_size(each.size) for each in key_sizes if each.size}
+    return Reserved(starts, at, intervals(sizes), key_intervals(sizes, own))
 
 
 def _by_key(request: ClaimRequest) -> bool:

@@ -10,7 +10,10 @@ from msgspec.structs import astuple
 from rota._utils.clock import Micros
 from rota.errors import StoreError
 from rota.model import Adopted, LimitRow, LimitState
+from rota.model.limits import KeySize
+from rota.rules.keys import spellings
 from rota.rules.limit_sizes import Size, read_size
+from rota.stores.base.gates import KEY_SIZES
 from rota.stores.redis import records, transfer
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
 from rota.stores.shared import transfer_lock
@@ -18,6 +21,7 @@ from rota.stores.shared import transfer_lock
 _PartitionRow = tuple[str, int | None, int | None, Micros | None, Micros | None, Micros | None, float | None, int | None]
 """[partition, running, held, started at, keep until, closed until, used, wanted]. A partition is a name, NUL and a key."""
 _partitions = msgpack.Decoder(list[_PartitionRow]).decode
+_texts = msgpack.Decoder(list[str | bool]).decode
 _changed = msgpack.Decoder(int | None).decode
 
 
@@ -39,6 +43,27 @@ def overrides(client: Client) -> dict[str, Size]:
     if not found:
         return {}
     return {name: read_size(text) for name, text in pairs_to_dict([each.decode() for each in found]).items()}
+
+
+def set_key_sizes(client: Client, sizes: Sequence[KeySize], now: Micros | None) -> None:
+    """`ExtendedStore.set_key_sizes`."""
+    for batch in batched(sizes):
+        partitions = [(each.name, key) for each in batch for key in spellings(each.key)]
+        client.run("set_key_sizes", batch, partitions, KEY_SIZES.layout, now=now)
+
+
+def find_key_sizes(client: Client, partitions: Sequence[tuple[str, str]]) -> dict[tuple[str, str], Size]:
+    """`ExtendedStore.find_key_sizes`."""
+    texts = (text for batch in batched(partitions) for text in _texts(client.run("find_key_sizes", batch)))
+    return {each: read_size(text) for each, text in zip(partitions, texts, strict=True) if isinstance(text, str)}
+
+
+def list_key_sizes(client: Client, limit: int, after: tuple[str, str]) -> list[KeySize]:
+    """`ExtendedStore.list_key_sizes`."""
+    start = f"({after[0]}\0{after[1]}\1".encode()
+    found = client.send(b"ZRANGEBYLEX", client.key("key_sizes"), start, b"+", b"LIMIT", b"0", b"%d" % limit)
+    assert isinstance(found, list)
+    return [KeySize(*member.decode().split("\0")) for member in found]
 
 
 def partitions(client: Client) -> list[LimitRow]:

@@ -131,7 +131,8 @@ _key_holders = msgpack.Decoder(list[int | str]).decode
 _attempt = msgpack.Decoder(Attempt).decode
 _Task = tuple[str, int, int]
 """[queue, priority, max attempts]"""
-_tasks = msgpack.Decoder(list[tuple[str, _Task, Micros | None, bool]]).decode
+_tasks = msgpack.Decoder(list[tuple[str, _Task, Micros | None, bool, str]]).decode
+retention = json.Decoder(dict[State, Micros]).decode
 _encode = msgpack.Encoder().encode
 
 _MAX_EXACT = 2**53
@@ -451,4 +452,5 @@ def key_holders(reply: bytes) -> Iterable[tuple[int, str]]:
 
 def tasks(reply: bytes) -> list[TaskRow]:
     """Decode the declared defaults of tasks, sorted by name."""
-    return [TaskRow(name, *defaults, expires, once) for name, defaults, expires, once in sorted(_tasks(reply))]
+    found = sorted(_tasks(reply))
+    return [TaskRow(name, *defaults, expires, once, retention(kept)) for name, defaults, expires, once, kept in found]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Generator, Iterable, Iterator, Mapping, Sequence
 
-from msgspec import msgpack
+from msgspec import json, msgpack
 from msgspec.structs import astuple, replace
 
 from rota._utils.clock import Micros, monotonic
@@ -63,8 +63,10 @@ from rota.model import (
 )
 from rota.model.batches import Group, ItemClaim
 from rota.model.lasting_keys import KeyName, LastingKey
+from rota.model.limits import KeySize
 from rota.model.logs import LogRow
 from rota.model.queries import FailedJob, UnfinishedCount, VersionCount
+from rota.model.retention import PrunePosition, PruneRule
 from rota.model.signal_waits import SignalWait
 from rota.model.workflows import VERSION_LINK, Appended, Message, Posted, Restart, version_link
 from rota.rules.admission import Costs
@@ -74,7 +76,7 @@ from rota.rules.pauses import pause_name
 from rota.stores.base import Limits
 from rota.stores.base.dialect import Dialect
 from rota.stores.base.extended import DETAIL_LENGTH, LockedJob
-from rota.stores.base.gates import Gate
+from rota.stores.base.gates import TASK_RETENTION, Gate
 from rota.stores.base.waiter import Waiter
 from rota.stores.redis import acl, health, limit_state, reads, records, search, stats, transfer, transitions, workflows
 from rota.stores.redis import lasting_keys as redis_keys
@@ -201,7 +203,8 @@ class RedisStore:
 
     def declare(self, tasks: Sequence[TaskRow]) -> None:
         if tasks:
-            self._ready().run("declare", [astuple(task) for task in tasks])
+            values = [(*astuple(task)[:-1], json.encode(task.retention).decode() if task.retention else None) for task in tasks]
+            self._ready().run("declare", values, TASK_RETENTION.layout if any(task.retention for task in tasks) else None)
 
     def declared(self, name: str) -> TaskRow | None:
         return next(iter(records.tasks(self._ready().run("declarations", name))), None)
@@ -307,6 +310,15 @@ class RedisStore:
 
     def overrides(self) -> dict[str, Size]:
         return limit_state.overrides(self._ready())
+
+    def set_key_sizes(self, sizes: Sequence[KeySize], now: Micros | None = None) -> None:
+        limit_state.set_key_sizes(self._ready(), sizes, now)
+
+    def find_key_sizes(self, partitions: Sequence[tuple[str, str]]) -> dict[tuple[str, str], Size]:
+        return limit_state.find_key_sizes(self._ready(), partitions)
+
+    def list_key_sizes(self, limit: int, after: tuple[str, str] = ("", "")) -> list[KeySize]:
+        return limit_state.list_key_sizes(self._ready(), limit, after)
 
     def rooms(self) -> list[LimitRow]:
         return limit_state.partitions(self._ready())
@@ -657,6 +669,23 @@ class RedisStore:
     def mend(self, now: Micros | None = None) -> Generator[RepairProgress, None, None]:
         self._ready()
         return self._repair.run_to_end(now)
+
+    def retentions(self) -> dict[str, dict[State, Micros]]:
+        found = self._ready().send(b"HGETALL", self._client.key("task_retention"))
+        assert isinstance(found, list)
+        return {name.decode(): records.retention(text) for name, text in zip(found[::2], found[1::2], strict=True)}
+
+    def prune_tasks(
+        self, rule: PruneRule, since: Micros, limit: int, now: Micros | None = None, *, dry_run: bool = False
+    ) -> tuple[int, Micros]:
+        return transitions.prune_tasks(self._ready(), rule, since, limit, now, dry_run)
+
+    def prune_positions(self) -> dict[str, PrunePosition]:
+        found = self._ready().send(b"GET", self._client.key("pruning"))
+        return json.decode(found, type=dict[str, PrunePosition]) if isinstance(found, bytes) else {}
+
+    def save_prune_positions(self, positions: Mapping[str, PrunePosition]) -> None:
+        self._ready().run("save_prune_positions", json.encode(positions).decode())
 
     def prunable(self, ages: Mapping[State, Micros], now: Micros | None = None) -> dict[State, int]:
         return transitions.prunable(self._ready(), ages, now)

@@ -8,6 +8,7 @@ from msgspec import msgpack
 
 from rota._utils.clock import Micros
 from rota.model import FINAL, Changed, Edit, State, Transition
+from rota.model.retention import PruneRule
 from rota.model.workflows import Restart
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
 from rota.stores.redis.records import compact_id, exact_digits
@@ -17,6 +18,7 @@ _STEP = 250
 
 _state_changes = msgpack.Decoder(list[tuple[State | None, State | None]]).decode
 _state_change = msgpack.Decoder(tuple[State | None, State | None] | None).decode
+_pruned_tasks = msgpack.Decoder(tuple[int, bool, Micros, int]).decode
 _pruned = msgpack.Decoder(tuple[int, bool, int]).decode
 _counts = msgpack.Decoder(list[int]).decode
 
@@ -77,6 +79,19 @@ def prune(client: Client, ages: Mapping[State, Micros], limit: int, now: Micros 
             if not more:
                 break
     return deleted
+
+
+def prune_tasks(
+    client: Client, rule: PruneRule, since: Micros, limit: int, now: Micros | None, dry_run: bool
+) -> tuple[int, Micros]:
+    """`ExtendedStore.prune_tasks`."""
+    total, offset, more, tasks = 0, 0, True, dict.fromkeys(rule.tasks, True)
+    while more and total < limit:
+        terms = (since, tasks, rule.others, dry_run, limit - total)
+        reply = client.run("prune", rule.state.value, rule.age, MAX_PER_SCRIPT, offset, *terms, now=now)
+        count, more, since, offset = _pruned_tasks(reply)
+        total += count
+    return total, since
 
 
 def prunable(client: Client, ages: Mapping[State, Micros], now: Micros | None) -> dict[State, int]:

@@ -21,6 +21,7 @@ TABLES = (
     "rota_rooms",
     "rota_places",
     "rota_limits",
+    "rota_key_sizes",
     "rota_queues",
     "rota_schedules",
     "rota_stored_schedules",

@@ -51,20 +51,21 @@ insert into rota_migrations (version, name, applied_at) values (:number, :name, 
 
 -- name: declare
 -- Store a task's defaults. Writes nothing if they are unchanged.
-insert into rota_tasks (name, queue, priority, max_attempts, expires, at_most_once)
-values (:name, :queue, :priority, :max_attempts, :expires, :at_most_once)
+insert into rota_tasks (name, queue, priority, max_attempts, expires, at_most_once, retention)
+values (:name, :queue, :priority, :max_attempts, :expires, :at_most_once, :retention)
 on conflict (name) do update
 set queue = excluded.queue, priority = excluded.priority, max_attempts = excluded.max_attempts, expires = excluded.expires,
-    at_most_once = excluded.at_most_once
+    at_most_once = excluded.at_most_once, retention = excluded.retention
 where rota_tasks.queue <> excluded.queue
    or rota_tasks.priority <> excluded.priority
    or rota_tasks.max_attempts <> excluded.max_attempts
    or coalesce(rota_tasks.expires, 0) <> coalesce(excluded.expires, 0)
    or rota_tasks.at_most_once <> excluded.at_most_once
+   or coalesce(rota_tasks.retention, '') <> coalesce(excluded.retention, '')
 
 -- name: declared
 -- A task's defaults.
-select name, queue, priority, max_attempts, expires, at_most_once from rota_tasks where name = :name
+select name, queue, priority, max_attempts, expires, at_most_once, retention from rota_tasks where name = :name
 
 -- name: join
 -- Register a worker. Adds nothing if its id exists.
@@ -542,7 +543,7 @@ limit :limit
 
 -- name: declarations
 -- The defaults of every task.
-select name, queue, priority, max_attempts, expires, at_most_once from rota_tasks order by name
+select name, queue, priority, max_attempts, expires, at_most_once, retention from rota_tasks order by name
 
 -- name: unfinished_counts
 -- The number of unfinished jobs, their earliest due time and the number of overdue scheduled jobs, by queue, task and state.

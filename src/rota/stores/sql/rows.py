@@ -70,8 +70,12 @@ def insert_call(jobs: Sequence[NewJob], now: Micros | None) -> Call:
 
 
 def task(row: Row) -> TaskRow:
-    name, queue, priority, max_attempts, expires, at_most_once = row
-    return TaskRow(name, queue, priority, max_attempts, expires, bool(at_most_once))
+    name, queue, priority, max_attempts, expires, at_most_once, kept = row
+    return TaskRow(name, queue, priority, max_attempts, expires, bool(at_most_once), retention(kept))
+
+
+def retention(text: str | None) -> dict[State, Micros]:
+    return msgspec.json.decode(text or "{}", type=dict[State, Micros])
 
 
 def job_params(job: NewJob, now: Micros | None) -> Params:

@@ -6,6 +6,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from operator import attrgetter, itemgetter
 
+import msgspec
 from msgspec.structs import asdict, astuple, replace
 
 from rota._utils.clock import Micros
@@ -64,23 +65,38 @@ from rota.model import (
 )
 from rota.model.batches import Group, ItemClaim
 from rota.model.lasting_keys import KeyName, LastingKey
+from rota.model.limits import KeySize
 from rota.model.logs import MAX_RUNS, LogRow
 from rota.model.queries import MAX_ERROR_LENGTH, FailedJob, UnfinishedCount, VersionCount
+from rota.model.retention import PrunePosition, PruneRule
 from rota.model.signal_waits import SignalWait
 from rota.model.workflows import VERSION_LINK, Appended, Message, Posted, Restart
 from rota.rules import dependencies
 from rota.rules.admission import Costs
+from rota.rules.keys import spellings
 from rota.rules.limit_partitions import Partition
 from rota.rules.limit_sizes import Size, read_size
 from rota.rules.messages import inbox_name
 from rota.stores.base import Limits
 from rota.stores.base.dialect import Call, Dialect
 from rota.stores.base.extended import LockedJob
-from rota.stores.base.gates import AT_MOST_ONCE, TASK_VERSIONS, Gate
+from rota.stores.base.gates import AT_MOST_ONCE, KEY_SIZES, TASK_RETENTION, TASK_VERSIONS, Gate
 from rota.stores.base.key_values import KeyValues
 from rota.stores.base.waiter import Waiter
 from rota.stores.shared.waiters import Waiters
-from rota.stores.sql import batches, lasting_keys, messages, migrate, reads, rows, signals, transfer, transitions, workflows
+from rota.stores.sql import (
+    batches,
+    lasting_keys,
+    messages,
+    migrate,
+    reads,
+    retention,
+    rows,
+    signals,
+    transfer,
+    transitions,
+    workflows,
+)
 from rota.stores.sql import schedules as sql_schedules
 from rota.stores.sql.channel import SqlChannel, finish_result, round_trip_calls
 from rota.stores.sql.database import Database, Run, run_steps
@@ -166,9 +182,11 @@ class SqlStore:
 
     def declare(self, tasks: Sequence[TaskRow]) -> None:
         calls: list[Call] = [
-            ("declare", asdict(task))
+            ("declare", asdict(task) | {"retention": rows.as_json(task.retention) if task.retention else None})
             for task in sorted(tasks, key=lambda task: task.name)  # sorted, so that concurrent calls cannot deadlock
         ]
+        if any(task.retention for task in tasks):
+            self.require(TASK_RETENTION)
         if calls:
             self._database.send(calls)
 
@@ -300,6 +318,22 @@ class SqlStore:
 
     def overrides(self) -> dict[str, Size]:
         return {name: read_size(size) for name, size in self._database.read("overrides", {})}
+
+    def set_key_sizes(self, sizes: Sequence[KeySize], now: Micros | None = None) -> None:
+        if any(each.size for each in sizes):
+            self.require(KEY_SIZES)
+        cleared: list[Call] = [("clear_key_size", {"name": each.name, "key": each.key}) for each in sizes if not each.size]
+        self._database.send([("set_key_sizes", {"entries": rows.as_json(sizes)}), *cleared])
+        partitions = [(each.name, key) for each in sizes for key in spellings(each.key)]
+        self._database.transaction(lambda run: transitions.recheck_partitions(run, partitions, now))  # as in `set_limit`
+
+    def find_key_sizes(self, partitions: Sequence[tuple[str, str]]) -> dict[tuple[str, str], Size]:
+        found = self._database.read("find_key_sizes", {"entries": rows.as_json(partitions)})
+        return {(name, key): read_size(size) for name, key, size in found if size is not None}
+
+    def list_key_sizes(self, limit: int, after: tuple[str, str] = ("", "")) -> list[KeySize]:
+        found = self._database.read("list_key_sizes", {"name": after[0], "key": after[1], "limit": limit})
+        return [KeySize(*row) for row in found]
 
     def rooms(self) -> list[LimitRow]:
         return [LimitRow(*row) for row in self._database.read("partition_stats", {})]
@@ -702,6 +736,21 @@ class SqlStore:
                 self._pruned_until[state] = max(times)
                 break
         return deleted
+
+    def retentions(self) -> dict[str, dict[State, Micros]]:
+        return {name: rows.retention(text) for name, text in self._database.read("retentions", {})}
+
+    def prune_tasks(
+        self, rule: PruneRule, since: Micros, limit: int, now: Micros | None = None, *, dry_run: bool = False
+    ) -> tuple[int, Micros]:
+        return retention.prune_tasks(self._database, rule, since, limit, now, dry_run)
+
+    def prune_positions(self) -> dict[str, PrunePosition]:
+        found = self._database.read("prune_positions", {})
+        return msgspec.json.decode(found[0][0], type=dict[str, PrunePosition]) if found else {}
+
+    def save_prune_positions(self, positions: Mapping[str, PrunePosition]) -> None:
+        self._database.send([("save_prune_positions", {"progress": rows.as_json(positions)})], durable=False)
 
     def prunable(self, ages: Mapping[State, Micros], now: Micros | None = None) -> dict[State, int]:
         return {

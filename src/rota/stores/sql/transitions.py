@@ -267,12 +267,12 @@ def adopt(run: Run, jobs: Sequence[Adopted], now: Micros | None) -> None:
             if (job.id, *partition) not in taken:
                 by_partition.setdefault(partition, {})[job.id] = job.claim
     run(*rows.insert_permits_call(by_partition, adopted=True))
-    _recheck_partitions(run, partitions, now)
+    recheck_partitions(run, partitions, now)
 
 
 def recheck_limit(run: Run, name: str, now: Micros | None) -> None:
     """Mark all partitions of a limit that hold jobs for a recheck."""
-    _recheck_partitions(run, run("partitions_of_limit", {"name": name}), now)
+    recheck_partitions(run, run("partitions_of_limit", {"name": name}), now)
 
 
 def _delete_workers(run: Run, workers: list[str], ids: list[str], now: Micros | None) -> None:
@@ -282,7 +282,7 @@ def _delete_workers(run: Run, workers: list[str], ids: list[str], now: Micros | 
     transaction locks partitions only here, in sorted order, because a deploy or a machine failure stops several workers at
     once. A worker with an open transactional completion stays registered as dead until that ends.
     """
-    _recheck_partitions(run, [*run("partitions_with_held_jobs", {"now": now}), *run("partitions_of_jobs", {"ids": ids})], now)
+    recheck_partitions(run, [*run("partitions_with_held_jobs", {"now": now}), *run("partitions_of_jobs", {"ids": ids})], now)
     gone = {row[0] for row in run("delete_workers", {"workers": workers})}
     if kept := [worker for worker in workers if worker not in gone]:
         run("postpone_rescue", {"workers": kept, "wait": SECOND, "now": now})
@@ -309,23 +309,23 @@ def _release_jobs(
 def _release_permits(run: Run, ids: list[str], now: Micros | None) -> None:
     """Mark the partitions in which these jobs, which no longer run, had permits for a recheck."""
     if ids:
-        _recheck_partitions(run, run("partitions_of_jobs", {"ids": ids}), now)
+        recheck_partitions(run, run("partitions_of_jobs", {"ids": ids}), now)
 
 
 def _recheck_last_holders(run: Run, ids: list[str], now: Micros | None) -> None:
     """Mark the partitions that released these queued jobs for a recheck."""
-    _recheck_partitions(run, run("last_held_by", {"ids": ids}), now)
+    recheck_partitions(run, run("last_held_by", {"ids": ids}), now)
 
 
-def _recheck_partitions(run: Run, found: Sequence[Row], now: Micros | None) -> None:
+def recheck_partitions(run: Run, found: Sequence[Row], now: Micros | None) -> None:
     partitions = sorted({(name, key) for name, key in found})
     if partitions:
         run("recheck_partitions", {"partitions": as_json(partitions), "now": now})
 
 
-def prune(run: Run, params: Params) -> list[Micros]:
+def prune(run: Run, params: Params, query: str = "prunable_ids") -> list[Micros]:
     """Delete the oldest jobs in one final state that are past their retention, and return their finish times."""
-    found = run("prunable_ids", params)
+    found = run(query, params)
     if ids := [id for id, _ in found]:
         _delete_finished(run, ids)
         run("delete_attempts", {"ids": ids})

@@ -32,7 +32,10 @@ def run_handover(run: Run, params: Params) -> list[Row]:
     sizes = {name: size for name, (size, _) in terms.items()}
     sizes |= {name: size.most for name, text in run("overrides", {}) if isinstance(size := read_size(text), Concurrency)}
     locked = count_usage(holding, cast(Micros | None, params["now"]), lambda calls: [run(*call) for call in calls])
-    free = {partition: sizes[partition.limit] - state.usage.running for partition, state in locked.states.items()}
+    free = {
+        partition: (usage.key_size.most if isinstance(usage.key_size, Concurrency) else sizes[partition.limit]) - usage.running
+        for partition, usage in locked.usage.items()
+    }
     slots, queues = cast(int, params["limit"]), cast(list[str], params["queues"])
     many = max(0, min(max(free.values()), slots)) + 1
     found = run("first_waiting", {"partitions": partitions_json(holding), "many": many, "queues": queues, "limit": slots})

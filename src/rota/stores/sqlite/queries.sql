@@ -368,7 +368,7 @@ select 1 from rota_jobs where id = permit.key and claim = permit.value and worke
 -- The state of these partitions: [name, key, threshold]. If a partition has more permits than its threshold, its running jobs
 -- are counted, and the ids of permit rows without a running job are returned.
 with part as materialized (
-    select r.name, r.key, r.started_at, r.closed_until, r.opens_at, r.look_at, r.used, r.wanted,
+    select r.name, r.key, r.started_at, r.closed_until, r.opens_at, r.look_at, r.used, r.wanted, {key_size} as key_size,
            json_extract(o.value, '$[2]') as threshold,
            (select coalesce(sum(taken), 0) from rota_places where name = r.name and key = r.key) as taken
     from json_each(:partitions) as o
@@ -381,7 +381,7 @@ with part as materialized (
 )
 select name, key, started_at, closed_until, opens_at, look_at, taken, sum(running) filter (where taken > threshold),
        json_group_array(permit_row) filter (where permit_row is not null and running = 0), :now, max(adopted and running > 0),
-       used, wanted
+       used, wanted, key_size
 from recorded
 group by name, key
 

@@ -157,7 +157,7 @@ def _filter_jobs(
     app: Rota, found: list[JobRow], expected: Expected | None, args: Mapping[str, object] | None, queue: str | None
 ) -> list[Job[Any]]:
     """Return the jobs that match the queue, arguments and options."""
-    check_kept(app)
+    check_kept(app, None if expected is None else expected.task)
     matches = found if queue is None else [row for row in found if row.queue == queue]
     if args is not None and not isinstance(args, Mapping):
         raise ArgumentsError(f"args={brief(args)}: pass arguments by name, for example args={{'order_id': 42}}")

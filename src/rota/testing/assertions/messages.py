@@ -49,7 +49,7 @@ def expect_one(expected: Expected, same: list[JobRow], others: list[JobRow], pen
 def expect_none(expected: Expected, found: list[JobRow], pending: list[JobRow]) -> None:
     """Raise `AssertionError` if one of these jobs matches or may match."""
     __tracebackhide__ = True
-    check_kept(expected.app)
+    check_kept(expected.app, expected.task)
     compared = [(row, expected.differences(row)) for row in found]
     if same := [row for row, differences in compared if not differences]:
         lines = [f"  {_describe_job(expected.app, row)}" for row in same[:_MAX_JOBS]]

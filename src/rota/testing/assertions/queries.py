@@ -32,9 +32,11 @@ def check_app(app: object) -> None:
         raise ConfigError(f"{brief(app)} is not an app: pass the Rota instance first, and any filters as keywords")
 
 
-def check_kept(app: Rota) -> None:
+def check_kept(app: Rota, task: str | None = None) -> None:
     """Raise `NotSupported` if the app deletes jobs as they finish, because a missing job then proves nothing."""
-    if gone := sorted(FINAL - app.settings.kept):
+    tasks = [each for each in app.tasks.values() if task in (None, each.name)]
+    shared = [] if task is not None and tasks else [app.settings.kept]
+    if gone := sorted(FINAL - FINAL.intersection(*shared, *(each.kept for each in tasks))):
         raise NotSupported(
             f"this app deletes jobs as soon as they have {' or '.join(gone)} (keep_{gone[0]}=0), so the store does not show "
             "what was enqueued: use rota.testing.fresh_store(app) or the fixture rota_app, which keep them"

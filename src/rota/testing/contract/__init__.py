@@ -38,6 +38,7 @@ from rota.testing.contract.held_jobs import HeldJobs
 from rota.testing.contract.history import History
 from rota.testing.contract.id_collisions import IdCollisions
 from rota.testing.contract.inserts import Inserting
+from rota.testing.contract.key_sizes import KeySizes
 from rota.testing.contract.key_values import ExpiringValues
 from rota.testing.contract.lasting_keys import LastingKeys
 from rota.testing.contract.leases import Leases
@@ -134,6 +135,7 @@ class StoreContract(
     LimitPermits,
     HeldJobs,
     LimitSizes,
+    KeySizes,
     LimitClaims,
     FairShare,
     Quotas,

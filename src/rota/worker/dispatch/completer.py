@@ -130,7 +130,8 @@ class Completer:
         """Return the store record for an attempt's outcome."""
         job = attempt.job
         if isinstance(outcome, Succeeded) and not attempt.spent:
-            return Completion(job.id, job.claim, outcome, attempt.took, self._keeps_successes, attempt.permits)
+            keep = State.SUCCEEDED in attempt.task.kept if attempt.task.retention else self._keeps_successes
+            return Completion(job.id, job.claim, outcome, attempt.took, keep, attempt.permits)
         outcome = final_outcome(attempt, outcome)
         limits = self._app.limit_registry
         cooldown = None if limits is None else limits.cooldowns(job, outcome)
@@ -144,7 +145,7 @@ class Completer:
             job.claim,
             outcome,
             attempt.took,
-            is_retained(outcome, self._app.settings.kept),
+            is_retained(outcome, attempt.kept),
             attempt.permits,
             cooldown_partitions,
             cooldown_duration,

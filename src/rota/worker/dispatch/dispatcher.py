@@ -87,7 +87,7 @@ class Dispatcher:
         self._timeouts = Timeouts(slots)
         self.hooks = HookThread(app, store, self.notify)
         self.history = HistoryRecorder.of(store, app.settings.history, app.now, resends=True)
-        self.job_logs = JobLogs(store, slots, app.settings.kept)
+        self.job_logs = JobLogs(store, slots)
         self._completer = Completer(app, store, self.hooks, self.history)
         self._transactional = TransactionalCompletions(app, store, self._completer)
         self._shutdown = Shutdown(slots)

@@ -15,7 +15,9 @@ from rota._utils.clock import Micros, monotonic
 from rota.execution.attempt import Attempt
 from rota.model import AdmissionResult, ClaimRequest
 from rota.rules.limit_sizes import Concurrency
+from rota.rules.limits import overridden
 from rota.stores.base import Store
+from rota.stores.fallback import extended
 from rota.tasks.limits import LimitRegistry
 from rota.worker.slots import Slots
 
@@ -94,7 +96,9 @@ class PrefetchCheck:
         """Return those of these partitions that are in cooldown or over capacity."""
         sizes = self._limits.sizes(self._store.overrides())
         rows = [row for row in self._store.rooms() if (row.name, row.key) in partitions]
-        unavailable = [row for row in rows if isinstance(size := sizes.get(row.name), Concurrency) and row.running > size.most]
+        own = extended(self._store).find_key_sizes(list(partitions))
+        applying = ((row, overridden(sizes[row.name], own.get((row.name, row.key)))) for row in rows if row.name in sizes)
+        unavailable = [row for row, size in applying if isinstance(size, Concurrency) and row.running > size.most]
         if any(row.closed_until for row in rows):
             now = self._now() or self._store.vitals().now
             unavailable += [row for row in rows if (row.closed_until or 0) > now]

@@ -90,7 +90,9 @@ class Pacer:
             self._retried += 1
         spans = self._limits.cost_spans(job)
         start_at, on_time = self._offset.window(reserved.starts[job.id], 0.0)
-        paid_until = {name: on_time + tolerance(max(reserved.intervals[name], spans.get(name, 0)), misses) for name, _ in rates}
+        own = reserved.key_intervals
+        gaps = {name: own.get((name, key)) or max(reserved.intervals[name], spans.get(name, 0)) for name, key in rates}
+        paid_until = {name: on_time + tolerance(gap, misses) for name, gap in gaps.items()}
         if before is not None:
             paid_until |= {name: before.paid_until[name] for name in before.kept}
             attempt.note_paid({name: units for name, units in (attempt.paid or {}).items() if name in before.kept})

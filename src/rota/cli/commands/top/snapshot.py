@@ -11,6 +11,7 @@ from msgspec.structs import asdict, astuple
 from rota._utils.clock import SECOND, Micros, monotonic
 from rota.admin.calls import running_jobs
 from rota.admin.counts import unfinished_by_queue
+from rota.admin.limits import list_limits
 from rota.admin.queues import Queue, build_queues
 from rota.admin.records import iso_timestamp, job_record, limit_record, queue_record, worker_record
 from rota.app import Rota
@@ -88,7 +89,10 @@ def take_snapshot(app: Rota, window: float) -> Snapshot:
         worker_rates={row.id: _rates([each for each in throughput if each.worker == row.id], window) for row in workers},
         in_flight=in_flight,
         load=running_jobs(store).slots(in_flight) if in_flight else {},
-        limits=sorted((limit for limit in app.limits() if limit.held), key=lambda limit: (-limit.held, limit.name, limit.key)),
+        limits=sorted(
+            (limit for limit in list_limits(app.store, app.limit_registry, app.now()) if limit.held),
+            key=lambda limit: (-limit.held, limit.name, limit.key),
+        ),
         failures=previews(store).latest(State.FAILED, _FAILURES),
         took=monotonic() - started,
     )

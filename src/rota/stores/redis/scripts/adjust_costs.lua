@@ -13,7 +13,7 @@ local granted = {}
 for number, change in ipairs(changes) do
   local partition, units = Partitions.name(change), change[3]
   local status = Partitions.read(partition)
-  local size = sizes[status.name]
+  local size = Limits.size_of(status, sizes)
   local last = Limits.last_start(size, status, now) or now
   local at = units < 0 and last or math.max(now, last)
   local used = Limits.units_in_use(size, status, at)

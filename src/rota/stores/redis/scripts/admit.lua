@@ -9,7 +9,7 @@
 -- Returns nil if the worker is not registered, and false, with no changes, if the overrides differ. Otherwise returns the
 -- claimed jobs; the numbers of jobs held, examined and still queued; the partitions [name, key] with capacity whose requeued
 -- jobs were not admitted to them; and the time until a partition has capacity, or 0 if one needs a recheck now; the
--- reserved start time of each claimed job, or false; and the time.
+-- reserved start time of each claimed job, or false; the time; and the `Limits.key_sizes` of such a claim.
 
 local worker, ids, kinds, needs, sizes, overrides, names, slots, immediate, limit, starts, by_key, costs = unpack(input, 2, 14)
 
@@ -29,7 +29,7 @@ local function get_partition(permit)
   local status = partitions[name]
   if not status then
     status = Partitions.read(name)
-    status.partition, status.permit, status.size, status.admitted = name, permit, sizes[status.name], 0
+    status.partition, status.permit, status.size, status.admitted = name, permit, Limits.size_of(status, sizes), 0
     local capacity = status.size and status.size[1]
     if capacity then
       status.left = Limits.available_at(status.size, status, status.running) == now and capacity - status.running or 0
@@ -222,5 +222,6 @@ for _, held_by in pairs(diverted) do diverted_list[#diverted_list + 1] = held_by
 should_notify = scanned_count < #candidates or #diverted_list > 0 -- another worker may claim the remaining or requeued jobs
 local times = {}
 for number, candidate in ipairs(admitted) do times[number] = candidate.start or false end
-return done(array(8) .. list(claimed)
-  .. pack(#held, scanned_count, #candidates, diverted_list, recheck_now and 0 or Limits.until_available(names), times, now))
+return done(array(9) .. list(claimed)
+  .. pack(#held, scanned_count, #candidates, diverted_list, recheck_now and 0 or Limits.until_available(names), times, now)
+  .. pack(starts > 0 and Limits.key_sizes(partitions) or {}))

@@ -97,7 +97,7 @@ end
 local function recheck(partition)
   local status, quota, tasks = Partitions.read(partition)
   if status.held == 0 then mark_damaged() end -- a partition with no held jobs is never due
-  local size = sizes[status.name]
+  local size = Limits.size_of(status, sizes)
   local available, recheck_at = Limits.available_at(size, status, status.running), now + RECHECK_INTERVAL
   local free_starts = 1
   if size and not size[1] then

@@ -1,11 +1,14 @@
 -- flags: none
--- Store the declared defaults of tasks: [now, tasks], each [name, queue, priority, max attempts, expires, at most once].
+-- Store the declared defaults of tasks: [now, tasks, version]. A task is [name, queue, priority, max attempts, expires, at most
+-- once, retention]. `version` is the layout that they need, if any.
 
+if input[3] then require_version(input[3]) end
 local key = tasks_key()
 for _, task in ipairs(input[2]) do
-  local name, queue, priority, max_attempts, expires, at_most_once = unpack(task, 1, 6)
+  local name, queue, priority, max_attempts, expires, at_most_once, retention = unpack(task, 1, 7)
   call('HSET', key, name, record(queue, priority, max_attempts))
   if expires then call('HSET', TASK_EXPIRY, name, pack(expires)) else call('HDEL', TASK_EXPIRY, name) end
   call(at_most_once and 'SADD' or 'SREM', ONCE_TASKS, name)
+  if retention then call('HSET', TASK_RETENTION, name, retention) else call('HDEL', TASK_RETENTION, name) end
 end
 return done(pack(nil))

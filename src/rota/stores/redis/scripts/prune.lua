@@ -1,18 +1,33 @@
 -- flags: none
 -- Delete up to `limit` jobs that reached a final state more than `age` ago: [now, state, age, limit, offset]. Returns how
 -- many were deleted, whether there may be more, and how many were passed over because they are halted.
+--
+-- With [since, tasks, others, dry run, most] after these, it examines `limit` jobs that finished from `since` on, and deletes
+-- up to `most` that this `PruneRule` selects. After the first two values it then returns the finish time that it has reached,
+-- and how many jobs of that time it has left.
 
-local state, age, limit, offset = unpack(input, 2, 5)
+local state, age, limit, offset, since, tasks, others, dry_run, most = unpack(input, 2, 10)
 local key = finished_key(state)
-local ids = call('ZRANGEBYSCORE', key, '-inf', exclusive_bound(now - age), 'LIMIT', offset, limit)
-local deleted, plain_ids, plain_keys, halted = 0, {}, {}, {}
+local ids = call('ZRANGEBYSCORE', key, since or '-inf', exclusive_bound(now - age), 'LIMIT', offset, limit)
+local reached = since and #ids > 0 and tonumber(call('ZSCORE', key, ids[#ids])) or since
+local deleted, plain_ids, plain_keys, halted, gone, tied = 0, {}, {}, {}, {}, 0
 fetch(ids)
 local followers_keys = {}
 for number, id in ipairs(ids) do followers_keys[number] = Links.followers_key(id) end
 if #ids > 0 and call('EXISTS', unpack(followers_keys)) == 0 then may_be_followed = false end
 for _, id in ipairs(ids) do
+  if deleted == most then
+    reached, tied = tonumber(call('ZSCORE', key, id)), 0
+    break
+  end
   local job = load(id)
-  if not job then
+  local selected = job and tasks and (tasks[job[TASK]] or false) ~= others and not Links.is_halted(job)
+  local stays = tasks and (dry_run or (job and not selected))
+  if tasks and not stays then gone[#gone + 1] = id end
+  if stays then
+    if selected then deleted = deleted + 1 end
+    if (job and job[FINISHED] or tonumber(call('ZSCORE', key, id))) == reached then tied = tied + 1 end
+  elseif not job then
     drop_missing(id)
   elseif Links.is_halted(job) then
     halted[#halted + 1] = {job[FINISHED], id}
@@ -33,6 +48,10 @@ if #plain_keys > 0 then call('DEL', unpack(plain_keys)) end
 if #plain_ids > 0 and call('EXISTS', LOGGED) == 1 and call('SREM', LOGGED, unpack(plain_ids)) > 0 then
   for number, id in ipairs(plain_ids) do plain_keys[number] = logs_key(id) end
   call('DEL', unpack(plain_keys))
+end
+if tasks then
+  if #gone > 0 then call('ZREM', key, unpack(gone)) end
+  return done(record(deleted, #ids == limit, reached, reached == since and offset + tied or tied))
 end
 if #ids > 0 then call('ZREMRANGEBYRANK', key, offset, offset + #ids - 1) end
 for _, each in ipairs(halted) do call('ZADD', key, unpack(each)) end

@@ -2,12 +2,13 @@
 -- Reserve new start times for claimed jobs that missed theirs: [now, needs, sizes, overrides, horizon, costs].
 --
 -- `needs` lists each job's rate partitions as [name, key]. `sizes` and `overrides` are as in `candidates`. Returns the current
--- overrides, with no changes, if they differ. Otherwise returns nil, each job's start time or false, and the time.
+-- overrides, with no changes, if they differ. Otherwise returns nil, each job's start time or false, the time, and
+-- `Limits.key_sizes`.
 
 local needs, sizes, overrides, horizon, costs = unpack(input, 2, 6)
 
 local present = Limits.changed_overrides(overrides)
-if present then return done(record(present, {}, now)) end
+if present then return done(record(present, {}, now, {})) end
 
 local partitions, starts = {}, {}
 for number, needed in ipairs(needs) do
@@ -16,7 +17,7 @@ for number, needed in ipairs(needs) do
     local name = Partitions.name(permit)
     if not partitions[name] then
       local status = Partitions.read(name)
-      status.size = sizes[status.name]
+      status.size = Limits.size_of(status, sizes)
       partitions[name] = status
     end
     rates[at] = partitions[name]
@@ -29,4 +30,4 @@ end
 for name, status in pairs(partitions) do
   if status.taken then Limits.record_start(name, status) end
 end
-return done(record(nil, starts, now))
+return done(record(nil, starts, now, Limits.key_sizes(partitions)))

@@ -11,7 +11,7 @@ from functools import partial
 
 from rota._utils.clock import Micros
 from rota.model import AdmissionResult, Claimed, ClaimRequest, Permits, Reserved
-from rota.rules.admission import HORIZON, LEAD, RETRY_HORIZON, Candidate, Costs, Usage, adjust, admit, intervals, starts_until
+from rota.rules.admission import HORIZON, LEAD, RETRY_HORIZON, Candidate, Costs, Usage, adjust, admit, size_of, starts_until
 from rota.rules.limit_partitions import Partition
 from rota.rules.limit_sizes import Concurrency, Rate
 from rota.stores.base import Limits
@@ -78,7 +78,7 @@ def reserve_starts(
         sizes, locked = lock_partitions(context, {each for needed in jobs.values() for each in needed}, len(jobs), send)
         admission = admit(candidates, sizes, locked.usage, locked.now, len(jobs), starts=len(jobs), horizon=RETRY_HORIZON)
         commit(partition_update_calls(locked, sizes, admission.usage, (), (), reserves=True))
-        return Reserved(admission.starts, locked.now, intervals(sizes))
+        return locked.reserved(admission.starts, sizes)
 
     return database.fast_transaction(reserve)
 
@@ -93,7 +93,7 @@ def adjust_costs(
         sizes, locked = lock_partitions(context, units, 1, send)
         after, granted = {}, {}
         for partition, usage in locked.usage.items():
-            rate = sizes[partition.limit]
+            rate = size_of(partition, sizes, usage)
             assert isinstance(rate, Rate)
             after[partition], granted[partition] = adjust(rate, usage, units[partition], paid_at, locked.now)
         commit(partition_update_calls(locked, sizes, after, (), (), reserves=True))
@@ -137,7 +137,7 @@ def release_held_jobs(context: AdmissionContext, multipliers: Mapping[Partition,
     unknown: list[Partition] = []
     updates = []
     for partition, state in locked.states.items():
-        size = sizes.get(partition.limit)
+        size = size_of(partition, sizes, state.usage)
         available_at = state.available_at(size, state.usage, locked.now)
         recheck_at = locked.now + RECHECK_INTERVAL
         starts, wanted = 1, state.usage.wanted

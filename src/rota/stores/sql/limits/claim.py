@@ -13,7 +13,7 @@ from msgspec import Struct
 
 from rota._utils.clock import SECOND, Micros
 from rota.model import Claimed, Permits, Reserved
-from rota.rules.admission import HORIZON, LEAD, Admission, Candidate, Usage, admit, intervals
+from rota.rules.admission import HORIZON, LEAD, Admission, Candidate, Usage, admit, size_of
 from rota.rules.limit_partitions import Partition
 from rota.rules.limit_sizes import Concurrency, Rate, Size
 from rota.stores.base.dialect import Call, Row
@@ -111,7 +111,7 @@ def claim(
         exhausted=examined < len(jobs) or all_seen or len(admitted) >= left or (limited and len(admitted) >= slots),
         skipped=skipped,
         next_in=time_until_available(available_at, due),
-        starts=Reserved(times, locked.now, intervals(sizes)) if times else None,
+        starts=locked.reserved(times, sizes) if times else None,
     )
 
 
@@ -222,7 +222,7 @@ def partition_update_calls(
     now, holders, lead = locked.now, set(holders), LEAD if reserves else 0
     updates: list[tuple[object, ...]] = []
     for partition, before in locked.states.items():
-        size = sizes.get(partition.limit)
+        size = size_of(partition, sizes, before.usage)
         usage = after.get(partition, before.usage)
         available_at = before.available_at(size, usage, now)
         opens_at, recheck_at = before.opens_at, before.recheck_at

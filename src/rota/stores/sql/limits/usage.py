@@ -7,9 +7,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from msgspec import Struct
 
 from rota._utils.clock import SECOND, Micros
-from rota.model import ClaimRequest
+from rota.model import ClaimRequest, Reserved
 from rota.rules import admission
-from rota.rules.admission import Usage, count_threshold
+from rota.rules.admission import Usage, count_threshold, size_of
 from rota.rules.limit_partitions import Partition
 from rota.rules.limit_sizes import Size, read_size
 from rota.stores.base import Limits
@@ -75,6 +75,10 @@ class LockedPartitions(Struct, frozen=True):
     def usage(self) -> Mapping[Partition, Usage]:
         return {partition: state.usage for partition, state in self.states.items()}
 
+    def reserved(self, starts: Mapping[str, Micros], sizes: Mapping[str, Size]) -> Reserved:
+        own = {partition: state.usage.key_size for partition, state in self.states.items()}
+        return Reserved(starts, self.now, admission.intervals(sizes), admission.key_intervals(sizes, own))
+
 
 def lock_partitions(
     context: AdmissionContext, involved: Iterable[Partition], job_count: int, send: Send
@@ -82,7 +86,7 @@ def lock_partitions(
     """Lock the partitions in sorted order, and only then read their sizes, their usage and the time.
 
     Running jobs are not counted in a partition that certainly has capacity for `job_count` more. The first read assumes the
-    declared sizes, and is repeated if an override is smaller.
+    declared sizes, and is repeated if an override or a key's size is smaller.
     """
     if not (partitions := sorted(involved)):
         return {}, LockedPartitions({}, (), 0)
@@ -96,10 +100,11 @@ def lock_partitions(
         ]
     )
     sizes = context.sizes(overrides)
-    if any(count_threshold(job_count, sizes.get(partition.limit)) < threshold for partition, threshold in thresholds.items()):
-        thresholds = {partition: count_threshold(job_count, sizes.get(partition.limit)) for partition in partitions}
-        [found] = send([usage_call(thresholds, context.now)])
-    return sizes, parse_usage(found)
+    locked = parse_usage(found)
+    needed = {each: count_threshold(job_count, size_of(each, sizes, state.usage)) for each, state in locked.states.items()}
+    if any(threshold < thresholds[partition] for partition, threshold in needed.items()):
+        locked = parse_usage(*send([usage_call(needed, context.now)]))
+    return sizes, locked
 
 
 def count_usage(partitions: Iterable[Partition], now: Micros | None, send: Send) -> LockedPartitions:
@@ -120,12 +125,12 @@ def parse_usage(rows: Sequence[Row]) -> LockedPartitions:
     """Parse the rows of `usage_call`."""
     states = {
         Partition(name, key): PartitionState(
-            Usage(taken if running is None else running, started_at, closed_until, used, wanted),
+            Usage(taken if running is None else running, started_at, closed_until, used, wanted, own and read_size(own)),
             opens_at,
             recheck_at,
             bool(adopted),
         )
-        for name, key, started_at, closed_until, opens_at, recheck_at, taken, running, _, _, adopted, used, wanted in rows
+        for name, key, started_at, closed_until, opens_at, recheck_at, taken, running, _, _, adopted, used, wanted, own in rows
     }
     stale_permits = [row[8] for row in rows if row[8] is not None and row[8] != "[]"]
     return LockedPartitions(states, stale_permits, max((row[9] for row in rows), default=0))

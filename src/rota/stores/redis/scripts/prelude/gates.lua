@@ -15,6 +15,9 @@ local MOVED_TASKS = base .. ':declared'
 -- The declared `expires` of tasks. It is kept outside their defaults, whose format older processes depend on.
 local TASK_EXPIRY = base .. ':task_expiry'
 
+-- The retention of the tasks that declare one.
+local TASK_RETENTION = base .. ':task_retention'
+
 -- The tasks that are declared with `at_most_once`.
 local ONCE_TASKS = base .. ':at_most_once'
 

@@ -42,13 +42,14 @@ function Handover.take_freed(limits)
       if flat[at]:find('\0', 1, true) then waitlist_names[#waitlist_names + 1] = flat[at] .. '\0' .. partition end
     end
     if fields.held then
-      local name = Partitions.split(partition)
+      local name, key = Partitions.split(partition)
       if not terms[name] then
         terms[name] = {size = tonumber(call('HGET', LIMITS, name)) or limits[name][1], tasks = {}}
         for _, task in ipairs(limits[name][2]) do terms[name].tasks[task] = true end
       end
+      local size = tonumber(Partitions.key_size(name, key) or '') or terms[name].size
       freed[partition] = {
-        free = terms[name].size - (fields.running or 0), tasks = (fields.closed or 0) > now and {} or terms[name].tasks,
+        free = size - (fields.running or 0), tasks = (fields.closed or 0) > now and {} or terms[name].tasks,
         waitlists = waitlist_names,
       }
     end

@@ -11,6 +11,29 @@ function Limits.prefetch_capacity(capacity) return math.max(math.floor(capacity 
 -- A size is [concurrency], or for a rate [nil, interval, starts, period, burst, has costs].
 local INTERVAL, STARTS, PERIOD, BURST, HAS_COSTS = 2, 3, 4, 5, 6
 
+local UNIT_LENGTHS = {s = 1000000, m = 60000000, h = 3600000000, d = 86400000000}
+
+-- Return the size that applies to a partition, as `rota.rules.admission.size_of` does, and set its `key_size`.
+function Limits.size_of(status, sizes)
+  local size = sizes[status.name]
+  status.key_size = size and Partitions.key_size(status.name, status.key)
+  if not status.key_size then return size end
+  local starts, multiple, unit = status.key_size:match('^(%d+)/(%d*)(%a)$')
+  if size[1] then return starts and size or {tonumber(status.key_size)} end
+  if not starts then return size end
+  local period = (tonumber(multiple) or 1) * UNIT_LENGTHS[unit]
+  return {nil, math.ceil(period / tonumber(starts)), tonumber(starts), period, size[BURST], size[HAS_COSTS]}
+end
+
+-- Return [name, key, size] for those of these partitions whose key has a size of its own.
+function Limits.key_sizes(partitions)
+  local found = {}
+  for _, status in pairs(partitions) do
+    if status.key_size then found[#found + 1] = {status.name, status.key, status.key_size} end
+  end
+  return found
+end
+
 -- Return the time in which this many units of a rate are replenished, up to a century.
 function Limits.span(size, units)
   return units == 1 and size[INTERVAL] or math.min(math.ceil(units * size[PERIOD] / size[STARTS]), 3153600000000000)

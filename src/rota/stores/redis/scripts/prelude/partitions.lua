@@ -113,6 +113,22 @@ function Partitions.set_or_delete(partition, field, value)
   if value then call('HSET', partition_key(partition), field, value) else call('HDEL', partition_key(partition), field) end
 end
 
+-- The sizes of single keys, each as its partition, NUL and its text. All have the score 0, so they are sorted by name and key.
+local KEY_SIZES = base .. ':key_sizes'
+
+local has_key_sizes
+
+-- Return the size of a partition's key as text, or nil. `rota.rules.keys.spellings` explains the second lookup.
+function Partitions.key_size(name, key)
+  if key == '' then return nil end
+  if has_key_sizes == nil then has_key_sizes = call('EXISTS', KEY_SIZES) == 1 end
+  for _, each in ipairs(has_key_sizes and {key, key:match('^"(.*)"$')} or {}) do
+    local prefix = name .. '\0' .. each
+    local found = call('ZRANGEBYLEX', KEY_SIZES, '[' .. prefix .. '\0', '(' .. prefix .. '\1')[1]
+    if found then return found:sub(#prefix + 2) end
+  end
+end
+
 -- Return a partition's current state.
 function Partitions.read(partition)
   local name, key = Partitions.split(partition)
