@@ -26,4 +26,4 @@ def test_a_guessed_command_points_to_the_right_one(guess, advice):
 def test_a_narrow_table_keeps_the_function_of_a_task_name():
     columns = [name_column("task"), name_column("queue", drop=1), Column("what", flexible=True)]
     row = {"task": "shop.billing.tasks.send_payment_reminder", "queue": "default", "what": "x" * 50}
-    assert table_lines(columns, [row], 38)[1].split()[0].endswith("send_payment_reminder")
+    assert "…send_payment_reminder" in table_lines(columns, [row], 38)[1].replace("~", "…")
