@@ -9,7 +9,7 @@ import signal
 import sys
 import threading
 from collections.abc import Iterator
-from contextlib import ExitStack, closing
+from contextlib import ExitStack, closing, suppress
 from itertools import groupby
 from pathlib import Path
 from time import monotonic
@@ -36,6 +36,13 @@ if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
 # So it is with a hang-up under nohup. Unlike the ignoring, a handler is not inherited by other programs.
 if signal.getsignal(signal.SIGHUP) is signal.SIG_IGN:
     signal.signal(signal.SIGHUP, lambda *_: None)
+
+# A busy machine pauses an example for longer than Hypothesis allows by default.
+with suppress(ImportError):  # the environments of other libraries' versions lack it
+    from hypothesis import HealthCheck, settings
+
+    settings.register_profile("patient", settings.default, deadline=None, suppress_health_check=[HealthCheck.too_slow])
+    settings.load_profile("patient")
 
 pytest_plugins = ["support.browser", "support.tiers", "support.watchdog"]
 

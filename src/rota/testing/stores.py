@@ -19,7 +19,7 @@ from rota.execution.limit_changes import requeue_held
 from rota.model import FINAL, Filter, LimitRow, ScheduleRecords, State, Transition, WorkerRow
 from rota.rules.settings import Settings
 from rota.stores import Store, open_store
-from rota.stores.fallback import extended
+from rota.stores.fallback import extended, implements
 from rota.stores.lazy import LazyStore
 
 _BATCH_SIZE = 500
@@ -118,6 +118,9 @@ def empty_store(store: Store) -> None:
         store.resume(pause.queue)
     for name in store.overrides():
         store.set_limit(name, None)
+    if implements(store, "prune_tasks"):
+        store.declare([replace(task, retention={}) for task in store.declarations() if task.retention])
+        extended(store).save_prune_positions({})
     while sizes := extended(store).list_key_sizes(_BATCH_SIZE):
         extended(store).set_key_sizes([replace(each, size=None) for each in sizes])
     while keys := extended(store).schedule_keys(_BATCH_SIZE):
