@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Container, Mapping, Sequence
+from collections.abc import Container, Mapping, Sequence
 from itertools import islice
 
 from msgspec import Struct
@@ -17,28 +17,29 @@ from rota.admin.crashes import is_blamed
 from rota.admin.failures import FailingJobs, read_failures, read_retrying
 from rota.admin.followers import find_stranded
 from rota.admin.hangs import find_hangs
+from rota.admin.outages import MAX_EXAMINED, find_outages
 from rota.admin.schedules import due_stored, stored_samples
 from rota.admin.stalls import stalled_workers
-from rota.model import Activity, Count, Filter, JobRow, State, StoreWarning, WorkerRow
-from rota.model.jobs import EXPIRED
+from rota.model import Count, Filter, JobRow, ScheduleKey, ScheduleRow, State, StoreWarning, WorkerRow
 from rota.model.queries import FailedJob
 from rota.rules import health as rules
 from rota.rules.crashes import describe_crash
 from rota.rules.hangs import TaskTraits
 from rota.rules.health import Problem, ProblemKind, Severity, due_counts, expired_workers, problems, since_resume
-from rota.rules.history import MINUTE
 from rota.rules.pending_requests import PENDING, is_pending
+from rota.rules.schedules import overdue
+from rota.rules.wait_limits import STARTUP_GRACE, WaitLimits
 from rota.stores.base import Feature, Store, supports
 from rota.stores.fallback import extended
 from rota.stores.previews import previews
+from rota.stores.shared.declarations import declarations
 from rota.stores.shared.resumes import resume_times
+from rota.tasks.schedules import ScheduleRegistry
 
 _MAX_DUE = 20
 """The most stored schedules that are examined for being overdue."""
 _MAX_COUNTED = 500
 """The most running jobs that are counted for each worker whose lease has expired."""
-_MAX_EXAMINED = 500
-"""The most cancelled jobs, and the most retrying ones, that are examined for their followers."""
 _MAX_UNCONFIRMED = 1_000
 """The most jobs that are examined for being left pending by a request."""
 _MAX_TRENDS = 10
@@ -76,16 +77,19 @@ def stats(store: Store, now: Micros | None) -> Stats:
 
 def check(
     store: Store,
-    max_wait: Micros | None,
+    max_wait: WaitLimits,
     now: Micros | None,
     max_pause: Micros | None = None,
-    declared: Collection[tuple[str, str]] = (),
+    registry: ScheduleRegistry | None = None,
     ignore: Container[str] = (),
     counts: Sequence[Count] | None = None,
+    *,
+    long_lived: bool = False,
 ) -> list[Problem]:
-    """Return the problems that `rota.rules.health` finds. A `max_wait` or `max_pause` of `None` disables that check.
+    """Return the problems that `rota.rules.health` finds. A `max_pause` of `None` disables that check.
 
     Reads no finished job. Pass the result of `unfinished_counts` as `counts` to avoid reading it again.
+    A `long_lived` process may have missed a deploy, so the workers' schedules take the place of those in its `registry`.
     """
     health = store.vitals()
     if StoreWarning.DISK_FULL not in ignore and (full := extended(store).full_disk()):
@@ -98,11 +102,19 @@ def check(
     }
     counts = unfinished_counts(store, current) if counts is None else counts
     pauses, lock = store.pauses(), extended(store).sealed()
-    if max_wait is not None or any(current - count.oldest >= rules.STARTUP_GRACE for count in due_counts(counts, current)):
+    if max_wait.by_queue or any(current - count.oldest >= STARTUP_GRACE for count in due_counts(counts, current)):
         counts = since_resume(counts, resume_times(store, pauses, current))
     _, schedules = store.schedules(now)
+    queues = _own_queues(registry)
+    declared = set(queues)
+    if long_lived:
+        declared = current_schedules(store, schedules, registry, workers, current)
+        schedules = [row for row in schedules if (row.task, row.name) in declared]
+    for row in schedules if max_wait.by_queue else ():
+        if overdue(row, current) and (defaults := store.declared(row.task)) is not None:
+            queues.setdefault((row.task, row.name), defaults.queue)
     locked: dict[tuple[str, str], list[Micros]] = {}
-    late = max_wait is not None and any(current - count.oldest > max_wait for count in due_counts(counts, current))
+    late = [count for count in due_counts(counts, current) if max_wait.is_exceeded(count.queue, current - count.oldest)]
     if late:
         for job in extended(store).locked_jobs():
             locked.setdefault((job.queue, job.task), []).append(job.due)
@@ -123,11 +135,46 @@ def check(
         stored=[] if ProblemKind.SCHEDULE in ignore else [*due_stored(store, _MAX_DUE, now), *stored_samples(store)],
         stalls=[] if lock is not None or ProblemKind.STALLED in ignore else stalled_workers(store, counts, workers, current),
         versions=[] if ProblemKind.TASK_VERSION in ignore else extended(store).version_counts(),
+        queues=queues,
+        draining=_draining(store, late, counts, current),
     )
     if lock is None and ProblemKind.UNCONFIRMED not in ignore and any(count.state is State.SCHEDULED for count in counts):
         ids = extended(store).scheduled_at(PENDING, _MAX_UNCONFIRMED)
         found += rules.unconfirmed_jobs(list(filter(is_pending, previews(store).get(ids)))) if ids else []
     return [problem for problem in found if problem.name not in ignore]
+
+
+def current_schedules(
+    store: Store, rows: Sequence[ScheduleRow], registry: ScheduleRegistry | None, workers: Sequence[WorkerRow], now: Micros
+) -> set[ScheduleKey]:
+    """Return the schedules among `rows` and in the `registry` that no deploy has removed, as far as that has an effect yet."""
+    own, live = _own_queues(registry), [worker for worker in workers if worker.lease_until > now and not worker.crashed]
+    punctual = {(row.task, row.name) for row in rows if not overdue(row, now)}
+    in_doubt = {*own, *((row.task, row.name) for row in rows)} - punctual
+    return punctual | rules.still_declared(in_doubt, own, live, declarations(store) if in_doubt else ())
+
+
+def _own_queues(registry: ScheduleRegistry | None) -> dict[ScheduleKey, str]:
+    return {} if registry is None else {key: entry.job.queue for key, entry in registry.entries.items()}
+
+
+def _draining(store: Store, late: Sequence[Count], counts: Sequence[Count], now: Micros) -> set[str]:
+    """Return those queues of the `late` jobs whose backlog shrinks."""
+    since = {count.queue: count.oldest for count in sorted(late, key=lambda count: -count.oldest)}
+    return {
+        queue
+        for queue, oldest in islice(since.items() if supports(store, Feature.HISTORY) else (), _MAX_TRENDS)
+        if rules.is_draining(
+            sum(count.jobs for count in counts if count.queue == queue and count.state in (State.QUEUED, State.HELD)),
+            _depths(store, queue, oldest, now),
+        )
+    }
+
+
+def _depths(store: Store, queue: str, since: Micros, now: Micros) -> list[int]:
+    """Return a queue's numbers of waiting jobs in the last 15 whole minutes, as far as they are after `since`."""
+    points = history.series(store, rules.RECENT / SECOND, None, queue, None, now).points[:-1]
+    return [point.depth.waiting for point in points if point.depth is not None and point.at > since]
 
 
 def check_jobs(
@@ -143,14 +190,8 @@ def check_jobs(
     counts = unfinished_counts(store, now) if counts is None else counts
     failing = failing or read_failures(store, read_retrying(store))
     retrying, has_history = failing.retrying or [], supports(store, Feature.HISTORY)
-    recent = _activity(store, rules.RECENT, now)
-    cancelled = previews(store).latest(State.CANCELLED, _MAX_EXAMINED)
-    found = rules.failing_tasks(failing.failed, retrying, recent, current)
-    expiries = any(job.reason == EXPIRED and current - (job.finished_at or 0) < rules.FAILURE_REPORTED_FOR for job in cancelled)
-    if found or expiries or any(activity.expired for activity in recent.values()):
-        periods = _periods(store, recent, cancelled, current)
-        found = rules.failing_tasks(failing.failed, retrying, recent, current, periods, _unrecovered(store, retrying, current))
-        found += rules.expiring_tasks(periods, cancelled)
+    cancelled = previews(store).latest(State.CANCELLED, MAX_EXAMINED)
+    found = find_outages(store, failing, cancelled, current)
     found += _crashing(store, [*retrying, *failing.failed], tasks or {}, current)
     found += find_hangs(store, counts, tasks or {}, current)
     if has_history:
@@ -162,35 +203,9 @@ def check_jobs(
     return [problem for problem in found if problem.name not in ignore]
 
 
-def _activity(store: Store, span: Micros, now: Micros | None) -> dict[str, Activity]:
-    summaries = history.summaries(store, "task", span / SECOND, None, None, now) if supports(store, Feature.HISTORY) else []
-    return {each.name: each.activity for each in summaries}
-
-
-def _unrecovered(store: Store, retrying: Sequence[FailedJob], now: Micros) -> set[str]:
-    """Return the tasks in a long backoff whose history has their errors, and no success since."""
-    found = set()
-    for task, since in islice(rules.long_backoffs(retrying, now).items(), _MAX_TRENDS):
-        activity = _activity(store, now - since + MINUTE, now).get(task, Activity())
-        if activity.errors and not activity.succeeded:
-            found.add(task)
-    return found
-
-
-def _periods(store: Store, recent: Mapping[str, Activity], cancelled: Sequence[JobRow], now: Micros) -> list[rules.Period]:
-    """Return the last 15 minutes and the last hour. Retained jobs fill in for a history that lags or is switched off."""
-    succeeded = previews(store).latest(State.SUCCEEDED, _MAX_EXAMINED)
-    hour = _activity(store, rules.FAILURE_REPORTED_FOR, now)
-    periods = []
-    for span, recorded in ((rules.RECENT, recent), (rules.FAILURE_REPORTED_FOR, hour)):
-        retained = rules.retained_period(now - span, succeeded, cancelled, _MAX_EXAMINED)
-        periods.append(rules.completed_period(now - span, recorded, retained) if recorded else retained)
-    return periods
-
-
 def stranded_jobs(store: Store) -> list[JobRow]:
     """Return those of the 500 jobs that were cancelled last whose parent has been retried since."""
-    return _stranded(store, previews(store).latest(State.CANCELLED, _MAX_EXAMINED))
+    return _stranded(store, previews(store).latest(State.CANCELLED, MAX_EXAMINED))
 
 
 def _stranded(store: Store, cancelled: list[JobRow]) -> list[JobRow]:
@@ -224,15 +239,13 @@ def _backlogs(store: Store, counts: Sequence[Count], now: Micros) -> list[Proble
         waiting[count.queue] += count.jobs if count.queue in late else 0
     found = []
     for queue, jobs in (+waiting).most_common(_MAX_TRENDS):
-        # The sample of the current minute may equal the count.
-        points = history.series(store, rules.RECENT / SECOND, None, queue, None, now).points[:-1]
-        found += rules.growing_backlog(queue, jobs, [point.depth.waiting for point in points if point.depth is not None])
+        found += rules.growing_backlog(queue, jobs, _depths(store, queue, 0, now))
     return found
 
 
 def _sequence_heads(store: Store, failing: Sequence[FailedJob]) -> list[JobRow]:
     """Return those of these jobs for which the next job of their sequence waits."""
-    jobs = previews(store).get([job.id for job in failing[-_MAX_EXAMINED:]]) if failing else []
+    jobs = previews(store).get([job.id for job in failing[-MAX_EXAMINED:]]) if failing else []
     heads = (
         job
         for job in [job for job in jobs if job.sequence is not None and (job.halted or not job.state.final)][: 5 * _MAX_TRENDS]

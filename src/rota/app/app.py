@@ -45,6 +45,7 @@ from rota.rules.retry import DEFAULT
 from rota.rules.settings import DAY, MAX_PAYLOAD, StrictSteps, ages, check_strict_steps, settings
 from rota.rules.times import timestamp_of
 from rota.rules.versions import check_version
+from rota.rules.wait_limits import MaxWait, WaitLimits
 from rota.stores.base import Store
 from rota.stores.lazy import LazyStore
 from rota.stores.transactions import check_known
@@ -745,7 +746,7 @@ class Rota:
 
     def check(
         self,
-        max_wait: float | timedelta | str | None = None,
+        max_wait: MaxWait = None,
         max_pause: float | timedelta | str | None = None,
         *,
         ignore: str | Iterable[str] = (),
@@ -762,13 +763,23 @@ class Rota:
         - overdue schedules that this app declares and, while no worker is alive, any overdue or new schedule
         - with `jobs`: failing tasks, hung jobs, stuck queues and sequences, growing backlogs and stranded followers
 
+        `max_wait` may be a dict by queue, in which `None` stands for all others: `{None: "5m", "reports": "2h"}`.
         `ignore` omits problems by their `name`, for example `ignore=["fsync"]`. An unknown name raises `ConfigError`.
         """
-        ignored = health_rules.ignored_names(ignore)
-        wait_limit = None if max_wait is None else to_duration(max_wait, "max_wait")
-        pause_limit = None if max_pause is None else to_duration(max_pause, "max_pause")
-        declared = () if self.schedule_registry is None else self.schedule_registry.entries
-        found = admin.health.check(self.store, wait_limit, self.now(), pause_limit, declared, ignored)
+        return self._check(max_wait, max_pause, ignore, jobs, long_lived=False)
+
+    def _check(
+        self,
+        max_wait: MaxWait,
+        max_pause: float | timedelta | str | None,
+        ignore: str | Iterable[str],
+        jobs: bool,
+        *,
+        long_lived: bool,
+    ) -> list[admin.Problem]:
+        ignored, waits = health_rules.ignored_names(ignore), WaitLimits.parse(max_wait)
+        pause = None if max_pause is None else to_duration(max_pause, "max_pause")
+        found = admin.health.check(self.store, waits, self.now(), pause, self.schedule_registry, ignored, long_lived=long_lived)
         if check_flag("jobs", jobs):
             found += admin.health.check_jobs(self.store, self.now(), ignored, tasks=self.tasks)
         return found

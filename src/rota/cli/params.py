@@ -12,6 +12,7 @@ from rota._utils.clock import SECOND, Duration, to_duration
 from rota._utils.spellings import warn_of_quantity
 from rota._utils.text import trim
 from rota.errors import ConfigError
+from rota.rules.options import check_name
 from rota.rules.times import parse_time
 
 _TIME_UNITS = {"w": 604_800.0, "d": 86_400.0, "h": 3_600.0, "m": 60.0, "s": 1.0, "ms": 0.001}
@@ -28,6 +29,15 @@ def duration(value: Duration) -> float:
         return to_duration(value, "") / SECOND
     except ConfigError as error:
         raise click.BadParameter(str(error).removeprefix("=")) from None
+
+
+def wait_limits(ctx: click.Context, param: click.Parameter, values: Iterable[str]) -> dict[str | None, float]:
+    """Parse the values of `--max-wait`, each a duration or `QUEUE=DURATION`, into seconds by queue."""
+    parts = (value.rpartition("=") for value in values)
+    try:
+        return {check_name("queue", queue) if named else None: duration(time) for queue, named, time in parts}
+    except ConfigError as error:
+        raise click.BadParameter(str(error)) from None
 
 
 def comma_separated(values: Iterable[str]) -> list[str]:

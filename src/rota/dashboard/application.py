@@ -26,6 +26,7 @@ from rota.dashboard.urls import relative_root, store_path
 from rota.dashboard.views import jobs, metrics, stores
 from rota.errors import ConfigError, JobNotFound, NotSupported, RotaError, StoreError, StoreSealed, StoreUnavailable
 from rota.rules.health import ignored_names
+from rota.rules.wait_limits import MaxWait, WaitLimits
 from rota.tasks.redaction import Redactor
 
 _STATIC = Path(__file__).with_name("static")
@@ -77,7 +78,7 @@ class Dashboard:
         title: str = "Rota",
         links: Mapping[str, str] | Callable[[Request], Mapping[str, str]] | None = None,
         refresh: float | timedelta | str = 3,
-        max_wait: float | timedelta | str | None = None,
+        max_wait: MaxWait = None,
         max_pause: float | timedelta | str | None = None,
         ignore: str | Iterable[str] = (),
     ) -> None:
@@ -99,7 +100,7 @@ class Dashboard:
             title=title,
             links=links or {},
             refresh=interval,
-            max_wait=None if max_wait is None else to_duration(max_wait, "max_wait"),
+            max_wait=WaitLimits.parse(max_wait),
             max_pause=None if max_pause is None else to_duration(max_pause, "max_pause"),
             ignore=ignored_names(ignore),
         )

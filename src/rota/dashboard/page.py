@@ -36,6 +36,7 @@ from rota.model.queries import FailedJob
 from rota.rules.health import FAILING_RATE
 from rota.rules.options import NAME_LIMIT
 from rota.rules.prefetch import is_starting
+from rota.rules.wait_limits import WaitLimits
 from rota.stores.base import Feature, Store, supports
 from rota.stores.shared.worker_names import worker_labels
 from rota.tasks.job import not_found
@@ -70,7 +71,7 @@ class Options:
     title: str
     links: Mapping[str, str] | Callable[[Request], Mapping[str, str]]
     refresh: float
-    max_wait: Micros | None
+    max_wait: WaitLimits
     max_pause: Micros | None
     ignore: frozenset[str]
 

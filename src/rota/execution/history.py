@@ -31,6 +31,7 @@ from rota.model import (
     Lost,
     Promoted,
     Released,
+    ScheduleKey,
     Snoozed,
     Succeeded,
     WorkerRow,
@@ -40,6 +41,7 @@ from rota.model.workers import ResourceUsage
 from rota.rules.history import MINUTE, OTHER, PENDING, VERSION, Batch, depths_of, floor
 from rota.rules.series import RESUMED
 from rota.stores.base import HistoryStore, Store
+from rota.stores.shared.declarations import declaration_row
 from rota.stores.shared.history import history_of, last_rollup_in, roll_up_pending
 from rota.stores.shared.resumes import resume_times_in
 from rota.stores.shared.series import SeriesTable
@@ -116,7 +118,10 @@ class HistoryRecorder:
         """Returns the worker whose name is recorded with its first attempts."""
         self.usage: Callable[[str, Micros], ResourceUsage] | None = None
         """Samples that worker's memory and CPU, given its id and the time."""
+        self.schedules: Callable[[], Iterable[ScheduleKey]] = tuple
+        """Returns the schedules that that worker declares."""
         self._named: str | None = None
+        self._declared: tuple[str, list[ScheduleKey]] | None = None
         self.due = threading.Event()
         """Set when the buffer is full."""
 
@@ -212,6 +217,9 @@ class HistoryRecorder:
         if seconds and self.worker is not None and (worker := self.worker()).id != self._named:
             self._table.put(name_row(worker))
             self._named = worker.id
+        if self.worker is not None and (declared := (self.worker().id, list(self.schedules()))) != self._declared:
+            self._table.put(declaration_row(self.worker(), declared[1], now))
+            self._declared = declared
         if roll_up and self.worker is not None and self.usage is not None:
             self._table.put(usage_row(self.usage(self.worker().id, now)))
         if sample:
@@ -225,12 +233,15 @@ class HistoryRecorder:
         timed: defaultdict[tuple[Micros, _Key], list[int]] = defaultdict(list)
         counts: Counter[tuple[Micros, _Key]] = Counter()
         calls: defaultdict[tuple[Micros, _Key], list[int]] = defaultdict(list)
-        for at, second in seconds.items():
+        successes: dict[tuple[Micros, _Key], Micros] = {}
+        for at, second in sorted(seconds.items()):
             # A second of the monotonic clock may span two minutes. Its start is used, which is never in the future.
             minute = floor(at * SECOND + self._offset, MINUTE)
             for key, numbers in second.timed.items():
                 timed[minute, key] += numbers
                 counts[minute, key] += len(numbers) // 3
+                if key[2] is Succeeded:
+                    successes[minute, key] = (at + 1) * SECOND + self._offset - 1
             for key, sizes in second.calls.items():
                 calls[minute, key] += sizes
             counts.update({(minute, key): count for key, count in second.untimed.items()})
@@ -240,7 +251,8 @@ class HistoryRecorder:
             run, wait = Histogram.of(numbers[1::3]), Histogram.of(self._waits(queue, numbers[::3], numbers[2::3]))
             before = self._unsent.get((minute, queue, task))
             sizes = calls[minute, key]
-            activity = Activity(**{_OUTCOMES[outcome]: count}, run=run, wait=wait, calls=len(sizes), items=sum(sizes))
+            figures = {_OUTCOMES[outcome]: count, "last_success": successes.get((minute, key), 0)}
+            activity = Activity(**figures, run=run, wait=wait, calls=len(sizes), items=sum(sizes))
             self._unsent[minute, queue, task] = activity if before is None else Activity.merge([before, activity])
         for oldest in sorted(self._unsent)[:-_MAX_UNSENT]:
             del self._unsent[oldest]

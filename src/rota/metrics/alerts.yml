@@ -21,6 +21,14 @@ groups:
         annotations:
           summary: Rota's store cannot be read.
 
+      - alert: RotaOutage
+        expr: max by (job, store, trouble, queue, task) (rota_critical_problems{trouble!~"outcomes|unserved-queue|schedule|stuck-queue"}) > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Work is not being done ({{ $labels.trouble }}): run `rota check --jobs` for details."
+
       - alert: RotaOutcomesNotStored
         expr: max by (job, store) (rota_problems{trouble="outcomes"}) > 0
         for: 2m
@@ -38,7 +46,7 @@ groups:
           summary: Queue {{ $labels.queue }} has work, but no live worker serves it.
 
       - alert: RotaQueueStuck
-        expr: max by (job, store) (rota_problems{trouble="stuck-queue"}) > 0
+        expr: max by (job, store, queue) (rota_critical_problems{trouble="stuck-queue"}) > 0
         for: 2m
         labels:
           severity: critical
@@ -54,16 +62,16 @@ groups:
           summary: "A job does not end ({{ $labels.trouble }}): run `rota check --jobs`, then `rota jobs stack ID`."
 
       - alert: RotaQueueWaitHigh
-        # A backlog that drains as its limit allows is left out.
+        # A backlog that shrinks is left out.
         expr: |
           max by (job, store, queue) (rota_queue_wait_seconds) > 600
           unless (
-            max by (job, store, queue) (delta(rota_jobs{state="held"}[10m])) < 0
-            and max by (job, store, queue) (rota_jobs{state="held"}) > max by (job, store, queue) (rota_jobs{state="queued"})
+            sum by (job, store, queue) (max by (job, store, queue, state) (rota_jobs{state=~"queued|held"}))
+            < sum by (job, store, queue) (max by (job, store, queue, state) (avg_over_time(rota_jobs{state=~"queued|held"}[10m])))
           )
-        for: 5m
+        for: 2m
         labels:
-          severity: warning
+          severity: critical
         annotations:
           summary: A job in queue {{ $labels.queue }} has waited for more than 10 minutes.
 
@@ -116,12 +124,14 @@ groups:
         expr: time() - max by (job, store, task, schedule) (rota_schedule_next_timestamp_seconds) > 300
         for: 1m
         labels:
-          severity: warning
+          severity: critical
         annotations:
           summary: A scheduled run of {{ $labels.task }} is more than 5 minutes late.
 
       - alert: RotaHealthCheck
-        expr: max by (job, store, trouble) (rota_problems{trouble!~"outcomes|unserved-queue|schedule|stuck-queue|long-running|ignored-cancel"}) > 0
+        expr: |
+          max by (job, store, trouble) (rota_problems{trouble!~"outcomes|unserved-queue|schedule|long-running|ignored-cancel"}) > 0
+          unless max by (job, store, trouble) (rota_critical_problems) > 0
         for: 10m
         labels:
           severity: warning

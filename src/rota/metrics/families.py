@@ -11,10 +11,10 @@ from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Histo
 from rota._utils.clock import SECOND
 from rota._utils.version import __version__
 from rota.admin import Activity, Histogram
-from rota.metrics.load import Load, queue_loads, task_loads
+from rota.metrics.load import MAX_NAMES, Load, queue_loads, task_loads
 from rota.metrics.snapshot import Snapshot
 from rota.model import UNFINISHED, State
-from rota.rules.health import HANGS, JOB_PROBLEMS, NAMES, ProblemKind
+from rota.rules.health import HANGS, JOB_PROBLEMS, NAMES, ProblemKind, Severity
 from rota.rules.history import OTHER
 
 Labels = TypeVar("Labels", bound=tuple[str, ...])
@@ -109,6 +109,13 @@ def _deployment(snapshot: Snapshot) -> Iterator[Metric]:
     found = Counter(problem.name for problem in snapshot.problems)
     problems = {(name,): found[name] for name in NAMES if name in HANGS or name not in (*_NEED_THRESHOLDS, *JOB_PROBLEMS)}
     yield _gauge("rota_problems", "Problems that the health check reports.", ["trouble"], problems)
+    critical = Counter(
+        (problem.name, problem.queue or "", problem.task or "")
+        for problem in snapshot.problems
+        if problem.severity is Severity.CRITICAL
+    )
+    outages = {(name, "", ""): 0 for name in NAMES if name not in _NEED_THRESHOLDS} | dict(sorted(critical.items())[:MAX_NAMES])
+    yield _gauge("rota_critical_problems", "Critical problems of the health check.", ["trouble", *_TASK_LABELS], outages)
 
 
 def _attempts(totals: Mapping[tuple[str, str], Activity]) -> Iterator[Metric]:

@@ -10,7 +10,6 @@ from msgspec import Struct
 from rota._utils.clock import Micros
 from rota.admin import Total, health
 from rota.admin.counts import unfinished_counts
-from rota.admin.hangs import find_hangs
 from rota.admin.queues import active_pauses, task_pauses
 from rota.admin.signal_waits import Waits, WaitSummary, summarize
 from rota.app import Rota
@@ -18,6 +17,7 @@ from rota.model import ScheduleRow, State, WorkerRow
 from rota.model.queries import UnfinishedCount
 from rota.rules.health import Problem
 from rota.rules.schedules import overdue
+from rota.rules.wait_limits import WaitLimits
 from rota.stores.base import Feature, supports
 from rota.stores.fallback import extended
 from rota.stores.shared.resumes import resume_times
@@ -58,6 +58,7 @@ def read_snapshot(app: Rota) -> Snapshot:
     workers = [worker for worker in store.workers() if worker.lease_until > now and not worker.crashed]
     entries = {} if app.schedule_registry is None else app.schedule_registry.entries
     schedules = [row for row in stored_schedules if (row.task, row.name) in entries or not _removed(app, row, workers, now)]
+    current = health.current_schedules(store, schedules, app.schedule_registry, workers, now)
     return Snapshot(
         now=now,
         declared=[(task.options.queue, task.name) for task in app.tasks.values()],
@@ -66,12 +67,12 @@ def read_snapshot(app: Rota) -> Snapshot:
         paused_tasks=set(task_pauses(pauses, now)),
         resumed=dict(resume_times(store, pauses, now)),
         workers=workers,
-        schedules=[row for row in schedules if not row.paused],
+        schedules=[row for row in schedules if not row.paused and (row.task, row.name) in current],
         due_schedules=_due_schedules(app, schedules, now),
         held_by_limit=_held_by_limit(app),
         signals=summarize(store) if any(count.state is State.SCHEDULED for count in counts) else Waits().summary(),
-        problems=health.check(store, None, app.now(), declared=entries, counts=counts)
-        + find_hangs(store, counts, app.tasks, now),
+        problems=health.check(store, WaitLimits(), app.now(), registry=app.schedule_registry, counts=counts, long_lived=True)
+        + health.check_jobs(store, now, counts=counts, tasks=app.tasks),
         totals=app.history_totals() if supports(store, Feature.HISTORY) else None,
     )
 

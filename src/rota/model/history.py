@@ -42,6 +42,8 @@ class Activity(Struct, frozen=True, array_like=True, gc=False):
     """The items of those calls."""
     expired: int = 0
     """The jobs that expired before they started. They are not attempts."""
+    last_success: Micros = 0
+    """When the last success ended, rounded up to the end of its second. Zero if there was none, or 0.2.0 recorded it."""
 
     @classmethod
     def merge(cls, activities: Iterable[Activity]) -> Activity:
@@ -53,6 +55,7 @@ class Activity(Struct, frozen=True, array_like=True, gc=False):
             **{name: sum([getattr(part, name) for part in parts]) for name in (*OUTCOMES, "calls", "items", "expired")},
             run=Histogram.merge([part.run for part in parts]),
             wait=Histogram.merge([part.wait for part in parts]),
+            last_success=max([part.last_success for part in parts]),
         )
 
     @property

@@ -8,6 +8,7 @@ from msgspec import Struct
 
 from rota._utils.clock import Micros
 from rota.model.jobs import NewJob, ScheduleRow
+from rota.model.workers import WorkerRow
 
 ScheduleKey = tuple[str, str]
 """A schedule's task and name."""
@@ -26,6 +27,15 @@ class StoredSchedule(Struct, frozen=True):
     @property
     def key(self) -> ScheduleKey:
         return self.state.task, self.state.name
+
+
+class Declaration(Struct, frozen=True):
+    """The schedules in one worker's code."""
+
+    worker: WorkerRow
+    """Without its tasks and limits."""
+    at: Micros
+    schedules: list[ScheduleKey]
 
 
 class ScheduleRecords(Struct, frozen=True):

@@ -101,6 +101,13 @@ def evaluate(
     return AlertState(now, tuple(kept)), Changes(now, tuple(firing), tuple(resolved)) if firing or resolved else None
 
 
+def split_first(changes: Changes) -> tuple[Changes, Changes | None]:
+    """Return the first problem of a message as a message of its own, and the rest, if any."""
+    resolved = 0 if changes.firing else 1
+    rest = Changes(changes.at, changes.firing[1:], changes.resolved[resolved:])
+    return Changes(changes.at, changes.firing[:1], changes.resolved[:resolved]), rest if rest.firing or rest.resolved else None
+
+
 def still_deliverable(undelivered: Sequence[Changes], now: Micros) -> list[Changes]:
     """Return the messages that are still worth retrying, oldest first."""
     return [changes for changes in undelivered if now - changes.at < RETRY_FOR][-MAX_UNDELIVERED:]

@@ -29,12 +29,13 @@ from rota.model import (
     WorkerRow,
 )
 from rota.model.jobs import EXPIRED
-from rota.model.queries import FailedJob, VersionCount
-from rota.rules.history import OTHER
+from rota.model.queries import VersionCount
+from rota.model.schedules import Declaration, ScheduleKey
 from rota.rules.pauses import describe_pause, pause_name, paused_task, resume_command
 from rota.rules.schedules import overdue
 from rota.rules.stalls import Stall
 from rota.rules.versions import highest_version
+from rota.rules.wait_limits import STARTUP_GRACE, WaitLimits
 
 _DUE = frozenset({State.QUEUED, State.HELD})
 _MAX_LISTED = 10
@@ -50,18 +51,10 @@ RECENT: Micros = 900 * SECOND
 FAILING_RATE = 0.05
 """The failure rate from which a task counts as failing."""
 FAILURE_REPORTED_FOR: Micros = 3600 * SECOND
-_MAX_BACKOFF: Micros = 29 * 86_400 * SECOND
-"""The longest backoff through which a task is followed. The history reaches back 30 days."""
-_MIN_ERRORS = 5
-"""How many errors without a success show a failing task, even if none of its jobs is kept."""
 _MIN_EXPIRED = 5
 """How many of a task's jobs must have expired before that is reported."""
 _OUTAGE_MARGIN = 3
-"""By how many a task's failed or expired jobs must outnumber its successes. A rare task's one failure is no outage."""
-_ABANDON = "rota.signals.Abandon"
-"""The error type under which `Abandon` is stored."""
-STARTUP_GRACE: Micros = 120 * SECOND
-"""How long due work may lack a worker before that is critical. A deployment that scales to zero has to start one."""
+"""By how many a task's expired jobs must outnumber those that ran."""
 _RESCUE_GRACE: Micros = 60 * SECOND
 """How long live workers may take to rescue the jobs of a dead one."""
 _BACKLOG_AFTER: Micros = 120 * SECOND
@@ -223,24 +216,27 @@ def problems(
     workers: Sequence[WorkerRow],
     running: Mapping[str, int],
     warnings: Sequence[str],
-    max_wait: Micros | None,
+    max_wait: WaitLimits,
     now: Micros,
     pauses: Sequence[PauseRow] = (),
     max_pause: Micros | None = None,
     seal: TransferLock | None = None,
     schedules: Sequence[ScheduleRow] = (),
-    declared: Collection[tuple[str, str]] = (),
+    declared: Collection[ScheduleKey] = (),
     names: Mapping[str, StoreWarning] | None = None,
     locked: Mapping[tuple[str, str], Sequence[Micros]] | None = None,
     stalls: Sequence[Stall] = (),
     stored: Sequence[StoredSchedule] = (),
     versions: Sequence[VersionCount] = (),
+    queues: Mapping[ScheduleKey, str] | None = None,
+    draining: Container[str] = (),
 ) -> list[Problem]:
     """Return all problems, the most serious kind first.
 
     `running` has the number of jobs of each worker whose lease has expired. `declared` lists the schedules in the code, by task
     and name. `names` maps the text of each warning to its name. `locked` has the due times of the jobs that open
     transactions have locked, by queue and task. `stored` has the stored schedules that are due first, and some of every task.
+    `queues` has the queue of each overdue schedule, where it is known. `draining` has the queues whose backlog shrinks.
 
     Jobs waiting in a paused queue are not a problem. Under a transfer lock (`seal`), its consequences are not reported.
     """
@@ -257,89 +253,18 @@ def problems(
     found += [_cannot_store(worker) for worker in {each.name: each for each in leased if each.cannot_store}.values()]
     found += _crashed_workers([worker for worker in leased if not (worker.cannot_store or worker.cannot_prune)], now)
     found += map(_stalled, stalls)
-    found += _unserved_queues(waiting, live, now)
+    found += _unserved_queues(waiting, live, max_wait, now)
     # A job with an unknown task is released repeatedly with backoff, so between claims it is scheduled.
     found += _unknown_tasks([count for count in counts if count.state in _DUE or count.state is State.SCHEDULED], live, now)
     found += _awaited_versions([count for count in versions if not is_paused(count, paused)], live, now)
-    found += _overdue_schedules(schedules, declared, live, now)
-    found += _unserved_schedules(stored, live, now)
-    if max_wait is not None:
-        found += _long_waits(waiting, max_wait, now, locked or {})
+    found += _overdue_schedules(schedules, declared, queues or {}, live, max_wait, now)
+    found += _unserved_schedules(stored, live, max_wait, now)
+    found += _long_waits(waiting, max_wait, now, locked or {}, draining)
     if max_pause is not None:
         found += _long_pauses(paused.values(), due_counts(paused_counts, now), max_pause, now)
     found += [_cannot_prune(worker) for worker in leased if worker.cannot_prune][:1]
     found += _mixed_versions(live, now)
     return found + warned
-
-
-def failing_tasks(
-    failed: Sequence[FailedJob],
-    retrying: Sequence[FailedJob],
-    recent: Mapping[str, Activity],
-    now: Micros,
-    periods: Sequence[Period] = (),
-    unrecovered: Container[str] = (),
-) -> list[Problem]:
-    """Report each task that has retrying or newly failed jobs, unless nearly all of its `recent` attempts succeeded.
-
-    It is critical if most of the task's jobs failed in one of the `periods`, or if it is among the `unrecovered` tasks.
-    """
-    jobs: dict[str, list[FailedJob]] = {}
-    for job in (*retrying, *(job for job in failed if now - job.failed_at < FAILURE_REPORTED_FOR)):
-        jobs.setdefault(job.task, []).append(job)
-    found = []
-    for task in sorted({*jobs, *recent}, key=lambda task: (-len(jobs.get(task, ())), task)):
-        activity, own = recent.get(task, Activity()), jobs.get(task, [])
-        if activity.succeeded and (activity.failure_rate or 0) < FAILING_RATE:
-            continue
-        severity = Severity.of(outage=task in unrecovered or _mostly_fails(task, own, periods))
-        text = f"{task} is failing"
-        if activity.errors:
-            text += f" ({activity.errors:,} of {activity.errors + activity.succeeded:,} attempts in 15 minutes)"
-        if own:
-            [(kind, _)] = Counter(job.error_type for job in own).most_common(1)
-            sample = max((job for job in own if job.error_type == kind), key=lambda job: job.failed_at)
-            error = one_line(sample.error if sample.error.startswith(kind) else f"{kind}: {sample.error}")
-            redacted = f"{text}: {one_line(kind) or 'an error'}; see rota jobs show {sample.id}"
-            found.append(
-                Problem(
-                    ProblemKind.FAILING,
-                    f"{text}: {error}",
-                    len(own),
-                    task=task,
-                    job=sample.id,
-                    severity=severity,
-                    redacted=redacted,
-                )
-            )
-        elif (activity.failed if activity.succeeded else activity.errors) >= _MIN_ERRORS and task != OTHER:
-            text += "" if activity.succeeded else ", and none has succeeded since"
-            found.append(Problem(ProblemKind.FAILING, f"{text}: see the workers' logs", task=task, severity=severity))
-    return found
-
-
-def long_backoffs(retrying: Sequence[FailedJob], now: Micros) -> dict[str, Micros]:
-    """Return the tasks with enough retrying jobs for an outage, but too few that failed in the last hour.
-
-    Each has the time since which enough have failed. Without a success since then, the backoff only hides the outage.
-    """
-    times: dict[str, list[Micros]] = {}
-    for job in retrying:
-        times.setdefault(job.task, []).append(job.failed_at)
-    since = {task: sorted(own)[-_OUTAGE_MARGIN] for task, own in times.items() if len(own) >= _OUTAGE_MARGIN}
-    return {task: at for task, at in since.items() if FAILURE_REPORTED_FOR <= now - at < _MAX_BACKOFF}
-
-
-def _mostly_fails(task: str, jobs: Sequence[FailedJob], periods: Sequence[Period]) -> bool:
-    """Count jobs, not attempts, so that one job's retries are no outage. `Abandon` is a decision, unless nothing succeeds."""
-    works = any(period.activity.get(task, Activity()).succeeded for period in periods)
-    for period in periods:
-        activity = period.activity.get(task, Activity())
-        errors = [job.error_type for job in jobs if job.failed_at >= period.since]
-        failed = max(len(errors), activity.failed) - (errors.count(_ABANDON) if works else 0)
-        if failed >= activity.succeeded + _OUTAGE_MARGIN:
-            return True
-    return False
 
 
 def expiring_tasks(periods: Sequence[Period], cancelled: Sequence[JobRow]) -> list[Problem]:
@@ -400,6 +325,34 @@ def growing_backlog(queue: str, waiting: int, depths: Sequence[int]) -> list[Pro
         f"the backlog of queue {queue!r} is growing, from {min(depths):,} to {waiting:,} jobs: add workers, or check its limits"
     )
     return [Problem(ProblemKind.BACKLOG, text, waiting, queue=queue, severity=Severity.WARNING)]
+
+
+def is_draining(waiting: int, depths: Sequence[int]) -> bool:
+    """Return whether a backlog is smaller than it was on average since its oldest job became due.
+
+    >>> [is_draining(90, depths) for depths in ([120, 89], [90, 90], [50, 100], [])]
+    [True, False, False, False]
+    """
+    return waiting * len(depths) < sum(depths)
+
+
+def still_declared(
+    keys: Iterable[ScheduleKey], own: Mapping[ScheduleKey, str], live: Sequence[WorkerRow], declarations: Sequence[Declaration]
+) -> set[ScheduleKey]:
+    """Return those of these schedules that the live workers declare or, while none is alive, that the latest worker did.
+
+    `own` has the queues of the caller's schedules. Its code may be outdated, so it counts only for queues that none of those
+    workers serves: their workers may be down, and run another app.
+    """
+    ids = {worker.id for worker in live}
+    current = [each for each in declarations if each.worker.id in ids]
+    if not live:
+        if not declarations:
+            return set(keys)
+        current = [max(declarations, key=lambda each: each.at)]
+    workers = live or [current[0].worker]
+    declared = {key for each in current for key in each.schedules}
+    return {key for key in keys if key in declared or (key in own and not any(each.serves(own[key]) for each in workers))}
 
 
 def stuck_sequence(head: JobRow) -> Problem:
@@ -546,8 +499,8 @@ def _stalled(stall: Stall) -> Problem:
     return Problem(ProblemKind.STALLED, text, sum(count.jobs for count in stall.waiting), subject=stall.worker.name)
 
 
-def _unserved_queues(waiting: Sequence[Count], live: Sequence[WorkerRow], now: Micros) -> list[Problem]:
-    late = {count.queue for count in waiting if now - count.oldest >= STARTUP_GRACE}
+def _unserved_queues(waiting: Sequence[Count], live: Sequence[WorkerRow], limits: WaitLimits, now: Micros) -> list[Problem]:
+    late = {count.queue for count in waiting if now - count.oldest >= limits.without_worker(count.queue)}
     if waiting and not live:
         names = _join_names(sorted({repr(count.queue) for count in waiting}))
         text = f"no worker is alive, and jobs wait on {names}: start one with rota worker"
@@ -614,7 +567,12 @@ def _awaited_versions(counts: Sequence[VersionCount], live: Sequence[WorkerRow],
 
 
 def _overdue_schedules(
-    schedules: Sequence[ScheduleRow], declared: Collection[tuple[str, str]], live: Sequence[WorkerRow], now: Micros
+    schedules: Sequence[ScheduleRow],
+    declared: Collection[ScheduleKey],
+    queues: Mapping[ScheduleKey, str],
+    live: Sequence[WorkerRow],
+    limits: WaitLimits,
+    now: Micros,
 ) -> list[Problem]:
     """Report overdue and new schedules.
 
@@ -630,12 +588,14 @@ def _overdue_schedules(
         names += [f"{name} of {task} (new)" for task, name in sorted(declared) if (task, name) not in rows]
     text = f"no worker is running these schedules: {_join_names(names)}; start a worker that declares them, or see its log"
     # Without the app's code, a schedule that was removed cannot be told from one that is missed.
-    missed = (row for key, row in rows.items() if key in declared or not (live or declared))
-    severity = Severity.of(outage=any(now - row.next_at >= STARTUP_GRACE for row in missed))
+    missed = (key for key in rows if key in declared or not (live or declared))
+    severity = Severity.of(outage=any(now - rows[key].next_at >= limits.without_worker(queues.get(key, "")) for key in missed))
     return [Problem(ProblemKind.SCHEDULE, text, severity=severity)] if names else []
 
 
-def _unserved_schedules(stored: Sequence[StoredSchedule], live: Sequence[WorkerRow], now: Micros) -> list[Problem]:
+def _unserved_schedules(
+    stored: Sequence[StoredSchedule], live: Sequence[WorkerRow], limits: WaitLimits, now: Micros
+) -> list[Problem]:
     """Report the stored schedules whose jobs no live worker can run, and those that are overdue although one could."""
     unserved: dict[tuple[str, str], str] = {}
     late: dict[tuple[str, str], str] = {}
@@ -653,7 +613,8 @@ def _unserved_schedules(stored: Sequence[StoredSchedule], live: Sequence[WorkerR
             "start a worker that has the task and serves the queue, or delete the schedules"
         )
         missed = any(
-            (each.job.task, each.job.queue) in unserved and now - each.state.next_at >= STARTUP_GRACE for each in stored
+            (each.job.task, each.job.queue) in unserved and now - each.state.next_at >= limits.without_worker(each.job.queue)
+            for each in stored
         )
         found.append(
             Problem(
@@ -714,12 +675,16 @@ def _long_pauses(pauses: Iterable[PauseRow], waiting: Sequence[Count], max_pause
 
 
 def _long_waits(
-    waiting: Sequence[Count], max_wait: Micros, now: Micros, locked: Mapping[tuple[str, str], Sequence[Micros]]
+    waiting: Sequence[Count],
+    limits: WaitLimits,
+    now: Micros,
+    locked: Mapping[tuple[str, str], Sequence[Micros]],
+    draining: Container[str],
 ) -> list[Problem]:
     found = []
     for count in waiting:
         waited = now - count.oldest
-        if waited > max_wait:
+        if (max_wait := limits.of(count.queue)) is not None and waited > max_wait:
             held = count.state is State.HELD
             if held:
                 advice = "its limit is full, see rota limits"
@@ -731,5 +696,6 @@ def _long_waits(
                 f"{count.task} on queue {count.queue!r} has {'been held' if held else 'waited'} for {waited / SECOND:.0f} s, "
                 f"longer than {max_wait / SECOND:g} s: {advice}"
             )
-            found.append(Problem(ProblemKind.WAITING, text, count.jobs, task=count.task, queue=count.queue))
+            severity = Severity.of(outage=count.queue not in draining)
+            found.append(Problem(ProblemKind.WAITING, text, count.jobs, task=count.task, queue=count.queue, severity=severity))
     return found

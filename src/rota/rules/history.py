@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 
 from msgspec import Struct, json
-from msgspec.structs import astuple
+from msgspec.structs import astuple, replace
 
 from rota._utils.clock import SECOND, Micros
 from rota.model import Activity, Depth, HistoryRange, State, Unfinished
@@ -101,7 +101,7 @@ def roll_up(
     A batch that was counted before is skipped.
     """
     queues, writers = dict(index.queues), dict(index.writers)
-    pairs = {(queue, task): (at, total) for at, queue, task, total in index.pairs}
+    pairs = {(queue, task): (at, _dated(total, at)) for at, queue, task, total in index.pairs}
     minutes: dict[tuple[Micros, str, str], list[Activity]] = {}
     for batch in sorted(batches, key=lambda batch: batch.sequence):
         if batch.writer:
@@ -110,7 +110,7 @@ def roll_up(
             writers.pop(batch.writer, None)
             writers[batch.writer] = batch.sequence
         for at, queue, task, activity in batch.entries:
-            minutes.setdefault((at, queue, task), []).append(activity)
+            minutes.setdefault((at, queue, task), []).append(_dated(activity, at))
 
     gains: dict[CellKey, list[Cell]] = {}
 
@@ -148,6 +148,11 @@ def roll_up(
     entries = [(at, queue, task, total) for (queue, task), (at, total) in pairs.items()]
     recent = dict(list(writers.items())[-_MAX_WRITERS:])
     return Index(queues, entries, recent), {key: Cell.merge(cells) for key, cells in gains.items()}
+
+
+def _dated(activity: Activity, minute: Micros) -> Activity:
+    """Give the successes that a worker of 0.2.0 recorded or rolled up the latest time that they can have."""
+    return replace(activity, last_success=minute + MINUTE - 1) if activity.succeeded and not activity.last_success else activity
 
 
 def _has_run(activity: Activity) -> bool:

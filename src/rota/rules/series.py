@@ -6,7 +6,7 @@ from hashlib import blake2b
 
 RESUMED, WORKERS = "resumed", "workers"
 """When queues were resumed, and the names of workers."""
-USAGE, STACK_REQUESTS, STACKS = "usage", "stack-requests", "stacks"
+USAGE, STACK_REQUESTS, STACKS, DECLARATIONS = "usage", "stack-requests", "stacks", "declarations"
 """The series about live workers, which a transfer leaves behind."""
 AUDIT, AUDIT_SUBJECTS = "audit", "audit-subjects"
 AUDIT_JOBS = tuple(f"audit-jobs-{shard}" for shard in range(32))

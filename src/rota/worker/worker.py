@@ -430,6 +430,7 @@ class Worker(Generic[AppT]):
         self._pruner.start()
         if dispatcher.history is not None:
             dispatcher.history.worker = lambda: self._registration.row
+            dispatcher.history.schedules = lambda: self.app.schedule_registry.entries if self.app.schedule_registry else ()
             promoter.on_expired = dispatcher.history.expired
             if burst is not None:
                 burst.on_expired = dispatcher.history.expired

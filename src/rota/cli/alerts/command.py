@@ -8,10 +8,10 @@ import socket
 import sys
 import threading
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from contextlib import ExitStack
+from dataclasses import replace
 from functools import partial
-from pathlib import Path
 from typing import NoReturn
 
 import click
@@ -23,7 +23,7 @@ from rota.cli.alerts.messages import Message, compose, compose_test
 from rota.cli.alerts.options import AlertOptions
 from rota.cli.alerts.state_file import StateFile, default_path
 from rota.cli.alerts.targets import DeliveryFailed, Ping, Target, hide_library_logs
-from rota.cli.alerts.watcher import Watcher
+from rota.cli.alerts.watcher import Watcher, location
 from rota.cli.loader.options import open_app, open_stores
 from rota.cli.output.console import echo
 from rota.cli.output.humanize import plural
@@ -57,7 +57,8 @@ def run_alerts(
         hold = _DEFAULT_HOLD if options.hold is None else options.hold
         severity = Severity(options.min_severity or Severity.CRITICAL)
         policy = Policy(round(hold * SECOND), round((options.interval + timeout) * SECOND), severity)
-        file = StateFile(options.state or default_path([severity.value, *_locations(apps), *(each.key for each in targets)]))
+        locations = [f"{name}={location(app)}" for name, app in apps.items()]
+        file = StateFile(options.state or default_path([severity.value, *locations, *(each.key for each in targets)]))
         interval = format_duration(options.interval)
         log.info("checking every %s for %s, with the state in %s", interval, plural(len(targets), "target"), file.path)
         if not targets:
@@ -76,18 +77,11 @@ def _send_test(targets: Sequence[Target], message: Message) -> bool:
     delivered = True
     for target in targets:
         try:
-            target.send(message)
+            # Some pagers drop a mere notice and report success.
+            target.send(replace(message, kind="warning") if target.is_pager else message, f"test-{time.time_ns()}")
         except DeliveryFailed as error:
             echo(f"cannot notify {target.label}: {error}", err=True)
             delivered = False
         else:
             echo(f"sent a test message to {target.label}")
     return delivered
-
-
-def _locations(apps: Mapping[str, Rota]) -> list[str]:
-    """Return what distinguishes these stores from others. Two projects may use the same relative SQLite path."""
-    return [
-        f"{name}={Path(app.url.removeprefix('sqlite:///')).absolute() if app.url.startswith('sqlite:///') else app.url}"
-        for name, app in apps.items()
-    ]

@@ -5,7 +5,8 @@ from __future__ import annotations
 import logging
 import re
 from hashlib import sha256
-from urllib.parse import unquote, urlsplit
+from typing import Any, cast
+from urllib.parse import quote, unquote, urlsplit
 
 from rota.cli.alerts.messages import Message
 from rota.codec.text import one_line
@@ -14,14 +15,35 @@ from rota.errors import ConfigError, DriverMissing
 try:
     import apprise
     import requests
+    from apprise.plugins.jira import JIRA_API_LOOKUP
+    from apprise.plugins.opsgenie import OPSGENIE_API_LOOKUP
 except ImportError as error:
     raise DriverMissing("alerts need Apprise: pip install 'rota[alerts]'") from error
 
-_PING_TIMEOUT = 10.0
+_TIMEOUT = 10.0
 _LIBRARY_LOGGERS = ("apprise", "urllib3", "requests_oauthlib", "oauthlib")
 _ALWAYS_MARKDOWN = ("Discord", "Guilded", "Mattermost")
 """Services that render Markdown in what Apprise sends as plain text."""
 _LINK_OR_MARKDOWN = re.compile(r"(?m)^https?://\S+$|([\\*_~|`])")
+_INCIDENT_KEYS = {
+    "NotifyFireHydrant": "dedup",
+    "NotifyGoAlert": "dedup",
+    "NotifyILert": "dedup",
+    "NotifyIncidentIO": "dedup",
+    "NotifyJira": "alias",
+    "NotifyOpsgenie": "alias",
+    "NotifyOpsiMate": "dedup",
+    "NotifyPagerDuty": "dedup",
+    "NotifyPagerTree": "thirdparty",
+    "NotifySIGNL4": "external_id",
+    "NotifySplunk": "entity_id",
+    "NotifySquadcast": "dedup",
+}
+"""The plugins of services that keep incidents, and the attribute of each that identifies an incident."""
+_CLOSED_BY_ALIAS = {"NotifyJira": JIRA_API_LOOKUP, "NotifyOpsgenie": OPSGENIE_API_LOOKUP}
+"""Their plugins close only what the same process opened, and otherwise report success without a request."""
+_UNRECOGNISED_PING = re.compile(rb'OK \((not found|rate limited)\)|\s*\{\s*"ok"\s*:\s*false')
+"""How Healthchecks and Uptime Kuma reply, with status 200, to a ping that they ignore."""
 
 
 class DeliveryFailed(Exception):
@@ -51,9 +73,23 @@ class Target:
         plain = service.resolve_format(apprise.NotifyFormat.TEXT) == apprise.NotifyFormat.TEXT
         self._escape = plain and str(service.service_name) in _ALWAYS_MARKDOWN
         self._apprise = apprise.Apprise(service)
+        self._service = cast("Any", service)
+        self._plugin = type(service).__name__
+        self.is_pager = self._plugin in _INCIDENT_KEYS
+        """Whether the service keeps incidents, so that it needs a message of its own for each problem."""
+        if self.is_pager:
+            self._prefix = getattr(service, _INCIDENT_KEYS[self._plugin]) or "rota"
+            if self._service.action == service.template_args["action"]["default"]:
+                self._service.action = "map"  # a success resolves, and anything else triggers
 
-    def send(self, message: Message) -> None:
-        """Raises `DeliveryFailed`."""
+    def send(self, message: Message, incident: str = "") -> None:
+        """Raises `DeliveryFailed`. A pager opens the `incident` or, for a success, resolves it."""
+        if self.is_pager:
+            key = f"{self._prefix}-{incident}"
+            setattr(self._service, _INCIDENT_KEYS[self._plugin], key)
+            if self._plugin in _CLOSED_BY_ALIAS and self._action(message) == "close":
+                self._close(key, message)
+                return
         reasons: list[str] = []
         if not self._apprise.notify(
             _escape_markdown(message.body) if self._escape else message.body,
@@ -64,6 +100,26 @@ class Target:
             log_level=logging.WARNING,
         ):
             raise DeliveryFailed(_masked(reasons[0], self._url) if reasons else "Apprise gives no reason")
+
+    def _action(self, message: Message) -> object:
+        service = self._service
+        return service.mapping[apprise.NotifyType(message.kind)] if service.action == "map" else service.action
+
+    def _close(self, alias: str, message: Message) -> None:
+        service = self._service
+        try:
+            response = requests.post(
+                f"{_CLOSED_BY_ALIAS[self._plugin][service.region_name]}/{quote(alias, safe='')}/close",
+                params={"identifierType": "alias"},
+                json={"source": "Rota", "note": message.body},
+                headers={"Authorization": f"GenieKey {service.apikey}"},
+                verify=service.verify_certificate,
+                timeout=_TIMEOUT,
+            )
+        except (OSError, ValueError) as error:
+            raise DeliveryFailed(type(error).__name__) from None
+        if not response.ok:
+            raise DeliveryFailed(f"HTTP status {response.status_code}")
 
 
 class Ping:
@@ -83,9 +139,11 @@ class Ping:
     def send(self) -> None:
         """Raises `DeliveryFailed`."""
         try:
-            with requests.get(self._url, timeout=_PING_TIMEOUT, stream=True) as response:
+            with requests.get(self._url, timeout=_TIMEOUT, stream=True) as response:
                 if not response.ok:
                     raise DeliveryFailed(f"HTTP status {response.status_code}")
+                if _UNRECOGNISED_PING.match(next(response.iter_content(64), b"")):
+                    raise DeliveryFailed("the service ignored it: check the URL, and how often the service accepts a ping")
         except (OSError, ValueError) as error:
             raise DeliveryFailed(type(error).__name__) from None
 

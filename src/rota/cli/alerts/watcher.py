@@ -3,9 +3,13 @@
 from __future__ import annotations
 
 import logging
+import re
 from collections.abc import Callable, Mapping, Sequence
+from hashlib import sha256
+from pathlib import Path
 
 from rota._utils.clock import Micros, machine_now
+from rota._utils.redaction import has_password_setting
 from rota.app import Rota
 from rota.app.named_stores import read_each
 from rota.cli.alerts.messages import Message
@@ -13,7 +17,7 @@ from rota.cli.alerts.state_file import StateFile
 from rota.cli.alerts.targets import DeliveryFailed, Ping, Target
 from rota.codec.text import one_line
 from rota.errors import RotaError, StoreError
-from rota.rules.alerts import Changes, Policy, evaluate, still_deliverable
+from rota.rules.alerts import Changes, Policy, evaluate, split_first, still_deliverable
 from rota.rules.health import Problem
 
 log = logging.getLogger("rota.alerts")
@@ -79,14 +83,22 @@ class Watcher:
             log.error("gave up on the oldest messages for %s: %d dropped", target.label, dropped)
             undelivered[:] = kept
         while undelivered:
+            changes, rest = split_first(undelivered[0]) if target.is_pager else (undelivered[0], None)
             try:
-                target.send(self._compose(undelivered[0]))
+                target.send(self._compose(changes), self._incident(changes))
             except DeliveryFailed as error:
                 log.error("cannot notify %s, retrying in the next round: %s", target.label, error)
                 return
-            del undelivered[0]
+            undelivered[:1] = [] if rest is None else [rest]
             self._file.save(self._saved)
             log.info("notified %s", target.label)
+
+    def _incident(self, changes: Changes) -> str:
+        """Return a key for the first problem that stays the same across restarts, hosts and changes of a password."""
+        finding = (changes.firing or changes.resolved)[0].finding
+        app = self._apps.get(finding.store)
+        parts = (finding.store if app is None else _without_credentials(location(app)), *finding.identity)
+        return sha256("\0".join(parts).encode(errors="replace")).hexdigest()[:32]
 
     def _send_ping(self) -> None:
         if self._ping is None:
@@ -99,3 +111,16 @@ class Watcher:
             self._ping.send()
         except DeliveryFailed as error:
             log.error("the ping failed: %s", error)
+
+
+def location(app: Rota) -> str:
+    """Return what distinguishes the app's store from others. Two projects may use the same relative SQLite path."""
+    return str(Path(app.url.removeprefix("sqlite:///")).absolute()) if app.url.startswith("sqlite:///") else app.url
+
+
+def _without_credentials(url: str) -> str:
+    """
+    >>> _without_credentials("postgresql://shop:secret@db/shop?password=secret&schema=rota")
+    'postgresql://db/shop&schema=rota'
+    """
+    return "&".join(part for part in re.split("[?&]", re.sub("//[^/]*@", "//", url)) if not has_password_setting(part))

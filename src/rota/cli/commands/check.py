@@ -19,7 +19,8 @@ from rota.cli.output.console import echo, styled
 from rota.cli.output.humanize import elapsed, plural
 from rota.cli.output.json import write_json
 from rota.cli.output.tables import wrap_text
-from rota.cli.params import duration
+from rota.cli.params import duration, wait_limits
+from rota.cli.repeats import Repeatable
 from rota.errors import RotaError
 from rota.rules.health import NAMES, Problem, Severity, most_severe_first
 
@@ -32,7 +33,11 @@ _FREE_FACTS = ("free_prefixes", "free_primaries")
 
 @click.command(short_help="Run a health check; exit with status 1 on a problem.", context_settings={"allow_extra_args": True})
 @click.option(
-    "--max-wait", type=duration, help="Report due jobs that have waited longer than this, such as 5m. Default: no limit."
+    "--max-wait",
+    cls=Repeatable,
+    callback=wait_limits,
+    metavar="[QUEUE=]DURATION",
+    help="Report due jobs that have waited longer than this, such as 5m or reports=2h. Can be repeated.",
 )
 @click.option("--max-pause", type=duration, help="Report queues paused for longer than this, such as 1d. Default: no limit.")
 @click.option(
@@ -55,7 +60,7 @@ _FREE_FACTS = ("free_prefixes", "free_primaries")
 def check(
     ctx: click.Context,
     /,
-    max_wait: float | None,
+    max_wait: dict[str | None, float],
     max_pause: float | None,
     jobs: bool,
     ignore: tuple[str, ...],
@@ -77,7 +82,7 @@ def check(
 
     \b
     Examples:
-      rota check --app shop.tasks:app --max-wait 5m
+      rota check --app shop.tasks:app --max-wait 5m --max-wait reports=2h
       rota check --url sqlite:///jobs.db --json
       rota check --app shop.tasks:app --ignore fsync
       rota check --store orders=shop.tasks:orders --store events=redis://localhost
@@ -87,7 +92,9 @@ def check(
     if alerts.requested(ctx, as_json):
         from rota.cli.alerts.command import run_alerts
 
-        run_alerts(ctx, alerts, stores, lambda app: app.check(max_wait, max_pause, ignore=ignore, jobs=jobs), STORE_TIMEOUT)
+        run_alerts(
+            ctx, alerts, stores, lambda app: app._check(max_wait, max_pause, ignore, jobs, long_lived=True), STORE_TIMEOUT
+        )
 
     def read(app: Rota) -> _Report:
         problems = app.check(max_wait, max_pause, ignore=ignore, jobs=jobs)

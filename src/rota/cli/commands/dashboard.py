@@ -14,7 +14,8 @@ import click
 from rota._utils.signals import TERMINATE
 from rota.app import Rota
 from rota.cli.loader.options import app_or_url_options, open_app, open_stores, require_store, store_option, target_arguments
-from rota.cli.params import duration
+from rota.cli.params import wait_limits
+from rota.cli.repeats import Repeatable
 from rota.codec.text import visible
 from rota.errors import ConfigError, DriverMissing, StoreUnavailable
 from rota.rules.health import NAMES
@@ -30,7 +31,13 @@ PASSWORD_VARIABLE = "ROTA_DASHBOARD_PASSWORD"  # noqa: S105
 @click.option("--allowed-host", multiple=True, metavar="NAME", help="A host name of the dashboard. Can be repeated.")
 @click.option("--trusted-origin", multiple=True, metavar="URL", help="Its origin, if a proxy hides it. Can be repeated.")
 @click.option("--redact", multiple=True, metavar="WORD", help="Also hide values whose key contains this. Can be repeated.")
-@click.option("--max-wait", type=duration, help="Report due jobs that have waited longer than this, such as 5m.")
+@click.option(
+    "--max-wait",
+    cls=Repeatable,
+    callback=wait_limits,
+    metavar="[QUEUE=]DURATION",
+    help="Report due jobs that have waited longer than this, such as 5m or reports=2h. Can be repeated.",
+)
 @click.option(
     "--ignore",
     type=click.Choice(NAMES, case_sensitive=False),
@@ -51,7 +58,7 @@ def dashboard(
     allowed_host: tuple[str, ...],
     trusted_origin: tuple[str, ...],
     redact: tuple[str, ...],
-    max_wait: float | None,
+    max_wait: dict[str | None, float],
     ignore: tuple[str, ...],
     demo: bool,
     stores: tuple[str, ...],

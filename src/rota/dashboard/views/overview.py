@@ -57,9 +57,10 @@ def show(page: Page) -> Response:
 
 def problems_of(page: Page) -> list[Problem]:
     site, app = page.site, page.app
-    declared = () if app.schedule_registry is None else app.schedule_registry.entries
     problems = health.check_jobs(page.store, app.now(), site.ignore, page.counts, page.failing, app.tasks)
-    problems += health.check(page.store, site.max_wait, app.now(), site.max_pause, declared, site.ignore, counts=page.counts)
+    problems += health.check(
+        page.store, site.max_wait, app.now(), site.max_pause, app.schedule_registry, site.ignore, counts=page.counts
+    )
     return most_severe_first(problems)
 
 

@@ -1,0 +1,153 @@
+"""Which tasks are failing, judged by what has happened since their last success and by how they usually do."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+from math import sqrt
+
+from msgspec import Struct
+
+from rota._utils.clock import SECOND, Micros
+from rota.codec.text import one_line
+from rota.model import Activity
+from rota.model.queries import FailedJob
+from rota.rules.health import FAILING_RATE, FAILURE_REPORTED_FOR, RECENT, Period, Problem, ProblemKind, Severity
+from rota.rules.history import HOUR, OTHER, RETENTION
+
+_ONGOING: Micros = 300 * SECOND
+SPANS = (_ONGOING, RECENT, FAILURE_REPORTED_FOR)
+USUAL_LOOKBACK: Micros = 86_400 * SECOND
+"""How long failures may last before they begin to count towards a task's usual rates."""
+_IN_A_ROW = 3
+"""How many jobs must have failed since a task's last success. A rare task's one failure is no outage."""
+_ABANDONED_IN_A_ROW = 10
+"""The same if `Abandon` is needed to reach the number: it is a decision about one job's input."""
+_MIN_FAILURES = 5
+"""How many failures make a share."""
+_MIN_JOBS = 20
+"""How many jobs make a usual rate, or let the last 15 minutes stand for themselves."""
+_DEVIATIONS = 4
+"""By how many standard deviations failures must exceed their usual number. A watcher tries its luck at every round."""
+_ABANDON = "rota.signals.Abandon"
+"""The error type under which `Abandon` is stored."""
+
+
+class Usual(Struct, frozen=True):
+    """A task's usual failure rates, from 0 to 1."""
+
+    jobs: float = 0.0
+    """The share of its jobs that fail permanently."""
+    attempts: float = 0.0
+
+
+WORST_USUAL = Usual(0.5, 0.5)
+"""It is never usual that most work fails, however long that has lasted."""
+
+
+class TaskHealth(Struct, frozen=True):
+    """What is known about one task."""
+
+    task: str
+    failed: Sequence[FailedJob]
+    retrying: Sequence[FailedJob]
+    last_success: Micros
+    """As `last_success` returns it."""
+    periods: Sequence[Period]
+    """One for each of `SPANS`."""
+    run_failed: bool = False
+    """Whether a scheduled run has failed permanently, and no success has made up for it."""
+
+    def activity(self, span: Micros) -> Activity:
+        return self.periods[SPANS.index(span)].activity.get(self.task, Activity())
+
+    def within(self, span: Micros, jobs: Sequence[FailedJob]) -> list[FailedJob]:
+        return [job for job in jobs if job.failed_at >= self.periods[SPANS.index(span)].since]
+
+    @property
+    def unrecovered(self) -> list[FailedJob]:
+        """The failed and retrying jobs since the last success."""
+        return [job for job in (*self.failed, *self.retrying) if job.failed_at > self.last_success]
+
+
+def last_success(total: Activity, retained: Micros, retained_since: Micros, now: Micros) -> Micros:
+    """Return the latest time at which a task may have succeeded.
+
+    `total` is its history, and `retained` its last success among the retained jobs, which are complete from `retained_since`.
+    They fill in for a history that lags, or that has no trace of the task's failures.
+    """
+    known_since = now - RETENTION[HOUR] if total.errors or total.expired else retained_since
+    return max(total.last_success, retained, known_since)
+
+
+def usual_rates(total: Activity, points: Sequence[Activity]) -> Usual:
+    """Return the lowest rates that a task's `total` had before any of these latest points, so that an outage raises neither.
+
+    >>> usual_rates(Activity(succeeded=135, failed=45), [Activity(succeeded=45, failed=35)])
+    Usual(jobs=0.1, attempts=0.1)
+    """
+    succeeded, failed, errors = total.succeeded, total.failed, total.errors
+    jobs, attempts = [], []
+    for point in reversed(points):
+        succeeded, failed, errors = succeeded - point.succeeded, failed - point.failed, errors - point.errors
+        if succeeded >= _MIN_JOBS:
+            jobs.append(max(0, failed) / (max(0, failed) + succeeded))
+            attempts.append(max(0, errors) / (max(0, errors) + succeeded))
+    return Usual(min(WORST_USUAL.jobs, *jobs), min(WORST_USUAL.attempts, *attempts)) if jobs else Usual()
+
+
+def is_outage(health: TaskHealth, usual: Usual) -> bool:
+    """Return whether the task's work is not being done. It counts jobs, not attempts, so one job's retries are no outage."""
+    in_a_row = health.unrecovered
+    enough = _without_abandons(in_a_row) >= _IN_A_ROW or len(in_a_row) >= _ABANDONED_IN_A_ROW
+    if health.run_failed and _is_unusual(max(1, len(in_a_row)), 0, usual.jobs):
+        return True
+    if enough and _is_unusual(len(in_a_row), 0, usual.attempts):
+        return True
+    recent = health.activity(RECENT)
+    span = FAILURE_REPORTED_FOR if recent.errors and recent.succeeded + recent.failed < _MIN_JOBS else RECENT
+    activity, kept = health.activity(span), health.within(span, health.failed)
+    failed = _without_abandons(kept)
+    # Jobs that only the history has were not kept, or someone has retried them. Those succeed, and the failures stop.
+    if health.activity(_ONGOING).failed or not recent.succeeded:
+        failed += max(0, activity.failed - len(kept))
+    failing = failed + len(health.within(span, health.retrying))
+    return (failed >= _MIN_FAILURES and _is_unusual(failed, activity.succeeded, usual.jobs, 0.25)) or (
+        failing >= _MIN_FAILURES and _is_unusual(failing, activity.succeeded, usual.attempts, 0.5)
+    )
+
+
+def failing_task(health: TaskHealth, usual: Usual, now: Micros) -> Problem | None:
+    """Report an outage. Warn of retrying or newly failed jobs, unless nearly all recent attempts succeeded."""
+    task, recent, outage = health.task, health.activity(RECENT), is_outage(health, usual)
+    since = min(now - FAILURE_REPORTED_FOR, health.last_success) if outage else now - FAILURE_REPORTED_FOR
+    jobs = [*health.retrying, *(job for job in health.failed if job.failed_at > since)]
+    has_failures = jobs or (recent.failed if recent.succeeded else recent.errors) >= _MIN_FAILURES
+    errors = max(recent.errors, len(health.within(RECENT, jobs)))
+    works = errors < FAILING_RATE * (errors + recent.succeeded)
+    if task == OTHER or not (outage or (has_failures and not works)):
+        return None
+    text, severity = f"{task} is failing", Severity.of(outage=outage)
+    if recent.errors:
+        text += f" ({recent.errors:,} of {recent.errors + recent.succeeded:,} attempts in 15 minutes)"
+    if not jobs:
+        text += "" if recent.succeeded else ", and none has succeeded since"
+        return Problem(ProblemKind.FAILING, f"{text}: see the workers' logs", task=task, severity=severity)
+    [(kind, _)] = Counter(job.error_type for job in jobs).most_common(1)
+    sample = max((job for job in jobs if job.error_type == kind), key=lambda job: job.failed_at)
+    error = one_line(sample.error if sample.error.startswith(kind) else f"{kind}: {sample.error}")
+    redacted = f"{text}: {one_line(kind) or 'an error'}; see rota jobs show {sample.id}"
+    return Problem(
+        ProblemKind.FAILING, f"{text}: {error}", len(jobs), task=task, job=sample.id, severity=severity, redacted=redacted
+    )
+
+
+def _without_abandons(jobs: Sequence[FailedJob]) -> int:
+    return sum(job.error_type != _ABANDON for job in jobs)
+
+
+def _is_unusual(failed: int, succeeded: int, usual: float, share: float = 0.0) -> bool:
+    """Return whether at least this share of the jobs that usually succeed has failed, and chance does not explain that."""
+    jobs = failed + succeeded
+    excess = failed - jobs * usual
+    return excess >= share * jobs * (1 - usual) and excess > _DEVIATIONS * sqrt(jobs * usual * (1 - usual))

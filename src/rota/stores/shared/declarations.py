@@ -1,0 +1,37 @@
+"""The schedules that workers declare, for processes whose own code may be older than theirs."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from msgspec import json
+from msgspec.structs import replace
+
+from rota._utils.clock import Micros
+from rota.errors import StoreError, StoreUnavailable
+from rota.model import ScheduleKey, WorkerRow
+from rota.model.schedules import Declaration
+from rota.rules.series import DECLARATIONS, position_of
+from rota.stores.base import Store
+from rota.stores.shared.series import SeriesRange, SeriesRow, decoded, series_table
+
+_ROWS = 128
+"""The most that are kept. A worker replaces an earlier one whose id has the same hash, so nothing needs pruning."""
+
+
+def declaration_row(worker: WorkerRow, schedules: Iterable[ScheduleKey], now: Micros) -> SeriesRow:
+    declaration = Declaration(replace(worker, tasks=[], limits=None, task_versions={}), now, sorted(schedules))
+    return SeriesRow(DECLARATIONS, position_of(worker.id) % _ROWS, json.encode(declaration).decode())
+
+
+def declarations(store: Store) -> list[Declaration]:
+    """Return those of recent workers, live or not. Workers of 0.2.0, and those without history, record none."""
+    if (table := series_table(store)) is None:
+        return []
+    try:
+        _, rows = table.read([SeriesRange(DECLARATIONS)])
+    except StoreUnavailable:
+        raise
+    except StoreError:  # a database role may lack the grant
+        return []
+    return [each for _, each in decoded(rows, DECLARATIONS, Declaration)]
