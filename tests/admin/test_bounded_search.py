@@ -16,6 +16,7 @@ from rota.admin import failures as failures_module
 from rota.admin import search as search_module
 from rota.errors import NotSupported
 from rota.model import FINAL, Edit, Failed, Failure, JobRow, NewJob, State, Transition
+from rota.rules.wait_limits import WaitLimits
 from rota.stores import Store, open_store
 from rota.stores.base import Feature
 from rota.testing.contract.helpers import NOW, claim, finish, ids, join, new, put, queued, row, running, state
@@ -168,7 +169,7 @@ def test_stats_and_overdue_counts(store: Store) -> None:
 
 def test_check_and_stats_do_not_count_all_jobs(memory: Rota) -> None:
     memory.send("unserved")
-    assert health.check(cast("Store", Without(memory.store, {"counts", "find", "latest"})), None, None)[0].jobs == 1
+    assert health.check(cast("Store", Without(memory.store, {"counts", "find", "latest"})), WaitLimits(), None)[0].jobs == 1
     assert health.stats(cast("Store", Without(memory.store, {"counts"})), None).states[State.QUEUED] == 1
 
 

@@ -7,13 +7,15 @@ from msgspec import json
 
 from dashboard.shop import client_of, text
 from rota import Abandon, Rota
+from rota._utils.clock import SECOND
 from rota.metrics import exposition
 from rota.model import Activity, Depth, HistoryRow, StoreWarning
 from rota.rules.health import JOB_PROBLEMS
 from rota.rules.history import INDEX, MINUTE, Batch, Cell, Index, roll_up, series_name
+from rota.stores.shared.declarations import declarations
 from rota.worker import Worker
 from support.apps import Clock, clock, clocked
-from support.workers import eventually
+from support.workers import eventually, working
 
 pytestmark = pytest.mark.all_stores
 
@@ -161,3 +163,25 @@ def test_a_worker_gets_time_to_start_for_a_job_that_has_just_arrived(clocked: Ro
     assert severities(clocked, max_pause=60) == {"paused": "critical"}
     clocked.resume("default")
     assert severities(clocked) == {"unserved-queue": "warning"}
+
+
+def test_a_worker_records_its_schedules_and_the_time_of_a_success(app: Rota) -> None:
+    report = app.task(name="report")(lambda: None)
+    report.schedule("@yearly")
+    job = report.enqueue()
+    with working(app):
+        job.wait(60)
+    [total] = app.history_totals()
+    assert abs(total.activity.last_success - (job.refresh().row.finished_at or 0)) < 60 * SECOND
+    assert [each.schedules for each in declarations(app.store)] == [[("report", "default")]]
+
+
+def test_each_queue_has_its_own_wait_limit(clocked: Rota, clock: Clock) -> None:
+    for queue in ("mail", "reports", "sms"):
+        clocked.named("send").using(queue=queue).enqueue()
+    clock.forward(61)
+
+    def late(max_wait: dict[str | None, int]) -> list[str | None]:
+        return sorted(each.queue for each in clocked.check(max_wait) if each.name == "waiting")
+
+    assert (late({"mail": 60}), late({None: 60, "reports": 61}), late({})) == (["mail"], ["mail", "sms"], [])

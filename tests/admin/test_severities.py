@@ -10,6 +10,7 @@ from rota import Abandon, Cron, Rota
 from rota._utils.clock import SECOND
 from rota.model import Activity, ClaimRequest, ScheduleRow, Start, WorkerRow
 from rota.rules.health import Period, expiring_tasks, problems, retained_period
+from rota.rules.wait_limits import WaitLimits
 from support.app_helpers import claimed, joined
 from support.apps import Clock, clock
 
@@ -62,7 +63,9 @@ def test_an_unknown_task_is_critical_once_a_job_is_due_within_an_hour(app: Rota,
 )
 def test_a_declared_schedule_is_critical_after_two_minutes(late: int, declared: list[str], expected: list[str]) -> None:
     row = ScheduleRow("report", "nightly", "0 0 * * *", "UTC", "w", 0, 0, WEEK * SECOND)
-    found = problems([], [], {}, [], None, late * SECOND, schedules=[row], declared=[("report", name) for name in declared])
+    found = problems(
+        [], [], {}, [], WaitLimits(), late * SECOND, schedules=[row], declared=[("report", name) for name in declared]
+    )
     assert [each.severity for each in found] == expected
 
 
@@ -136,14 +139,15 @@ def test_a_long_backoff_does_not_end_an_outage_but_a_success_does(app: Rota, clo
         assert severities(app, "failing") == ["warning"]
 
 
-def test_a_task_that_abandons_every_job_is_an_outage(app: Rota) -> None:
+def test_a_task_that_abandons_ten_jobs_in_a_row_is_an_outage(app: Rota) -> None:
     @app.task
     def charge() -> None:
         raise Abandon("no key")
 
-    charge.enqueue_many([()] * 3)
-    app.drain()
-    assert severities(app, "failing") == ["critical"]
+    for jobs, expected in ((9, "warning"), (1, "critical")):
+        charge.enqueue_many([()] * jobs)
+        app.drain()
+        assert severities(app, "failing") == [expected]
 
 
 def test_a_stored_schedule_needs_a_worker_of_its_queue(app: Rota) -> None:
@@ -167,7 +171,7 @@ def test_a_full_list_of_successes_shortens_the_period(app: Rota) -> None:
 @pytest.mark.parametrize(("seconds", "expected"), [(599, ["warning"]), (600, [])])
 def test_a_restarted_embedded_worker_is_a_warning_for_ten_minutes(seconds: int, expected: list[str]) -> None:
     row = WorkerRow("w", "w", "host", 1, None, [], 1, WEEK * SECOND, "0", lease_until=WEEK * SECOND, trouble="OSError")
-    assert [each.severity for each in problems([], [row], {}, [], None, seconds * SECOND)] == expected
+    assert [each.severity for each in problems([], [row], {}, [], WaitLimits(), seconds * SECOND)] == expected
 
 
 def test_only_the_queue_without_a_worker_is_unserved(app: Rota) -> None:

@@ -24,7 +24,7 @@ from rota import Rota
 from rota._utils.clock import SECOND
 from rota.cli.alerts.messages import Message, compose
 from rota.cli.alerts.state_file import StateFile
-from rota.cli.alerts.targets import Ping, Target
+from rota.cli.alerts.targets import DeliveryFailed, Ping, Target
 from rota.cli.alerts.watcher import Watcher
 from rota.rules.alerts import AlertState, Policy, evaluate
 from rota.rules.health import Problem, ProblemKind
@@ -46,6 +46,7 @@ class Webhook(HTTPServer):
         self.address = f"127.0.0.1:{self.server_port}"
         self.received: list[tuple[str, Any]] = []
         self.failing: set[str] = set()
+        self.reply = b""
 
     def at(self, path: str) -> list[Any]:
         return [body for each, body in self.received if each == path]
@@ -64,6 +65,7 @@ class Handler(BaseHTTPRequestHandler):
             self.server.received.append((self.path, body))
         self.send_response(200 if accepted else 500)
         self.end_headers()
+        self.wfile.write(self.server.reply)
 
     do_GET = do_POST
 
@@ -324,3 +326,13 @@ def test_a_target_that_was_down_gets_only_the_newest_messages(
     hook.failing = set()
     watcher(app, lambda _: [], hook, tmp_path / "state", paths="a").run_round()
     assert [each["type"] for each in hook.at("/a")] == ["success"]
+
+
+@pytest.mark.parametrize("reply", [b"OK (not found)", b"OK (rate limited)", b'{"ok":false,"msg":"Monitor not found"}'])
+def test_a_ping_that_the_service_ignores_has_failed(hook: Webhook, reply: bytes) -> None:
+    ping = Ping(f"http://{hook.address}/ping")
+    for hook.reply in (b"OK", b'{"ok":true}'):
+        ping.send()
+    hook.reply = reply
+    with pytest.raises(DeliveryFailed, match="ignored it"):
+        ping.send()

@@ -15,6 +15,7 @@ from rota.cli.group import rota
 from rota.errors import ConfigError
 from rota.model import StoreHealth, StoreWarning
 from rota.rules.health import NAMES, ProblemKind, problems
+from rota.rules.wait_limits import WaitLimits
 from support.redis_servers import serving
 
 FOUND = ["unserved-queue", "eviction", "no-persistence"]
@@ -66,7 +67,7 @@ def test_an_unknown_name_raises(app: Rota, ignore: str) -> None:
 
 def test_a_warning_that_its_store_does_not_name_is_called_store() -> None:
     vitals = StoreHealth(0, ["the disk is slow"], {})
-    [problem] = problems([], [], {}, vitals.warnings, None, 0, names=vitals.names)
+    [problem] = problems([], [], {}, vitals.warnings, WaitLimits(), 0, names=vitals.names)
     assert (problem.name, problem.text) == ("store", "the disk is slow")
 
 

@@ -61,7 +61,10 @@ def test_check_ends_with_status_1_where_there_is_a_problem(shop: Shop, call: Cal
     assert told["ok"] is False
     assert {"unserved-queue", "waiting"} <= {problem["kind"] for problem in told["problems"]}
     assert set(told["problems"][0]) == {"kind", "name", "severity", "text", "jobs", "job"}
-    call("check", "--max-wait", "soon", status=2)
+    assert "waiting" not in call("check", "--max-wait", "a=b=0s", status=1)
+    assert "waiting" in call("check", "--max-wait", "mail=0s", "--max-wait", "100w", status=1)
+    for wrong in ("soon", "=5m", "mail="):
+        call("check", "--max-wait", wrong, status=2)
 
 
 @pytest.mark.all_stores

@@ -57,11 +57,11 @@ tests:
       - {series: 'rota_queue_wait_seconds{job="rota",instance="b",queue="mail"}', values: 0+60x20}
       - {series: 'rota_queue_paused{job="rota",queue="bills"}', values: 1x400}
     alert_rule_test:
-      - {alertname: RotaQueueWaitHigh, eval_time: 14m}
+      - {alertname: RotaQueueWaitHigh, eval_time: 12m}
       - alertname: RotaQueueWaitHigh
         eval_time: 17m
         exp_alerts:
-          - exp_labels: {job: rota, queue: mail, severity: warning}
+          - exp_labels: {job: rota, queue: mail, severity: critical}
             exp_annotations: {summary: A job in queue mail has waited for more than 10 minutes.}
       - {alertname: RotaQueuePaused, eval_time: 5h}
       - alertname: RotaQueuePaused
@@ -132,7 +132,7 @@ tests:
       - alertname: RotaScheduleOverdue
         eval_time: 10m
         exp_alerts:
-          - exp_labels: {job: rota, task: late, schedule: s, severity: warning}
+          - exp_labels: {job: rota, task: late, schedule: s, severity: critical}
             exp_annotations: {summary: A scheduled run of late is more than 5 minutes late.}
       - alertname: RotaHealthCheck
         eval_time: 11m
@@ -156,6 +156,7 @@ tests:
     interval: 1m
     input_series:
       - {series: 'rota_problems{job="rota",trouble="stuck-queue"}', values: 1x20}
+      - {series: 'rota_critical_problems{job="rota",trouble="stuck-queue",queue="mail"}', values: 1x20}
       - {series: 'rota_problems{job="rota",trouble="ignored-cancel"}', values: 1x20}
       - {series: 'rota_problems{job="rota",trouble="long-running"}', values: 1 0x20}
     alert_rule_test:
@@ -163,7 +164,7 @@ tests:
       - alertname: RotaQueueStuck
         eval_time: 3m
         exp_alerts:
-          - exp_labels: {job: rota, severity: critical}
+          - exp_labels: {job: rota, queue: mail, severity: critical}
             exp_annotations: {summary: "A queue has due jobs and workers, but does not move: run `rota check --jobs` for the cause."}
       - alertname: RotaJobHung
         eval_time: 3m
@@ -171,12 +172,14 @@ tests:
           - exp_labels: {job: rota, trouble: ignored-cancel, severity: warning}
             exp_annotations: {summary: "A job does not end (ignored-cancel): run `rota check --jobs`, then `rota jobs stack ID`."}
 
-  - name: a long wait behind a limit fires only if the backlog does not shrink
+  - name: a long wait fires only if the backlog does not shrink
     interval: 1m
     input_series:
       - {series: 'rota_queue_wait_seconds{job="rota",queue="drains"}', values: 0+60x20}
       - {series: 'rota_jobs{job="rota",queue="drains",state="held"}', values: 900-10x20}
       - {series: 'rota_jobs{job="rota",queue="drains",state="queued"}', values: 0x20}
+      - {series: 'rota_queue_wait_seconds{job="rota",queue="burst"}', values: 0+60x20}
+      - {series: 'rota_jobs{job="rota",queue="burst",state="queued"}', values: 900-10x20}
       - {series: 'rota_queue_wait_seconds{job="rota",queue="grows"}', values: 0+60x20}
       - {series: 'rota_jobs{job="rota",queue="grows",state="held"}', values: 900+10x20}
       - {series: 'rota_jobs{job="rota",queue="grows",state="queued"}', values: 0x20}
@@ -184,5 +187,22 @@ tests:
       - alertname: RotaQueueWaitHigh
         eval_time: 17m
         exp_alerts:
-          - exp_labels: {job: rota, queue: grows, severity: warning}
+          - exp_labels: {job: rota, queue: grows, severity: critical}
             exp_annotations: {summary: A job in queue grows has waited for more than 10 minutes.}
+
+  - name: a critical problem is an outage for each task, and fires no second alert
+    interval: 1m
+    input_series:
+      - {series: 'rota_critical_problems{job="rota",instance="a",trouble="failing",task="pay"}', values: 1x20}
+      - {series: 'rota_critical_problems{job="rota",instance="b",trouble="failing",task="pay"}', values: 1x20}
+      - {series: 'rota_critical_problems{job="rota",trouble="failing",task="brief"}', values: 1 1 0x20}
+      - {series: 'rota_critical_problems{job="rota",trouble="unserved-queue"}', values: 1x20}
+      - {series: 'rota_critical_problems{job="rota",trouble="lease"}', values: 0x9 1x10}
+      - {series: 'rota_problems{job="rota",trouble="lease"}', values: 1x20}
+    alert_rule_test:
+      - {alertname: RotaHealthCheck, eval_time: 15m}
+      - alertname: RotaOutage
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {job: rota, trouble: failing, task: pay, severity: critical}
+            exp_annotations: {summary: "Work is not being done (failing): run `rota check --jobs` for details."}

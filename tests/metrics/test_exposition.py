@@ -157,7 +157,7 @@ def test_workers_add_no_series(memory):
     memory.send("greet")
     before = len(Scrape(memory).samples)
     for _ in range(50):
-        joined(memory)
+        joined(memory, tasks=["greet"])
     assert len(Scrape(memory).samples) == before
 
 

@@ -7,9 +7,10 @@ from rota._utils.clock import SECOND
 from rota.model import Activity, Count, JobRow, LimitRow, State
 from rota.rules.forecasts import time_to_admit
 from rota.rules.hangs import has_moved, is_overlong
-from rota.rules.health import due_counts, failing_tasks, is_paused
+from rota.rules.health import Period, due_counts, is_paused
 from rota.rules.limit_sizes import read_size
 from rota.rules.limit_status import limit_status
+from rota.rules.outages import TaskHealth, Usual, failing_task
 from rota.rules.pauses import pause_name
 
 NOW = 1_900_000_000 * SECOND
@@ -41,7 +42,8 @@ def test_a_queue_whose_jobs_were_only_released_or_lost_has_not_moved():
 def test_a_task_is_failing_although_its_failed_jobs_are_gone():
     recent = {"ship": Activity(failed=50), "pack": Activity(failed=1), "bill": Activity(failed=50, succeeded=1)}
     recent["sync"] = Activity(retried=50, succeeded=1)
-    assert [problem.task for problem in failing_tasks([], [], recent, NOW)] == ["bill", "ship"]
+    tasks = [TaskHealth(task, [], [], 0, [Period(0, recent)] * 3) for task in sorted(recent)]
+    assert [each.task for each in tasks if failing_task(each, Usual(), NOW)] == ["bill", "ship"]
 
 
 def test_a_scheduled_job_waits_from_its_due_time_unless_its_task_or_queue_is_paused():

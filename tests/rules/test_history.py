@@ -16,7 +16,7 @@ from rota.rules.history import HOUR, MAX_NAMES, MINUTE, OTHER, Batch, Index, all
 from rota.rules.series import AUDIT, AUDIT_JOBS, AUDIT_SUBJECTS
 
 NOW = 500_000 * HOUR
-ONE = Activity(succeeded=1)
+ONE = Activity(succeeded=1, last_success=NOW)
 DURATIONS = st.lists(st.integers(100, 24 * HOUR), min_size=1, max_size=30)
 
 
@@ -50,10 +50,17 @@ def test_a_batch_counts_once_unless_it_has_no_writer() -> None:
     batch, anonymous = Batch("worker", 1, [(NOW, "q", "t", ONE)]), Batch("", 1, [(NOW, "q", "t", ONE)])
     index, _ = roll_up(Index(), [batch, batch])
     assert roll_up(index, [batch]) == (index, {})
-    assert roll_up(index, [anonymous, anonymous])[0].pairs == [(NOW, "q", "t", Activity(succeeded=3))]
+    assert roll_up(index, [anonymous, anonymous])[0].pairs == [(NOW, "q", "t", Activity(succeeded=3, last_success=NOW))]
 
 
-RAN = Activity(succeeded=1, run=Histogram.of([1000]))
+def test_a_success_without_a_time_counts_from_the_end_of_its_minute_and_stays_there() -> None:
+    old = Activity(succeeded=1)
+    for index, batches in ((Index(pairs=[(NOW, "q", "t", old)]), []), (Index(), [Batch("", 1, [(NOW, "q", "t", old)])])):
+        later, _ = roll_up(index, [*batches, Batch("", 2, [(NOW + HOUR, "q", "t", Activity(failed=1))])])
+        assert later.pairs[0][3].last_success == NOW + MINUTE - 1
+
+
+RAN = Activity(succeeded=1, run=Histogram.of([1000]), last_success=NOW)
 
 
 def test_jobs_that_never_start_use_up_no_name_of_a_task_that_runs() -> None:

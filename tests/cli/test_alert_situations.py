@@ -1,0 +1,356 @@
+"""What a watcher with the manual's production flags sends in incidents and on healthy days, on the test clock."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from rota import Abandon, Cron, Limit, Retry, Rota
+from rota._utils.clock import SECOND
+from rota.admin import where
+from rota.cli.alerts.messages import Message, compose
+from rota.cli.alerts.state_file import Saved, StateFile
+from rota.cli.alerts.watcher import Watcher
+from rota.execution.history import HistoryRecorder
+from rota.metrics import exposition
+from rota.rules.alerts import Policy
+from rota.testing import Clock
+from support.app_helpers import joined
+
+pytestmark = pytest.mark.filterwarnings("ignore:.imghdr. is deprecated")  # Apprise imports it
+
+HOUR, DAY = 60, 1_440
+"""In minutes, like every time in this file."""
+
+
+class Unsaved(StateFile):
+    def save(self, saved: Saved) -> None:
+        pass
+
+
+class Site:
+    """A deployment with the task `work`, its watcher, and the target to which that sends."""
+
+    key, label, is_pager = "", "", True
+
+    def __init__(self, stack: ExitStack, folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+        self.clock, self.minute = Clock("2030-01-01T00:00:00Z"), 0
+        self.max_wait: dict[str | None, str] = {None: "10m"}
+        self.error: Exception | None = None
+        self.sent: list[tuple[str, int]] = []
+        self.marked = 0
+        self._stack, self._folder = stack, folder
+        monkeypatch.setattr("rota.cli.alerts.watcher.machine_now", lambda: self.minute * 60 * SECOND)
+
+    def start(self, *, app: dict[str, Any] | None = None, **options: Any) -> Any:
+        self.app = self._stack.enter_context(Rota("memory://", clock=self.clock, **(app or {})))
+        self._watcher = Watcher(
+            {"": self.app},
+            # No worker process runs here, so a registered one would count as stalled or stuck.
+            lambda app: app._check(self.max_wait, None, ["stalled", "stuck-queue"], jobs=True, long_lived=True),
+            timeout=60,
+            policy=Policy(120 * SECOND, 120 * SECOND),
+            compose=partial(compose, host="", dashboard=None),
+            targets=[self],
+            ping=None,
+            file=Unsaved(self._folder / "state"),
+        )
+
+        @self.app.task(name="work", **{"retry": False, **options})
+        def work(fails: bool = False) -> None:
+            if fails or self.error:
+                raise self.error or OSError("down")
+
+        return work
+
+    def send(self, message: Message, incident: str) -> None:
+        self.sent.append((message.title.split(": ", 1)[1], self.minute))
+
+    def run(self, minutes: int, each: Callable[[], object] = int, *, step: int = 1, drains: bool = True) -> None:
+        """Let time pass. At every step, `each` acts, the due jobs run, the depth is sampled and the watcher checks."""
+        for _ in range(minutes // step):
+            self.clock.move(minutes=step)
+            self.minute += step
+            each()
+            if drains:
+                self.app.drain()
+            self.recorder().flush()
+            self._watcher.run_round()
+
+    def recorder(self) -> HistoryRecorder:
+        return HistoryRecorder(self.app.store, self.app.store, self.app.now, resends=False)
+
+    def worker(self, *schedules: tuple[str, str], minutes: int = 30 * DAY, queues: list[str] | None = None) -> None:
+        """Register a worker whose code has these schedules."""
+        id, recorder = joined(self.app, minutes * 60, queues), self.recorder()
+        recorder.worker = lambda: next(each for each in self.app.store.workers() if each.id == id)
+        recorder.schedules = lambda: schedules
+        recorder.flush()
+
+    def mark(self) -> None:
+        """Count the times of messages from now."""
+        self.marked = self.minute
+
+
+def jobs(work: Any, good: int, bad: int = 0) -> Callable[[], object]:
+    return lambda: work.enqueue_many([(True,)] * bad + [(False,)] * good)
+
+
+def nightly_backup_fails_for_days(site: Site, **app: Any) -> None:
+    site.start(app=app).schedule("@daily")
+    site.app.drain()
+    site.run(DAY, step=DAY)
+    site.error = OSError("the target is gone")
+    site.run(DAY, step=DAY)
+    site.mark()
+    site.run(3)
+    site.run(4 * DAY, step=DAY // 2)
+    site.error = None
+    site.run(DAY, step=DAY)
+    site.run(3)
+
+
+def nightly_backup_fails_and_is_not_kept(site: Site) -> None:
+    site.start(app={"keep_failed": 0}).schedule("@daily", True)
+    site.app.drain()
+    site.run(DAY, step=DAY)
+    site.mark()
+    site.run(3)
+
+
+def one_of_two_schedules_fails(site: Site) -> None:
+    work = site.start()
+    work.schedule(Cron("0 * * * *", name="orders"), True)
+    work.schedule(Cron("1 * * * *", name="users"))
+    site.app.drain()
+    site.run(HOUR, step=HOUR)
+    site.mark()
+    site.run(6)
+    site.app.change_all("delete", where("failed"))
+    site.run(3)
+
+
+def provider_goes_down(site: Site, *, retry: object = "10m", **app: Any) -> None:
+    work = site.start(app=app, retry=retry)
+    site.run(15, jobs(work, 5))
+    site.mark()
+    site.run(10, jobs(work, 0, 5))
+
+
+def two_in_five_fail(site: Site, step: int = 1, **app: Any) -> None:
+    work = site.start(app=app)
+    site.run(30, jobs(work, 10), step=10)
+    site.run(HOUR, step=HOUR)
+    site.mark()
+    site.run(6 * step, jobs(work, 3, 2), step=step)
+    site.run(4 * HOUR, jobs(work, 6, 4), step=HOUR)
+    site.run(25, jobs(work, 10), step=5)
+
+
+def all_payouts_fail(site: Site, then: Callable[[Rota], object], days: int = 3, **app: Any) -> None:
+    work = site.start(app=app)
+    site.run(1, jobs(work, 5))
+    site.clock.move(seconds=1)
+    site.error = OSError("the bank is down")
+    jobs(work, 50)()
+    site.app.drain()
+    site.mark()
+    site.run(6)
+    site.run(days * DAY, step=DAY)
+    site.error = None
+    then(site.app)
+    site.run(3)
+
+
+def retries_are_cancelled(site: Site) -> None:
+    waiting = site.start(retry="1d").enqueue_many([(True,)] * 5)
+    site.mark()
+    site.run(3)
+    site.run(5 * HOUR, step=HOUR)
+    for job in waiting:
+        job.cancel()
+    site.run(3)
+
+
+def all_codes_expire(site: Site) -> None:
+    work = site.start(expires=30)
+    jobs(work, 5)()
+    site.mark()
+    site.run(3)
+    site.run(DAY, step=DAY // 2)
+    site.run(3, jobs(work, 1))
+
+
+def backlog(site: Site, burst: int, each_minute: int, limit: str | None = None) -> None:
+    """Two jobs run in a minute."""
+    work = site.start(rate=Limit("2/m", burst=2))
+    site.max_wait |= {"default": limit} if limit else {}
+    site.worker()
+    jobs(work, burst)()
+    site.mark()
+    site.run(20, jobs(work, each_minute), step=1)
+
+
+def cooldown_holds_jobs(site: Site) -> None:
+    work = site.start(rate="100/s", retry="1h")
+    site.worker()
+    site.error = Retry(after="1h", limit=True)
+    jobs(work, 30)()
+    site.mark()
+    site.run(16, step=2)
+
+
+def burst_worker(site: Site, *, returns: bool) -> None:
+    work = site.start()
+    work.schedule("*/2 * * * *")
+    site.max_wait["default"] = "10m"
+    site.app.drain()
+    site.mark()
+    for _ in range(3):
+        site.run(5, jobs(work, 1), drains=False)
+        if returns:
+            site.app.drain()
+
+
+def bad_uploads(site: Site) -> None:
+    work = site.start()
+    site.error = Abandon("not an image")
+    site.run(3, jobs(work, 1))
+    site.run(4)
+
+
+def rare_task_fails_once(site: Site) -> None:
+    jobs(site.start(), 0, 1)()
+    site.run(4)
+    site.run(DAY, step=DAY // 2)
+
+
+def scheduled_run_succeeds_when_retried(site: Site) -> None:
+    site.start(retry="10m").schedule("@hourly")
+    site.app.drain()
+    site.error = OSError("busy")
+    site.run(HOUR, step=HOUR)
+    site.run(4)
+    site.error = None
+    site.run(12, step=4)
+
+
+def two_in_five_always_fail(site: Site) -> None:
+    work = site.start()
+    jobs(work, 60, 40)()
+    site.app.drain()
+    site.run(2 * HOUR, step=2 * HOUR)
+    site.run(4, jobs(work, 6, 4))
+    site.run(5, jobs(work, 0, 1))
+
+
+def old_failures_and_a_later_success(site: Site, **app: Any) -> None:
+    work = site.start(app=app)
+    site.run(1, jobs(work, 0, 3))
+    site.run(1, jobs(work, 1))
+    site.run(3)
+    site.run(4 * HOUR, step=HOUR)
+    site.run(60 * DAY, step=20 * DAY)
+
+
+def queue_is_paused(site: Site) -> None:
+    work = site.start()
+    site.worker()
+    site.app.pause("default")
+    site.run(HOUR, jobs(work, 1), step=20)
+    site.app.resume("default")
+    site.run(4, drains=False)
+
+
+def deploy(site: Site, *schedules: tuple[str, str], **worker: Any) -> None:
+    """The watcher has the old code. No scheduled run is enqueued after the deploy."""
+    site.start().schedule("@hourly")
+    site.worker(("work", "default"), minutes=1)
+    site.run(1)
+    site.worker(*schedules, **worker)
+    site.run(HOUR - 1, step=HOUR - 1, drains=False)
+    site.mark()
+    site.run(5, drains=False)
+
+
+def change_failed(action: str) -> Callable[[Rota], object]:
+    return lambda app: app.change_all(action, where("failed"))
+
+
+FAILING, WORKS = "critical: failing", "resolved: failing"
+WAITING, SCHEDULE = "critical: waiting", "critical: schedule"
+PRUNED = {"keep_succeeded": 0}
+
+SITUATIONS: dict[str, tuple[Callable[[Site], None], list[tuple[str, int]]]] = {
+    "a nightly backup fails for five days": (nightly_backup_fails_for_days, [(FAILING, 2), (WORKS, 5 * DAY + 5)]),
+    "... and successes are not kept": (partial(nightly_backup_fails_for_days, **PRUNED), [(FAILING, 2), (WORKS, 5 * DAY + 5)]),
+    "... and failures are not kept": (nightly_backup_fails_and_is_not_kept, [(FAILING, 2)]),
+    "one of a task's two schedules fails": (one_of_two_schedules_fails, [(FAILING, 2), (WORKS, 9)]),
+    "a provider goes down after healthy traffic": (provider_goes_down, [(FAILING, 3)]),
+    "... without history": (partial(provider_goes_down, history=False), [(FAILING, 3)]),
+    "... and no job is kept": (partial(provider_goes_down, retry=False, keep_failed=0, **PRUNED), [(FAILING, 6)]),
+    "40% fail for hours": (two_in_five_fail, [(FAILING, 5), (WORKS, 4 * HOUR + 16)]),
+    "... and are not kept": (partial(two_in_five_fail, keep_failed=0), [(FAILING, 5), (WORKS, 4 * HOUR + 16)]),
+    "... of few jobs": (partial(two_in_five_fail, step=10), [(FAILING, 40), (WORKS, 5 * HOUR + 10)]),
+    "all payouts fail, until one succeeds": (
+        partial(all_payouts_fail, then=lambda app: app.send("work"), **PRUNED),
+        [(FAILING, 3), (WORKS, 3 * DAY + 9)],
+    ),
+    "... until they are deleted": (
+        partial(all_payouts_fail, then=change_failed("delete")),
+        [(FAILING, 3), (WORKS, 3 * DAY + 9)],
+    ),
+    "... until they are retried": (partial(all_payouts_fail, then=change_failed("retry"), days=0), [(FAILING, 3), (WORKS, 9)]),
+    "jobs await retries, until they are cancelled": (retries_are_cancelled, [(FAILING, 3), (WORKS, 5 * HOUR + 6)]),
+    "all jobs expire": (all_codes_expire, [("critical: expiring", 3), ("resolved: expiring", DAY + 6)]),
+    "a backlog grows": (partial(backlog, burst=20, each_minute=4), [(WAITING, 15)]),
+    "a cooldown holds jobs": (cooldown_holds_jobs, [(WAITING, 14)]),
+    "a burst worker does not return": (
+        partial(burst_worker, returns=False),
+        [("critical: unserved-queue", 13), (SCHEDULE, 14), (WAITING, 14)],
+    ),
+    "a worker does not enqueue a schedule that it declares": (lambda site: deploy(site, ("work", "default")), [(SCHEDULE, 4)]),
+    "... and is gone": (lambda site: deploy(site, ("work", "default"), minutes=1), [(SCHEDULE, 4)]),
+    "only another app's worker is alive": (partial(deploy, queues=["other"]), [(SCHEDULE, 4)]),
+    "a deploy removes a schedule": (deploy, []),
+    "... and its workers scale to zero": (partial(deploy, minutes=1), []),
+    "a burst drains at its rate limit": (partial(backlog, burst=50, each_minute=1), []),
+    "a backlog grows within its queue's limit": (partial(backlog, burst=20, each_minute=4, limit="1h"), []),
+    "a burst worker runs every five minutes": (partial(burst_worker, returns=True), []),
+    "three uploads are bad": (bad_uploads, []),
+    "a rare task fails once": (rare_task_fails_once, []),
+    "a scheduled run succeeds when it is retried": (scheduled_run_succeeds_when_retried, []),
+    "40% fail, as they always have": (two_in_five_always_fail, []),
+    "old failures were followed by a success": (partial(old_failures_and_a_later_success, **PRUNED), []),
+    "a queue is paused": (queue_is_paused, []),
+}
+"""Each situation, and the messages that it causes, each with the minutes since its `mark`."""
+
+
+@pytest.fixture
+def site(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Site]:
+    with ExitStack() as stack:
+        yield Site(stack, tmp_path, monkeypatch)
+
+
+@pytest.mark.parametrize("name", SITUATIONS)
+def test_the_watcher_sends_every_outage_and_nothing_else(site: Site, name: str) -> None:
+    situation, expected = SITUATIONS[name]
+    situation(site)
+    assert [(title, minute - site.marked) for title, minute in site.sent] == expected
+
+
+def test_prometheus_gets_the_outages_of_the_check(site: Site) -> None:
+    provider_goes_down(site)
+    assert b'rota_critical_problems{queue="",task="work",trouble="failing"} 1.0' in exposition(site.app)[0]
+
+
+def test_prometheus_gets_no_schedule_that_a_deploy_has_removed(site: Site) -> None:
+    deploy(site)
+    metrics = exposition(site.app)[0]
+    assert (b'schedule="default"' in metrics, b'rota_problems{trouble="schedule"} 0.0' in metrics) == (False, True)
