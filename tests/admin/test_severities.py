@@ -8,8 +8,11 @@ import pytest
 
 from rota import Abandon, Cron, Rota
 from rota._utils.clock import SECOND
+from rota.admin import where
 from rota.model import Activity, ClaimRequest, ScheduleRow, Start, WorkerRow
+from rota.model.queries import FailedJob
 from rota.rules.health import Period, expiring_tasks, problems, retained_period
+from rota.rules.outages import TaskHealth, is_outage, usual_rates
 from rota.rules.wait_limits import WaitLimits
 from support.app_helpers import claimed, joined
 from support.apps import Clock, clock
@@ -179,3 +182,44 @@ def test_only_the_queue_without_a_worker_is_unserved(app: Rota) -> None:
     for queue in ("default", "sms"):
         app.named("mail").using(queue=queue).enqueue()
     assert [each.queue for each in app.check()] == ["sms"]
+
+
+@pytest.mark.parametrize(("others", "expected"), [(4, ["critical"]), (5, ["warning"])])
+def test_without_history_only_the_time_that_the_retained_successes_cover_counts(
+    clock: Clock, monkeypatch: pytest.MonkeyPatch, others: int, expected: list[str]
+) -> None:
+    monkeypatch.setattr("rota.admin.outages.MAX_EXAMINED", 5)
+    with Rota("memory://", clock=clock, history=False) as app:
+        app.task(name="charge", retry=False)(lambda: 1 / 0).enqueue_many([()] * 5)
+        app.drain()
+        clock.forward(60)
+        app.task(name="other")(lambda: None).enqueue_many([()] * others)
+        app.drain()
+        assert severities(app, "failing") == expected
+
+
+@pytest.mark.parametrize(("jobs", "expected"), [(10, False), (11, True)])
+def test_a_task_whose_attempts_often_fail_needs_more_failures_in_a_row(jobs: int, expected: bool) -> None:
+    retrying = [FailedJob(str(number), "poll", "default", 1, "OSError", "") for number in range(jobs)]
+    usual = usual_rates(Activity(succeeded=60, retried=40 + jobs), [Activity(retried=jobs)])
+    assert is_outage(TaskHealth("poll", [], retrying, 0, [Period(2, {})] * 3), usual) is expected
+
+
+def test_a_warning_counts_the_failures_of_the_last_hour_and_ends_when_nearly_all_succeed(app: Rota, clock: Clock) -> None:
+    charge = app.task(name="charge", retry=False)(lambda amount: 1 / amount)
+    for _ in range(2):
+        clock.forward(3_600)
+        charge.enqueue(0)
+        app.drain()
+    [problem] = app.check(jobs=True)
+    assert (problem.severity, problem.jobs, "(1 of 1 attempts in 15 minutes)" in problem.text) == ("warning", 1, True)
+    charge.enqueue_many([(1,)] * 20)
+    app.drain()
+    assert app.check(jobs=True) == []
+
+
+def test_errors_without_a_success_are_a_warning_although_their_job_is_gone(app: Rota) -> None:
+    app.task(name="charge", retry=0.0, max_attempts=5)(lambda: 1 / 0).enqueue()
+    app.drain()
+    app.change_all("delete", where("failed"))
+    assert [(each.severity, "none has succeeded" in each.text) for each in app.check(jobs=True)] == [("warning", True)]

@@ -124,15 +124,17 @@ def nightly_backup_fails_and_is_not_kept(site: Site) -> None:
 
 
 def one_of_two_schedules_fails(site: Site) -> None:
-    work = site.start()
-    work.schedule(Cron("0 * * * *", name="orders"), True)
+    work = site.start(app={"keep_succeeded": 0})
+    work.schedule(Cron("0 * * * *", name="orders"))
     work.schedule(Cron("1 * * * *", name="users"))
     site.app.drain()
+    site.error = OSError("down")
     site.run(HOUR, step=HOUR)
+    site.error = None
     site.mark()
-    site.run(6)
-    site.app.change_all("delete", where("failed"))
-    site.run(3)
+    site.run(4)
+    site.run(56, step=56)
+    site.run(2)
 
 
 def provider_goes_down(site: Site, *, retry: object = "10m", **app: Any) -> None:
@@ -165,6 +167,13 @@ def all_payouts_fail(site: Site, then: Callable[[Rota], object], days: int = 3, 
     site.error = None
     then(site.app)
     site.run(3)
+
+
+def provider_is_mostly_down(site: Site) -> None:
+    work = site.start(retry="1h")
+    site.mark()
+    site.run(4, jobs(work, 2, 8))
+    site.run(9, jobs(work, 1))
 
 
 def retries_are_cancelled(site: Site) -> None:
@@ -240,6 +249,15 @@ def scheduled_run_succeeds_when_retried(site: Site) -> None:
     site.run(12, step=4)
 
 
+def scheduled_run_fails_and_the_next_succeeds(site: Site) -> None:
+    site.start(app={"history": False}).schedule("* * * * *")
+    site.app.drain()
+    site.error = OSError("busy")
+    site.run(1)
+    site.error = None
+    site.run(4)
+
+
 def two_in_five_always_fail(site: Site) -> None:
     work = site.start()
     jobs(work, 60, 40)()
@@ -290,10 +308,11 @@ SITUATIONS: dict[str, tuple[Callable[[Site], None], list[tuple[str, int]]]] = {
     "a nightly backup fails for five days": (nightly_backup_fails_for_days, [(FAILING, 2), (WORKS, 5 * DAY + 5)]),
     "... and successes are not kept": (partial(nightly_backup_fails_for_days, **PRUNED), [(FAILING, 2), (WORKS, 5 * DAY + 5)]),
     "... and failures are not kept": (nightly_backup_fails_and_is_not_kept, [(FAILING, 2)]),
-    "one of a task's two schedules fails": (one_of_two_schedules_fails, [(FAILING, 2), (WORKS, 9)]),
+    "one of a task's two schedules fails": (one_of_two_schedules_fails, [(FAILING, 2), (WORKS, 62)]),
     "a provider goes down after healthy traffic": (provider_goes_down, [(FAILING, 3)]),
     "... without history": (partial(provider_goes_down, history=False), [(FAILING, 3)]),
     "... and no job is kept": (partial(provider_goes_down, retry=False, keep_failed=0, **PRUNED), [(FAILING, 6)]),
+    "a provider is mostly down, and recovers": (provider_is_mostly_down, [(FAILING, 3), (WORKS, 12)]),
     "40% fail for hours": (two_in_five_fail, [(FAILING, 5), (WORKS, 4 * HOUR + 16)]),
     "... and are not kept": (partial(two_in_five_fail, keep_failed=0), [(FAILING, 5), (WORKS, 4 * HOUR + 16)]),
     "... of few jobs": (partial(two_in_five_fail, step=10), [(FAILING, 40), (WORKS, 5 * HOUR + 10)]),
@@ -325,6 +344,7 @@ SITUATIONS: dict[str, tuple[Callable[[Site], None], list[tuple[str, int]]]] = {
     "three uploads are bad": (bad_uploads, []),
     "a rare task fails once": (rare_task_fails_once, []),
     "a scheduled run succeeds when it is retried": (scheduled_run_succeeds_when_retried, []),
+    "a scheduled run fails, and the next succeeds": (scheduled_run_fails_and_the_next_succeeds, []),
     "40% fail, as they always have": (two_in_five_always_fail, []),
     "old failures were followed by a success": (partial(old_failures_and_a_later_success, **PRUNED), []),
     "a queue is paused": (queue_is_paused, []),

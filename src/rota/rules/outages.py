@@ -16,6 +16,7 @@ from rota.rules.health import FAILING_RATE, FAILURE_REPORTED_FOR, RECENT, Period
 from rota.rules.history import HOUR, OTHER, RETENTION
 
 _ONGOING: Micros = 300 * SECOND
+"""How long a busy task must go without a failure to have recovered."""
 SPANS = (_ONGOING, RECENT, FAILURE_REPORTED_FOR)
 USUAL_LOOKBACK: Micros = 86_400 * SECOND
 """How long failures may last before they begin to count towards a task's usual rates."""
@@ -105,12 +106,15 @@ def is_outage(health: TaskHealth, usual: Usual) -> bool:
     if enough and _is_unusual(len(in_a_row), 0, usual.attempts):
         return True
     recent = health.activity(RECENT)
-    span = FAILURE_REPORTED_FOR if recent.errors and recent.succeeded + recent.failed < _MIN_JOBS else RECENT
+    jobs = recent.succeeded + recent.failed + len(health.within(RECENT, health.retrying))
+    span = FAILURE_REPORTED_FOR if recent.errors and jobs < _MIN_JOBS else RECENT
+    ongoing = health.activity(_ONGOING).errors or health.within(_ONGOING, [*health.failed, *health.retrying])
+    recovered = recent.succeeded and not ongoing
+    if recovered and span == RECENT:
+        return False
     activity, kept = health.activity(span), health.within(span, health.failed)
-    failed = _without_abandons(kept)
-    # Jobs that only the history has were not kept, or someone has retried them. Those succeed, and the failures stop.
-    if health.activity(_ONGOING).failed or not recent.succeeded:
-        failed += max(0, activity.failed - len(kept))
+    # Jobs that only the history has were not kept or, if the task has recovered, may have been retried.
+    failed = _without_abandons(kept) + (0 if recovered else max(0, activity.failed - len(kept)))
     failing = failed + len(health.within(span, health.retrying))
     return (failed >= _MIN_FAILURES and _is_unusual(failed, activity.succeeded, usual.jobs, 0.25)) or (
         failing >= _MIN_FAILURES and _is_unusual(failing, activity.succeeded, usual.attempts, 0.5)
