@@ -190,7 +190,7 @@ def test_without_history_only_the_time_that_the_retained_successes_cover_counts(
 ) -> None:
     monkeypatch.setattr("rota.admin.outages.MAX_EXAMINED", 5)
     with Rota("memory://", clock=clock, history=False) as app:
-        app.task(name="charge", retry=False)(lambda: 1 / 0).enqueue_many([()] * 5)
+        app.task(name="charge", retry=False)(lambda: 1 / 0).enqueue_many([()] * 3)
         app.drain()
         clock.forward(60)
         app.task(name="other")(lambda: None).enqueue_many([()] * others)
