@@ -392,8 +392,6 @@ class Rota:
         self.including_modules.append(current_origin().module)
 
     def _register(self, task: Task[..., Any, Any]) -> None:
-        for watcher in list(declaration_watchers):
-            watcher(self, task)
         with self._packages.deferred():
             first = self.tasks.get(task.name)
             if first is not None and is_second_import(first.function, task.function):
@@ -408,6 +406,11 @@ class Rota:
                 (limits.add if first is None else limits.replace)(task)
                 self.limit_registry = limits
             self.tasks[task.name] = task
+        self._announce(task, replaces=first is not None)
+
+    def _announce(self, declared: Task[..., Any, Any] | Resource[Any], *, replaces: bool = False) -> None:
+        for watcher in list(declaration_watchers):
+            watcher(self, declared, replaces)
 
     def _add_hook(self, hook: Hook) -> None:
         self.hooks.append(hook)
@@ -420,6 +423,7 @@ class Rota:
 
     def _add_resource(self, resource: Resource[Any]) -> None:
         self.runtime.add(resource)
+        self._announce(resource)
 
     def together(self) -> Together:
         """Enqueue all jobs of a `with` or `async with` block atomically, when the block exits. If it raises, none is enqueued.

@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import hashlib
 import inspect
 import logging
+import os
+import re
 import sys
 from collections.abc import Callable
 from functools import cache, partial
@@ -24,7 +27,7 @@ _MAIN = ("__main__", "__mp_main__")
 def name_of(function: Callable[..., Any]) -> str:
     """Return a task's default name: the function's module and qualified name.
 
-    A script's module is called `__main__`, but a worker imports it by its file name, so that name is used.
+    A script's module is called `__main__`, but a worker imports it by its file name, so that name is used. So is a notebook's.
     """
     function = named_function(function)
     try:
@@ -69,10 +72,19 @@ def _module_of(function: Callable[..., Any]) -> str:
         return str(spec.name).removesuffix(".__main__")
     file = getattr(main, "__file__", None)
     if file is None:
-        return "__main__"
+        return _notebook_name(main) or "__main__"
     if function.__module__ == "__main__":
         _warn_if_ambiguous(Path(file))
     return Path(file).stem
+
+
+def _notebook_name(main: object) -> str | None:
+    """Return a name for the notebook's file, if VS Code or Jupyter Server has passed its path to the kernel."""
+    path = str(getattr(main, "__vsc_ipynb_file__", None) or os.environ.get("JPY_SESSION_NAME"))
+    if not path.endswith(".ipynb"):
+        return None
+    stem = re.sub(r"\W+", "_", Path(path).stem)[:40]
+    return f"{stem}_{hashlib.sha256(os.fsencode(os.path.normcase(path))).hexdigest()[:6]}"
 
 
 @cache

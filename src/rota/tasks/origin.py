@@ -11,8 +11,8 @@ from msgspec import Struct
 
 from rota.tasks.current_job import running_job
 
-declaration_watchers: list[Callable[[Any, Any], None]] = []
-"""Called with the app and the task before any app of this process registers a task."""
+declaration_watchers: list[Callable[[Any, Any, bool], None]] = []
+"""Called after any app of this process has registered a task or a resource: with both, and whether it replaces a task."""
 
 
 class Origin(Struct, frozen=True, eq=False):

@@ -1,4 +1,4 @@
-"""Stops a background worker whose task is declared again, by a notebook cell that is run again or a reloaded module."""
+"""Keeps a background worker from running outdated declarations, after a notebook cell or a module that runs later."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ from typing import Any
 from rota.errors import RotaError
 from rota.tasks.app_protocol import App
 from rota.tasks.origin import declaration_watchers
+from rota.tasks.resources import Resource
 from rota.tasks.store_boundary import two_stores
 from rota.tasks.task import Task
 
@@ -18,11 +19,15 @@ log = logging.getLogger("rota")
 
 
 class RerunGuard:
-    """Calls `stop` in the declaring thread, so that no job that it enqueues afterwards reaches the old code."""
+    """Calls `stop` or `renew` in the declaring thread, so that no job that it enqueues afterwards reaches the old worker.
 
-    def __init__(self, app: App, stop: Callable[[], None]) -> None:
+    `renew` replaces the worker after a declaration on its own app. A worker without it can only stop or warn.
+    """
+
+    def __init__(self, app: App, stop: Callable[[], None], renew: Callable[[], None] | None = None) -> None:
         self._app = app
         self._stop = stop
+        self._renew = renew
         self._pid = 0
 
     def install(self) -> None:
@@ -34,23 +39,36 @@ class RerunGuard:
         with suppress(ValueError):
             declaration_watchers.remove(self._check)
 
-    def _check(self, app: App, task: Task[..., Any, Any]) -> None:
-        if self._pid != os.getpid() or not self._is_outdated_by(app, task):
+    def _check(self, app: App, declared: Task[..., Any, Any] | Resource[Any], replaces: bool) -> None:
+        if self._pid != os.getpid():
             return
-        self.uninstall()
-        log.warning(
-            "task %s was declared again, so the worker that has its old code stops: start a new one with app.beside()",
-            task.name,
-        )
-        self._stop()
+        if app is self._app and self._renew is not None:
+            self._renew()
+        elif isinstance(declared, Task) and self._is_outdated_by(app, declared, replaces):
+            self.uninstall()
+            log.warning(
+                "task %s was declared again, so the worker that has its old code stops: start a new one with app.beside()",
+                declared.name,
+            )
+            self._stop()
+        elif app is self._app and _is_read_at_start(declared):
+            log.warning(
+                "%s is declared while a Worker runs, which reads limits, resources, fair, version and job_logs only at its "
+                "start: restart it, or use app.beside()",
+                declared.name,
+            )
 
-    def _is_outdated_by(self, app: App, task: Task[..., Any, Any]) -> bool:
+    def _is_outdated_by(self, app: App, task: Task[..., Any, Any], replaces: bool) -> bool:
+        if app is self._app:  # the worker finds the new function by itself, but its isolated processes keep the old one
+            return replaces and task.isolated
         old = self._app.tasks.get(task.name)
         if old is None or old.function is task.function or not task.origin.reruns(old.origin):
             return False
-        if app is self._app:  # the worker finds the new function by itself, but its isolated processes keep the old one
-            return task.isolated
         try:
             return not app.eager and two_stores(app, self._app) is None
         except RotaError:  # an invalid URL, which the new app reports when it is used
             return False
+
+
+def _is_read_at_start(declared: Task[..., Any, Any] | Resource[Any]) -> bool:
+    return isinstance(declared, Resource) or bool(declared.limits or declared.fair or declared.version > 1 or declared.job_logs)

@@ -58,6 +58,7 @@ class Slots:
         self._lock = threading.Lock()
         self._waiting: deque[Attempt] = deque()
         self._free = capacity
+        self._withheld = 0
         self._outcomes: list[tuple[Attempt, Outcome]] = []
         self._stuck: set[Attempt] = set()
         """Hung or suspended attempts whose slot was reassigned."""
@@ -97,6 +98,16 @@ class Slots:
             ready = [self._waiting.popleft() for _ in range(min(self._free, len(self._waiting)))]
             self._free -= len(ready)
         return ready
+
+    def withhold(self, count: int) -> None:
+        """Leave this many slots to the jobs of an earlier worker, as far as they are free. Any thread may call this."""
+        with self._lock:
+            taken = min(count - self._withheld, self._free)
+            self._withheld += taken
+            self._free -= taken
+        if taken < 0:
+            self.start_deferred(())
+            self.wakeup.notify()
 
     def defer(self, attempts: Sequence[Attempt]) -> None:
         """Add claimed jobs that must wait for their start time."""
@@ -221,7 +232,7 @@ class Slots:
     @property
     def load(self) -> int:
         """The number of jobs that have a slot or are waiting for one. Deferred jobs count by the slots that they will need."""
-        return len(self.in_flight) - len(self.in_flight & self._stuck) - len(self._deferred) + self._promised()
+        return len(self.in_flight) - len(self.in_flight & self._stuck) - len(self._deferred) + self._promised() + self._withheld
 
     @property
     def ended(self) -> int:

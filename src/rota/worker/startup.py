@@ -114,7 +114,7 @@ def log_startup(app: App, store: Store, row: WorkerRow, weights: Mapping[str, in
         len(app.tasks),
         ", ".join(sorted(app.tasks)) or "none",
     )
-    for warning in _warnings(app, store, row.queues, weights):
+    for warning in _warnings(app, store, row, weights):
         log.warning("%s", warning)
 
 
@@ -144,9 +144,10 @@ def _open_channel(store: Store) -> WorkerChannel | None:
         return None
 
 
-def _warnings(app: App, store: Store, queues: Sequence[str] | None, weights: Mapping[str, int]) -> list[str]:
+def _warnings(app: App, store: Store, row: WorkerRow, weights: Mapping[str, int]) -> list[str]:
     try:
-        return [*_unknown_queues(app, store, queues), *_misread_weights(store, weights), *store.vitals().warnings]
+        queues = [*_unknown_queues(app, store, row.queues), *_misread_weights(store, weights)]
+        return [*queues, *_shared_names(app, store, row), *store.vitals().warnings]
     except Exception:  # noqa: BLE001  # the dispatcher will hit and log any real problem
         return []
 
@@ -165,6 +166,21 @@ def _unknown_queues(app: App, store: Store, queues: Sequence[str] | None) -> lis
         f"Known queues: {names}{', and others' if len(known) > 10 else ''}"
         for queue in sorted(undeclared - known)
         if not store.find(Filter(UNFINISHED, queue), 1)
+    ]
+
+
+def _shared_names(app: App, store: Store, row: WorkerRow) -> list[str]:
+    """Return a warning for each other process that has a task of this notebook or console under the same default name."""
+    names = {
+        task.name
+        for task in app.tasks.values()
+        if task.origin.interactive and task.__module__ == "__main__" and task.name.endswith(f".{task.__qualname__}")
+    }
+    return [
+        f"the worker {other.name} also has a task named {min(shared)}, so it runs some of these jobs with its own function: "
+        'unless that is the same code, stop it, or give the task another name with @app.task(name="…")'
+        for other in (store.workers() if names else ())
+        if (other.host, other.pid) != (row.host, row.pid) and (shared := names.intersection(other.tasks))
     ]
 
 

@@ -6,7 +6,7 @@ import logging
 import math
 import signal
 import threading
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import ExitStack, nullcontext, suppress
 from datetime import timedelta
 from types import FrameType
@@ -126,8 +126,7 @@ class Worker(Generic[AppT]):
         if poll_seconds < 0.05:
             raise ConfigError(f"poll={poll!r}: must be at least 0.05 seconds; more frequent polls only add load on the store")
         min_poll = to_duration(poll_minimum, "poll_minimum")
-        for task in app.tasks.values():
-            task.signature.check()
+        self._check_signatures()
         self._wakeup = primitives.wakeup()
         limits = [] if app.limit_registry is None else app.limit_registry.concurrency_limits
         self._registration = Registration(
@@ -173,6 +172,7 @@ class Worker(Generic[AppT]):
         self._started = False
         self._rerun_guard = RerunGuard(app, self.stop)
         self._ended = primitives.event()
+        self._on_end: Callable[[], None] = lambda: None
         self._store: Store | None = None
         self._heartbeat: Heartbeat | None = None
         self._outcomes: OutcomeWatch | None = None
@@ -189,6 +189,10 @@ class Worker(Generic[AppT]):
         self.burst = Burst(serves, app.now, lambda: self.request_stop(self.shutdown_timeout)) if burst else None
         self.liveness: Liveness = NullLiveness()
         """Receives liveness signals from the worker's threads. Set it before starting the worker."""
+
+    def _check_signatures(self) -> None:
+        for task in self.app.tasks.values():
+            task.signature.check()
 
     @property
     def id(self) -> str:
@@ -369,6 +373,7 @@ class Worker(Generic[AppT]):
     def _end(self) -> None:
         """Close the worker. If the watchdog does so first, the blocked dispatcher repeats it for what it has opened since."""
         with self._ending, ExitStack() as cleanup:
+            cleanup.callback(self._on_end)
             cleanup.callback(self._main_wakeup.notify)
             cleanup.callback(self._ended.set)
             cleanup.callback(self._release_environment)

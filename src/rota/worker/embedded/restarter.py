@@ -1,8 +1,9 @@
-"""The thread that restarts an embedded worker after a crash."""
+"""The thread that restarts an embedded worker after a crash, and replaces it after a declaration."""
 
 from __future__ import annotations
 
 import logging
+import math
 import random
 import threading
 from collections.abc import Callable, Iterator
@@ -22,16 +23,29 @@ _STOP_GRACE = 3.0
 """Seconds that a stop may take beyond the shutdown timeout."""
 _CRASH_ROW_LEASE = 30.0
 """Seconds past the planned restart for which a crashed worker stays listed in the store."""
+_TICK = 0.05
+"""Seconds without a declaration after which a worker is replaced, and between counts of the jobs that it still runs."""
+
+
+class Successor(Worker):
+    """A worker that replaces another. A later task whose annotations cannot be resolved fails only its own jobs."""
+
+    def _check_signatures(self) -> None:
+        pass
 
 
 class Restarter:
     """Keeps a worker running from `start` to `stop`. The worker's errors never reach the program's threads."""
 
-    def __init__(self, app: App, make: Callable[[], Worker]) -> None:
+    def __init__(self, app: App, make: Callable[[type[Worker]], Worker]) -> None:
         """Raises `ConfigError` if the worker cannot be created."""
         self._app = app
         self._make = make
-        self._worker = make()
+        self._worker = make(Worker)
+        self._draining: list[Worker] = []
+        """Replaced workers that are finishing their jobs."""
+        self._outdated = threading.Event()
+        self._wakeup = threading.Event()
         self._lock = threading.Lock()
         self._release_in: float | None = None
         self._stopping = threading.Event()
@@ -49,7 +63,17 @@ class Restarter:
         with self._lock:
             self._release_in = release_in
             self._stopping.set()
-            self._worker.request_stop(release_in)
+            for worker in (*self._draining, self._worker):
+                worker.request_stop(release_in)
+        self._wakeup.set()
+
+    def renew(self) -> None:
+        """Stop claiming, and start a worker that reads the declarations again. Running jobs go on. Returns immediately."""
+        with self._lock:
+            if not self._stopping.is_set():
+                self._outdated.set()
+                self._worker.request_stop(math.inf)
+        self._wakeup.set()
 
     def stop(self, release_in: float) -> None:
         """Stop the worker and wait for it, at most a few seconds longer than `release_in`.
@@ -81,6 +105,8 @@ class Restarter:
                 wait = min(_MIN_DELAY * 2 ** (crashes - 1), _MAX_DELAY) * (0.75 + random.random() / 2)  # noqa: S311
                 self._wait_to_restart(reason, wait)
         finally:
+            for worker in self._draining:
+                worker.wait()
             self._ended.set()
 
     def _work(self, previous_crash: str | None) -> str:
@@ -88,27 +114,58 @@ class Restarter:
         try:
             if previous_crash is not None:
                 self._replace(previous_crash)
-            self._worker.start()
-            self.down = False
-            self._worker.wait()
+            while self._serve():
+                with self._lock:
+                    self._draining.append(self._worker)
+                self._replace(None)
         except Exception as error:  # noqa: BLE001  # every startup failure is retried
             return f"{type(error).__name__}: {error}"
         return self._worker.trouble or "it exited unexpectedly"
 
-    def _replace(self, reason: str) -> None:
-        worker = self._make()
-        worker.report_crash(reason)
+    def _serve(self) -> bool:
+        """Start the worker. Return true when it must be replaced, and false when it has exited."""
+        self._worker._on_end = self._wakeup.set
+        self._share_slots()
+        self._worker.start()
+        self.down = False
+        while True:
+            self._wakeup.clear()
+            has_ended = self._worker.wait(0)
+            if self._outdated.is_set() and not self._stopping.is_set():
+                return True
+            if has_ended:
+                return False
+            self._wakeup.wait(_TICK if self._draining else None)
+            self._share_slots()
+
+    def _share_slots(self) -> None:
+        """Count the jobs of replaced workers against the concurrency."""
+        with self._lock:
+            self._draining = [worker for worker in self._draining if not worker.wait(0)]
+        self._worker._slots.withhold(sum(len(worker._slots.in_flight) for worker in self._draining))
+
+    def _replace(self, crash: str | None) -> None:
+        while self._outdated.is_set():  # a cell or a module usually declares several things
+            self._outdated.clear()
+            self._stopping.wait(_TICK)
+        worker = self._make(Successor)
+        if crash is not None:
+            worker.report_crash(crash)
         with self._lock:
             self._worker = worker
             if self._release_in is not None:
                 worker.request_stop(self._release_in)
+            elif self._outdated.is_set():
+                worker.request_stop(math.inf)
 
     def _wait_to_restart(self, reason: str, wait: float) -> None:
         self.down = True
         with suppress(Exception):  # logging itself may be what failed
             log.error("the embedded worker crashed (%s); restarting in %.1f s", reason, wait)
         with self._crash_reported(reason, wait):
-            self._stopping.wait(wait)
+            until = monotonic() + wait
+            while not (self._stopping.is_set() or self._outdated.is_set()) and self._wakeup.wait(until - monotonic()):
+                self._wakeup.clear()
 
     @contextmanager
     def _crash_reported(self, reason: str, wait: float) -> Iterator[None]:

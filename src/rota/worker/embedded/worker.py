@@ -75,8 +75,9 @@ class EmbeddedWorker(Generic[AppT]):
     unavailable store is retried and missing tables are created.
 
     Job outcomes go to standard error, summed up if they are many, unless the program has configured logging. A crashed worker
-    is restarted with exponential backoff, and `check` reports the crash. The worker stops if a notebook cell or a reloaded
-    module declares one of its tasks again for a new app on the same store.
+    is restarted with exponential backoff, and `check` reports the crash. The worker follows the tasks and resources that its
+    app declares later. It stops if a notebook cell or a reloaded module declares one of its tasks again for a new app on the
+    same store.
 
     If it is started in the main thread and SIGTERM has its default handler, SIGTERM unwinds the program like Ctrl+C, so
     that its jobs are released. An eager app needs no worker, and none is started.
@@ -113,9 +114,7 @@ class EmbeddedWorker(Generic[AppT]):
         self._serves_requests = False
         self._environment: Environment | None = None
         self._abort = threading.Event()
-        self._make = partial(
-            Worker,
-            app,
+        self._options = EmbeddedWorkerOptions(
             queues=queues,
             concurrency=concurrency,
             lease=lease,
@@ -128,7 +127,7 @@ class EmbeddedWorker(Generic[AppT]):
         )
         self._shutdown_timeout = to_duration(shutdown_timeout, "shutdown_timeout") / SECOND
         self._console = ConsoleReporter()
-        self._rerun_guard = RerunGuard(app, self._stop_outdated)
+        self._rerun_guard = RerunGuard(app, self._stop_outdated, self._renew)
         self._restarter: Restarter | None = None
         self._stopping: Restarter | None = None
         self._pid = os.getpid()
@@ -262,8 +261,8 @@ class EmbeddedWorker(Generic[AppT]):
         atexit.register(self._end)
 
     def _new_restarter(self, environment: Environment) -> Restarter:
-        def make() -> Worker:
-            worker = self._make()
+        def make(kind: Callable[..., Worker]) -> Worker:
+            worker = kind(self.app, **self._options)
             worker._use_environment(environment)
             return worker
 
@@ -272,6 +271,10 @@ class EmbeddedWorker(Generic[AppT]):
             # the child permanently without that module.
             self.app.lazy_store.unopened()
         return Restarter(self.app, make)
+
+    def _renew(self) -> None:
+        if (restarter := self._restarter) is not None:
+            restarter.renew()
 
     def _stop_outdated(self) -> None:
         environment, restarter = self._environment, self._restarter
