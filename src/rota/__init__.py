@@ -53,6 +53,7 @@ from rota.tasks.current_job import CurrentJob, current_job
 from rota.tasks.events import Event, EventKind
 from rota.tasks.hooks import EnqueueCall, FailedAttempt
 from rota.tasks.job import Job
+from rota.tasks.map_results import AsyncMapResults, MapResults
 from rota.tasks.named_task import NamedTask
 from rota.tasks.outputs import outputs
 from rota.tasks.parents import Parent
@@ -67,6 +68,7 @@ if TYPE_CHECKING:
 __all__ = [
     "Abandon",
     "ArgumentsError",
+    "AsyncMapResults",
     "BatchTask",
     "Blueprint",
     "BoundTask",
@@ -87,6 +89,7 @@ __all__ = [
     "LeaseLost",
     "Limit",
     "LogLine",
+    "MapResults",
     "Move",
     "MoveRefused",
     "NamedTask",

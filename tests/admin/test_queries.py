@@ -83,7 +83,7 @@ def test_jobs_are_listed_oldest_first_in_pages(app: Rota) -> None:
 
 def test_named_tuples_and_header_pairs_are_redacted_and_token_counts_are_not(memory: Rota) -> None:
     @memory.task(name="call", keep_result=True)
-    def call(login: Login, server: Server, headers: list[object], max_tokens: int, tokens: list[str]) -> Login:
+    def call(login: Login, server: Server, headers: list[object], max_tokens: int, api_tokens: list[str]) -> Login:
         return login
 
     login, headers = Login("ada", "s1"), [["Authorization", "s2"], ["Accept", "*"], {"name": "X-Api-Key", "value": "s3"}]
@@ -95,6 +95,12 @@ def test_named_tuples_and_header_pairs_are_redacted_and_token_counts_are_not(mem
         "server": {"logins": [["ada", hidden]]},
         "headers": [["Authorization", hidden], ["Accept", "*"], {"name": "X-Api-Key", "value": hidden}],
         "max_tokens": 256,
-        "tokens": hidden,
+        "api_tokens": hidden,
     }
     assert redactor.result(job.row) == ["ada", hidden]
+
+
+def test_redaction_goes_by_whole_words() -> None:
+    hidden = "token accessToken TokenValue JWTTokenType csrftoken PGPASSWORD password2 secretkey cookies X-API-Key 用户密码值"
+    shown = "tokens tokenizer Tokenized TOKENIZER secretary passwordless cookiecutter"
+    assert list(filter(Redactor(words=["密码"]).is_secret, f"{hidden} {shown}".split())) == hidden.split()

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import datetime, timedelta
 from decimal import Decimal
 from io import BytesIO
 from typing import Any
@@ -13,6 +13,7 @@ from click.testing import CliRunner
 
 from rota.cli.rows import ReadOptions, read_options, read_rows
 from rota.codec import Signature
+from rota.codec.cells import warn_once
 from rota.errors import ArgumentsError
 
 CLEAN = "order_id,name,price\n1,Zoë,19.90\n2,007,5\n"
@@ -185,3 +186,63 @@ def test_a_key_that_only_a_middle_line_has_is_passed() -> None:
 
     lines = '{"order": 1}\n{"order": 2, "note": "fragile"}\n{"order": 3}\n'
     assert read(lines, ship) == [{"order": 1}, {"order": 2, "note": "fragile"}, {"order": 3}]
+
+
+def note(id: int, text: str | None = "unset") -> None: ...
+
+
+def texts(data: str, **options: Any) -> list[Any]:
+    return [each if isinstance(each, str) else each["text"] for each in read(data, note, **options)]
+
+
+@pytest.mark.parametrize("delimiter", "\t|")
+def test_a_quote_that_may_swallow_rows_needs_the_quoting(delimiter: str) -> None:
+    data = 'id,text\n1,"It was late.\n\n2,We left."\n'.replace(",", delimiter)
+    [error] = texts(data)
+    assert ("lines 2 to 4" in error, "--quoting none" in error) == (True, True)
+    assert texts(data, quoting="none") == ['"It was late.', 'We left."']
+    assert texts(data, quoting="csv") == [f"It was late.\n\n2{delimiter}We left."]
+    assert texts(f'id{delimiter}text\n1{delimiter}"two\nlines"\n') == ["two\nlines"]
+    assert "--quoting none" in texts(f'id{delimiter}text\n1{delimiter}"Yes," she said\n')[0]
+
+
+def test_the_escapes_of_copy_are_read() -> None:
+    cells = [r"\N", r"\\N", "", r'"a\tb\nc\\', r"\303\251\x41\q", "two\\\nlines", "a\\\tb"]
+    data = "".join(f"1\t{cell}\n" for cell in cells) + "\\.\n"
+    assert texts(data, quoting="backslash", header="id,text") == [None, r"\N", "", '"a\tb\nc\\', "éAq", "two\nlines", "a\tb"]
+    errors = texts("id\ttext\n\\N\ta\n1\t\\377\n1\ta\\", quoting="backslash")
+    assert [words in error for words, error in zip(("missing", "UTF-8", "backslash"), errors, strict=True)] == [True] * 3
+
+
+def one_column(text: str) -> None: ...
+def wait_for(pause: timedelta) -> None: ...
+def untyped(email, copies=1, urgent=False): ...  # type: ignore[no-untyped-def]
+
+
+@pytest.mark.parametrize(
+    ("data", "task", "call", "warning"),
+    [
+        ('id\ttext\n1\t"a"\n', note, {"id": 1, "text": "a"}, "--quoting"),
+        ("id\ttext\n1\t\\N\n", note, {"id": 1, "text": "\\N"}, "--quoting"),
+        ('text\n"a\nb"\n', one_column, {"text": "a\nb"}, "--quoting"),
+        ("text\n'+49\n", one_column, {"text": "'+49"}, "apostrophe"),
+        ('{"pause": 90}', wait_for, {"pause": timedelta(seconds=90)}, "--duration-unit"),
+        ("email,copies,urgent\n007,1.5,False\n", untyped, {"email": "007", "copies": 1.5, "urgent": False}, "annotate"),
+        ('{"email": 7, "copies": [1], "urgent": null}', untyped, {"email": 7, "copies": [1], "urgent": None}, None),
+        (',Unnamed: 0,id,text\n0,0,1,"[redacted]"\n', note, {"id": 1, "text": "[redacted]"}, None),
+        ("id\ttext\n1\t5' 9\" tall\n", note, {"id": 1, "text": "5' 9\" tall"}, None),
+    ],
+)
+def test_what_another_program_may_have_meant_is_a_warning(
+    data: str, task: Callable[..., Any], call: dict[str, Any], warning: str | None, caplog: pytest.LogCaptureFixture
+) -> None:
+    warn_once.cache_clear()
+    assert read(data, task) == [call]
+    assert warning in caplog.text if warning else not caplog.text
+
+
+@pytest.mark.parametrize(
+    "data", ['{"pause": 90500}', '{"pause": 90500.0}', "pause\n90500\n", "pause\n0 days 00:01:30.500000\n"]
+)
+def test_a_bare_duration_has_the_declared_unit(data: str) -> None:
+    assert read(data, wait_for, duration_unit="milliseconds") == [{"pause": timedelta(seconds=90.5)}]

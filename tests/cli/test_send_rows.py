@@ -52,6 +52,10 @@ def make_app(url: str, **options: Any) -> Rota:
             raise Abandon("zero")
         return f"={n}"
 
+    @app.task(name="text", keep_result=True)
+    def text(phone: str, amount: float = 0, status: str | None = "new", **more: str) -> float:
+        return float(phone) if phone == "nan" else amount
+
     return app
 
 
@@ -214,3 +218,47 @@ def test_ten_bad_rows_are_shown_and_all_are_counted(app: Rota) -> None:
     errors = send(app, "n\n1\n" + "x\n" * 12 + "2\n", "count", status=1).stderr
     assert re.findall(r"(?m)^line (\d+)", errors) == [str(line) for line in range(3, 13)]
     assert ("12 bad rows of 14 (the first 10 are shown)" in errors, stored(app)) == (True, [])
+
+
+def outcomes_of(app: Rota, rows: str, task: str, *options: str, status: int = 0) -> str:
+    resume = token(send(app, rows, task, *options).stderr)
+    app.drain()
+    return send(app, rows, task, *options, "--wait", "--resume", resume, status=status).stdout
+
+
+def test_outcomes_that_are_sent_again_give_the_same_arguments(app: Rota) -> None:
+    first = outcomes_of(app, "phone,@home\n+4915,-1+1\n'+4915,'tis\n''=1,-5\n", "text")
+    second = outcomes_of(app, first, "text")
+    calls = [job.row.args for job in app.jobs()]
+    assert (len(calls), calls[:3]) == (6, calls[3:])
+    assert first.splitlines()[0] == second.splitlines()[0] == "phone,'@home,rota_status,result,error,job_id"
+
+
+def test_outcomes_that_would_give_other_arguments_are_refused(app: Rota) -> None:
+    secret = outcomes_of(app, "n,status,password\n1,a,hunter2\n", "check")
+    nested = outcomes_of(app, 'phone,login\n1,"{""token"": ""a""}"\n', "text")
+    null = outcomes_of(app, '{"phone": "1", "status": null}\n{"phone": "2", "amount": 2}', "text")
+    comma = outcomes_of(app, "phone;amount\n1;1.234\n", "text", "--decimal-mark", "comma")
+    for rows, task, words in (
+        (secret, "check", "redacted"),
+        ("n,status,password\n1,a,[redacted]\n", "check", "redacted"),
+        (nested, "text", "redacted"),
+        (null, "text", "1 bad row of 2"),
+        (comma, "text", "first read with --decimal-mark comma"),
+    ):
+        assert words in send(app, rows, task, status=1).stderr
+    listing = Call()("jobs", "--csv", "--url", app.url)
+    assert "rota jobs retry" in send(app, listing, "text", "--rename-column", "id=phone", status=1).stderr
+    assert len(app.jobs()) == 5
+    send(app, comma, "text", "--decimal-mark", "comma")
+    assert app.jobs()[0].to_dict()["kwargs"] == {"phone": "1", "amount": 1234}
+
+
+def test_a_dropped_result_is_no_success(app: Rota) -> None:
+    dropped, kept = csv.DictReader(io.StringIO(outcomes_of(app, "phone\nnan\n1\n", "text", status=1)))
+    assert (dropped["rota_status"], "dropped" in dropped["error"], kept["rota_status"]) == ("no_result", True, "succeeded")
+    target = Target(loader=lambda: make_app(app.url))
+    assert [CliRunner().invoke(rota, ["jobs", "wait", each["job_id"]], obj=target).exit_code for each in (dropped, kept)] == [
+        1,
+        0,
+    ]

@@ -147,7 +147,8 @@ def test_the_signature_decides_what_a_dict_is():
         row = {"name": "Ada"}
         assert [*by_name.map([row]), *whole.map([row]), *unclear.map([{"x": 1}])] == ["Ada", str(row), {"x": 1}]
         with pytest.raises(ArgumentsError, match="annotate name"):
-            next(unclear.map([row]))
+            next(unclear.map([{"title": "Dr"}]))
+        assert list(unclear.map([row | {"title": "Dr"}])) == ["Ada"]
 
 
 def test_the_rows_of_a_dict_reader_are_typed_by_the_signature():
@@ -248,7 +249,7 @@ def test_a_together_block_is_refused_even_if_it_opens_later(app):
     assert app.jobs() == []
 
 
-def test_a_data_frame_is_refused_because_it_iterates_over_its_columns(app):
+def test_an_unknown_table_is_refused_because_it_iterates_over_its_columns(app):
     frame = type("DataFrame", (list,), {"columns": (), "to_dict": dict})()
     with pytest.raises(ConfigError, match="records"):
         inverse_of(app).map(frame)
@@ -273,3 +274,92 @@ def test_an_insert_is_not_repeated_once_its_jobs_may_have_been_deleted(store_url
         monkeypatch.setattr(app._client, "enqueue", unavailable)
         with pytest.raises(StoreUnavailable, match="longer than it keeps jobs"):
             next(results)
+
+
+def stuck_at_zero(app, ran):
+    @app.task(name="stuck", keep_result=True, retry=3600)
+    def stuck(number: int) -> float:
+        ran.append(number)
+        return 1 / number
+
+    return stuck
+
+
+def test_other_items_go_on_while_one_awaits_a_retry_and_it_is_named(app, caplog, capsys, monkeypatch):
+    monkeypatch.setattr("rota.tasks.mapping._EXPLAIN_AFTER", 0)
+    monkeypatch.setattr("rota.tasks.mapping._MAX_WINDOWS", 5)
+    monkeypatch.setattr("rota._utils.progress_bar._LINE_INTERVAL", 0)
+    ran, numbers, results = [], itertools.count(), []
+    mapped = stuck_at_zero(app, ran).map(numbers, buffersize=4, progress=True, return_exceptions=True)
+    thread = threading.Thread(target=lambda: results.extend(itertools.islice(mapped, 3)), daemon=True)
+    with working(app):
+        thread.start()
+        eventually(lambda: len(ran) >= 20)
+        assert (sorted(ran), results) == (list(range(20)), [])
+        [waiting] = [job for job in app.jobs() if job.to_dict()["kwargs"] == {"number": 0}]
+        waiting.cancel()
+        thread.join()
+        mapped.close()
+    assert (type(results[0]), results[1:]) == (JobFailed, [1, 0.5])
+    assert caplog.text.count(f"stuck.map waits for item 1 (job {waiting.id})") == 1
+    assert "; item 1 awaits attempt 2 of" in capsys.readouterr().err
+
+
+def test_other_items_go_on_behind_a_slow_job(app, go, monkeypatch):
+    monkeypatch.setattr("rota.tasks.mapping._SLOW_AFTER", 0)
+
+    @app.task(keep_result=True)
+    def echo(number: int) -> bool:
+        if number == 5:
+            go.set()
+        return bool(number) or go.wait(30)
+
+    with working(app):
+        assert list(echo.map(range(6), buffersize=2)) == [True] * 6
+
+
+def test_nothing_is_read_beyond_an_item_that_will_raise():
+    numbers = iter([1, [], 2, 4])
+    with Rota("memory://", eager=True) as app, pytest.raises(ArgumentsError, match="item 2"):
+        list(inverse_of(app).map(numbers))
+    assert list(numbers) == [2, 4]
+
+
+@pytest.mark.parametrize("is_async", [False, True])
+def test_an_item_is_enqueued_while_the_source_waits_for_the_next(app, is_async):
+    def numbers():
+        yield 1
+        eventually(app.jobs)
+        yield 2
+
+    async def collect(task):
+        return [each async for each in task.amap(numbers())]
+
+    inverse = inverse_of(app)
+    with working(app):
+        assert (asyncio.run(collect(inverse)) if is_async else list(inverse.map(numbers()))) == [1, 0.5]
+    assert len(app.jobs()) == 2
+
+
+@pytest.mark.parametrize("is_async", [False, True])
+def test_a_break_in_a_with_block_cancels_the_other_jobs(app, is_async):
+    stuck = stuck_at_zero(app, [])
+
+    def first():
+        with stuck.map([0, 2], ordered=False) as results:
+            pairs = results.with_items()
+            pair = next(pairs)
+            eventually(lambda: app.jobs(status="scheduled"))
+        return pair, pairs
+
+    async def afirst():
+        async with stuck.amap([0, 2], ordered=False) as results:
+            pairs = results.with_items()
+            pair = await anext(pairs)
+            eventually(lambda: app.jobs(status="scheduled"))
+        assert app.jobs(status="cancelled")
+        return pair, pairs
+
+    with working(app):
+        pair, _ = asyncio.run(afirst()) if is_async else first()
+        assert (pair, sorted(job.status for job in app.jobs())) == ((2, 0.5), ["cancelled", "succeeded"])

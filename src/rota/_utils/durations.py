@@ -24,7 +24,7 @@ UNITS: dict[str, int] = {
 # Compiled on first use, which keeps importing Rota fast.
 _NUMBER = r"(?:\d+(?:\.\d+)?|\.\d+)"
 _PART = rf"({_NUMBER})\s*([a-z]+)(?:,?\s+and\s+|,\s+|\s*)"
-_CLOCK = r"(?:(\d+)(?: days?,)? )?(\d+):([0-5]\d):([0-5]\d(?:\.\d+)?)"
+_CLOCK = r"(?:(\d+)(?: days?,?)? )?(\d+):([0-5]\d):([0-5]\d(?:\.\d+)?)"
 _ISO = rf"p(?:({_NUMBER})w)?(?:({_NUMBER})d)?(?:t(?:({_NUMBER})h)?(?:({_NUMBER})m)?(?:({_NUMBER})s)?)?"
 _CAUSES = (
     (r"^-", "it is negative"),

@@ -19,6 +19,7 @@ class ProgressBar:
     def __init__(self, label: str, total: int | None) -> None:
         self._label, self._total = label, total
         self._done = self._failed = 0
+        self._note = ""
         self._draw_at = -math.inf
         self._display: Any = None
         self._bar: Any = None
@@ -26,7 +27,9 @@ class ProgressBar:
         self._in_notebook = hasattr(shell, "kernel")
         self._on_terminal = not self._in_notebook and sys.stderr is not None and sys.stderr.isatty()
 
-    def update(self, done: int, failed: int, total: int | None) -> None:
+    def update(self, done: int, failed: int, total: int | None, note: str = "") -> None:
+        """`note` names what the work waits for."""
+        self._note = note
         self._done, self._failed, self._total = done, failed, self._total if total is None else total
         if monotonic() >= self._draw_at:
             self._draw_at = monotonic() + (_LIVE_INTERVAL if self._in_notebook or self._on_terminal else _LINE_INTERVAL)
@@ -40,6 +43,7 @@ class ProgressBar:
     def _draw(self) -> None:
         total, failed = "" if self._total is None else f" of {self._total:,}", self._failed
         text = f"{self._label}: {self._done:,}{total} done{f', {failed:,} failed' if failed else ''}"
+        text += f"; {self._note}" if self._note else ""
         if self._in_notebook:
             self._draw_html(text)
         elif self._on_terminal:

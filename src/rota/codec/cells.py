@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import logging
 import re
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from datetime import date, datetime, time, timedelta, tzinfo
 from decimal import Decimal
 from enum import Enum
+from functools import cached_property, lru_cache
 from typing import Annotated, Any, Final, Literal, get_args, get_origin
 from uuid import UUID
 
@@ -22,10 +24,14 @@ from rota.codec.converters.annotations import members_of, name_of, unwrap
 from rota.codec.converters.base import Native
 from rota.codec.converters.build import converter_for
 from rota.codec.registry import REGISTERED
+from rota.codec.row_fields import Field, parameter_field
 from rota.codec.signature import Signature
+from rota.codec.subclasses import as_builtin
 from rota.codec.typed_json import RefusedJson, check_typed
 from rota.codec.values import brief
 from rota.errors import ArgumentsError
+
+log = logging.getLogger("rota")
 
 Read = Callable[[str], Any]
 
@@ -54,6 +60,8 @@ class Spelling(Struct, frozen=True):
     """`dmy`, `mdy` or a `strptime` format."""
     zone: tzinfo | None = None
     """The time zone of a `datetime` that has no offset."""
+    duration_unit: str | None = None
+    """`seconds` or `milliseconds`, for a `timedelta` that is a bare number."""
 
 
 def cell_reader(signature: Signature, name: str, spelling: Spelling = Spelling()) -> Read:  # noqa: B008  # it is frozen
@@ -66,17 +74,18 @@ def cell_reader(signature: Signature, name: str, spelling: Spelling = Spelling()
     ('01234', Decimal('19.90'))
     """
     parameter = next(each for each, _ in signature.parameters() if each.name == name)
-    has_default = parameter.default is not parameter.empty
-    return CellType(signature.annotation(name), has_default, spelling, Numbers(spelling.decimal_mark)).read
+    return CellType(parameter_field(signature, parameter), spelling, Numbers(spelling.decimal_mark)).read
 
 
 class CellType:
-    """Reads the cells of one column. The columns of a file share `numbers`. Both methods raise `ArgumentsError`."""
+    """Reads the cells of one column. The columns of a file share `numbers`. The methods raise `ArgumentsError`."""
 
-    def __init__(self, kind: Any, has_default: bool, spelling: Spelling, numbers: Numbers) -> None:
+    def __init__(self, field: Field, spelling: Spelling, numbers: Numbers) -> None:
+        kind, self._has_default, self._unannotated = field
         members = sorted((each for each in members_of(kind) if unwrap(each) is not type(None)), key=_rank)
         self._kind = kind
-        self._has_default = has_default
+        self._members = [unwrap(each) for each in members]
+        self._unit = spelling.duration_unit
         self._optional = len(members) < len(members_of(kind))
         self._text = any(unwrap(each) in _TEXT for each in members)
         self._readers = [] if self._text else [_reader(each, spelling, numbers) for each in members or [kind]]
@@ -93,6 +102,8 @@ class CellType:
             return self._empty(text)
         if self._text:
             return text
+        if self._unannotated:
+            return self._read_unannotated(text)
         reason = None
         for read in self._readers:
             try:
@@ -107,6 +118,8 @@ class CellType:
         """Return the value for a cell of a JSON Lines file, given as it is written and as plain data."""
         if type(value) is str and not self._registered:
             return value if self._text else self.read(value)
+        if self._unannotated:
+            return value
         self._load = self._load or _loader(self._kind)
         try:
             return self._load(raw)
@@ -116,9 +129,69 @@ class CellType:
             text = bytes(raw).decode()
             if type(value) in (int, float) and self._text:
                 return text
+            if type(value) in (int, float) and self._members == [timedelta]:
+                if value and self._unit is None:
+                    warn_once(
+                        "a number for a timedelta is read as seconds, but pandas writes milliseconds: pass --duration-unit "
+                        "seconds or --duration-unit milliseconds"
+                    )
+                if self._unit is not None:
+                    return self.read(text)
             if not self._registered and (whole := re.fullmatch(r"(-?\d+)(?:\.0+)?", text)):  # pandas writes 42.0
                 return self.read(whole[1])
             raise ArgumentsError(f"{brief(text)} {error}") from None
+
+    def read_value(self, value: Any) -> Any:
+        """Return the value for a cell that is already a Python object. Text is parsed if the parameter takes none."""
+        if isinstance(value, str):
+            return value if self._takes_strings else self.read(value)
+        if value is None and self._has_default and not (self._unannotated or self._takes_none):
+            return OMIT
+        return self.read_number(value)
+
+    def read_number(self, value: Any) -> Any:
+        """Restore the integers that pandas has made floats beside missing values, and the booleans that SQLite stores."""
+        number = as_builtin(value)
+        if self._members == [int] and type(number) is float and number.is_integer() and abs(number) < 2**53:
+            return int(number)
+        is_flag = self._members == [bool] and not self._unannotated
+        return bool(number) if is_flag and type(number) is int and number in (0, 1) else value
+
+    def missing(self) -> Any:
+        """Return the value for a cell that is marked as missing, as by `\\N` or NaN."""
+        if self._optional or (self._takes_none and not self._has_default):
+            return None
+        if self._has_default:
+            return OMIT
+        raise ArgumentsError("the value is missing: fill it in, make the type optional, or give the parameter a default")
+
+    @property
+    def takes_text(self) -> bool:
+        """Whether `read` returns a cell as it is."""
+        return self._text
+
+    @cached_property
+    def _takes_none(self) -> bool:
+        with suppress(ValueError):
+            return _loader(self._kind)(b"null") is None
+        return self._optional
+
+    @cached_property
+    def _takes_strings(self) -> bool:
+        with suppress(ValueError):
+            return type(_loader(self._kind)(b'""')) is str
+        return False
+
+    def _read_unannotated(self, text: str) -> Any:
+        """Earlier releases passed the text, so a cell that does not fit is no error."""
+        name, kind = self._unannotated, "a boolean" if self._kind is bool else "a number"
+        for read in self._readers:
+            with suppress(ValueError):
+                value = read(text.strip())
+                warn_once(f"{name} has no annotation, so its text is read as {kind}, like its default: annotate it")
+                return value
+        warn_once(f"{name} has no annotation, and gets as text the cells that are not {kind} like its default: annotate it")
+        return text
 
     def _empty(self, text: str) -> Any:
         if self._has_default:
@@ -128,6 +201,12 @@ class CellType:
         if self._text:
             return text
         raise ArgumentsError("the cell is empty: fill it in, or give the parameter a default")
+
+
+@lru_cache(256)
+def warn_once(message: str) -> None:
+    """Log a warning about a column only once, however many rows and passes have its cause."""
+    log.warning("%s", message)
 
 
 def _rank(member: Any) -> int:
@@ -163,7 +242,7 @@ def _reader(member: Any, spelling: Spelling, numbers: Numbers) -> Read:
         date: times.day,
         datetime: times.moment,
         time: read_time,
-        timedelta: lambda text: _duration(text, numbers),
+        timedelta: lambda text: _duration(text, numbers, spelling.duration_unit),
         UUID: _uuid,
     }
     if kind.__module__.startswith("pydantic") and kind.__name__ in ("EmailStr", "AnyUrl", "HttpUrl", "AnyHttpUrl"):
@@ -196,10 +275,10 @@ def _uuid(text: str) -> UUID:
         raise ValueError("is not a UUID: write its 32 hexadecimal digits") from None
 
 
-def _duration(text: str, numbers: Numbers) -> timedelta:
+def _duration(text: str, numbers: Numbers, unit: str | None) -> timedelta:
     try:
         if re.fullmatch(r"-?[\d.,]+", text):
-            return timedelta(seconds=numbers.real(text))
+            return timedelta(**{unit or "seconds": numbers.real(text)})
         try:
             return timedelta(seconds=parse_duration(text))
         except ValueError as error:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import logging
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from inspect import Parameter
 from typing import Any
 
@@ -13,6 +14,7 @@ from msgspec import UNSET, Raw
 from msgspec.json import Decoder
 from msgspec.structs import asdict, astuple
 
+from rota.codec.converters.arrays import arrays_as_lists
 from rota.codec.converters.base import ANY, Native, to_raw
 from rota.codec.converters.converter import Converter
 from rota.codec.json_values import check_size, encode_json, encoding_error, user_cause
@@ -185,8 +187,19 @@ class Signature:
         return signature_of(self._function, self._name).return_annotation in (None, "None", type(None))
 
     def encode_result(self, value: object) -> str:
-        """Encode a return value. Raises `ArgumentsError` if it would not survive the round trip."""
-        return bytes(_dump(self._result or self._result_or_plain(), value, f"{self._name}: the result")).decode()
+        """Encode a return value. Raises `ArgumentsError` if it would not survive the round trip.
+
+        In a task's result, an array that is not annotated as one becomes a list. A step's value would return to the task.
+        """
+        converter, path = self._result or self._result_or_plain(), f"{self._name}: the result"
+        try:
+            return bytes(_dump(converter, value, path)).decode()
+        except ArgumentsError:
+            if not self._keep_result or "numpy" not in sys.modules:
+                raise
+            with suppress(ArgumentsError, RecursionError):
+                return bytes(_dump(converter, arrays_as_lists(value), path)).decode()
+            raise
 
     def decode_result(self, text: str) -> Any:
         """Decode a stored result. Raises `ArgumentsError` if it does not match the return annotation."""

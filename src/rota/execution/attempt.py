@@ -25,6 +25,7 @@ from rota._utils.contexts import mutable, own_copies
 from rota._utils.memory import clear_frames
 from rota._utils.threads import current_flow, in_new_thread, run_to_end
 from rota.codec import failure_of
+from rota.codec.converters.arrays import is_array_class
 from rota.codec.json_values import check_size
 from rota.codec.pending import PENDING_PREFIX
 from rota.codec.remote_errors import RemoteError, rebuild_error
@@ -693,16 +694,17 @@ class BatchCall:
         self._list = self._values.copy()
         return self._list
 
-    def check(self, value: object) -> None:
+    def check(self, value: Any) -> None:
         """Raise `Abandon` unless the function returned `None` or one value for each item. A retry would only hide that."""
         if value is not None and is_reordered(self._values, self._list):
             raise Abandon(
                 f"{self.first.task.name} changed the order of its list, so its results cannot be matched to the items: sort a "
                 "copy, and return the results in the original order"
             )
-        if value is None or (isinstance(value, list | tuple) and len(value) == len(self.passed)):
+        has_rows = isinstance(value, list | tuple) or (is_array_class(type(value)) and value.ndim > 0)
+        if value is None or (has_rows and len(value) == len(self.passed)):
             return
-        found = f"{len(value)} values" if isinstance(value, list | tuple) else describe_type(value)
+        found = f"{len(value)} values" if has_rows else describe_type(value)
         raise Abandon(
             f"{self.first.task.name} got {len(self.passed)} items and returned {found}: return None, or a list with a result "
             "or an exception for each item"

@@ -16,6 +16,8 @@ from msgspec.structs import replace
 
 from rota._utils.clock import to_duration
 from rota._utils.signatures import read_signature
+from rota.codec.converters.annotations import unwrap
+from rota.codec.converters.arrays import is_array_class
 from rota.codec.values import brief
 from rota.errors import ArgumentsError, ConfigError
 from rota.model import NewJob
@@ -258,6 +260,8 @@ def _element(hint: Any) -> Any:
 
 def _result(hint: Any) -> Any:
     """Return `R` for a type such as `list[R | Exception] | None`."""
+    if is_array_class(get_origin(array := unwrap(hint)) or array):  # its rows are arrays, or numbers if it has one dimension
+        return hint | bool | int | float | str
     elements = [each for part in _union(hint) for each in ([NoneType] if part is NoneType else _union(_element(part)))]
     values = [each for each in elements if not (isinstance(each, type) and issubclass(each, BaseException))]
     return reduce(or_, values) if values else None

@@ -34,11 +34,13 @@ _NOT_SHOWN = Hidden("[not shown]")
 _MAX_DEPTH = 50
 _POSITIONAL = (inspect.Parameter.POSITIONAL_ONLY, inspect.Parameter.POSITIONAL_OR_KEYWORD)
 _TOKEN_COUNT = re.compile("tokens|token(?:count|limit|budget|usage)")
+_ENDINGS = ("", "s", "key", "keys", "hash", "id", "value", "string")
+"""What may follow a secret word without a mark, as in `secretkey`."""
 _HEADER_NAME = re.compile(r"[\w-]{1,64}")
 
 
 class Redactor:
-    """Redacts the value of every key that contains a secret word. Case and punctuation are ignored.
+    """Redacts the value of every key in which a secret word ends a word. Case and punctuation are ignored.
 
     `tasks` supplies the names of positional arguments and of the fields of named tuples, which are not stored.
 
@@ -52,7 +54,7 @@ class Redactor:
         self.has_own_words = len(self._words) > len(SECRET_WORDS)
         if not all(self._words):
             raise ConfigError(f"redact={words!r}: each word needs a letter or a digit")
-        self._secret_words = lru_cache(4096)(lambda key: [word for word in self._words if word in _letters(key)])
+        self._secret_words = lru_cache(4096)(lambda key: [word for word in self._words if _has_word(key, word)])
         self._parameters = lru_cache(1024)(lambda task: _positional_names(self._tasks[task].function))
 
     def payload(self, text: str) -> Any:
@@ -100,10 +102,10 @@ class Redactor:
         return _marked(text, self._member(name, _decode(text), (), 0))
 
     def is_secret(self, key: str, value: object = "") -> bool:
-        """Return whether a value under this key is hidden. A number of tokens, such as `max_tokens`, is not."""
+        """Return whether a value under this key is hidden. A text's `tokens` are not, nor a number such as `max_tokens`."""
         words = self._secret_words(key)
         is_count = words == ["token"] and isinstance(value, int | float | None) and _TOKEN_COUNT.search(_letters(key))
-        return bool(words) and not is_count
+        return bool(words) and not is_count and (words, _letters(key)) != (["token"], "tokens")
 
     def hides_keys(self, limit: str) -> bool:
         """Return whether a limit's partition keys are made from a secret argument."""
@@ -187,6 +189,26 @@ def _marked(text: str | None, shown: Any) -> Any:
 
 def _letters(text: str) -> str:
     return "".join(filter(str.isalnum, text.casefold()))
+
+
+def _has_word(key: str, word: str) -> bool:
+    """Return whether a word of the key ends with this one, which is given as `_letters`. `PGPASSWORD` marks no start."""
+    if word not in _letters(key):
+        return False
+    forms, seen = tuple(word + each for each in _ENDINGS), ""
+    for at, letter in enumerate(key):
+        seen = seen[-len(word) - 10 :] + _letters(letter)
+        if seen.endswith(forms) and _ends_word(letter, key[at + 1 : at + 3]):
+            return True
+    return False
+
+
+def _ends_word(last: str, following: str) -> bool:
+    """A word ends at punctuation, a digit or a new capital, and anywhere in a script without case."""
+    if last.islower():
+        return not following[:1].islower()
+    begins_word = following[:1].isupper() and following[1:].islower()
+    return not last.isupper() or begins_word or not (following[:1].islower() or following[:1].isupper())
 
 
 def _positional_names(function: Any) -> tuple[list[str], str]:

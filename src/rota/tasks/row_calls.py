@@ -1,60 +1,187 @@
-"""Builds the job for a row, which is a dict of arguments by name, and for an item of `map`, which may be one."""
+"""Builds the job for a row, which has arguments by name or in order, and for an item of `map`, which may be one."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from contextlib import suppress
-from functools import cache
+import logging
+import math
+import sys
+from collections.abc import Callable, Mapping
+from functools import cache, cached_property
+from inspect import Parameter
 from typing import Any
 
-from rota.codec.cells import OMIT, Read, cell_reader
+from rota.codec.cell_numbers import Numbers
+from rota.codec.cells import OMIT, CellType, Spelling
+from rota.codec.row_fields import Field, Record, field_named, parameter_field, record_of
+from rota.codec.subclasses import as_builtin
+from rota.codec.values import brief
 from rota.errors import ArgumentsError
 from rota.model import NewJob
 from rota.tasks.task import BoundTask, by_name
 
+log = logging.getLogger("rota")
+
+_POSITIONAL = (Parameter.POSITIONAL_ONLY, Parameter.POSITIONAL_OR_KEYWORD)
+
+
+class TableRow(dict[str, Any]):
+    """A row of a DataFrame or a query. Unlike a dict, it is known to be a row."""
+
 
 class RowCalls:
-    """Serves one `enqueue_many` or `map`."""
+    """Serves one `enqueue_many` or `map`. Every job also gets the `constants`."""
 
-    def __init__(self, bound: BoundTask[..., Any]) -> None:
+    def __init__(self, bound: BoundTask[..., Any], constants: Mapping[str, Any] | None = None) -> None:
         self._bound, self._signature = bound, bound._task.signature
-        self._reader = cache(self._reader_of)
-
-    def for_row(self, row: Mapping[str, Any]) -> NewJob:
-        """Text for a parameter that takes none is read as a cell of a file, because a `DictReader` gives only text."""
-        arguments = by_name(row)
-        for name, value in row.items():
-            if isinstance(value, str) and (read := self._reader(name)) is not None:
-                try:
-                    arguments[name] = read(value)
-                except ArgumentsError as error:
-                    raise ArgumentsError(f"{name}: {error}. In Python, convert the value yourself") from None
-        return self._bound._new_job((), {name: value for name, value in arguments.items() if value is not OMIT})
+        self._constants = by_name(constants or {})
+        self._cell_type = cache(self._cell_type_of)
+        self._plan = cache(self._plan_for)
+        self._has_warned = False
 
     def for_item(self, item: tuple[Any, ...]) -> NewJob:
-        """A single dict is a row, unless the first parameter takes it. If both would do, the annotation must decide."""
-        if len(item) != 1 or not isinstance(row := item[0], Mapping):
-            return self._bound._new_job(item, {})
-        named = sum(isinstance(name, str) and self._signature.has_parameter(name) for name in row)
+        """A single dict, row or tuple supplies several arguments, unless the first parameter takes it whole."""
+        row = _as_row(item[0]) if len(item) == 1 else None
+        if row is None and not (len(item) == 1 and isinstance(item[0], tuple)):
+            return self._for_values(item)
+        first = self._signature.parameter_at(0)
+        unclear = first.name if first is not None and first.annotation in (first.empty, Any, "Any") else None
+        if unclear and row is not None and unclear in row and (isinstance(row, TableRow) or all(map(self._is_parameter, row))):
+            return self.for_row(row)
         try:
-            job = self._bound._new_job(item, {})
+            job = self._whole(item[0], row)
         except ArgumentsError:
-            if not named:
-                raise
-        else:
-            first = self._signature.parameter_at(0)
-            if row and named == len(row) and first is not None and first.annotation in (first.empty, Any, "Any"):
-                raise ArgumentsError(
-                    f"the dict could be the argument {first.name} of {self._bound._task.name}, or all its arguments by name: "
-                    f"annotate {first.name}"
-                )
-            return job
-        return self.for_row(row)
+            if row is None and unclear and self._needs_only(unclear):  # like the tuples that have no missing value
+                return self._job((tuple(None if _is_missing(each) else each for each in item[0]),), {})
+            if row is None:
+                return self._for_tuple(item[0])
+            if self._record is not None or any(field_named(self._fields, str(key)) for key in row):
+                return self.for_row(row)
+            raise
+        if unclear:
+            self._check_whole(unclear, item[0] if row is None else row)
+        return job
 
-    def _reader_of(self, name: str) -> Read | None:
-        if not self._signature.has_parameter(name):
-            return None
-        with suppress(ArgumentsError):
-            if type(self._signature.decode_argument(name, b'""')) is str:
-                return None
-        return cell_reader(self._signature, name)
+    def for_row(self, row: Mapping[str, Any]) -> NewJob:
+        """Values are read like the cells of a file, because a `DictReader` gives only text and pandas has no `None`."""
+        record, names = self._plan(tuple(by_name(row)))
+        pairs = zip(names, row.values(), strict=True)
+        values = _given({name: self._read(name, record, cell, CellType.read_value) for name, cell in pairs})
+        return self._job((), record.arguments(values) if record else values)
+
+    def _whole(self, item: Any, row: Mapping[str, Any] | None) -> NewJob:
+        try:
+            return self._job((item,), {})
+        except ArgumentsError:
+            if row is None or not (isinstance(row, TableRow) or any(map(_is_missing, row.values()))):
+                raise
+        return self._job(({key: None if _is_missing(value) else value for key, value in row.items()},), {})
+
+    def _check_whole(self, first: str, item: Mapping[str, Any] | tuple[Any, ...]) -> None:
+        """Refuse or report an item that an unannotated parameter takes whole, if it could also be a row."""
+        if isinstance(item, Mapping):
+            fits = [self._is_parameter(key) for key in item]
+            could_be_row, must_decide = any(fits), any(fits) and all(fits)
+        else:
+            could_be_row, must_decide = len(item) > 1 and self._signature.parameter_at(len(item) - 1) is not None, False
+        subject = f"the argument {first} of {self._bound._task.name}"
+        if must_decide:
+            raise ArgumentsError(f"the dict could be {subject}, or all its arguments by name: annotate {first}")
+        if could_be_row and not self._has_warned:
+            self._has_warned = True
+            log.warning("map passes each item whole as %s, although it may be a row of arguments: annotate %s", subject, first)
+
+    def _for_tuple(self, values: tuple[Any, ...]) -> NewJob:
+        names = list(self._record.fields) if self._record else self._positional_names(len(values))
+        if len(names) < len(values):
+            return self._job(values, {})
+        return self.for_row(dict(zip(names, values, strict=False)))
+
+    def _for_values(self, values: tuple[Any, ...]) -> NewJob:
+        """Pass a value to each parameter. Only what they refuse is read as a column of numbers with missing values."""
+        try:
+            return self._job(values, {})
+        except ArgumentsError:
+            if len(names := self._positional_names(len(values))) < len(values):
+                raise
+        read = {name: self._read(name, None, value, CellType.read_number) for name, value in zip(names, values, strict=True)}
+        return self._job((), _given(read))
+
+    def _read(self, name: str, record: Record | None, value: Any, read: Callable[[CellType, Any], Any]) -> Any:
+        if (kind := self._cell_type(name, record is not None)) is None:
+            return None if _is_missing(value) else value
+        try:
+            return kind.missing() if _is_missing(value) else read(kind, value)
+        except ArgumentsError as error:
+            raise ArgumentsError(f"{name}: {error}. In Python, convert the value yourself") from None
+
+    def _job(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> NewJob:
+        if both := self._constants.keys() & kwargs.keys():
+            raise ArgumentsError(f"{min(both)} is in the row and in kwargs: remove one of them")
+        return self._bound._new_job(args, self._constants | kwargs)
+
+    def _plan_for(self, columns: tuple[str, ...]) -> tuple[Record | None, list[str]]:
+        """Return the record that these columns fill, if any, and the name for each column."""
+        record = None if self._record is None or self._record.parameter in columns else self._record
+        if record is None and any(each.kind is each.VAR_KEYWORD for each, _ in self._signature.parameters()):
+            return None, list(columns)
+        fields = record.fields if record else self._fields
+        names = [field_named(fields, column) or column for column in columns]
+        if unknown := [name for name in names if record and name not in fields]:
+            raise ArgumentsError(f"no field matches the column {brief(unknown[0])} ({', '.join(fields)}): remove or rename it")
+        if len(set(names)) < len(names):
+            raise ArgumentsError(f"several columns are for {max(names, key=names.count)}: keep one")
+        return record, names
+
+    def _cell_type_of(self, name: str, in_record: bool) -> CellType | None:
+        field = (self._record.fields if in_record and self._record else self._fields).get(name)
+        return None if field is None else CellType(field, Spelling(), Numbers(None))
+
+    def _needs_only(self, first: str) -> bool:
+        return all(field.has_default or name == first or name in self._constants for name, field in self._fields.items())
+
+    def _is_parameter(self, name: object) -> bool:
+        return isinstance(name, str) and self._signature.has_parameter(name)
+
+    def _positional_names(self, count: int) -> list[str]:
+        """Return the names of up to this many first parameters, if they can be passed by name too."""
+        first = [each for each, _ in self._signature.parameters() if each.kind in _POSITIONAL][:count]
+        return [each.name for each in first if each.kind is each.POSITIONAL_OR_KEYWORD]
+
+    @cached_property
+    def _fields(self) -> dict[str, Field]:
+        parameters = (each for each, _ in self._signature.parameters() if self._is_parameter(each.name))
+        return {each.name: parameter_field(self._signature, each) for each in parameters}
+
+    @cached_property
+    def _record(self) -> Record | None:
+        return record_of({name: field for name, field in self._fields.items() if name not in self._constants})
+
+
+def _given(values: dict[str, Any]) -> dict[str, Any]:
+    return {name: value for name, value in values.items() if value is not OMIT}
+
+
+def _as_row(item: Any) -> Mapping[str, Any] | None:
+    """Return an item whose values have names as a mapping."""
+    if isinstance(item, Mapping):
+        return item
+    if (sqlite3 := sys.modules.get("sqlite3")) is not None and isinstance(item, sqlite3.Row):
+        names = item.keys()
+    elif hasattr(type(item), "_asdict"):  # a named tuple, or a row of SQLAlchemy
+        names = item._fields
+    else:
+        return None
+    if len(row := TableRow(zip(names, item, strict=True))) < len(names):
+        raise ArgumentsError(f"the row has several columns named {max(names, key=names.count)}: rename them")
+    if type(item).__name__ == "Pandas":  # `itertuples` adds it
+        row.pop("Index", None)
+    return row
+
+
+def _is_missing(value: Any) -> bool:
+    """Return whether this is one of pandas' marks for a missing value."""
+    if type(value) is str or type(value) is int:
+        return False
+    if (pandas := sys.modules.get("pandas")) is not None and (value is pandas.NA or value is pandas.NaT):
+        return True
+    return isinstance(number := as_builtin(value), float) and math.isnan(number)

@@ -7,11 +7,9 @@ import logging
 import sys
 from abc import abstractmethod
 from collections.abc import (
-    AsyncGenerator,
     AsyncIterable,
     Callable,
     Coroutine,
-    Generator,
     Iterable,
     Iterator,
     Mapping,
@@ -47,6 +45,7 @@ from rota.tasks.enqueuer import Enqueuer
 from rota.tasks.fairness import FairKey
 from rota.tasks.hooks import AroundHook, EnqueueHook, FailureHook, StartHook, SuccessHook, When
 from rota.tasks.job import Job, of_task
+from rota.tasks.map_results import AsyncMapResults, MapResults
 from rota.tasks.methods import Method, is_instance_of_owner, is_unbound_method, method_error
 from rota.tasks.names import named_function
 from rota.tasks.origin import current_origin, is_run_time
@@ -199,41 +198,46 @@ class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
     def map(
         self,
         *iterables: Iterable[Any],
+        kwargs: Mapping[str, Any] | None = ...,
         ordered: bool = ...,
         return_exceptions: Literal[False] = ...,
         progress: bool = ...,
         timeout: float | timedelta | str | None = ...,
         buffersize: int = ...,
-    ) -> Generator[R, None, None]: ...
+    ) -> MapResults[R]: ...
     @overload
     def map(
         self,
         *iterables: Iterable[Any],
+        kwargs: Mapping[str, Any] | None = ...,
         ordered: bool = ...,
         return_exceptions: bool,
         progress: bool = ...,
         timeout: float | timedelta | str | None = ...,
         buffersize: int = ...,
-    ) -> Generator[R | RotaError, None, None]: ...
+    ) -> MapResults[R | RotaError]: ...
     def map(
         self,
         *iterables: Iterable[Any],
+        kwargs: Mapping[str, Any] | None = None,
         ordered: bool = True,
         return_exceptions: bool = False,
         progress: bool = False,
         timeout: float | timedelta | str | None = None,
         buffersize: int = 1000,
-    ) -> Generator[R | RotaError, None, None]:
+    ) -> MapResults[R | RotaError]:
         """Run a job for each item, and yield the results. With several iterables, each supplies one argument.
 
-        A dict supplies arguments by name, unless the first parameter is declared to take it. Nothing is enqueued until you
-        iterate, and at most `buffersize` items are read ahead of the results. If the iteration ends early, by an error,
-        Ctrl+C or `close`, the waiting jobs are cancelled, and running ones finish their attempt.
+        A dict, a tuple or a row of a DataFrame or a query supplies several arguments, unless the first parameter takes it
+        whole. Nothing is enqueued until you iterate. An error, `close` or the end of a `with` block cancels the waiting jobs,
+        and running ones finish their attempt.
 
+        - `kwargs`: further arguments, the same for every item.
         - `ordered`: if false, results come as their jobs finish.
         - `return_exceptions`: yield an item's `JobFailed` or `ArgumentsError` instead of raising it.
         - `progress`: show a progress bar.
         - `timeout`: raise `WaitTimeout` if a result is still missing this long after the iteration began.
+        - `buffersize`: the number of items to read ahead of the results. Behind a slow job, up to 100 times as many are read.
 
         Raises `ConfigError` unless the task has `keep_result=True` or is annotated `-> None`.
 
@@ -244,42 +248,50 @@ class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
         ...     return width * height
         >>> list(area.map([1, 2], [3, 4])), list(area.map([{"width": 5, "height": 6}]))
         ([3, 8], [30])
+        >>> with area.map([1, 2], kwargs={"height": 10}) as results:
+        ...     dict(results.with_items())
+        {1: 10, 2: 20}
         """
         options = {"ordered": ordered, "return_exceptions": return_exceptions, "progress": progress}
-        return mapping.Map(self, iterables, **options, timeout=timeout, buffersize=buffersize).results()
+        call = mapping.Map(self, iterables, kwargs=kwargs, **options, timeout=timeout, buffersize=buffersize)
+        return MapResults(call.pairs())
 
     @overload
     def amap(
         self,
         *iterables: Iterable[Any] | AsyncIterable[Any],
+        kwargs: Mapping[str, Any] | None = ...,
         ordered: bool = ...,
         return_exceptions: Literal[False] = ...,
         progress: bool = ...,
         timeout: float | timedelta | str | None = ...,
         buffersize: int = ...,
-    ) -> AsyncGenerator[R, None]: ...
+    ) -> AsyncMapResults[R]: ...
     @overload
     def amap(
         self,
         *iterables: Iterable[Any] | AsyncIterable[Any],
+        kwargs: Mapping[str, Any] | None = ...,
         ordered: bool = ...,
         return_exceptions: bool,
         progress: bool = ...,
         timeout: float | timedelta | str | None = ...,
         buffersize: int = ...,
-    ) -> AsyncGenerator[R | RotaError, None]: ...
+    ) -> AsyncMapResults[R | RotaError]: ...
     def amap(
         self,
         *iterables: Iterable[Any] | AsyncIterable[Any],
+        kwargs: Mapping[str, Any] | None = None,
         ordered: bool = True,
         return_exceptions: bool = False,
         progress: bool = False,
         timeout: float | timedelta | str | None = None,
         buffersize: int = 1000,
-    ) -> AsyncGenerator[R | RotaError, None]:
-        """Async version of `map`, for `async for`. With `contextlib.aclosing`, a `break` cancels the other jobs at once."""
+    ) -> AsyncMapResults[R | RotaError]:
+        """Async version of `map`, for `async for`. In an `async with` block, a `break` cancels the other jobs at once."""
         options = {"ordered": ordered, "return_exceptions": return_exceptions, "progress": progress}
-        return mapping.Map(self, iterables, **options, timeout=timeout, buffersize=buffersize).aresults()
+        call = mapping.Map(self, iterables, kwargs=kwargs, **options, timeout=timeout, buffersize=buffersize)
+        return AsyncMapResults(call.apairs())
 
     def schedule(self, when: str | Cron | Every, /, *args: P.args, **kwargs: P.kwargs) -> None:
         """Declare a periodic job with these arguments. `when` is a cron expression, in UTC, a `Cron` or an `Every`.

@@ -15,9 +15,13 @@ from rota._utils.progress_bar import ProgressBar
 from rota.app import Rota
 from rota.cli.backfill.runs import Run
 from rota.cli.backfill.source import Source
+from rota.cli.commands.jobs.wait import lacks_result
 from rota.cli.output.console import echo
 from rota.cli.output.csv import write_csv, write_json_lines
-from rota.cli.rows.columns import fold
+from rota.cli.rows import Row, Rows
+from rota.cli.rows.columns import targets_of
+from rota.cli.rows.written import INEXACT, OUTCOME, READ_WITH, added_name
+from rota.codec.row_fields import fold
 from rota.errors import StoreUnavailable
 from rota.model import JobRow, State
 from rota.model.states import WAITING
@@ -29,7 +33,6 @@ _EXPLAIN_AFTER = 10.0
 """Seconds without an outcome after which the command says why the first job has not started."""
 _MAX_READ = 200
 """The most jobs in one read. Each may have a large result."""
-_OUTCOME = ("status", "result", "error", "job_id")
 _GONE = "the job was deleted before its outcome was read"
 
 
@@ -44,9 +47,11 @@ class Outcomes:
 
     def write(self) -> Counter[str]:
         """Wait for all jobs, and return their number by status."""
-        columns, rows = self._source.columns, enumerate(self._source.rows())
+        table = self._source.rows()
+        rows, options = enumerate(table), self._source.options.for_values
+        has_note = not self._as_json and bool(options or not all(map(table.fits_csv, table)))
         if not self._as_json:
-            write_csv([[*columns, *(_unused(name, columns) for name in _OUTCOME)]])
+            write_csv([self._header([*OUTCOME, *[READ_WITH] * has_note])])
         try:
             while window := {self._run.job_id(at): row for at, row in islice(rows, min(_MAX_READ, self._source.chunk))}:
                 jobs = self._finished(list(window))
@@ -55,10 +60,21 @@ class Outcomes:
                         {"line": row.line, "row": row.cells} | self._outcome(id, jobs[id]) for id, row in window.items()
                     )
                 else:
-                    write_csv([*self._cells(row.cells), *self._outcome(id, jobs[id]).values()] for id, row in window.items())
+                    write_csv(self._csv_row(row, id, jobs[id], table if has_note else None) for id, row in window.items())
         finally:
             self._bar.close()
         return self._counts
+
+    def _header(self, added: list[str]) -> list[str]:
+        """An added column is not named like a parameter, which it would fill if the file were sent again."""
+        source = self._source
+        targets = targets_of(source.bound._task.signature, source.options, source.constants)
+        taken = {*source.columns, *(name for name in added if any(target.name_for(name) for target in targets))}
+        return [*source.columns, *(added_name(name, taken) for name in added)]
+
+    def _csv_row(self, row: Row, id: str, job: JobRow | None, table: Rows | None) -> list[object]:
+        note = [] if table is None else [self._source.options.for_values if table.fits_csv(row) else INEXACT]
+        return [*self._cells(row.cells), *self._outcome(id, job).values(), *note]
 
     def _finished(self, ids: list[str]) -> dict[str, JobRow | None]:
         """Wait until these jobs have finished or are gone."""
@@ -76,7 +92,7 @@ class Outcomes:
                 for id in ids:
                     if (job := found.get(id)) is None or job.state.final:
                         done[id], pause, self._explain_at = job, _MIN_POLL, math.inf
-                        self._counts["unknown" if job is None else job.state.value] += 1
+                        self._counts[self._status(job)] += 1
                 ids, is_unavailable = [id for id in ids if id not in done], False
             self._bar.update(self._counts.total(), self._counts.total() - self._counts[State.SUCCEEDED.value], None)
             if not ids:
@@ -91,13 +107,16 @@ class Outcomes:
 
     def _outcome(self, id: str, job: JobRow | None) -> dict[str, Any]:
         if job is None:
-            return dict(zip(_OUTCOME, ("unknown", None, _GONE, id), strict=True))
+            return dict(zip(OUTCOME, (self._status(job), None, _GONE, id), strict=True))
         result = job.result
         if result and not self._as_json:
             result = masked_json(result, self._redactor.result(job))
-        # A job that succeeded keeps the reason of an earlier attempt, or the reason why its result was dropped.
-        is_clean = job.state is State.SUCCEEDED and (result is not None or not self._source.bound._task.keep_result)
-        return dict(zip(_OUTCOME, (job.state.value, decode_payload(result), None if is_clean else job.reason, id), strict=True))
+        status = self._status(job)
+        error = None if status == State.SUCCEEDED else job.reason  # a job that succeeded may keep that of an earlier attempt
+        return dict(zip(OUTCOME, (status, decode_payload(result), error, id), strict=True))
+
+    def _status(self, job: JobRow | None) -> str:
+        return "unknown" if job is None else "no_result" if lacks_result(self._app, job) else job.state.value
 
     def _cells(self, cells: Mapping[str, Any]) -> list[object]:
         shown = []
@@ -112,9 +131,3 @@ class Outcomes:
             return masked_json(text, self._redactor.step(name, text))
         plain = decode_payload(value) if isinstance(value, str) else value
         return REDACTED if self._redactor.is_secret(name, plain) else value
-
-
-def _unused(name: str, columns: Mapping[str, None]) -> str:
-    while name in columns:
-        name = f"rota_{name}"
-    return name

@@ -16,6 +16,7 @@ import click
 from rota.cli.output.console import echo
 from rota.cli.output.humanize import plural
 from rota.cli.rows import ReadOptions, Row, Rows, read_rows
+from rota.cli.rows.written import is_listing
 from rota.errors import ArgumentsError
 from rota.model import NewJob
 from rota.tasks.limits import LimitRegistry
@@ -78,7 +79,12 @@ class Source:
         if task.limits:
             limits.add(task)
         rows = self.rows()
+        lists_jobs = is_listing(rows.columns)
         for row in rows:
+            if lists_jobs and row.cells.get("task") == task.name:
+                raise click.ClickException(
+                    f"the file lists jobs of {task.name}, so its columns are not their arguments: use rota jobs retry"
+                )
             self.total += 1
             try:
                 job = self.job(row)

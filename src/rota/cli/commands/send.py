@@ -132,7 +132,7 @@ def send(
     if not as_json:
         echo(job.id)
     if wait:
-        exit_with_outcome(ctx, job, None, {"existed": job.existed} if as_json else None)
+        exit_with_outcome(ctx, app, job, None, {"existed": job.existed} if as_json else None)
     elif as_json:
         write_json(enqueued_record(job))
 

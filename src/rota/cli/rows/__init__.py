@@ -34,7 +34,7 @@ def read_rows(stream: BinaryIO, signature: Signature, options: ReadOptions, give
         raise ArgumentsError("the file is one JSON document, not JSON Lines: put each object on a line, as jq -c '.[]' does")
     if first.startswith(_COMMENTS):  # look past it, so that the error is about this line and not about a missing header
         first = next((line.strip() for line in file.lines() if line.strip() and not line.startswith(_COMMENTS)), first)
-    declared_table = options.delimiter or options.header
+    declared_table = options.delimiter or options.header or options.quoting
     if options.input_format == "jsonl" or (options.input_format is None and first.startswith("{") and not declared_table):
         return JsonRows(file, targets, options)
     return DelimitedRows(file, targets, options)

@@ -3,33 +3,28 @@
 from __future__ import annotations
 
 import difflib
-import inspect
-import re
 import shlex
-import unicodedata
-from collections.abc import Collection, Iterable, Sequence
-from typing import Any, NamedTuple, get_args, get_origin, is_typeddict
+from collections.abc import Callable, Collection, Iterable, Sequence
+from contextlib import suppress
+from typing import Any, get_args, is_typeddict
 
+from rota.cli.output.csv import as_text
 from rota.cli.rows.options import ReadOptions
+from rota.cli.rows.row import Row
 from rota.codec import Signature
 from rota.codec.cell_numbers import Numbers
-from rota.codec.cells import CellType
-from rota.codec.converters.annotations import field_types, unwrap
+from rota.codec.cells import OMIT, CellType
+from rota.codec.row_fields import Field, Record, field_named, fold, parameter_field, record_fields, record_of
 from rota.codec.text import one_line
-from rota.codec.values import brief, fields_of, is_model
+from rota.codec.values import brief
 from rota.errors import ArgumentsError
-
-
-class Field(NamedTuple):
-    kind: Any
-    has_default: bool
 
 
 class Target:
     """What columns can fill: `fields` by name, and any other name if `others` is set."""
 
-    def __init__(self, options: ReadOptions, record: tuple[str, Any] | None = None) -> None:
-        self.fields: dict[str, Field] = {}
+    def __init__(self, options: ReadOptions, record: Record | None = None) -> None:
+        self.fields: dict[str, Field] = {} if record is None else record.fields
         self.others: Field | None = None
         self._record = record
         self._options = options
@@ -38,11 +33,7 @@ class Target:
 
     def name_for(self, column: str) -> str | None:
         """Return the field that a column names, if exactly one fits."""
-        column = self._renamed.get(fold(column), column)
-        if column in self.fields:
-            return column
-        fits = [name for name in self.fields if fold(name) == fold(column)]
-        return fits[0] if len(fits) == 1 else None
+        return field_named(self.fields, self._renamed.get(fold(column), column))
 
     def is_declared(self, column: str) -> bool:
         """Return whether an option names the column."""
@@ -83,18 +74,26 @@ class Target:
         return names
 
     def cell_type(self, name: str, numbers: Numbers) -> CellType:
-        kind, has_default = self.fields.get(name) or self.others or Field(Any, False)
-        return CellType(kind, has_default, self._options.spelling, numbers)
+        return CellType(self.fields.get(name) or self.others or Field(Any, False), self._options.spelling, numbers)
+
+    def csv_check(self, fields: dict[str, str]) -> Callable[[Row], bool]:
+        """Return `Rows.fits_csv` for these matched columns."""
+        numbers = Numbers(self._options.decimal_mark, point_by_default=True)
+        readers = [(column, name, self.cell_type(name, numbers).read) for column, name in fields.items()]
+
+        def fits(row: Row) -> bool:
+            texts = {column: as_text(row.cells.get(column)) for column in fields}
+            with suppress(ArgumentsError, ValueError):  # comparing arrays raises the latter
+                values = {name: value for column, name, read in readers if (value := read(texts[column])) is not OMIT}
+                has_control = any("\r" in text or "\0" in text for text in texts.values())
+                return not has_control and bool(self.arguments(values) == row.kwargs)
+            return False
+
+        return fits
 
     def arguments(self, values: dict[str, Any]) -> dict[str, Any]:
         """Return the keyword arguments for the values of a row. Raises `ArgumentsError` if a record refuses them."""
-        if self._record is None:
-            return values
-        name, cls = self._record
-        try:
-            return {name: cls(**values)}
-        except Exception as error:  # noqa: BLE001  # a class's own code may raise anything
-            raise ArgumentsError(f"{cls.__name__} refuses the row ({one_line(str(error))}): correct the row") from None
+        return values if self._record is None else self._record.arguments(values)
 
 
 def targets_of(signature: Signature, options: ReadOptions, given: Collection[str]) -> list[Target]:
@@ -104,58 +103,23 @@ def targets_of(signature: Signature, options: ReadOptions, given: Collection[str
         kind, has_default = signature.annotation(parameter.name), parameter.default is not parameter.empty
         if parameter.kind is parameter.VAR_KEYWORD:
             if is_typeddict(kind):
-                target.fields |= _fields(kind)
+                target.fields |= record_fields(kind)
             else:
                 target.others = Field(get_args(kind)[1] if get_args(kind) else Any, True)
         elif parameter.kind is parameter.POSITIONAL_ONLY and not has_default:
             raise ArgumentsError(f"columns cannot fill the positional-only parameter {parameter.name!r}: remove the / after it")
         elif parameter.kind in (parameter.POSITIONAL_OR_KEYWORD, parameter.KEYWORD_ONLY):
-            target.fields[parameter.name] = Field(kind, has_default or parameter.name in given)
-    for name in options.constants & target.fields.keys():
+            target.fields[parameter.name] = parameter_field(signature, parameter)
+    for name in options.constants.union(given) & target.fields.keys():
         target.fields[name] = target.fields[name]._replace(has_default=True)
-    if len(required := target.missing(())) == 1:
-        kind = unwrap(target.fields[required[0]].kind)
-        if fields := _fields(kind):
-            record = Target(options, (required[0], get_origin(kind) or kind))
-            record.fields = fields
-            return [target, record]
-    return [target]
+    record = record_of(target.fields)
+    return [target] if record is None else [target, Target(options, record)]
 
 
 def best_target(targets: list[Target], columns: Sequence[str]) -> Target:
     """Return the target of which the columns name the most fields. Of equals, the record, unless a column names it."""
     counts = [len({target.name_for(column) for column in columns} - {None}) for target in targets]
     return targets[0] if counts[0] > counts[-1] else targets[-1]
-
-
-def _fields(kind: Any) -> dict[str, Field]:
-    cls = get_origin(kind) or kind
-    if is_typeddict(cls):
-        return {name: Field(hint, name not in cls.__required_keys__) for name, hint in field_types(kind).items()}
-    if not isinstance(cls, type) or not (fields_of(cls) or hasattr(cls, "_fields")):
-        return {}
-    if is_model(cls):
-        model: Any = cls
-        # A model ignores a value that is passed by name where it expects an alias.
-        aliases = {name: each.validation_alias or name for name, each in model.model_fields.items()}
-        if model.__pydantic_root_model__ or not all(isinstance(each, str) for each in aliases.values()):
-            return {}
-        by_name = model.model_config.get("validate_by_alias") is False
-        return {
-            name if by_name else aliases[name]: Field(each.annotation, not each.is_required())
-            for name, each in model.model_fields.items()
-        }
-    hints = field_types(kind)
-    return {
-        name: Field(hints.get(name, Any if each.annotation is each.empty else each.annotation), each.default is not each.empty)
-        for name, each in inspect.signature(cls).parameters.items()
-        if each.kind in (each.POSITIONAL_OR_KEYWORD, each.KEYWORD_ONLY)
-    }
-
-
-def fold(name: str) -> str:
-    """Return a name without case, spaces, hyphens and underscores."""
-    return re.sub(r"[\s_\u200b\ufeff-]+", "", unicodedata.normalize("NFKC", name).casefold())
 
 
 def listed(names: Iterable[str]) -> str:

@@ -5,23 +5,36 @@ from __future__ import annotations
 import csv
 import re
 from collections.abc import Iterable, Iterator
+from contextlib import suppress
 from itertools import islice
 from typing import Any, NamedTuple
 
+from rota.cli.output.csv import uncell
 from rota.cli.rows.columns import Target, best_target, listed
 from rota.cli.rows.options import ReadOptions
+from rota.cli.rows.quoting import NULL, Cells
 from rota.cli.rows.row import Row
 from rota.cli.rows.text import MAX_LINE, TextFile
+from rota.cli.rows.written import INEXACT, READ_WITH, added_columns, is_listing
 from rota.codec.cell_numbers import Numbers
-from rota.codec.cells import OMIT, Read
+from rota.codec.cells import OMIT, CellType, warn_once
 from rota.codec.values import brief
 from rota.errors import ArgumentsError
+from rota.tasks.redaction import REDACTED, TOO_DEEP, Redactor
 
 _DELIMITERS = ",;\t|"
 _HEADER_WITHIN = 50
 """The number of lines in which the header is looked for."""
 _TITLE_LINES = 3
 """In a file of one column, a title looks like a row. More lines than this above the header are taken for rows."""
+_WITHOUT_QUOTES = "\t|"
+"""The delimiters of programs that write no quotes."""
+_QUOTING = "pass --quoting none for a file without quotes, as from sqlite3, or --quoting backslash for one from Postgres's COPY"
+_EITHER = f"{_QUOTING}, or else --quoting csv"
+_ESCAPED = re.compile(r"^\\N$|\\[\\nrt]")
+
+Readers = list[tuple[int, str, CellType]]
+"""For each column that is used: its index, its field and its type."""
 
 
 class Header(NamedTuple):
@@ -36,44 +49,50 @@ class DelimitedRows:
     def __init__(self, file: TextFile, targets: list[Target], options: ReadOptions) -> None:
         csv.field_size_limit(max(MAX_LINE, csv.field_size_limit()))
         self._file = file
-        self._mark = options.decimal_mark
+        self._options = options
         top = [line[:100_000] for line in islice(file.lines(), _HEADER_WITHIN)]
         self._header = header = _find_header(top, targets, options)
         self._padded = not options.header and len(header.cells) > 1 and all(cell[:1] == " " for cell in header.cells[1:])
         cells = next(self._reader(top[header.start :])) if self._padded else header.cells
+        self._added = added_columns(cells)
+        self._is_ours = bool(self._added) or is_listing(cells)
+        self._may_lack_quotes = options.quoting is None and options.input_format != "csv" and not self._is_ours
+        self._header_cells, cells = cells, self._unescaped(cells)
         self._names = _unique(cells)
         self._target = target = best_target(targets, self._names)
         unnamed = [index for index, cell in enumerate(cells) if not cell.strip() and not target.is_declared(self._names[index])]
-        self._must_be_empty = [] if "*" in options.ignore_column else unnamed
+        # pandas writes its index first, without a name.
+        self._must_be_empty = [] if "*" in options.ignore_column else [index for index in unnamed if index]
         self._shown = [(index, name) for index, name in enumerate(self._names) if index not in unnamed]
-        self.columns = [name for _, name in self._shown]
-        self._header_cells = cells
+        self.columns = [name for _, name in self._shown if "*" in options.ignore_column or not self._is_left_out(name)]
         for index, name in self._shown:
             twice = cells[index].strip() and name != cells[index].strip() and not target.is_declared(name)
             if twice and (target.name_for(cells[index]) or target.others):
                 raise ArgumentsError(
                     f"the header has {brief(cells[index])} twice: rename one, or pass --ignore-column {name!r} to use the first"
                 )
-        self._fields = target.match(self.columns)
+        self._fields = target.match([name for name in self.columns if not self._is_left_out(name)])
         for name in self._fields.values():
             if len(same := [column for column, field in self._fields.items() if field == name]) > 1:
                 raise ArgumentsError(f"the columns {listed(same)} are all for {name!r}: keep one")
         self._check_title(top[: header.start])
+        self._fits_csv = target.csv_check(self._fields)
+
+    def fits_csv(self, row: Row) -> bool:
+        return self._options.quoting != "backslash" or self._fits_csv(row)
 
     def __iter__(self) -> Iterator[Row]:
         readers = self._cell_readers()
         reader = self._reader(islice(self._file.lines(), self._header.end, None))
         width = None
         while True:
-            line = self._header.end + reader.line_num + 1
+            line = self._header.end + reader.count + 1
             try:
                 cells = next(reader)
             except StopIteration:
                 return
             except csv.Error as error:
-                cause = "text follows a closing quote" if "expected after" in str(error) else "a quote is never closed"
-                advice = 'check that the file is complete, and write a quote inside a quoted cell as ""'
-                yield Row(line, {}, {}, f"line {line}: {cause}: {advice}")
+                yield Row(line, {}, {}, f"line {line}: {self._split_error(error)}")
                 continue
             if not "".join(cells).strip():
                 continue
@@ -84,35 +103,73 @@ class DelimitedRows:
                 width = (
                     len(cells) if len(cells) >= named and not "".join(cells[len(self._names) :]).strip() else len(self._names)
                 )
-            yield self._row(line, cells, width, readers)
+            if self._may_lack_quotes and (doubt := self._check_quoting(line, reader.lines, cells, readers)):
+                yield Row(line, {}, {}, doubt)
+            else:
+                yield self._row(line, self._unescaped(cells), width, readers)
 
-    def _reader(self, lines: Iterable[str]) -> Any:
-        return csv.reader(lines, delimiter=self._header.delimiter, skipinitialspace=self._padded, strict=True)
+    def _reader(self, lines: Iterable[str]) -> Cells:
+        return Cells(lines, self._header.delimiter, self._options.quoting, padded=self._padded, strict=True)
 
-    def _cell_readers(self) -> list[tuple[int, str, Read]]:
-        numbers = Numbers(self._mark, point_by_default=self._header.delimiter == "," and len(self._names) > 1)
+    def _unescaped(self, cells: list[str]) -> list[str]:
+        return [uncell(cell) for cell in cells] if self._is_ours else cells
+
+    def _is_left_out(self, column: str) -> bool:
+        """Return whether `--wait` or pandas has added the column, and neither a parameter nor an option names it."""
+        is_added = column in self._added.values() or (column == "Unnamed: 0" and self._target.others is None)
+        return is_added and not (self._target.name_for(column) or self._target.is_declared(column))
+
+    def _split_error(self, error: csv.Error) -> str:
+        if self._options.quoting in ("none", "backslash"):
+            return f"{error}: check that the file is complete, or pass another --quoting"
+        cause = "text follows a closing quote" if "expected after" in str(error) else "a quote is never closed"
+        return f'{cause}: check that the file is complete, and write a quote inside a quoted cell as "", or {_QUOTING}'
+
+    def _check_quoting(self, line: int, lines: list[str], cells: list[str], readers: Readers) -> str | None:
+        """Return an error if a quote may have swallowed rows. Warn if the row only reads differently without quotes."""
+        delimiter, is_one_column = self._header.delimiter, len(self._names) == 1
+        if delimiter not in _WITHOUT_QUOTES and not is_one_column:
+            return None
+        plain = [each[:-1].split(delimiter) for each in lines if each.strip()]
+        if any(len(each) != len(cells) for each in plain):
+            return None
+        if len(plain) > 1 and not is_one_column:
+            return f"lines {line} to {line + len(lines) - 1} may be several rows, or one with a quoted cell: {_EITHER}"
+        if len(plain) > 1:  # in one column, every line break fits both
+            warn_once(f"lines between quotes are read as one row, although each may be a row: {_EITHER}")
+        elif delimiter in _WITHOUT_QUOTES:
+            texts = [index for index, _, kind in readers if kind.takes_text and index < len(cells)]
+            if any(plain[0][index].startswith('"') or _ESCAPED.search(cells[index]) for index in texts):
+                warn_once(f"quotes around a cell are removed, and backslashes are kept, as in CSV: {_EITHER}")
+        return None
+
+    def _cell_readers(self) -> Readers:
+        numbers = Numbers(self._options.decimal_mark, point_by_default=self._header.delimiter == "," and len(self._names) > 1)
         return [
-            (self._names.index(column), name, self._target.cell_type(name, numbers).read)
-            for column, name in self._fields.items()
+            (self._names.index(column), name, self._target.cell_type(name, numbers)) for column, name in self._fields.items()
         ]
 
-    def _row(self, line: int, cells: list[str], width: int, readers: list[tuple[int, str, Read]]) -> Row:
+    def _row(self, line: int, cells: list[str], width: int, readers: Readers) -> Row:
         count = len(cells)
-        shown = {name: cells[index] for index, name in self._shown if index < count}
+        shown = {name: None if cells[index] is NULL else cells[index] for index, name in self._shown if index < count}
         if count != width or (count > len(self._names) and "".join(cells[len(self._names) :]).strip()):
             advice = f"quote cells that contain {self._header.delimiter!r}, or pass another --delimiter"
             if count < width:
                 advice = "add the missing cells, delete the line if it is no row, or check that the file is complete"
+            if self._may_lack_quotes and self._header.delimiter in _WITHOUT_QUOTES:
+                advice += f"; or {_QUOTING}"
             expected = f"the header has {len(self._names)}" if count != len(self._names) else f"the first row has {width}"
             return Row(line, shown, {}, f"line {line} has {count} cell{'s' * (count != 1)}, but {expected}: {advice}")
         for index in self._must_be_empty:
             if index < count and cells[index].strip():
                 advice = f"name it in the header, or pass --ignore-column {self._names[index]!r}"
                 return Row(line, shown, {}, f"line {line}: {brief(cells[index])} is in a column without a name: {advice}")
+        if READ_WITH in self._added and (error := self._check_read_with(shown.get(self._added[READ_WITH]) or "")):
+            return Row(line, shown, {}, f"line {line} {error}")
         values = {}
-        for index, name, read in readers:
+        for index, name, kind in readers:
             try:
-                if (value := read(cells[index])) is not OMIT:
+                if (value := self._value(self._names[index], cells[index], kind)) is not OMIT:
                     values[name] = value
             except ArgumentsError as error:
                 return Row(line, shown, {}, f"line {line}, column {brief(self._names[index])}: {error}")
@@ -121,11 +178,32 @@ class DelimitedRows:
         except ArgumentsError as error:
             return Row(line, shown, {}, f"line {line}: {error}")
 
+    def _value(self, column: str, cell: str, kind: CellType) -> Any:
+        if cell is NULL:
+            return kind.missing()
+        if self._options.quoting == "backslash" and kind.takes_text:  # the file has its own mark for no value
+            return cell
+        if "[" in cell and (
+            (cell == REDACTED and (self._is_ours or Redactor().is_secret(column)))
+            or (self._is_ours and any(f'"{mark}"' in cell for mark in (REDACTED, TOO_DEEP)))
+        ):
+            raise ArgumentsError("the value was redacted: restore it, or run the stored job again with rota jobs retry")
+        if cell.startswith("'") and not self._is_ours and uncell(cell) != cell:
+            warn_once(f"column {brief(column)} keeps its leading apostrophes, which an export may have added: check the file")
+        return kind.read(cell)
+
+    def _check_read_with(self, options: str) -> str | None:
+        if options == INEXACT:
+            return "has values that CSV could not hold: take the row from the original file, or use rota jobs retry"
+        if options and options != self._options.for_values:
+            return f"was first read with {options}: pass the same, or clear its cell {self._added[READ_WITH]!r}"
+        return None
+
     def _check_title(self, lines: list[str]) -> None:
         """Refuse to skip lines above the header that would be valid rows."""
         readers, width, rows = self._cell_readers(), len(self._names), []
         for number, line in enumerate(lines, 1):
-            cells = next(csv.reader([line], delimiter=self._header.delimiter), [])
+            cells = _split([line], 0, self._header.delimiter, self._options).cells
             filled = sum(bool(cell.strip()) for cell in cells)
             if filled >= min(2, width) and not self._row(number, cells, width, readers).error:
                 rows.append(number)
@@ -139,23 +217,25 @@ class DelimitedRows:
 def _find_header(top: list[str], targets: list[Target], options: ReadOptions) -> Header:
     """Return the first line that names all required parameters, or else the one that names the most."""
     first = next((index for index, line in enumerate(top) if line.strip()), 0)
-    delimiters = options.delimiter or ("\t" if options.input_format == "tsv" else _DELIMITERS)
+    usual = f"{_WITHOUT_QUOTES},;" if options.quoting in ("none", "backslash") else _DELIMITERS
+    delimiters = options.delimiter or ("\t" if options.input_format == "tsv" else usual)
     if hint := re.fullmatch(r'(?i)"?sep=(.)"?[,;\t ]*\n', top[first]):
         delimiters, first = options.delimiter or hint[1], first + 1
     if options.header:
         names = options.header.split(",")
-        fits = [each for each in delimiters if len(_split(top, first, each).cells) == len(names)]
+        fits = [each for each in delimiters if len(_split(top, first, each, options).cells) == len(names)]
         if len(fits) > 1 and len(names) > 1:
             raise ArgumentsError(f"the cells may be separated by any of {listed(fits)}: pass --delimiter")
         header = Header(first, first, (fits or delimiters)[0], names)
-        if all(best_target(targets, names).name_for(cell) for cell in _split(top, first, header.delimiter).cells or [""]):
+        cells = _split(top, first, header.delimiter, options).cells or [""]
+        if all(map(best_target(targets, names).name_for, cells)):
             raise ArgumentsError(f"line {first + 1} is a header, and would become a job: leave out --header")
         return header
     best, most = None, (-1, 0)
     for start in range(first, len(top)):
         complete = []
         for delimiter in delimiters:
-            header = _split(top, start, delimiter)
+            header = _split(top, start, delimiter, options)
             if not "".join(header.cells).strip():
                 continue
             cells = [cell.strip().strip('"') for cell in header.cells]
@@ -177,10 +257,11 @@ def _find_header(top: list[str], targets: list[Target], options: ReadOptions) ->
     return best
 
 
-def _split(top: list[str], start: int, delimiter: str) -> Header:
-    reader = csv.reader(top[start:], delimiter=delimiter)
-    cells = next(reader, [])
-    return Header(start, start + reader.line_num, delimiter, cells)
+def _split(top: list[str], start: int, delimiter: str, options: ReadOptions) -> Header:
+    reader, cells = Cells(top[start:], delimiter, options.quoting), []
+    with suppress(csv.Error):  # reading the rows reports it
+        cells = next(reader, [])
+    return Header(start, start + reader.count, delimiter, cells)
 
 
 def _unique(cells: list[str]) -> list[str]:

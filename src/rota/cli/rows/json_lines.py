@@ -40,6 +40,10 @@ class JsonRows:
         self._target = best_target(targets, self.columns)
         self._fields = self._target.match(self.columns) if keys else {}
         self._required = frozenset(self._target.missing(()))
+        self._fits_csv = self._target.csv_check(self._fields)
+
+    def fits_csv(self, row: Row) -> bool:
+        return self._fits_csv(row)
 
     def __iter__(self) -> Iterator[Row]:
         numbers = Numbers(self._mark, point_by_default=True)

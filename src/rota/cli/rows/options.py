@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Callable
 from datetime import UTC, datetime, tzinfo
 from typing import Any, TypeVar
@@ -9,6 +10,7 @@ from typing import Any, TypeVar
 import click
 from msgspec import Struct
 
+from rota.cli.rows.quoting import QUOTINGS
 from rota.codec.cell_times import DATE_ORDERS
 from rota.codec.cells import Spelling
 from rota.errors import ConfigError
@@ -30,6 +32,8 @@ class ReadOptions(Struct, frozen=True):
     decimal_mark: str | None = None
     date_format: str | None = None
     zone: str | None = None
+    quoting: str | None = None
+    duration_unit: str | None = None
     constants: frozenset[str] = frozenset()
     """The parameters that `--kwargs` fills, which therefore need no column."""
 
@@ -41,7 +45,14 @@ class ReadOptions(Struct, frozen=True):
     @property
     def spelling(self) -> Spelling:
         zone: tzinfo | None = load_zone(self.zone) if self.zone else None
-        return Spelling(self.decimal_mark, self.date_format, zone)
+        return Spelling(self.decimal_mark, self.date_format, zone, self.duration_unit)
+
+    @property
+    def for_values(self) -> str:
+        """The options that give cells their meaning, as on a command line."""
+        mark = {".": "point", ",": "comma", None: None}[self.decimal_mark]
+        given = {"decimal-mark": mark, "date-format": self.date_format, "zone": self.zone, "duration-unit": self.duration_unit}
+        return shlex.join(word for name, value in given.items() if value for word in (f"--{name}", value))
 
 
 def read_options(command: F) -> F:
@@ -50,12 +61,14 @@ def read_options(command: F) -> F:
         ("--input-format", click.Choice(["csv", "tsv", "jsonl"]), None, "Format of the file. Default: by its first line."),
         ("--encoding", _encoding, "NAME", "Encoding of the file, such as windows-1252. Default: UTF-8 or UTF-16."),
         ("--delimiter", _delimiter, "CHAR", "Character between cells, or tab. Default: the one in the header."),
+        ("--quoting", click.Choice(QUOTINGS), None, "csv (default), none for sqlite3 -tabs, or backslash for Postgres's COPY."),
         ("--header", str, "NAMES", "Column names for a file without a header, such as order,email."),
         ("--rename-column", _renaming, "COLUMN=PARAM", "Pass a column to a parameter of another name. Can be repeated."),
         ("--ignore-column", str, "COLUMN", "Leave out a column, or with '*' all that match no parameter. Can be repeated."),
         ("--decimal-mark", _mark, "point|comma", "How to read 1,234 and 1.234."),
         ("--date-format", _date_format, "FORMAT", "How to read 03/04/2030: dmy, mdy, or a format such as %d.%m.%y."),
         ("--zone", _zone, "NAME", "Time zone of the file's times that have no offset, such as Europe/Berlin."),
+        ("--duration-unit", click.Choice(["seconds", "milliseconds"]), None, "Unit of a duration that is a bare number."),
     ]
     for flag, kind, metavar, text in reversed(options):
         command = click.option(flag, type=kind, metavar=metavar, multiple=flag.endswith("-column"), help=text)(command)

@@ -24,3 +24,7 @@ class Rows(Protocol):
     """The names as the file has them, including ignored columns."""
 
     def __iter__(self) -> Iterator[Row]: ...
+
+    def fits_csv(self, row: Row) -> bool:
+        """Return whether the row's cells would give the same arguments from a CSV file, which has no types and no null."""
+        ...

@@ -16,6 +16,7 @@ from msgspec import Raw
 
 from rota._utils.signatures import read_signature
 from rota.codec.converters.annotations import field_types, is_native, is_plain, is_union, members_of, name_of, unwrap
+from rota.codec.converters.arrays import NumpyArray, is_array_class
 from rota.codec.converters.base import ANY, Native, Reference, Registered, Subclass, Unsupported
 from rota.codec.converters.containers import Array, Field, Map, Record, Tuple, WholeMap
 from rota.codec.converters.converter import Converter
@@ -91,6 +92,8 @@ class _Builder:
             return self._union(members_of(kind))
         if cls in REGISTERED:
             return Registered(cls, REGISTERED[cls])
+        if is_array_class(cls):
+            return NumpyArray(kind)
         if cls is tuple and arguments and arguments[-1] is not ...:
             return Tuple(tuple, [self.build(each) for each in arguments])
         if cls in _ARRAYS:

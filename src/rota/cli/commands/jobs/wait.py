@@ -8,13 +8,14 @@ from typing import Any
 import click
 
 from rota.admin.records import job_record
+from rota.app import Rota
 from rota.cli.commands.jobs.filters import resolve_id
 from rota.cli.loader.options import app_or_url_options, open_existing_app
 from rota.cli.output.console import echo
 from rota.cli.output.json import write_json
 from rota.cli.params import duration
 from rota.errors import JobNotFound, WaitTimeout
-from rota.model import State
+from rota.model import JobRow, State
 from rota.tasks.job import Job
 
 _TIMED_OUT = 124
@@ -31,7 +32,7 @@ def wait(ctx: click.Context, id: str, timeout: float | None, as_json: bool) -> N
     """Wait until a job has finished, through all its retries.
 
     ID is the job's id, or at least its last four characters. Exits with status 0 if the job succeeded, 1 if it failed, was
-    cancelled or is gone, and 124 after --timeout.
+    cancelled, is gone or its result was dropped, and 124 after --timeout.
 
     \b
     Examples:
@@ -39,10 +40,18 @@ def wait(ctx: click.Context, id: str, timeout: float | None, as_json: bool) -> N
       rota jobs wait 9f3a61 --timeout 10m --json | jq .result
     """
     app = open_existing_app(ctx)
-    exit_with_outcome(ctx, app.get(resolve_id(app, id)), timeout, {} if as_json else None)
+    exit_with_outcome(ctx, app, app.get(resolve_id(app, id)), timeout, {} if as_json else None)
 
 
-def exit_with_outcome(ctx: click.Context, job: Job[Any], timeout: float | None, json_fields: Mapping[str, Any] | None) -> None:
+def lacks_result(app: Rota, job: JobRow) -> bool:
+    """Return whether the job succeeded, but the result that its task keeps was dropped. That takes the task's code."""
+    keeps_result = job.task in app.tasks and app.tasks[job.task].keep_result
+    return keeps_result and job.state is State.SUCCEEDED and job.result is None and job.reason is not None
+
+
+def exit_with_outcome(
+    ctx: click.Context, app: Rota, job: Job[Any], timeout: float | None, json_fields: Mapping[str, Any] | None
+) -> None:
     """Wait for the job and report how it ended: as JSON with these further fields, or else on stderr."""
     try:
         job.wait(timeout)
@@ -59,4 +68,4 @@ def exit_with_outcome(ctx: click.Context, job: Job[Any], timeout: float | None, 
         echo(f"job {job.id} is still {job.status}: see rota jobs explain {job.id}", err=True)
     else:
         echo(f"job {job.id} {job.status}{f': {job.reason}' if job.reason else ''}", err=True)
-    ctx.exit(0 if job.status is State.SUCCEEDED else 1 if job.status.final else _TIMED_OUT)
+    ctx.exit(0 if job.status is State.SUCCEEDED and not lacks_result(app, job.row) else 1 if job.status.final else _TIMED_OUT)
