@@ -242,6 +242,7 @@ def test_outcomes_that_would_give_other_arguments_are_refused(app: Rota) -> None
     for rows, task, words in (
         (secret, "check", "redacted"),
         ("n,status,password\n1,a,[redacted]\n", "check", "redacted"),
+        ('{"n": 1, "status": "a", "password": "[redacted]"}', "check", "redacted"),
         (nested, "text", "redacted"),
         (null, "text", "1 bad row of 2"),
         (comma, "text", "first read with --decimal-mark comma"),

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import hashlib
 import inspect
 import logging
 import os
 import re
 import sys
+import zlib
 from collections.abc import Callable
 from functools import cache, partial
 from pathlib import Path
@@ -84,7 +84,7 @@ def _notebook_name(main: object) -> str | None:
     if not path.endswith(".ipynb"):
         return None
     stem = re.sub(r"\W+", "_", Path(path).stem)[:40]
-    return f"{stem}_{hashlib.sha256(os.fsencode(os.path.normcase(path))).hexdigest()[:6]}"
+    return f"{stem}_{zlib.crc32(os.fsencode(os.path.normcase(path))):08x}"
 
 
 @cache

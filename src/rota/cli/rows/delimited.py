@@ -15,12 +15,11 @@ from rota.cli.rows.options import ReadOptions
 from rota.cli.rows.quoting import NULL, Cells
 from rota.cli.rows.row import Row
 from rota.cli.rows.text import MAX_LINE, TextFile
-from rota.cli.rows.written import INEXACT, READ_WITH, added_columns, is_listing
+from rota.cli.rows.written import INEXACT, READ_WITH, added_columns, check_not_redacted, is_listing
 from rota.codec.cell_numbers import Numbers
 from rota.codec.cells import OMIT, CellType, warn_once
 from rota.codec.values import brief
 from rota.errors import ArgumentsError
-from rota.tasks.redaction import REDACTED, TOO_DEEP, Redactor
 
 _DELIMITERS = ",;\t|"
 _HEADER_WITHIN = 50
@@ -183,11 +182,7 @@ class DelimitedRows:
             return kind.missing()
         if self._options.quoting == "backslash" and kind.takes_text:  # the file has its own mark for no value
             return cell
-        if "[" in cell and (
-            (cell == REDACTED and (self._is_ours or Redactor().is_secret(column)))
-            or (self._is_ours and any(f'"{mark}"' in cell for mark in (REDACTED, TOO_DEEP)))
-        ):
-            raise ArgumentsError("the value was redacted: restore it, or run the stored job again with rota jobs retry")
+        check_not_redacted(column, cell, is_ours=self._is_ours)
         if cell.startswith("'") and not self._is_ours and uncell(cell) != cell:
             warn_once(f"column {brief(column)} keeps its leading apostrophes, which an export may have added: check the file")
         return kind.read(cell)

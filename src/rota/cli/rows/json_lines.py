@@ -14,6 +14,7 @@ from rota.cli.rows.columns import Target, best_target, listed
 from rota.cli.rows.options import ReadOptions
 from rota.cli.rows.row import Row
 from rota.cli.rows.text import TextFile
+from rota.cli.rows.written import check_not_redacted
 from rota.codec.cell_numbers import Numbers
 from rota.codec.cells import OMIT, CellType
 from rota.codec.typed_json import MAX_DEPTH, RefusedJson, check_typed
@@ -69,6 +70,7 @@ class JsonRows:
                 if name in values:
                     return Row(number, cells, {}, f"line {number} has several keys for {name!r}: keep one")
                 try:
+                    check_not_redacted(key, value)
                     values[name] = kind.read_json(raws[key], value)
                 except ArgumentsError as error:
                     return Row(number, cells, {}, f"line {number}, column {brief(key)}: {error}")

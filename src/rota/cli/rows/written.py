@@ -4,6 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Collection, Container
 
+from rota.errors import ArgumentsError
+from rota.tasks.redaction import REDACTED, TOO_DEEP, Redactor
+
 OUTCOME = ("status", "result", "error", "job_id")
 """The columns that `--wait` adds."""
 READ_WITH = "read_with"
@@ -36,3 +39,12 @@ def added_columns(columns: Collection[str]) -> dict[str, str]:
 def is_listing(columns: Collection[str]) -> bool:
     """Return whether this is the header of `rota jobs --csv`."""
     return _LISTING.issubset(columns)
+
+
+def check_not_redacted(column: str, cell: object, *, is_ours: bool = False) -> None:
+    """Raise `ArgumentsError` for a placeholder. In another program's file, only a secret's column can have one."""
+    if not isinstance(cell, str) or "[" not in cell:
+        return
+    is_nested = is_ours and any(f'"{mark}"' in cell for mark in (REDACTED, TOO_DEEP))
+    if is_nested or (cell == REDACTED and (is_ours or Redactor().is_secret(column))):
+        raise ArgumentsError("the value was redacted: restore it, or run the stored job again with rota jobs retry")
