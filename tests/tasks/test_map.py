@@ -363,3 +363,30 @@ def test_a_break_in_a_with_block_cancels_the_other_jobs(app, is_async):
     with working(app):
         pair, _ = asyncio.run(afirst()) if is_async else first()
         assert (pair, sorted(job.status for job in app.jobs())) == ((2, 0.5), ["cancelled", "succeeded"])
+
+
+def test_a_task_without_a_result_reports_its_failure_and_a_late_result_is_no_timeout(app, caplog):
+    @app.task(max_attempts=1)
+    def check(number: int) -> None:
+        assert number
+
+    results = check.map([0, 1, 2], buffersize=2, return_exceptions=True)
+    with working(app):
+        assert [type(each) for each in results] == [JobFailed, type(None), type(None)]
+    results = check.map([[], 1], timeout=0, return_exceptions=True)
+    assert type(next(results)) is ArgumentsError
+    with pytest.raises(WaitTimeout):
+        next(results)
+    del results
+    gc.collect()
+    assert ("never iterated" in caplog.text, [each for each in threading.enumerate() if each.name == "rota-map"]) == (False, [])
+
+
+def test_a_job_that_is_not_yet_slow_keeps_the_window(app, go, monkeypatch):
+    monkeypatch.setattr("rota.tasks.mapping._SLOW_AFTER", 3600)
+    wait, numbers = app.task(name="wait", keep_result=True)(lambda number: number or go.wait(60)), itertools.count()
+    with working(app):
+        with pytest.raises(WaitTimeout):
+            next(wait.map(numbers, buffersize=2, timeout=0.3))
+        go.set()
+    assert next(numbers) <= 2

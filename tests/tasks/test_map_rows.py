@@ -113,7 +113,9 @@ def test_columns_with_missing_values_and_whole_rows(app):
 
     assert list(pair.map(np.array([1, math.nan]), ["s", None])) == ["1 s", "None None"]
     assert list(pair.map([{"count": 1, "size": None}])) == ["1 None"]
-    assert list(whole.map(Pandas(["a"], (1,), (math.nan,)))) == [{"a": 1}, {"a": None}]
+    assert list(whole.map(Pandas(["a", "b"], (1, 2), (math.nan, 2)))) == [{"a": 1, "b": 2}, {"a": None, "b": 2}]
+    others = app.task(name="others", keep_result=True)(lambda a, b, **more: more)
+    assert list(others.map(Pandas(["a", "b", "A"], (1, 2, math.nan)))) == [{"A": None}]
     assert list(whole.map([(1, 2), (1, math.nan)])) == [[1, 2], [1, None]]
 
 

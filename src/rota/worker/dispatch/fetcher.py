@@ -176,9 +176,10 @@ class Fetcher:
         has_unknown = len(known) < len(claimed)
         if newer := [each for each in known if each.job.version and is_newer(each.job, each.task.version)]:
             known = [each for each in known if not is_newer(each.job, each.task.version)]
-        if not self._released:
+        is_draining = self._shutdown.draining  # the claim may predate the limits for which this worker is replaced
+        if not (self._released or is_draining):
             known, rejected = self.quarantine.screen(known, self._slots.start_deferred)
-        if self._released:
+        if self._released or is_draining:
             begin_waiting(known)
             rejected += [(attempt, _TOO_LATE) for attempt in known]
         elif known:
