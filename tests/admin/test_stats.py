@@ -131,7 +131,7 @@ def test_a_job_that_waits_too_long_is_reported(clocked: Rota, clock: Clock) -> N
     clock.forward(300)
     assert troubles(clocked, max_wait=300) == {ProblemKind.STALLED: 1}
     clock.forward(1)
-    text = "t on queue 'default' has waited for 301 s, longer than 300 s: add workers or check what they are running"
+    text = "t on queue 'default' has waited for 5 min 1 s, longer than 5 min: add workers or check what they are running"
     assert clocked.check(max_wait=300, ignore="stalled") == [Problem(ProblemKind.WAITING, text, 1, task="t", queue="default")]
     assert clocked.check(ignore="stalled") == []
 

@@ -147,6 +147,15 @@ def test_assertions_know_that_a_task_keeps_nothing():
             assert job.refresh().status == "succeeded"
 
 
+def test_map_goes_by_the_retention_of_its_task():
+    with Rota("memory://", keep_succeeded=0) as app:
+        kept = declare(app, "kept", keep_succeeded="1h")
+        with working(app):
+            assert list(kept.map([False])) == [None]
+    with Rota("memory://") as app, pytest.raises(ConfigError, match="set keep_succeeded to more than 0"):
+        list(declare(app, "tick", keep_succeeded=0).map([False]))
+
+
 def test_an_invalid_period_is_refused():
     with pytest.raises(ConfigError, match="keep_failed"):
         declare(Rota("memory://"), "pay", keep_failed="soon")

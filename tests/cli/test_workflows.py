@@ -64,7 +64,7 @@ def test_a_suspended_job_names_its_step(flow: Flow, call: Call) -> None:
     (event,) = flow.app.drain(["default"])
     assert str(event) == "suspended flow.checkout: waits for 2 of the 2 jobs of the step 'labels'"
     assert "It waits for 2 of 2 jobs of the step 'labels': " in str(job.explain())
-    assert str(flow.app.drain()[-1]) == "suspended flow.checkout for 86400 s: sleeps in the step 'cool off'"
+    assert str(flow.app.drain()[-1]) == "suspended flow.checkout for 24 h: sleeps in the step 'cool off'"
     assert "It sleeps in the step 'cool off'.\nIt is due at" in str(job.explain())
     assert [step["kind"] for step in call.json("jobs", "show", job.id)["steps"]] == ["step", "gather", "sleep"]
     assert "labels: gather of 2 jobs: 2 succeeded" in call("jobs", "show", job.id)

@@ -24,7 +24,7 @@ UNITS: dict[str, int] = {
 # Compiled on first use, which keeps importing Rota fast.
 _NUMBER = r"(?:\d+(?:\.\d+)?|\.\d+)"
 _PART = rf"({_NUMBER})\s*([a-z]+)(?:,?\s+and\s+|,\s+|\s*)"
-_CLOCK = r"(?:(\d+)(?: days?,)? )?(\d+):([0-5]\d):([0-5]\d(?:\.\d+)?)"
+_CLOCK = r"(?:(\d+)(?: days?,?)? )?(\d+):([0-5]\d):([0-5]\d(?:\.\d+)?)"
 _ISO = rf"p(?:({_NUMBER})w)?(?:({_NUMBER})d)?(?:t(?:({_NUMBER})h)?(?:({_NUMBER})m)?(?:({_NUMBER})s)?)?"
 _CAUSES = (
     (r"^-", "it is negative"),
@@ -76,9 +76,9 @@ def format_seconds(seconds: float) -> str:
     """
     if not 120 <= seconds < float("inf"):
         return f"{seconds:g} s"
+    if (whole := round(seconds)) < 7_200:
+        return f"{whole // 60} min {whole % 60} s".removesuffix(" 0 s")
     minutes = round(seconds / 60)
-    if minutes < 120:
-        return f"{minutes} min"
     if minutes < 48 * 60:
         return f"{minutes // 60} h {minutes % 60} min".removesuffix(" 0 min")
     hours = round(minutes / 60)

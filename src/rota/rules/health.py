@@ -697,8 +697,8 @@ def _long_waits(
             else:
                 advice = "add workers or check what they are running"
             text = (
-                f"{count.task} on queue {count.queue!r} has {'been held' if held else 'waited'} for {format_seconds(round(waited / SECOND))}, "
-                f"longer than {format_seconds(max_wait / SECOND)}: {advice}"
+                f"{count.task} on queue {count.queue!r} has {'been held' if held else 'waited'} "
+                f"for {format_seconds(round(waited / SECOND))}, longer than {format_seconds(max_wait / SECOND)}: {advice}"
             )
             severity = Severity.of(outage=count.queue not in draining)
             found.append(Problem(ProblemKind.WAITING, text, count.jobs, task=count.task, queue=count.queue, severity=severity))

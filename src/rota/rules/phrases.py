@@ -18,7 +18,7 @@ def format_duration(micros: Micros) -> str:
     seconds = micros / SECOND
     if seconds < 120:
         return f"{seconds:.1f} s" if seconds < 10 else f"{seconds:.0f} s"
-    return format_seconds(seconds)
+    return format_seconds(round(seconds / 60) * 60)
 
 
 def format_runtime(micros: Micros) -> str:

@@ -45,7 +45,7 @@ def send_rows(ctx: click.Context, app: Rota, name: str, constants: dict[str, Any
                 "the token of --resume belongs to other rows or another task: pass the same, unchanged input"
             )
         else:
-            run.catch_up(app, source.total, source.chunk)
+            run.catch_up(app, source.total, source.chunk, source.bound._task.shortest_retention)
             skipped = run.done
         new, earlier = source.total - skipped, f"; {skipped} were enqueued before" if skipped else ""
         if ctx.params["dry_run"]:
@@ -70,7 +70,7 @@ def _task(app: Rota, name: str, wait: bool) -> Task[..., Any, Any]:
         raise click.UsageError(f"--from needs the task's code, but the app has no task {name!r}{did_you_mean(name, app.tasks)}")
     if app.eager:
         raise click.UsageError("--from stores its jobs, which an app with eager=True does not: turn that off")
-    if wait and State.SUCCEEDED not in app.settings.kept:
+    if wait and State.SUCCEEDED not in app.tasks[name].kept:
         raise click.UsageError("--wait reads jobs after they have succeeded: set keep_succeeded to more than 0")
     return app.tasks[name]
 

@@ -47,18 +47,17 @@ class Run:
     def job_id(self, position: int) -> str:
         return derived_id(self.started, self.nonce, position)
 
-    def catch_up(self, app: Rota, total: int, chunk: int) -> None:
+    def catch_up(self, app: Rota, total: int, chunk: int, retention: Micros) -> None:
         """Advance past the last row that has a job. Chunks are atomic and in order, so all rows before it were enqueued."""
         for end in range(total, self.done, -chunk):
             positions = {self.job_id(position): position for position in range(max(self.done, end - chunk), end)}
             if found := app.store.get(list(positions)):
                 self.done, self.is_exact = max(positions[row.id] for row in found) + 1, False
                 break
-        retention = min(app.settings.ages.values(), default=None)
-        if not self.is_exact and self.done < total and retention is not None and current_time(app) - self.started >= retention:
+        if not self.is_exact and self.done < total and current_time(app) - self.started >= retention:
             raise click.ClickException(
                 f"at least the first {self.done} of {total} rows were enqueued, but later jobs may have finished and been "
-                "deleted since, because the run is older than the app's retention (keep_succeeded, keep_failed or "
+                "deleted since, because the run is older than the task's retention (keep_succeeded, keep_failed or "
                 f"keep_cancelled). Find the number N of rows that were enqueued, and pass --resume {self._name}:N"
             )
         self.is_exact = True

@@ -14,6 +14,7 @@ from rota.cli.rows.columns import Target, best_target, listed
 from rota.cli.rows.options import ReadOptions
 from rota.cli.rows.row import Row
 from rota.cli.rows.text import TextFile
+from rota.cli.rows.written import check_not_redacted
 from rota.codec.cell_numbers import Numbers
 from rota.codec.cells import OMIT, CellType
 from rota.codec.typed_json import MAX_DEPTH, RefusedJson, check_typed
@@ -40,6 +41,10 @@ class JsonRows:
         self._target = best_target(targets, self.columns)
         self._fields = self._target.match(self.columns) if keys else {}
         self._required = frozenset(self._target.missing(()))
+        self._fits_csv = self._target.csv_check(self._fields)
+
+    def fits_csv(self, row: Row) -> bool:
+        return self._fits_csv(row)
 
     def __iter__(self) -> Iterator[Row]:
         numbers = Numbers(self._mark, point_by_default=True)
@@ -65,6 +70,7 @@ class JsonRows:
                 if name in values:
                     return Row(number, cells, {}, f"line {number} has several keys for {name!r}: keep one")
                 try:
+                    check_not_redacted(key, value)
                     values[name] = kind.read_json(raws[key], value)
                 except ArgumentsError as error:
                     return Row(number, cells, {}, f"line {number}, column {brief(key)}: {error}")
