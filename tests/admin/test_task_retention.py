@@ -135,6 +135,21 @@ def test_a_retention_moves_with_the_jobs_and_ends_when_the_task_drops_it(store_u
         assert app.store.retentions() == {}
 
 
+@every_store
+def test_older_code_shortens_no_retention_while_a_worker_declares_it(store_url):
+    with Rota(store_url) as new, Rota(store_url) as old:
+        declare(new, "pay", keep_succeeded="90d", keep_failed="90d").enqueue_many([(False,), (True,)])
+        declare(old, "pay", keep_failed=0.001)
+        with working(new):
+            eventually(lambda: left(new) == [("pay", "failed"), ("pay", "succeeded")])
+            with working(old):
+                eventually(lambda: len(new.workers()) == 2)
+            old.drain()
+            assert sum(old.purge(succeeded=0, failed=0).values()) == 0
+        old.drain()
+        assert old.store.retentions() == {"pay": {State.FAILED: 1_000}}
+
+
 def test_assertions_know_that_a_task_keeps_nothing():
     with Rota("memory://") as app:
         tick, plain = declare(app, "tick", keep_succeeded=0), declare(app, "plain")

@@ -11,9 +11,9 @@ from pathlib import Path
 import pytest
 
 from rota import ConfigError, Rota, StoreUnavailable
-from rota.stores.option_names import STORE_OPTIONS
 from rota.stores.postgres import open_postgres
 from rota.stores.redis.store import open_redis
+from rota.stores.shared.option_names import STORE_OPTIONS
 from rota.stores.sqlite import open_sqlite
 
 

@@ -53,10 +53,22 @@ def test_a_last_run_is_caught_up_after_the_end_and_a_later_until_revives_the_sch
         assert minutes == [20, 50]
 
 
+@pytest.mark.parametrize(("moved_after", "expected"), [(6, [8, 15]), (12, [8, 15]), (15, [8])])
+def test_moving_only_the_end_keeps_the_phase_of_an_interval(clock, moved_after, expected):
+    with Rota("memory://", clock=clock) as app:
+        days = []
+        task = app.task(name="report")(lambda: days.append(current_job().scheduled_at.day))
+        task.save_schedule(Every("7d", until=START + 10 * DAY))
+        drain_through(app, moved_after * DAY)
+        task.save_schedule(Every("7d", until=START + 20 * DAY))
+        drain_through(app, 30 * DAY)
+        assert days == expected
+
+
 def test_a_schedule_that_ended_before_any_worker_saw_it_is_not_new(clock):
     with Rota("memory://", clock=clock) as app:
         app.task(name="report")(print).schedule(Cron("@daily", until=START - DAY))
-        assert app.schedules()[0].status == "ended"
+        assert (app.schedules()[0].status, app.check()) == ("ended", [])
 
 
 def test_an_interval_in_a_zone_keeps_its_local_hour():

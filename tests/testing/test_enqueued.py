@@ -75,6 +75,19 @@ def test_positions_and_names_of_an_undeclared_task_are_not_told_apart(shop: Shop
     assert_not_enqueued(by_position, user=7, lang="en")
 
 
+def test_the_delay_of_an_item_does_not_include_the_wait_of_its_batch(shop: Shop) -> None:
+    @shop.app.batch(size=2, wait=10)
+    def index(ids: list[int]) -> None: ...
+
+    job = index.using(delay=60).enqueue(1)
+    assert assert_enqueued(index.using(delay=60), 1) == job
+    assert_not_enqueued(index.using(delay=70), 1)
+    index.enqueue_many([(2,), (3,)])
+    shop.app.drain()
+    with pytest.raises(AssertionError, match="1 job may match"):
+        assert_not_enqueued(index.using(delay=0), 2)
+
+
 def test_a_job_that_has_run_was_enqueued(shop_anywhere: Shop) -> None:
     shop_anywhere.close_order.enqueue(7)
     shop_anywhere.app.drain()

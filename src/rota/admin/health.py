@@ -27,7 +27,7 @@ from rota.rules.crashes import describe_crash
 from rota.rules.hangs import TaskTraits
 from rota.rules.health import Problem, ProblemKind, Severity, due_counts, expired_workers, problems, since_resume
 from rota.rules.pending_requests import PENDING, is_pending
-from rota.rules.schedules import overdue
+from rota.rules.schedules import new_schedule, overdue
 from rota.rules.wait_limits import STARTUP_GRACE, WaitLimits
 from rota.stores.base import Feature, Store, supports
 from rota.stores.fallback import extended
@@ -110,6 +110,9 @@ def check(
     if long_lived:
         declared = current_schedules(store, schedules, registry, workers, current)
         schedules = [row for row in schedules if (row.task, row.name) in declared]
+    if registry is not None:  # a schedule whose end has passed needs no worker to register it
+        unseen = (declared & registry.entries.keys()) - {(row.task, row.name) for row in schedules}
+        declared -= {key for key in unseen if new_schedule(key[0], registry.entries[key].cron, "", current).ended}
     for row in schedules if max_wait.by_queue else ():
         if overdue(row, current) and (defaults := store.declared(row.task)) is not None:
             queues.setdefault((row.task, row.name), defaults.queue)

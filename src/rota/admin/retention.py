@@ -21,8 +21,8 @@ def periods(
     store: Store, usual: Ages, given: Ages | None, tasks: Mapping[str, Task[..., Any, Any]]
 ) -> tuple[Ages, dict[str, Retention]]:
     """Return the `ages` and the tasks' own retentions of a purge. With `given` ages it covers only their states."""
-    own: dict[str, Retention] = {name: task.retention for name, task in tasks.items() if task.retention}
-    own = extended(store).retentions() | own
+    own: dict[str, Retention] = dict(extended(store).retentions())
+    own |= {name: pruning.longest([task.retention, own.get(name, {})]) for name, task in tasks.items() if task.retention}
     return pruning.with_own_states(usual, own.values()) if given is None else given, own
 
 

@@ -47,7 +47,7 @@ from rota.rules.versions import check_version
 from rota.rules.wait_limits import MaxWait, WaitLimits
 from rota.stores.base import Store
 from rota.stores.lazy import LazyStore
-from rota.stores.option_names import check_option_names
+from rota.stores.shared.option_names import check_option_names
 from rota.stores.transactions import check_known
 from rota.stores.transactions.scope import ConnectionScope
 from rota.tasks.batch_task import BatchDecorator, BatchOptions, BatchTask, batch_decorator, is_item_function
@@ -66,7 +66,7 @@ from rota.tasks.runtime import Runtime, run_lending_loop
 from rota.tasks.schedules import Entry, ScheduleRegistry
 from rota.tasks.soft_timeout import check_soft_timeout
 from rota.tasks.stored_schedules import StoredSchedules
-from rota.tasks.task import Task, TaskDecorator, check_function, check_isolated, declarations
+from rota.tasks.task import Task, TaskDecorator, check_function, check_isolated
 
 if TYPE_CHECKING:
     from rota import admin
@@ -74,12 +74,13 @@ if TYPE_CHECKING:
     from rota.execution import host, inline
     from rota.rules import health as health_rules
     from rota.rules import retry_policies, schedule_changes
-    from rota.tasks import redaction
+    from rota.tasks import declarations, redaction
     from rota.worker.embedded.asgi import Lifespan
     from rota.worker.embedded.worker import EmbeddedWorker, EmbeddedWorkerOptions
 else:
     admin = LazyModule("rota.admin")
     schedule_edits = LazyModule("rota.app.schedules")
+    declarations = LazyModule("rota.tasks.declarations")
     redaction = LazyModule("rota.tasks.redaction")
     host = LazyModule("rota.execution.host")
     inline = LazyModule("rota.execution.inline")
@@ -380,7 +381,7 @@ class Rota:
 
     def declare(self) -> None:
         """Record every task's declared defaults in the store, as a worker does at startup."""
-        self.store.declare(declarations(self.tasks.values()))
+        declarations.declare(self.store, self.tasks.values(), self.now())
 
     adeclare = async_variant(declare)
 

@@ -50,13 +50,14 @@ from rota.rules.retry import Polynomial
 from rota.stores.base import Store
 from rota.stores.fallback import extended, implements
 from rota.stores.transactions.scope import ConnectionScope
+from rota.tasks.declarations import settle_retentions
 from rota.tasks.events import Event, ended, log_event, log_ignored_outcome, lost
 from rota.tasks.hooks import Hooks
 from rota.tasks.limits import LimitRegistry
 from rota.tasks.runtime import Runtime, caller_left
 from rota.tasks.schedules import ScheduleRegistry
 from rota.tasks.stored_schedules import StoredSchedules
-from rota.tasks.task import Task, declarations
+from rota.tasks.task import Task
 
 Tasks = Mapping[str, Task[..., Any, Any]]
 LEASE: Micros = 300 * SECOND
@@ -160,9 +161,7 @@ def _recording(config: InlineConfig) -> Iterator[HistoryRecorder | None]:
 def _registered_worker(config: InlineConfig) -> Iterator[str]:
     """Register a worker in the store for the duration of the block, and yield its id."""
     starts.check_store(config.store, config.tasks.values())
-    retentions = extended(config.store).retentions()  # whichever process prunes goes by these
-    if changed := [task for task in config.tasks.values() if task.retention != retentions.get(task.name, {})]:
-        config.store.declare(declarations(changed))
+    settle_retentions(config.store, config.tasks.values(), config.clocks.now())  # whichever process prunes goes by them
     if uses_logs(config.tasks.values()):
         extended(config.store, needs="save_logs")
     if config.limits is not None:

@@ -61,6 +61,8 @@ class WorkerRow(Struct, frozen=True):
     """The versions of those of its tasks that have one above 1."""
     fault: str | None = None
     """The `Fault` that this row reports about the running worker of the same name. `trouble` then has the error."""
+    retentions: dict[str, dict[State, Micros]] = {}
+    """The retentions of those of its tasks that declare one."""
 
     @property
     def reported_fault(self) -> str | None:

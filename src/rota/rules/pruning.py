@@ -41,6 +41,14 @@ def with_own_states(ages: Mapping[State, Micros], own: Iterable[Retention]) -> d
     return dict(ages) | {state: NEVER for each in own for state, age in each.items() if age != NEVER and state not in ages}
 
 
+def longest(declared: Iterable[Retention]) -> dict[State, Micros]:
+    """Return the longest of these retentions for each state that one of them names."""
+    found: dict[State, Micros] = {}
+    for each in declared:
+        found |= {state: max(age, found.get(state, 0)) for state, age in each.items()}
+    return found
+
+
 def rules(ages: Mapping[State, Micros], own: Mapping[str, Retention]) -> dict[str, PruneRule]:
     """Return a rule for each retention in these states, under a name that changes with it. Tasks' own win over `ages`.
 

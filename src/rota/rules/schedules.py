@@ -22,6 +22,7 @@ from rota.model.jobs import NO_MORE_RUNS
 from rota.rules import cron as cron_rules
 from rota.rules.cron import Cron
 from rota.rules.intervals import Every, parse_every
+from rota.rules.schedule_bounds import split_bounds
 
 Timing = Cron | Every
 
@@ -87,10 +88,22 @@ def new_schedule(task: str, cron: Timing, worker: str, now: Micros) -> ScheduleR
 
 
 def retimed(row: ScheduleRow, cron: Timing, worker: str, now: Micros) -> ScheduleRow:
-    """Return the schedule with another expression, which counts from now. It keeps its past runs and its pause."""
+    """Return the schedule with another expression, which counts from now. It keeps its past runs and its pause.
+
+    If only its end has moved, it also keeps its next run, and an interval its phase.
+    """
+    if _without_end(row.cron, row.zone) == _without_end(cron.expression, cron.zone) and not clock_was_corrected(row, now):
+        moved = replace(row, cron=cron.expression, worker=worker)
+        if row.ended:
+            return resumed(paused(moved), cron.catch_up, now)
+        return moved if row.paused else _advanced_to(moved, cron.catch_up, row.settled_at)
     fresh = new_schedule(row.task, cron, worker, _restart_at(row, now))
     fresh = replace(fresh, last_at=row.last_at, missed=row.missed, runs=row.runs)
     return paused(fresh) if row.paused else fresh
+
+
+def _without_end(expression: str, zone: str) -> tuple[object, ...]:
+    return *split_bounds(expression)[:2], zone
 
 
 def paused(row: ScheduleRow) -> ScheduleRow:

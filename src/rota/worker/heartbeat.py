@@ -26,7 +26,7 @@ from rota.stores.fallback import extended
 from rota.stores.shared.url import scheme_of
 from rota.tasks import events
 from rota.tasks.app_protocol import App
-from rota.tasks.task import declarations
+from rota.tasks.declarations import declare
 from rota.worker import primitives
 from rota.worker.backoff import FATAL_TRIES, Backoff
 from rota.worker.dispatch.transactional import is_finished
@@ -235,7 +235,7 @@ class Heartbeat:
 
     def _rejoin(self, worker: str) -> None:
         """Rejoin under a new id after the lease was lost. The jobs in flight now belong to other workers."""
-        self._store.declare(declarations(self._app.tasks.values()))  # the store may have been emptied or restored
+        declare(self._store, self._app.tasks.values(), self._app.now())  # the store may have been emptied or restored
         row = self._registration.new_row()
         before = monotonic()
         self._store.join(row, self._app.now())

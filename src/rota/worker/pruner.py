@@ -5,17 +5,18 @@ from __future__ import annotations
 import logging
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
+from typing import Any
 
 from rota._utils.clock import Micros, monotonic
 from rota.admin import retention
 from rota.codec import message_of
 from rota.errors import RotaError, SchemaMismatch, StoreUnavailable
 from rota.model import State
-from rota.model.retention import Retention
 from rota.model.states import Fault
 from rota.rules import pruning
 from rota.stores.base import Store
-from rota.stores.fallback import extended
+from rota.tasks.declarations import settle_retentions
+from rota.tasks.task import Task
 from rota.worker import primitives
 from rota.worker.trouble import TroubleReport
 
@@ -33,12 +34,11 @@ class Pruner:
         ages: Mapping[State, Micros],
         now: Callable[[], Micros | None],
         trouble: TroubleReport,
-        declared: Sequence[Retention] = (),
+        tasks: Sequence[Task[..., Any, Any]] = (),
     ) -> None:
         self._store = store
         self._ages = ages
-        self._declared = declared
-        """The retentions of the worker's own tasks, which decide when it first prunes."""
+        self._tasks = tasks
         self._now = now
         self._trouble = trouble
         self._batch = pruning.MIN_BATCH
@@ -54,7 +54,7 @@ class Pruner:
             self._thread.join(_STOP_TIMEOUT)
 
     def _serve(self) -> None:
-        wait = min(map(pruning.interval, (self._ages, *self._declared)))
+        wait = min(map(pruning.interval, (self._ages, *(task.retention for task in self._tasks))))
         failure = None
         while not self._stopping.wait(wait):
             wait = pruning.interval(self._ages)
@@ -77,7 +77,7 @@ class Pruner:
     def _prune(self) -> float:
         """Delete one batch, and return the seconds to wait before the next."""
         began = monotonic()
-        own = extended(self._store).retentions()
+        own = settle_retentions(self._store, self._tasks, self._now())
         ages = pruning.with_own_states(pruning.retention(self._ages), own.values())
         deleted = retention.prune(self._store, ages, self._batch, self._now(), own)
         took = monotonic() - began

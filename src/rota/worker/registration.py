@@ -13,7 +13,7 @@ import msgspec
 
 from rota._utils.clock import SECOND, Micros, monotonic
 from rota.codec.text import escape
-from rota.model import WorkerRow
+from rota.model import State, WorkerRow
 from rota.worker import primitives
 
 log = logging.getLogger("rota")
@@ -33,6 +33,7 @@ class Registration:
         version: str,
         excluded: Sequence[str] = (),
         task_versions: Mapping[str, int] | None = None,
+        retentions: Mapping[str, dict[State, Micros]] | None = None,
     ) -> None:
         host = socket.gethostname()
         self.row = WorkerRow(
@@ -48,6 +49,7 @@ class Registration:
             limits=list(limits),
             excluded=list(excluded),
             task_versions=dict(task_versions or {}),
+            retentions=dict(retentions or {}),
         )
         self.needs_rejoin = False
         """Whether the store no longer knows this worker, so that the heartbeat thread must rejoin."""

@@ -20,7 +20,7 @@ from rota.stores.base import Store, WorkerChannel
 from rota.stores.base.gates import AT_MOST_ONCE
 from rota.stores.fallback import extended, implements
 from rota.tasks.app_protocol import App
-from rota.tasks.task import declarations
+from rota.tasks.declarations import declare
 from rota.worker.backoff import Backoff
 from rota.worker.lingering import PermitKeeper
 from rota.worker.registration import Registration
@@ -51,7 +51,7 @@ def join_store(app: App, registration: Registration, stopping: threading.Event) 
             store = app.store.twin()
             channel = _open_channel(store)
             try:
-                store.declare(declarations(app.tasks.values()))
+                declare(store, app.tasks.values(), app.now())
                 _begin_starts(app, store, registration)
                 limit_changes = _begin_limit_changes(app, store)
                 before = monotonic()

@@ -139,6 +139,7 @@ class Worker(Generic[AppT]):
             __version__,
             self._choice.excluded,
             task_versions(app.tasks.values()),
+            {name: task.retention for name, task in app.tasks.items() if task.retention},
         )
         self._slots = Slots(concurrency, self._wakeup, self._start, self._registration.owns)
         self._poll = poll_seconds
@@ -429,11 +430,8 @@ class Worker(Generic[AppT]):
             dispatcher.stop(self._release_in)
         self.liveness.joined(self._registration.id)
         self._heartbeat.start()
-        trouble, own = (
-            TroubleReport(store, self._registration, self.app.now),
-            [task.retention for task in self.app.tasks.values()],
-        )
-        self._pruner = Pruner(store, self.app.settings.ages, self.app.now, trouble, own)
+        trouble = TroubleReport(store, self._registration, self.app.now)
+        self._pruner = Pruner(store, self.app.settings.ages, self.app.now, trouble, list(self.app.tasks.values()))
         self._pruner.start()
         if dispatcher.history is not None:
             dispatcher.history.worker = lambda: self._registration.row

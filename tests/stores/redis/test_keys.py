@@ -35,7 +35,7 @@ OF_STATES = r"all|keyed|keys|counts|scheduled|expiring|finished:(succeeded|faile
 OF_LINES = r"(queued|held)(:priorities:.*|:-?\d+:.*)?"
 OF_LIMITS = r"rooms|holding|remembered|(room|looks|opens):.*"
 OF_WORKERS = (
-    r"workers|worker_limits|worker_versions|worker_starts|worker_exclusions|worker_faults|"
+    r"workers|worker_limits|worker_versions|worker_starts|worker_exclusions|worker_faults|worker_retentions|"
     r"leases|sleepers|offers|strangers|running:.*"
 )
 OF_OPERATORS = r"version|tasks|declared|task_expiry|task_retention|pruning|limits|key_sizes|pauses|history:.*"

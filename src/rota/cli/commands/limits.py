@@ -163,7 +163,8 @@ def _availability(limit: LimitStatus, now: Micros) -> Cell | str:
     if not limit.full and limit.left is not None:
         return f"{limit.left} of {limit.burst}"
     if not limit.full:
-        return "yes" if limit.size is not None else "?"
+        lacks_costs = limit.declared is None and limit.started_at is not None and "/" in (limit.size or "")
+        return "?" if limit.size is None or lacks_costs else "yes"
     if limit.closed_until is not None:
         return Cell(f"closed for {elapsed(now, limit.closed_until)}", "red")
     if limit.opens_at is not None:

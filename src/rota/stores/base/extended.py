@@ -394,7 +394,10 @@ class ExtendedStore(Store, HistoryStore, JournalStore, KeyStore, Protocol):
         ...
 
     def retentions(self) -> dict[str, dict[State, Micros]]:
-        """Return the `TaskRow.retention` of each task that has one. Declaring the first shuts out older workers."""
+        """Return the `TaskRow.retention` of each task that has one. Declaring the first shuts out older workers.
+
+        A store with this method also keeps `WorkerRow.retentions`.
+        """
         ...
 
     def prune_tasks(

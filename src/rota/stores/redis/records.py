@@ -116,9 +116,9 @@ _jobs = msgpack.Decoder(list[JobReply]).decode
 _Worker = tuple[str, str, int, list[str] | None, list[str], int, Micros, str, Micros, str | None]
 """[name, host, pid, queues, tasks, concurrency, lease, version, started at, trouble]"""
 _Registered = tuple[
-    str, _Worker, Micros, bool, list[tuple[str, str]] | None, bool, list[str], dict[str, int] | None, str | None
+    str, _Worker, Micros, bool, list[tuple[str, str]] | None, bool, list[str], dict[str, int] | None, str | None, str
 ]
-"""[id, row, lease until, asleep, limits, records starts, excluded, task versions, fault]"""
+"""[id, row, lease until, asleep, limits, records starts, excluded, task versions, fault, retentions as JSON]"""
 _workers = msgpack.Decoder(list[_Registered]).decode
 _version_counts = msgpack.Decoder(list[tuple[str, str, int, int, float, str]]).decode
 _heartbeat = msgpack.Decoder(tuple[bool, list[str], list[str], int | None]).decode
@@ -132,6 +132,7 @@ _attempt = msgpack.Decoder(Attempt).decode
 _Task = tuple[str, int, int]
 """[queue, priority, max attempts]"""
 _tasks = msgpack.Decoder(list[tuple[str, _Task, Micros | None, bool, str]]).decode
+_retentions = json.Decoder(dict[str, dict[State, Micros]]).decode
 retention = json.Decoder(dict[State, Micros]).decode
 _encode = msgpack.Encoder().encode
 
@@ -407,8 +408,10 @@ def attempt_rows(attempts: Sequence[Attempt], causes: str | bytes | None) -> lis
 def workers(reply: bytes) -> list[WorkerRow]:
     """Decode workers, oldest first."""
     rows = [
-        WorkerRow(id, *values[:9], lease_until, asleep, values[9], limits, starts, excluded, versions or {}, fault)
-        for id, values, lease_until, asleep, limits, starts, excluded, versions, fault in _workers(reply)
+        WorkerRow(
+            id, *values[:9], lease_until, asleep, values[9], limits, starts, excluded, versions or {}, fault, _retentions(kept)
+        )
+        for id, values, lease_until, asleep, limits, starts, excluded, versions, fault, kept in _workers(reply)
     ]
     return sorted(rows, key=lambda worker: (worker.started_at, worker.id))
 

@@ -221,6 +221,7 @@ class RedisStore:
             worker.excluded or None,
             worker.task_versions or None,
             worker.fault,
+            json.encode(worker.retentions).decode() if worker.retentions else None,
         )
         added = msgpack.decode(self._ready().run("register_worker", *values, now=now))
         if not isinstance(added, bool):

@@ -70,9 +70,9 @@ select name, queue, priority, max_attempts, expires, at_most_once, retention fro
 -- name: join
 -- Register a worker. Adds nothing if its id exists.
 insert into rota_workers (id, name, host, pid, queues, tasks, concurrency, lease, version, started_at, lease_until, trouble, limits,
-                          supports, records_starts, excluded, task_versions, fault)
+                          supports, records_starts, excluded, task_versions, fault, retentions)
 values (:id, :name, :host, :pid, :served, :tasks, :concurrency, :lease, :version, :now, :now + :lease, :trouble, :limits, :supports,
-        :records_starts, :excluded, :task_versions, :fault)
+        :records_starts, :excluded, :task_versions, :fault, :retentions)
 on conflict do nothing
 returning id
 
@@ -83,7 +83,7 @@ update rota_workers set queues = '[]' where id = :worker
 -- name: workers
 -- Every registered worker, oldest first.
 select id, name, host, pid, queues, tasks, concurrency, lease, version, started_at, lease_until, asleep, trouble, limits,
-       records_starts, excluded, task_versions, fault
+       records_starts, excluded, task_versions, fault, retentions
 from rota_workers
 order by started_at, id
 

@@ -359,6 +359,7 @@ def worker_params(worker: WorkerRow, now: Micros | None) -> Params:
         "excluded": as_json(worker.excluded) if worker.excluded else None,
         "task_versions": as_json(worker.task_versions) if worker.task_versions else None,
         "fault": worker.fault,
+        "retentions": as_json(worker.retentions) if worker.retentions else None,
         "now": now,
     }
 
@@ -375,6 +376,7 @@ def worker(row: Row) -> WorkerRow:
     fields[14] = bool(row[14])
     fields[15] = msgspec.json.decode(row[15] or "[]")
     fields[16] = msgspec.json.decode(row[16] or "{}")
+    fields[18] = msgspec.json.decode(row[18] or "{}", type=dict[str, dict[State, Micros]])
     return WorkerRow(*fields)
 
 

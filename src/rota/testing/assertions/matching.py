@@ -19,6 +19,7 @@ from rota.codec.pending import slots_of, split_payload
 from rota.codec.values import brief
 from rota.errors import ArgumentsError, ConfigError
 from rota.model import NEVER, Dependency, JobRow, State
+from rota.model.batches import group_in
 from rota.rules.options import Options, apply, explicit_options, timeout_in
 from rota.tasks.calls import job_with_outputs
 from rota.tasks.named_task import NamedTask
@@ -33,6 +34,7 @@ _REQUEUED = "no longer known, because the job was requeued"
 _REPLACED = "no longer known, because a later call replaced the job"
 _WAITED = "no longer known, because the job waited for other jobs"
 _UNNAMED = "not known, because only the task's code relates positions to names"
+_BATCHED = "no longer known, because the item has left its wait for a batch"
 _CLAIMED = "no longer known, because the job was claimed"
 
 
@@ -182,7 +184,10 @@ MISSING = _Missing()
 
 def _enqueued_option(name: str, row: JobRow) -> tuple[bool, object]:
     """Return whether the option's value at enqueue time is still known, and that value or the reason why not."""
+    wait = 0 if (group := group_in(row.context)) is None else group.wait  # an item is due that much later
     match name:
+        case "delay" | "run_at" if wait and row.state is not State.SCHEDULED:
+            return False, _BATCHED
         case "delay" | "run_at" if row.claim > 0 and not _in_first_claim(row):
             return False, _REQUEUED
         case "delay" | "run_at" | "expires" if _was_released(row):
@@ -206,11 +211,11 @@ def _enqueued_option(name: str, row: JobRow) -> tuple[bool, object]:
         case "timeout":
             return True, _seconds(timeout_in(row.context))
         case "max_delay":
-            return True, _seconds(row.max_due, row.created_at)
+            return True, _seconds(row.max_due, row.created_at + wait)
         case "delay":
-            return True, (row.earliest - row.created_at) / SECOND
+            return True, (row.earliest - wait - row.created_at) / SECOND
         case "run_at":
-            return True, to_datetime(row.earliest).isoformat()
+            return True, to_datetime(row.earliest - wait).isoformat()
         case "key_until":
             return True, _until(row.key_waiting, row.key_for if isinstance(row, LinkedRow) else None)
         case _:

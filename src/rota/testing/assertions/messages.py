@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from rota.app import Rota
+from rota.errors import NotSupported
 from rota.model import JobRow
 from rota.tasks.job import Job
 from rota.testing.assertions.dependencies import parents_of
@@ -41,6 +42,10 @@ def expect_one(expected: Expected, same: list[JobRow], others: list[JobRow], pen
         lines.append("this task has no jobs, but other tasks do:" if others else "nothing was enqueued at all")
         lines += [f"  {_describe_job(expected.app, row)}" for row in others[-_MAX_JOBS:]]
     lines += _more(len(same) or len(others))
+    try:
+        check_kept(expected.app, expected.task)
+    except NotSupported as error:
+        lines.append(f"it may have finished, but {error}")
     if matching := [row for row in pending if row.task == expected.task and not expected.differences(row)]:
         lines += _describe_pending(expected.app, matching)
     raise _failure(lines)

@@ -37,8 +37,9 @@ def check_kept(app: Rota, task: str | None = None) -> None:
     tasks = [each for each in app.tasks.values() if task in (None, each.name)]
     shared = [] if task is not None and tasks else [app.settings.kept]
     if gone := sorted(FINAL - FINAL.intersection(*shared, *(each.kept for each in tasks))):
+        who = "a task" if gone[0] in app.settings.kept else "this app"
         raise NotSupported(
-            f"this app deletes jobs as soon as they have {' or '.join(gone)} (keep_{gone[0]}=0), so the store does not show "
+            f"{who} deletes jobs as soon as they have {' or '.join(gone)} (keep_{gone[0]}=0), so the store does not show "
             "what was enqueued: use rota.testing.fresh_store(app) or the fixture rota_app, which keep them"
         )
 

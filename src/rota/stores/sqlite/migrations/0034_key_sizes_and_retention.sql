@@ -11,6 +11,9 @@ create table rota_key_sizes (
 -- How long a task's finished jobs are kept, as a JSON object by state. Null if it declares no retention.
 alter table rota_tasks add column retention text;
 
+-- The same for each of a worker's tasks that declares one, by name.
+alter table rota_workers add column retentions text;
+
 -- One row: how far pruning has come among jobs of different retentions, as a JSON object by rule.
 create table rota_pruning (
     id integer primary key,

@@ -15,6 +15,7 @@ local WORKER_EXCLUSIONS = base .. ':worker_exclusions'
 -- The versions above 1 of each worker's tasks.
 local WORKER_TASK_VERSIONS = base .. ':worker_task_versions'
 local WORKER_FAULTS = base .. ':worker_faults'
+local WORKER_RETENTIONS = base .. ':worker_retentions'
 
 -- Clean up a running job whose key was deleted, using the copy in the worker's running hash.
 local function drop_missing_running(worker, id)
@@ -73,6 +74,7 @@ local function delete_worker(worker)
   call('HDEL', WORKER_EXCLUSIONS, worker)
   call('HDEL', WORKER_TASK_VERSIONS, worker)
   call('HDEL', WORKER_FAULTS, worker)
+  call('HDEL', WORKER_RETENTIONS, worker)
   call('ZREM', LEASES, worker)
   call('SREM', IDLE_WORKERS, worker)
   call('HDEL', OFFERS, worker)
