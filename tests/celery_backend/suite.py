@@ -13,11 +13,12 @@ import tempfile
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import ExitStack, closing, contextmanager, suppress
 from itertools import groupby
 from pathlib import Path
 
 from celery_backend import environments
+from support.postgres_servers import PostgresServer
 from support.redis_servers import HOST, serving
 
 VERSION = "5.7"
@@ -28,7 +29,15 @@ LEFT_OUT = {
     "t/integration/test_backend.py": "needs Azure",
 }
 """Tests whose servers cannot be redirected. Read the suite for more of them before changing `VERSION`."""
-BROKERS = {"valkey": "{valkey}", "rota": "rota+{store}", "rota-sqlite": "rota+sqlite:///{folder}/jobs.db"}
+SETUPS = {
+    "valkey": ("{valkey}", "{valkey}"),
+    "rota": ("rota+{store}", "{valkey}"),
+    "rota-sqlite": ("rota+sqlite:///{folder}/jobs.db", "{valkey}"),
+    "rota-postgres": ("rota+{postgres}", "{valkey}"),
+    "rota-results": ("rota+{store}", "rota+{store}"),
+    "rota-postgres-results": ("rota+{postgres}", "rota+{postgres}"),
+}
+"""The URLs of the broker and of the result backend."""
 _BATCH = 40
 """Tests that share a worker and its servers."""
 _TIMEOUT = 300
@@ -37,7 +46,12 @@ _TIMEOUT = 300
 
 def main() -> None:
     parser = argparse.ArgumentParser(prog="make celery-suite ARGS=", description=__doc__, allow_abbrev=False)
-    parser.add_argument("--on", action="append", choices=BROKERS, help="the broker; repeatable (default: rota and valkey)")
+    parser.add_argument(
+        "--on",
+        action="append",
+        choices=SETUPS,
+        help="the broker, and with -results also the backend; repeatable (default: rota and valkey)",
+    )
     parser.add_argument("--at-once", type=int, default=3, help="how many workers run side by side (default: 3)")
     options, selection = parser.parse_known_args()
     tests = collect(selection)
@@ -51,7 +65,7 @@ def main() -> None:
         pool = ThreadPoolExecutor(options.at_once)
         stack.callback(pool.shutdown, cancel_futures=True)  # after Ctrl-C, only the running batches end
         runs = {
-            name: [pool.submit(run, BROKERS[name], each, LOGS / f"{name}-{at}.log") for at, each in enumerate(batches)]
+            name: [pool.submit(run, SETUPS[name], each, LOGS / f"{name}-{at}.log") for at, each in enumerate(batches)]
             for name in options.on or ("rota", "valkey")
         }
         outcomes = {name: {test: how for each in runs[name] for test, how in each.result().items()} for name in runs}
@@ -68,7 +82,7 @@ def main() -> None:
 def collect(selection: Sequence[str]) -> list[str]:
     """Return the ids of the tests that these arguments of pytest select."""
     left_out = [f"--{how}={name}" for name in LEFT_OUT for how in ("ignore", "deselect")]
-    with _prepared(BROKERS["valkey"]) as (folder, variables):
+    with _prepared(SETUPS["valkey"]) as (folder, variables):
         command = [*_pytest(), "--collect-only", "-o", "testpaths=t/integration", *left_out, *selection]
         done = subprocess.run(command, cwd=folder, env=variables, capture_output=True, text=True, check=False)
     if done.returncode:
@@ -79,20 +93,20 @@ def collect(selection: Sequence[str]) -> list[str]:
     return tests
 
 
-def run(broker: str, tests: Sequence[str], log: Path) -> dict[str, str]:
+def run(setup: tuple[str, str], tests: Sequence[str], log: Path) -> dict[str, str]:
     """Return whether each test passed, failed or was skipped. An expected failure counts as skipped.
 
     A test that fails gets a second run on new servers, because the tests have fixed time limits.
     """
     log.write_text("")
-    outcomes = _run_once(broker, tests, log)
+    outcomes = _run_once(setup, tests, log)
     if failed := [test for test, how in outcomes.items() if how == "failed"]:
-        outcomes |= _run_once(broker, failed, log)
+        outcomes |= _run_once(setup, failed, log)
     return outcomes
 
 
-def _run_once(broker: str, tests: Sequence[str], log: Path) -> dict[str, str]:
-    with _prepared(broker) as (folder, variables), log.open("a") as output:
+def _run_once(setup: tuple[str, str], tests: Sequence[str], log: Path) -> dict[str, str]:
+    with _prepared(setup) as (folder, variables), log.open("a") as output:
         command = [*_pytest(), "--tb=short", "--show-capture=no", f"--timeout={_TIMEOUT}", *tests]
         with subprocess.Popen(command, cwd=folder, env=variables, stdout=output, stderr=output, process_group=0) as pytest:
             try:
@@ -108,10 +122,15 @@ def _run_once(broker: str, tests: Sequence[str], log: Path) -> dict[str, str]:
 
 
 @contextmanager
-def _prepared(broker: str) -> Iterator[tuple[Path, dict[str, str]]]:
-    """Yield a copy of the suite, and the environment that points it at a new server."""
-    with tempfile.TemporaryDirectory() as name, serving(listen="tcp", appendonly="no") as valkey:
+def _prepared(setup: tuple[str, str]) -> Iterator[tuple[Path, dict[str, str]]]:
+    """Yield a copy of the suite, and the environment that points it at new servers."""
+    with tempfile.TemporaryDirectory() as name, serving(listen="tcp", appendonly="no") as valkey, ExitStack() as stack:
         folder = Path(name)
+        places = {"valkey": valkey.url(), "store": valkey.url(1), "folder": folder}
+        if "{postgres}" in setup[0]:
+            (postgres := stack.enter_context(closing(PostgresServer()))).start()
+            places["postgres"] = postgres.url()
+        broker, backend = (each.format(**places) for each in setup)
         for source in (environments.upstream_tests(VERSION), Path(__file__).parent / "upstream"):
             shutil.copytree(source, folder, dirs_exist_ok=True)
         (folder / "outcomes.jsonl").touch()
@@ -120,8 +139,8 @@ def _prepared(broker: str) -> Iterator[tuple[Path, dict[str, str]]]:
             {
                 **{name: os.environ[name] for name in ("HOME", "LANG", "PYTHONPATH", "TMPDIR") if name in os.environ},
                 "PATH": f"{environments.python(VERSION).parent}{os.pathsep}{os.environ['PATH']}",
-                "TEST_BROKER": broker.format(valkey=valkey.url(), store=valkey.url(1), folder=folder),
-                "TEST_BACKEND": valkey.url(),
+                "TEST_BROKER": broker,
+                "TEST_BACKEND": backend,
                 "REDIS_HOST": HOST,
                 "REDIS_PORT": str(valkey.port),
                 "WORKER_LOGLEVEL": "INFO",  # two tests read the worker's log

@@ -23,6 +23,6 @@ TASKS = (
 def test_celerys_integration_tests_pass(selected, least, request, tmp_path):
     tests = suite.collect(["t/integration/test_tasks.py", "t/integration/test_canvas.py", "-k", selected])
     with fresh_url("postgres", request, tmp_path) as url:
-        outcomes = list(suite.run(f"rota+{url}", tests, log := tmp_path / "log").values())
+        outcomes = list(suite.run((f"rota+{url}", "{valkey}"), tests, log := tmp_path / "log").values())
     assert "failed" not in outcomes, log.read_text()
     assert outcomes.count("passed") > least

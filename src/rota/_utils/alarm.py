@@ -77,6 +77,18 @@ def raising_after(seconds: float, error: Callable[[], BaseException]) -> Iterato
         signal.signal(signal.SIGUSR1, signal.SIG_DFL if previous is None else previous)
 
 
+def raise_from_handler(error: Callable[[], BaseException], frame: FrameType | None) -> None:
+    """Raise `error()` in a signal handler. If that has interrupted a log record or a write to a pipe, raise it after those."""
+    if frame is None or (fragile := _fragile_call(frame)) is None:
+        raise error()
+
+    def on_call_event(frame: FrameType, event: str, _argument: object) -> None:
+        if frame is fragile and event == "return":
+            raise error()  # which also removes this function
+
+    sys.setprofile(on_call_event)
+
+
 def _fragile_call(frame: FrameType) -> FrameType | None:
     """Return the outermost call that the exception must not interrupt."""
     calls = [

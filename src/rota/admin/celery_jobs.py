@@ -39,6 +39,8 @@ class Notice(Struct, frozen=True):
     key: str
     """The key of the value with its list of `Ending`."""
     left_at: Micros
+    unregistered: bool = False
+    """Whether the jobs failed because no worker has their task."""
 
 
 class Ending(Struct, frozen=True):
@@ -48,7 +50,12 @@ class Ending(Struct, frozen=True):
     args: str
     running: bool = False
     lost: str | None = None
-    """Why the job failed, if its worker was lost. Otherwise it was cancelled or deleted."""
+    """Why the job failed. Without it, the job was cancelled or deleted."""
+    error: str | None = None
+    """The exception to report, as Celery writes one in JSON. Without it, the job's worker or process was lost."""
+    claimed: bool = False
+    """Whether the task was stopped while it reported its own end."""
+    expired: bool = False
 
 
 def before_change(
@@ -89,8 +96,10 @@ def retry_refusals(store: Store, jobs: Sequence[str]) -> list[str | None]:
     return [why.decode() if why else None for why in extended(store).key_values().get([f"no-retry:{job}" for job in jobs])]
 
 
-def leave_notice(store: Store, queue: str, task: str, endings: Sequence[Ending], now: Micros | None = None) -> None:
-    notice = Notice(queue, task, f"notice:{new_id()}", now or store.vitals().now)
+def leave_notice(
+    store: Store, queue: str, task: str, endings: Sequence[Ending], now: Micros | None = None, *, unregistered: bool = False
+) -> None:
+    notice = Notice(queue, task, f"notice:{new_id()}", now or store.vitals().now, unregistered)
     save_endings(store, notice, endings)
     SeriesTable(extended(store)).put(SeriesRow(_NOTICES, secrets.randbelow(LAST_POSITION), json.encode(notice).decode()))
 

@@ -8,7 +8,7 @@ from datetime import UTC, datetime, timedelta
 from typing import Any
 
 from celery import schedules
-from celery.beat import BeatLazyFunc
+from celery.beat import ScheduleEntry, Scheduler, SchedulingError
 
 from rota import ConfigError, Cron, Every, Rota, current_job
 
@@ -31,7 +31,7 @@ def declare(celery: Any, rota: Rota, queue: str | None) -> None:
         if due and _has_both_days(when) and due.astimezone(celery.timezone).isoweekday() % 7 not in when.day_of_week:
             return
         for run in _runs(when, due):
-            _send(celery, entry, run)
+            _send(celery, name, entry, run)
 
     for name, entry in entries.items() if queue is not None else ():
         send.using(queue=queue).schedule(timing_of(celery, name, entry), name)
@@ -70,16 +70,30 @@ def _runs(when: Any, due: datetime | None) -> list[datetime | None]:
     return [datetime.fromtimestamp(each / 10**6, UTC) for each in range(first, end, interval)]
 
 
-def _send(celery: Any, entry: Any, at: datetime | None) -> None:
-    args = [each() if isinstance(each, BeatLazyFunc) else each for each in entry.get("args") or ()]
-    kwargs = {name: each() if isinstance(each, BeatLazyFunc) else each for name, each in (entry.get("kwargs") or {}).items()}
+def _send(celery: Any, name: str, entry: Any, at: datetime | None) -> None:
+    """Send an entry through Celery's scheduler, where Sentry starts its check-ins."""
     options = dict(entry.get("options") or {})
+    options["headers"] = dict(options.get("headers") or {})  # both add to them
     if at is not None:
         options.setdefault("eta", at + timedelta(seconds=options.pop("countdown", 0)))
-    if entry["task"] in celery.tasks:
-        celery.tasks[entry["task"]].apply_async(args, kwargs, **options)
-    else:
-        celery.send_task(entry["task"], args, kwargs, **options)
+    call = {"args": entry.get("args"), "kwargs": entry.get("kwargs"), "options": options}
+    scheduler = _Scheduler(celery, lazy=True)
+    scheduler.apply_entry(ScheduleEntry(name, entry["task"], schedule=entry["schedule"], app=celery, **call))
+    if scheduler.error is not None:
+        raise scheduler.error
+
+
+class _Scheduler(Scheduler):  # type: ignore[misc]
+    """Keeps the error that Celery would only log, so that the job is retried."""
+
+    error: BaseException | None = None
+
+    def apply_async(self, *args: Any, **options: Any) -> Any:
+        try:
+            return super().apply_async(*args, **options)
+        except SchedulingError as error:
+            self.error = error.__context__ or error
+            raise
 
 
 def _has_both_days(when: Any) -> bool:

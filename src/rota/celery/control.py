@@ -12,8 +12,10 @@ from celery import current_app, states
 from celery.backends.base import DisabledBackend
 from celery.platforms import signals
 from celery.utils.functional import maybe_list
+from celery.utils.serialization import ensure_serializable
 from celery.worker.control import Panel
 from kombu.matcher import match
+from kombu.utils import json
 
 from rota import Job, NotSupported, RotaError, State, Transition
 from rota.admin import jobs as admin_jobs
@@ -50,7 +52,7 @@ def report_alive(url: str, worker: str) -> None:
     values_at(url).set(f"reports:{worker}", _HAS_MAILBOX, _MARKS_KEPT)
 
 
-def signal_for(url: str, job: str) -> int | None:
+def revoked_with(url: str, job: str) -> int | None:
     """Return the signal with which a job's task was revoked, if it was."""
     with tolerating("job %s is killed without the signal that it may have been revoked with", job, kind=RotaError):
         values = values_at(url)
@@ -212,7 +214,9 @@ class Control:
         delivery = {"priority": message.priority, "redelivered": earlier > message.retries - first.retries}
         return {
             "id": arguments["id"],
-            **{name: message.headers.get(f"{name}repr") if safe else arguments[name] for name in ("args", "kwargs")},
+            **(
+                {name: message.headers.get(f"{name}repr") for name in ("args", "kwargs")} if safe else _call(message, arguments)
+            ),
             "name": message.headers.get("shadow") or job.task,
             "type": job.task,
             "hostname": worker.name,
@@ -224,6 +228,16 @@ class Control:
 
 
 Reply = Callable[[WorkerRow], Any]
+
+
+def _call(message: Message, shown: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a task's arguments for a reply, which is JSON, or what its job shows if this process cannot read them."""
+    try:
+        args, kwargs, _ = message.payload(current_app)
+    except Exception:  # noqa: BLE001  # a serializer may raise anything
+        return {"args": shown["args"], "kwargs": shown["kwargs"]}
+    values = ensure_serializable(kwargs.values(), json.dumps)
+    return {"args": ensure_serializable(args, json.dumps), "kwargs": dict(zip(kwargs, values, strict=True))}
 
 
 def _first_of(workers: Sequence[WorkerRow], queue: str) -> str | None:

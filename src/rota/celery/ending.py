@@ -25,7 +25,7 @@ _Limit = Callable[[], AbstractContextManager[Any]]
 
 
 class Terminated(SystemExit):
-    """Raised in a task that was revoked with SIGTERM, so that its `finally` blocks run."""
+    """Raised in a pool process that the worker stops with SIGTERM, so that the task's `finally` blocks run."""
 
 
 class Run:

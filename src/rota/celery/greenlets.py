@@ -7,8 +7,6 @@ from collections.abc import Iterator
 from contextlib import closing, contextmanager, suppress
 from importlib import import_module
 
-from celery.exceptions import SoftTimeLimitExceeded
-
 from rota import RotaError
 from rota._utils.clock import SECOND, monotonic
 from rota.execution.attempt import Attempt, Ended
@@ -40,12 +38,6 @@ def stoppable(attempt: Attempt) -> Iterator[None]:
     finally:
         inside = False
         attempt.on_interrupt(None)
-
-
-@contextmanager
-def soft_limit(seconds: float) -> Iterator[None]:
-    with import_module("gevent").Timeout(seconds, SoftTimeLimitExceeded()):
-        yield
 
 
 @contextmanager

@@ -134,7 +134,7 @@ class Message(msgspec.Struct, frozen=True):
 
     def request(self, celery: Any, hostname: str, *, redelivered: bool = False) -> Any:
         """Return Celery's `Request`. Raises `ContentDisallowed` unless the application accepts the body's serializer."""
-        payload = self._payload(celery)
+        payload = self.payload(celery)
         info = {**self.properties.get("delivery_info", {}), "redelivered": redelivered}
         message = SimpleNamespace(headers=self.headers, properties=self.properties, delivery_info=info, payload=payload)
         request = Request(message, app=celery, body=payload, headers=self.headers, decoded=True, hostname=hostname)
@@ -143,20 +143,21 @@ class Message(msgspec.Struct, frozen=True):
 
     def context(self, celery: Any) -> Any:
         """Return what a result backend needs to find the task's chord, chain and errbacks. The task need not be registered."""
-        args, kwargs, embed = self._payload(celery)
+        args, kwargs, embed = self.payload(celery)
         return Context({**self.headers, **(embed or {})}, args=args, kwargs=kwargs)
+
+    def payload(self, celery: Any) -> Any:
+        """Return `args`, `kwargs` and the callbacks."""
+        payload = self._decode(celery.conf.accept_content)
+        if not isinstance(payload, list | tuple) or len(payload) != 3 or not isinstance(payload[1], Mapping):
+            raise InvalidTaskError(f"the body of task {self.id} is not a list of arguments, keywords and callbacks")
+        return payload
 
     def _decode(self, accept: Iterable[str] | None) -> Any:
         body = self.body
         if method := self.headers.get("compression"):
             body = compression.decompress(body, method)
         return serialization.loads(body, self.content_type, self.encoding, accept=serialization.prepare_accept_content(accept))
-
-    def _payload(self, celery: Any) -> Any:
-        payload = self._decode(celery.conf.accept_content)
-        if not isinstance(payload, list | tuple) or len(payload) != 3 or not isinstance(payload[1], Mapping):
-            raise InvalidTaskError(f"the body of task {self.id} is not a list of arguments, keywords and callbacks")
-        return payload
 
     def _summaries(self) -> list[str]:
         return [str(self.headers.get(name)).encode(errors="replace").decode() for name in HEADERS]

@@ -25,11 +25,15 @@ from celery.exceptions import SoftTimeLimitExceeded
 from celery.utils.imports import import_from_cwd, symbol_by_name
 
 from rota import ConfigError, Rota
+from rota._utils.alarm import raise_from_handler
+from rota._utils.signals import install_handler
+from rota.celery.control import revoked_with
 from rota.celery.ending import Terminated
 from rota.celery.runner import NOT_LOADED, Runner
 from rota.celery.settings import required_url, settings_of
 from rota.execution import fork_server, native_threads, task_loader
-from rota.execution.attempt import Attempt
+from rota.execution.attempt import CANCELLED, LOST, Attempt
+from rota.execution.isolated import StopSignal
 from rota.execution.isolated_main import before_exit
 from rota.tasks.current_job import attempt_of, running_job
 
@@ -37,6 +41,13 @@ log = logging.getLogger("rota")
 
 _RELOAD_DELAY = 2.0
 """Seconds for which a process that cannot load the application keeps the worker from starting the next."""
+_REVOKE_GRACE = 10.0
+"""Seconds that a task has to act on the signal of `revoke`."""
+_STOP_GRACE = 0.5
+"""Seconds that any other stopped task has for its `finally` blocks, and its process to exit.
+
+Celery allows a tenth of a second. A cold shutdown releases the job after one.
+"""
 
 _inherited: list[tuple[Any, Rota]] = []
 """In a forked process, the Celery application and the Rota app."""
@@ -99,6 +110,15 @@ def _app_option() -> str | None:
 def inherit(celery: Any, rota: Rota) -> None:
     """Let the forks of this process use its application."""
     _inherited.append((celery, rota))
+
+
+def signal_for(celery: Any, url: str, attempt: Attempt) -> StopSignal | None:
+    """Return the signal that precedes the kill. A lost job gets none: its cleanup could undo the work of its next attempt."""
+    if attempt.job.task not in celery.tasks or attempt.stop == LOST:
+        return None
+    if attempt.stop == CANCELLED and (number := revoked_with(url, attempt.job.id)) is not None:
+        return StopSignal(number, _REVOKE_GRACE, may_succeed=True)
+    return None if attempt.ending_until or sys.platform == "win32" else StopSignal(signal.SIGTERM, _STOP_GRACE)
 
 
 def apply_time_limits(celery: Any, hard: float | None, soft: float | None) -> None:
@@ -167,7 +187,7 @@ def _initialize(celery: Any, options: _Options) -> None:
     celery.set_current()
     for name, error in (("SIGTERM", Terminated), ("SIGUSR1", SoftTimeLimitExceeded)):
         if sys.platform != "win32":
-            signal.signal(signal.Signals[name], partial(_raise_if_revoked, error))
+            install_handler(signal.Signals[name], partial(_raise_if_stopped, error))
     celery.loader.init_worker_process()
     signals.worker_process_init.send(sender=hostname)
     before_exit.append(partial(signals.worker_process_shutdown.send, sender=hostname, pid=os.getpid(), exitcode=0))
@@ -178,9 +198,9 @@ def _set_up_logging(celery: Any, options: _Options) -> None:
     celery.log.setup(options.loglevel, options.logfile, *redirect, hostname=options.hostname)
 
 
-def _raise_if_revoked(error: type[BaseException], _number: int, _frame: FrameType | None) -> None:
+def _raise_if_stopped(error: type[BaseException], _number: int, frame: FrameType | None) -> None:
     """Act only on a signal that the worker has announced. A service manager sends SIGTERM to every process."""
     if (job := running_job()) is not None and isinstance(attempt := attempt_of(job), Attempt):
         attempt.must_stop()  # reads the worker's message
         if attempt.stop is not None:
-            raise error
+            raise_from_handler(error, frame)

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Collection, Sequence
 from typing import Any
 
+from celery import states
 from celery.backends.base import KeyValueStoreBackend
 from kombu.utils.encoding import bytes_to_str, ensure_bytes
 
@@ -12,6 +13,8 @@ from rota import StoreUnavailable
 from rota.celery.values import values_at
 from rota.stores import open_store
 from rota.stores.base.key_values import KeyValues
+
+_OnMessage = Callable[[dict[str, Any]], object]
 
 
 class Backend(KeyValueStoreBackend):  # type: ignore[misc]
@@ -49,6 +52,33 @@ class Backend(KeyValueStoreBackend):  # type: ignore[misc]
     def expire(self, key: bytes, value: float | None) -> None:
         if value:
             self._values.expire(bytes_to_str(key), value)
+
+    def wait_for_pending(self, result: Any, *args: Any, on_message: _OnMessage | None = None, **options: Any) -> Any:
+        if on_message is not None:
+            waits = {name: options[name] for name in ("timeout", "interval") if name in options}
+            on_interval = self._watching([result.id], on_message, options.get("on_interval"))
+            on_message(self.wait_for(result.id, *args, on_interval=on_interval, **waits))
+        return super().wait_for_pending(result, *args, **options)
+
+    def get_many(self, task_ids: Collection[str], *args: Any, **options: Any) -> Any:
+        if (on_message := options.get("on_message")) is not None:
+            options["on_interval"] = self._watching(list(task_ids), on_message, options.get("on_interval"))
+        return super().get_many(task_ids, *args, **options)
+
+    def _watching(self, ids: Sequence[str], on_message: _OnMessage, then: Callable[[], object] | None) -> Callable[[], None]:
+        """Return a function that passes each new state of an unfinished task to `on_message`."""
+        seen: dict[str, bytes] = {}
+
+        def poll() -> None:
+            for id, value in zip(ids, self.mget([self.get_key_for_task(id) for id in ids]), strict=True):
+                if value is not None and value != seen.get(id):
+                    seen[id] = value
+                    if (meta := self.decode_result(value))["status"] not in states.READY_STATES:
+                        on_message(meta)
+            if then is not None:
+                then()
+
+        return poll
 
     def on_chord_part_return(self, request: Any, state: str, result: Any, **kwargs: Any) -> None:
         if request.id and self.get_state(request.id) != state:

@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 import logging
-import threading
-from collections.abc import Callable, Mapping
-from contextlib import AbstractContextManager, nullcontext, suppress
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from dataclasses import replace
 from datetime import UTC, datetime
 from functools import partial, wraps
@@ -17,7 +16,7 @@ from celery import signals, states
 from celery.app import trace
 from celery.exceptions import NotRegistered, Reject, SoftTimeLimitExceeded, TimeLimitExceeded, WorkerLostError
 from celery.utils.time import rate
-from celery.worker.state import total_count
+from kombu.utils.functional import retry_over_time
 
 from rota import (
     Abandon,
@@ -30,16 +29,17 @@ from rota import (
     Rota,
     RotaError,
     Snooze,
+    State,
     Transition,
     current_job,
 )
 from rota._utils.alarm import raising_after
 from rota.admin.celery_jobs import Ending, leave_notice, refuse_retries, retry_refusals
-from rota.celery import ending, greenlets, publisher, solo
+from rota.celery import ending, greenlets, publisher, solo, worker_state
 from rota.celery.control import TERMINATED
 from rota.celery.ending import Terminated
 from rota.celery.message import ENVELOPE, Message
-from rota.celery.reporter import end_once, fail, revoke, state_of
+from rota.celery.reporter import arguments_of, end_once, fail, failed_with, revoke
 from rota.celery.revocations import revocations_at
 from rota.celery.settings import settings_of
 from rota.celery.store_errors import tolerating, warn
@@ -55,12 +55,13 @@ from rota.tasks.current_job import attempt_of
 
 log = logging.getLogger("rota")
 _celerys_log = logging.getLogger("celery.worker.strategy")
-_counting = threading.Lock()
 
 OPTIONS = ("concurrency", "rate", "job_logs")
 """The options of `Rota.task` that a Celery task's `rota` attribute may hold."""
 NOT_LOADED = 213
 """The exit status of a pool process that could not load the application."""
+_NOTICE_TIMEOUT = 300.0
+"""Seconds for which a notice is tried again while the store is unavailable."""
 _RAISED_BY_RUN = "_rota_celery_run"
 """The attribute that tells a task's own exception from one that the worker made, such as its `TimeoutError`."""
 _SUPERSEDED = "retried as another job"
@@ -76,6 +77,7 @@ class Runner:
         self._isolated = isolated
         self.consumer: Any = None
         """The sender of `task_received`."""
+        self.on_notice: Callable[[], object] = lambda: None
         self._declared: set[str] = set()
         self._tracers: dict[str, Callable[..., Any]] = {}
 
@@ -92,22 +94,27 @@ class Runner:
                 self._declare(task)
                 self._declared.add(task.name)
 
-    def receive(self, attempt: Attempt) -> None:
-        """Count a task and send `task_received` in the worker's main process, before a pool process gets the task."""
+    @contextmanager
+    def in_pool(self, attempt: Attempt) -> Iterator[None]:
+        """Send `task_received` in the worker's main process, and list the task as active while a pool process has it."""
         job = CurrentJob(attempt.job, attempt)
         if (task := self._celery.tasks.get(job.task)) is None:
+            yield
             return
-        _count(task)
-        if not signals.task_received.receivers:
-            return
-        self._celery.set_current()
-        # The pool process reports a message that cannot be read.
-        with suppress(Exception), tolerating("task_received is not sent for a task"):
-            first = _message_of(task, job.arguments)
-            message = self._latest(job, first)
-            request = message.request(self._celery, self._hostname, redelivered=_is_redelivered(job, first, message))
-            if not (_has_expired(request) or revocations_at(self._url).cover(message, job.enqueued_at)):
-                signals.task_received.send(sender=self.consumer, request=request)
+        if signals.task_received.receivers:
+            self._celery.set_current()
+            # The pool process reports a message that cannot be read.
+            with suppress(Exception), tolerating("task_received is not sent for a task"):
+                message, request = self._read(task, job)
+                if not (_has_expired(request) or revocations_at(self._url).cover(message, job.enqueued_at)):
+                    signals.task_received.send(sender=self.consumer, request=request)
+        with worker_state.active(task.name, lambda: self._read(task, job)[1]):
+            yield
+
+    def _read(self, task: Any, job: CurrentJob) -> tuple[Message, Any]:
+        first = _message_of(task, job.arguments)
+        message = self._latest(job, first)
+        return message, message.request(self._celery, self._hostname, redelivered=_is_redelivered(job, first, message))
 
     def _declare(self, task: Any) -> None:
         def run(id: Any = None, args: Any = None, kwargs: Any = None, secret_envelope: Any = None) -> None:
@@ -136,8 +143,6 @@ class Runner:
 
     def _run(self, task: Any, arguments: Mapping[str, Any]) -> None:
         job, first = current_job(), _message_of(task, arguments)
-        if not self._isolated:
-            _count(task)
         try:
             message = self._latest(job, first)
             revoked = revocations_at(self._url).cover(message, job.enqueued_at)
@@ -149,7 +154,9 @@ class Runner:
             raise Snooze(1) from None  # the task has not started
         request = self._request(task, message, redelivered=redelivered)
         if revoked or _has_expired(request):
-            end_once(self._url, job.id, request._context, partial(revoke, request, expired=not revoked))
+            with self._or_later(lambda: Ending(job.id, arguments_of(message), expired=not revoked)):
+                end_once(self._url, job.id, request._context, partial(revoke, request, expired=not revoked))
+            self._forget_retry(job, State.CANCELLED)
             self._rota.store.change(Transition.CANCEL, [job.id])  # `cancel` would have it reported again
             raise Snooze(0)  # ends as cancelled
         _log_received(request)
@@ -161,8 +168,8 @@ class Runner:
         limits = partial(self._stoppable, attempt), partial(self._soft_limit, task, request)
         run = ending.Run(self._url, attempt, task, request.id, *limits)
         try:
-            with run.guarding():
-                state, value = self._trace(task, request, run)
+            with nullcontext() if self._isolated else worker_state.active(task.name, lambda: request), run.guarding():
+                state, value = self._trace(task, message, request, run)
         finally:
             publisher.running.set(None)
         if current.retry is not None:
@@ -172,7 +179,7 @@ class Runner:
                 queue = job.queue  # the message does not know that its job was moved
             if state == states.RETRY and _is_same_job(job, message, queue, retry):
                 self._retry(task, job, retry, value)
-            self._enqueue(request, queue, retry)
+            self._enqueue(message, request, queue, retry)
             if state == states.RETRY:
                 with tolerating("job %s cannot be closed to retries", job.id):
                     refuse_retries(store_at(self._url), job.id, f"it was {_SUPERSEDED}; search for {message.id}")
@@ -206,7 +213,8 @@ class Runner:
             return message.request(self._celery, self._hostname, redelivered=redelivered)
         except Exception as error:
             log.error("cannot read the message of %s[%s]: %r", message.task, message.id, error)
-            task.backend.mark_as_failure(message.id, error)
+            with self._or_later(partial(failed_with, current_job().id, message, error)):
+                task.backend.mark_as_failure(message.id, error)
             raise
 
     def _stoppable(self, attempt: Attempt) -> AbstractContextManager[None]:
@@ -216,11 +224,9 @@ class Runner:
 
     def _soft_limit(self, task: Any, request: Any) -> AbstractContextManager[None]:
         soft = request.time_limits[1] or task.soft_time_limit or self._celery.conf.task_soft_time_limit
-        if soft and self._isolated:
-            return raising_after(soft, SoftTimeLimitExceeded)
-        return greenlets.soft_limit(soft) if soft and greenlets.are_threads() else nullcontext()
+        return raising_after(soft, SoftTimeLimitExceeded) if soft and self._isolated else nullcontext()
 
-    def _trace(self, task: Any, request: Any, run: ending.Run) -> tuple[str, Any]:
+    def _trace(self, task: Any, message: Message, request: Any, run: ending.Run) -> tuple[str, Any]:
         """Run the task, and return its Celery state and the exception behind that."""
         if (tracer := self._tracers.get(task.name)) is None:
             ending.prepare(task)
@@ -230,7 +236,7 @@ class Runner:
         try:
             outcome = tracer(request.id, request.args, request.kwargs, request.request_dict)
         except Reject as error:
-            request.on_failure(ExceptionInfo(), return_ok=True)
+            self._reject(message, request, error, ExceptionInfo())
             return states.REJECTED, error
         except (Suspend, Terminated, Ended):
             raise
@@ -240,13 +246,17 @@ class Runner:
             job, redeliver = current_job(), task.acks_late and task.reject_on_worker_lost
             if isinstance(error, SystemExit) and redeliver and job.attempt < job.max_attempts:
                 raise Retry(0, str(failure)) from error
-            self._fail(request, failure)
+            self._fail(message, request, failure)
             return states.FAILURE, failure
         if outcome.info is None:
             return states.SUCCESS, None
         if outcome.info.state == states.REJECTED:
-            request.on_failure(outcome.retval, return_ok=True)
+            self._reject(message, request, outcome.info.retval, outcome.retval)
         return outcome.info.state, outcome.info.retval
+
+    def _reject(self, message: Message, request: Any, error: Exception, info: Any) -> None:
+        with self._or_later(partial(failed_with, current_job().id, message, error)):
+            request.on_failure(info, return_ok=True)
 
     def _retry(self, task: Any, job: CurrentJob, message: Message, retry: Any) -> NoReturn:
         """Run this job again with the retry's message."""
@@ -254,63 +264,73 @@ class Runner:
         try:
             publisher.save_retry(self._url, job.id, message, wait)
         except Exception as error:
-            self._fail(self._request(task, message), error)
+            self._fail(message, self._request(task, message), error)
             raise
         if job.attempt + (publisher.REDELIVERIES if task.acks_late else 0) >= job.max_attempts:
             raise Snooze(wait)  # more retries than the sender expected
         raise Retry(wait, str(retry)) from retry.exc or retry
 
-    def _enqueue(self, request: Any, queue: str, message: Message) -> None:
+    def _enqueue(self, message: Message, request: Any, queue: str, retry: Message) -> None:
         try:
-            publisher.enqueue(self._url, settings_of(self._celery.conf.broker_transport_options), queue, message)
+            publisher.enqueue(self._url, settings_of(self._celery.conf.broker_transport_options), queue, retry)
         except Exception as error:
-            self._fail(request, error)
+            self._fail(message, request, error)
             raise
 
     def _report_failure(self, job: CurrentJob, failure: FailedAttempt) -> None:
-        """Tell the application of a failure that the tracer has not seen, such as a timeout or a lost process."""
+        """Leave a notice of a failure that the tracer has not seen, such as a timeout or a lost process."""
         if not failure.final or ENVELOPE not in (arguments := job.arguments):
             return
         if failure.lost:  # the job may be another application's
-            lost = Ending(job.id, msgspec.json.encode(arguments).decode(), lost=failure.reason)
-            leave_notice(store_at(self._url), job.queue, job.task, [lost])
+            self._leave_notice(job, Ending(job.id, msgspec.json.encode(arguments).decode(), lost=failure.reason))
             return
         task, error = self._celery.tasks.get(job.task), failure.error
         # No exception comes from a pool process, whose tracer has reported it, or from a shutdown, which nothing has.
         if task is not None and (failure.type != "Interrupted" if error is None else _RAISED_BY_RUN in vars(error)):
+            self._forget_retry(job, State.FAILED)
             return
         if self._isolated and _never_started(job, error):
             with tolerating("job %s did not start, and cannot be queued again", job.id, kind=RotaError):  # such as one not kept
                 self._rota.retry(job.id)
                 log.error("%s did not start, because no pool process loaded the application: it is queued again", job.task)
                 return
-        message = publisher.latest(self._url, job.id, Message.of(arguments))
+        message, claimed = Message.of(arguments), False
+        reported: Exception = WorkerLostError(failure.reason)
         if task is None:
-            context = None
-            with suppress(Exception):  # the body may be unreadable too
-                context = message.context(self._celery)
-            report = partial(self._celery.backend.mark_as_failure, message.id, NotRegistered(job.task), request=context)
-            end_once(self._url, job.id, context, report)
-        elif cast(Attempt, attempt_of(job)).ending_until and not isinstance(error, ChildDied):
-            self._report_overdue_end(self._request(task, message), WorkerLostError(failure.reason))
+            reported = NotRegistered(job.task)
+        elif claimed := bool(cast(Attempt, attempt_of(job)).ending_until) and not isinstance(error, ChildDied):
+            log.error("task %s[%s] was stopped in a handler, or while it stored its result", job.task, message.id)
         elif isinstance(error, TimeoutError):
-            limit = message.time_limit or task.time_limit or self._celery.conf.task_time_limit
-            self._fail(self._request(task, message), TimeLimitExceeded(limit))
+            reported = TimeLimitExceeded(message.time_limit or task.time_limit or self._celery.conf.task_time_limit)
         elif isinstance(error, BadKey):
-            self._fail(self._request(task, message), ConfigError(failure.message))
-        else:
-            self._fail(self._request(task, message), WorkerLostError(failure.reason))
+            reported = ConfigError(failure.message)
+        self._leave_notice(job, failed_with(job.id, message, reported, claimed=claimed), unregistered=task is None)
 
-    def _report_overdue_end(self, request: Any, error: Exception) -> None:
-        """Store a failure if the tracer was stopped before it stored a result. It may have sent callbacks, so send nothing."""
-        backend, context = request.task.backend, request._context
-        log.error("task %s[%s] was stopped in a handler, or while it stored its result", request.name, request.id)
-        if not request.ignore_result and state_of(backend, request.id) not in states.READY_STATES:
-            report = partial(backend.mark_as_failure, request.id, error, call_errbacks=False)
-            end_once(self._url, current_job().id, context, partial(report, request=None if context.chain else context))
+    def _fail(self, message: Message, request: Any, error: Exception) -> None:
+        job = current_job().id
+        with self._or_later(partial(failed_with, job, message, error)):
+            end_once(self._url, job, request._context, partial(fail, request, error))
 
-    def _fail(self, request: Any, error: Exception) -> None:
-        end_once(self._url, current_job().id, request._context, partial(fail, request, error))
+    @contextmanager
+    def _or_later(self, ending: Callable[[], Ending]) -> Iterator[None]:
+        """Leave the running job's ending to the reporter if the block cannot report it."""
+        try:
+            yield
+        except Exception as error:  # noqa: BLE001  # a result backend may raise anything
+            job = current_job()
+            log.warning("the end of job %s (%s) is reported later: %r", job.id, job.task, error)
+            self._leave_notice(job, ending())
+
+    def _leave_notice(self, job: CurrentJob, ending: Ending, *, unregistered: bool = False) -> None:
+        """Wait for the store for a while: nothing else would report this ending."""
+        leave = partial(leave_notice, store_at(self._url), job.queue, job.task, [ending], unregistered=unregistered)
+        retry_over_time(leave, StoreUnavailable, interval_start=0.5, interval_max=5, timeout=_NOTICE_TIMEOUT)
+        self.on_notice()
+
+    def _forget_retry(self, job: CurrentJob, state: State) -> None:
+        """Delete the arguments of a job's retry if the job itself is not kept in this state."""
+        if job.attempt + job.excused > 1 and self._rota.settings.ages.get(state) == 0:
+            publisher.forget_retry(self._url, job.id)
 
     def _report_terminated(self, job_id: str) -> None:
         job = self._rota.get(job_id)
@@ -359,12 +379,6 @@ def _is_redelivered(job: CurrentJob, first: Message, message: Message) -> bool:
 
 def _has_expired(request: Any) -> bool:
     return bool(request.expires and request.expires < datetime.now(UTC))
-
-
-def _count(task: Any) -> None:
-    """Add to the `total` of `inspect stats`."""
-    with _counting:
-        total_count[task.name] += 1
 
 
 def _log_received(request: Any) -> None:

@@ -14,6 +14,7 @@ from celery import signals
 from celery.platforms import EX_FAILURE, EX_OK
 from celery.worker import state
 
+from rota._utils.signals import reset_sigterm_in_forks
 from rota.worker import Worker
 
 log = logging.getLogger("rota")
@@ -36,11 +37,12 @@ class Shutdown:
         if threading.current_thread() is threading.main_thread():
             for number in (each for each in signal.Signals if each.name in ("SIGTERM", "SIGINT", "SIGQUIT")):
                 self._previous[number] = signal.signal(number, lambda got, _: self._received.append(signal.Signals(got).name))
+            reset_sigterm_in_forks(lambda: self._previous)
         return self
 
     def __exit__(self, *_: object) -> None:
-        for number, handler in self._previous.items():
-            signal.signal(number, handler)
+        while self._previous:
+            signal.signal(*self._previous.popitem())
 
     def request(self) -> None:
         """Ask for a warm shutdown, from any thread."""
@@ -68,9 +70,11 @@ class Shutdown:
         self._interrupted |= name == "SIGINT"
         exitcode = EX_FAILURE if cold or name == "SIGINT" else EX_OK
         how = "Cold" if cold else "Warm"
-        if cold or not self.is_cold:
-            self.stop(cold=cold, exitcode=exitcode)
+        if not (cold or self.is_cold):
+            self.stop(cold=False, exitcode=exitcode)
         signals.worker_shutting_down.send(sender=self._controller.hostname, sig=name, how=how, exitcode=exitcode)
+        if cold:  # after the handlers, which may look for the running tasks
+            self.stop(cold=True, exitcode=exitcode)
 
     def stop(self, *, cold: bool, exitcode: int) -> None:
         """A cold shutdown gives running tasks the soft timeout, and a second one gives them nothing."""

@@ -11,15 +11,17 @@ import threading
 from collections.abc import Callable
 from contextlib import ExitStack
 from functools import partial
+from types import SimpleNamespace
 from typing import Any
 
 import click
 from celery import signals
 from celery.platforms import EX_FAILURE, EX_OK
+from kombu import Queue
 
 from rota import ConfigError, Rota, RotaError
-from rota.celery import beat, bootsteps, checks, greenlets, inspection, mailbox, pool, solo
-from rota.celery.control import ALIVE_FOR, report_alive, signal_for
+from rota.celery import beat, bootsteps, checks, django_connections, greenlets, inspection, mailbox, pool, solo
+from rota.celery.control import ALIVE_FOR, report_alive
 from rota.celery.reporter import Reporter
 from rota.celery.runner import Runner
 from rota.celery.shutdown import Shutdown
@@ -58,10 +60,14 @@ def run(controller: Any) -> None:
         ):
             log.warning("%s", difference)
         queues = _queues(controller, rota)
-        worker = _worker(controller, url, rota, queues, isolated=kind == "prefork")
+        reporter = Reporter(celery, url, controller.hostname, queues)
+        worker = _worker(controller, url, rota, queues, reporter, isolated=kind == "prefork")
         shutdown = stack.enter_context(Shutdown(controller, worker))
         stack.callback(celery.loader.shutdown_worker)
-        stack.callback((reporter := Reporter(celery, url, controller.hostname, queues)).stop)
+        stack.callback(reporter.stop)
+        declared = celery.amqp.queues
+        controller.consumer.task_consumer = SimpleNamespace(queues=[declared.get(name) or Queue(name) for name in queues])
+        stack.callback(setattr, controller.consumer, "task_consumer", None)  # Celery's own handlers would cancel it
         stack.enter_context(bootsteps.running(controller, lambda: shutdown.is_cold, late=False))
         worker.liveness = joined = _Joined(url, reporter)
         if worker._keeps_logs:
@@ -99,7 +105,7 @@ def _queues(controller: Any, rota: Rota) -> list[str]:
     return queues
 
 
-def _worker(controller: Any, url: str, rota: Rota, queues: list[str], *, isolated: bool) -> Worker:
+def _worker(controller: Any, url: str, rota: Rota, queues: list[str], reporter: Reporter, *, isolated: bool) -> Worker:
     celery = controller.app
     (runner := Runner(celery, rota, url, controller.hostname, isolated=isolated)).declare()
     controller.reload = lambda *_, **__: runner.declare_new()  # tests call it after they have declared a task
@@ -113,8 +119,10 @@ def _worker(controller: Any, url: str, rota: Rota, queues: list[str], *, isolate
     children = worker._children
     children.max_jobs = controller.max_tasks_per_child or None
     children.max_memory = (controller.max_memory_per_child or 0) * 1024 or None
-    runner.consumer, children.before_job = controller.consumer, runner.receive
-    children.signal_for = partial(signal_for, url)
+    runner.consumer, runner.on_notice = controller.consumer, reporter.wake
+    children.around_job, children.signal_for = runner.in_pool, partial(pool.signal_for, celery, url)
+    if isolated:
+        django_connections.close_before_fork()
     if isolated and pool.should_fork(controller):
         children.fork_server = fork_server.ForkServer(partial(pool.inherit, celery, rota))
         children.prestart_timeout = celery.conf.worker_proc_alive_timeout

@@ -18,6 +18,8 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
+from msgspec import Struct
+
 from rota._utils.clock import SECOND, monotonic
 from rota._utils.memory import resident
 from rota._utils.wakeup import ready
@@ -30,7 +32,7 @@ from rota.execution.task_loader import TaskSource, source_of
 from rota.model import Cancelled, Cause, Failed, Outcome, Released, Succeeded
 from rota.model.jobs import EXPIRED
 from rota.model.starts import INTERRUPTED_PREFIX
-from rota.rules.outcomes import End, Raised, Stopped
+from rota.rules.outcomes import End, Raised
 from rota.tasks.current_job import CurrentJob
 
 if TYPE_CHECKING:  # multiprocessing is imported only for isolated tasks
@@ -45,8 +47,6 @@ START_TIMEOUT = 60.0
 """Seconds that a process may take to start and import a task's module. A task's timeout applies instead if it is longer."""
 EXIT_TIMEOUT = 5.0
 """Seconds that an idle process may take to exit before it is killed."""
-SIGNAL_GRACE = 10.0
-"""Seconds that a cancelled job has to act on the signal that it was cancelled with, before its process is killed."""
 _POLL_INTERVAL = 0.1
 """Seconds between checks for a stop request."""
 _OUT_OF_RESOURCES = (errno.EMFILE, errno.ENFILE, errno.EAGAIN, errno.ENOMEM)
@@ -59,18 +59,29 @@ class ChildDied(Exception):
     exit_code: int | None = None
 
 
+class StopSignal(Struct, frozen=True):
+    """A signal that lets a job clean up before its process is killed."""
+
+    number: int
+    grace: float
+    """Seconds for the job to end and for its process to exit."""
+    may_succeed: bool = False
+    """Whether the job succeeds if it handles the signal and returns."""
+
+
+SignalFor = Callable[[Attempt], StopSignal | None]
+"""Returns the signal for a job that must stop, or `None` to kill its process at once."""
+
+
 class Child:
     """A process for isolated tasks, used by one thread at a time. It starts with the first job, and again after a kill."""
 
-    def __init__(
-        self, index: int = 0, fork_server: ForkServer | None = None, signal_for: Callable[[str], int | None] | None = None
-    ) -> None:
-        """`signal_for` returns the signal to send before the process of a cancelled job is killed, given the job's id."""
+    def __init__(self, index: int = 0, fork_server: ForkServer | None = None, signal_for: SignalFor | None = None) -> None:
         self.index = index
         self._fork_server = fork_server
         self._signal_for = signal_for
-        self._signalled = False
-        """Whether the running job has been sent its signal."""
+        self._signalled: StopSignal | None = None
+        """The signal that the running job has been sent."""
         self._refused = False
         """Whether the running job has claimed its end too late, and waits to be killed."""
         self._process: BaseProcess | ForkedProcess | None = None
@@ -108,7 +119,7 @@ class Child:
         if not attempt.begin():
             return Cancelled(EXPIRED)
         start_deadline = monotonic() + _start_limit(attempt)
-        self._signalled = self._refused = False
+        self._signalled, self._refused = None, False
         try:
             if (released := self._start_or_release(attempt)) is not None:
                 return released
@@ -124,7 +135,7 @@ class Child:
                         self.close()
                     return outcome
                 end = _reason_to_kill(attempt, start_deadline)
-            if isinstance(end, Stopped) and (outcome := self._signal(attempt, on_start)) is not None:
+            if (outcome := self._signal(attempt, on_start)) is not None:
                 return outcome
             return self._terminate(attempt, on_start, end)
         except (EOFError, OSError) as error:
@@ -328,25 +339,29 @@ class Child:
     def _reply_to_ending(self, attempt: Attempt, *, returned: bool) -> None:
         assert self._pipe is not None
         assert self._process is not None
-        if self._process.is_alive() and (returned if self._signalled else attempt.claim_end()):
+        signalled = self._signalled
+        if self._process.is_alive() and (returned and signalled.may_succeed if signalled else attempt.claim_end()):
             self._pipe.send(MAY_END)
         else:
             self._refused = True
 
     def _signal(self, attempt: Attempt, on_start: Callable[[Attempt], object]) -> Outcome | None:
-        """Send a cancelled job its signal, if it has one. Return the outcome if it then succeeds."""
-        if self._signal_for is None or attempt.started is None or (number := self._signal_for(attempt.job.id)) is None:
+        """Send a job that must stop its signal, if it has one. Return the outcome if it succeeds; otherwise let it exit."""
+        if self._signal_for is None or attempt.started is None or (sent := self._signal_for(attempt)) is None:
             return None
         assert self._pipe is not None
         assert self._process is not None
         assert self._process.pid is not None
-        outcome, deadline, self._signalled = None, monotonic() + SIGNAL_GRACE, True
-        with suppress(EOFError, OSError):  # the signal has ended the process
+        deadline, self._signalled = monotonic() + sent.grace, sent
+        with suppress(EOFError, OSError):  # the process has exited
             self._pipe.send(STOP)
-            os.kill(self._process.pid, number)
-            while outcome is None and not self._refused and monotonic() < deadline:
-                outcome = self._receive(attempt, on_start) if self._poll(_POLL_INTERVAL) else None
-        return outcome if isinstance(outcome, Succeeded) else None
+            os.kill(self._process.pid, sent.number)
+            while not self._refused and monotonic() < deadline:
+                if self._poll(_POLL_INTERVAL) and (outcome := self._receive(attempt, on_start)) is not None:
+                    if sent.may_succeed and isinstance(outcome, Succeeded):
+                        return outcome
+                    self.request_exit()
+        return None
 
     def _terminate(self, attempt: Attempt, on_start: Callable[[Attempt], object], end: End) -> Outcome:
         """Kill the process and return the outcome: the job's own if it finished first."""
@@ -363,6 +378,8 @@ class Child:
         self._discard()
         if attempt.started is None:  # the process reports that before it calls the function
             attempt.did_not_run()
+        if self._signalled and not (self._signalled.may_succeed and isinstance(outcome, Succeeded)):
+            outcome = None  # it is the effect of the signal
         return conclude(attempt, end) if outcome is None else outcome
 
     def _died(self, attempt: Attempt, reason: EOFError | OSError) -> Raised:

@@ -5,14 +5,14 @@ from __future__ import annotations
 import logging
 import threading
 from collections.abc import Callable, Iterable
-from contextlib import suppress
+from contextlib import AbstractContextManager, nullcontext, suppress
 from itertools import count
 from typing import TYPE_CHECKING, Any
 
 from rota._utils.clock import monotonic
 from rota.execution import isolated
 from rota.execution.attempt import Attempt
-from rota.execution.isolated import Child
+from rota.execution.isolated import Child, SignalFor
 from rota.execution.task_loader import TaskSource, source_of
 from rota.model import Outcome
 from rota.tasks.task import Task
@@ -35,10 +35,9 @@ class ChildPool:
         """Forks the processes, which are otherwise spawned. The pool closes it."""
         self.prestart_timeout = isolated.START_TIMEOUT
         """Seconds after which `prestart` kills a process that is not ready."""
-        self.signal_for: Callable[[str], int | None] | None = None
-        """See `Child`."""
-        self.before_job: Callable[[Attempt], object] | None = None
-        """Called in the worker's own process before a job is sent to an isolated one."""
+        self.signal_for: SignalFor | None = None
+        self.around_job: Callable[[Attempt], AbstractContextManager[object]] = nullcontext
+        """Entered in the worker's own process while an isolated one has the job."""
         self._by_index: dict[int, Child] = {}
         self._idle: dict[Child, set[str]] = {}
         """Each idle process and the tasks that it has run, most recently used last."""
@@ -68,16 +67,15 @@ class ChildPool:
 
     def perform(self, attempt: Attempt, on_start: Callable[[Attempt], object] = Attempt.start_clock) -> Outcome:
         """Run the job in an idle or new process. See `Child.perform`."""
-        if self.before_job is not None:
-            self.before_job(attempt)
-        child, tasks = self._take(attempt.task.name)
-        try:
-            return child.perform(attempt, on_start)
-        except BaseException:
-            child.kill()
-            raise
-        finally:
-            self._put_back(child, tasks | {attempt.task.name})
+        with self.around_job(attempt):
+            child, tasks = self._take(attempt.task.name)
+            try:
+                return child.perform(attempt, on_start)
+            except BaseException:
+                child.kill()
+                raise
+            finally:
+                self._put_back(child, tasks | {attempt.task.name})
 
     def pids(self) -> list[int]:
         """Return the ids of the idle and the busy processes."""

@@ -1,0 +1,61 @@
+"""Keeps `celery.worker.state` true in the worker's main process: applications read their running tasks there."""
+
+from __future__ import annotations
+
+import threading
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from functools import cached_property
+from typing import Any
+from weakref import WeakSet
+
+from celery.worker import state
+
+_counting = threading.Lock()
+
+
+@contextmanager
+def active(task: str, load: Callable[[], Any]) -> Iterator[None]:
+    """Count a task, and list it as active during the block. `load` returns its `Request`, if anyone asks for that."""
+    with _counting:
+        state.total_count[task] += 1
+        state.all_total_count[0] += 1
+    request = _LazyRequest(load)
+    for requests in _SETS:
+        requests.add(request)
+    try:
+        yield
+    finally:
+        for requests in _SETS:
+            requests.discard(request)
+
+
+class _LazyRequest:
+    def __init__(self, load: Callable[[], Any]) -> None:
+        self._load = load
+        self._started_at = time.time()
+
+    @cached_property
+    def _request(self) -> Any:
+        request = self._load()
+        request.time_start = self._started_at
+        return request
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(object.__getattribute__(self, "_request"), name)
+
+    def __repr__(self) -> str:
+        return repr(self._request)
+
+
+class _SnapshotSet(WeakSet[Any]):
+    """Can be iterated while tasks start and end. Celery changes its sets in the thread that runs the handlers."""
+
+    def __iter__(self) -> Iterator[Any]:
+        return (request for reference in vars(self)["data"].copy() if (request := reference()) is not None)
+
+
+_SETS = state.active_requests, state.reserved_requests
+for _requests in _SETS:
+    _requests.__class__ = _SnapshotSet  # applications have imported the objects themselves
