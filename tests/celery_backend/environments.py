@@ -18,7 +18,7 @@ FOLDER = ROOT / ".celery"
 VERSIONS = {"5.5": "5.5.3", "5.6": "5.6.3", "5.7": "5.7.0"}
 PACKAGES = (
     *("pytest", "pytest-timeout", "pydantic", "django", "django-celery-beat", "django-celery-results", "sqlalchemy"),
-    "gevent",
+    *("gevent", "psycopg-pool", "celery-singleton"),
     *(
         "sentry-sdk",
         "opentelemetry-sdk",

@@ -5,16 +5,24 @@ from __future__ import annotations
 import copy
 import sys
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import Any
 
 import click
 from celery.bin.celery import celery as celery_group
+from celery.bin.worker import worker as celerys_worker
+from click.core import ParameterSource
 
 from rota import ConfigError
-from rota.celery import checks, transfer
+from rota.celery import checks, pool, transfer
 from rota.celery.settings import required_url
+
+_RETENTION = (
+    "note: a task's arguments stay readable in its job after it ends: by default for a day, or until a failed job is deleted. "
+    "To keep none, name a Rota(url, keep_succeeded=0, keep_failed=0, keep_cancelled=0) in broker_transport_options['app']"
+)
 
 
 def main(args: Sequence[str]) -> None:
@@ -40,22 +48,49 @@ def _worker(start: Callable[..., None], /, **given: Any) -> None:
         sys.stderr = stderr  # Celery redirects it to the log
 
 
-@click.command()
+class _WithWorkerFlags(click.Command):
+    def get_params(self, ctx: click.Context) -> list[click.Parameter]:
+        """Read them late: Celery adds the application's own once it has loaded that."""
+        return [*celerys_worker.params, *filter(None, [self.get_help_option(ctx)])]
+
+
+@click.command(cls=_WithWorkerFlags, context_settings={"allow_extra_args": True, "auto_envvar_prefix": "CELERY_WORKER"})
 @click.pass_context
-def check(ctx: click.Context) -> None:
-    """List what this application uses that Rota refuses or does differently. Exits with 1 if a worker would not start."""
+def check(ctx: click.Context, /, **flags: Any) -> None:
+    """List what this application uses that Rota refuses or does differently. Exits with 1 if a worker would not start.
+
+    Pass the flags that you give `worker`.
+    """
     celery = ctx.obj.app
+    try:
+        celery.config_from_cmdline(ctx.args, namespace="worker")
+    except (KeyError, ValueError) as error:
+        raise click.UsageError(f"{' '.join(ctx.args)} is neither a flag nor a setting of the worker") from error
     celery.loader.init_worker()
+    for module in flags["include"] or ():
+        celery.loader.import_task_module(module)
     celery.finalize(auto=True)
-    refused = list(checks.refusals(celery, checks.pool_name(celery.conf.worker_pool), with_beat=False))
+    pool.apply_time_limits(celery, flags["time_limit"], flags["soft_time_limit"])
+    kind, with_beat, scheduler = checks.pool_name(flags["pool"]), bool(flags["beat"]), flags["scheduler"]
+    patched = kind == "gevent" and ctx.get_parameter_source("pool") is ParameterSource.COMMANDLINE
+    refused = list(checks.refusals(celery, kind, with_beat=with_beat, scheduler=scheduler))
     lines = [
         *(f"refused: {each}" for each in refused),
-        *(f"refused with -B: {each}" for each in checks.beat_refusals(celery)),
+        *(f"refused with -B: {each}" for each in (() if with_beat else checks.beat_refusals(celery, scheduler))),
         *(f"differs: {each}" for each in checks.differences(celery)),
-        *(f"differs: {each}" for each in checks.pool_differences(celery, checks.pool_name(celery.conf.worker_pool))),
+        *(f"differs: {each}" for each in checks.pool_differences(celery, kind, flags["autoscale"], patched=patched)),
+        *(f"differs: {each}" for each in checks.flag_differences(celery)),
     ]
-    click.echo("\n".join(lines) or "Nothing in the settings, tasks or signal handlers differs on Rota.")
+    click.echo("\n".join(lines) or "Nothing in the settings, queues, tasks, flags or signal handlers differs on Rota.")
+    if _keeps_jobs(celery):
+        click.echo(_RETENTION)
     ctx.exit(1 if refused else 0)
+
+
+def _keeps_jobs(celery: Any) -> bool:
+    with suppress(ConfigError):  # it may not import before the move
+        return (rota := pool.named_app(celery)) is None or bool(rota.settings.kept)
+    return True
 
 
 @click.command()

@@ -132,19 +132,29 @@ def app_of(celery: Any) -> tuple[str, Rota]:
     url = required_url(celery)
     settings = settings_of(celery.conf.broker_transport_options)
     plain = Rota(url, max_payload=settings.max_payload)
-    if settings.app is None:
+    if (rota := named_app(celery)) is None:
         return url, plain
-    where = f"broker_transport_options['app'] is {settings.app!r}"
+    with rota.lazy_store.borrow() as own, plain.lazy_store.borrow() as brokers:
+        if own.url != brokers.url:
+            raise ConfigError(
+                f"broker_transport_options['app'] is {settings.app!r}, whose store is {own.url}, "
+                f"but the broker's is {brokers.url}: use the same URL"
+            )
+    return url, rota
+
+
+def named_app(celery: Any) -> Rota | None:
+    """Import the app that `broker_transport_options` names, if any."""
+    if (path := settings_of(celery.conf.broker_transport_options).app) is None:
+        return None
+    where = f"broker_transport_options['app'] is {path!r}"
     try:
-        rota = symbol_by_name(settings.app, imp=import_from_cwd)
+        rota = symbol_by_name(path, imp=import_from_cwd)
     except (ImportError, AttributeError, ValueError) as error:
         raise ConfigError(f"{where}, which cannot be imported: {error}") from error
     if not isinstance(rota, Rota):
         raise ConfigError(f"{where}, which is not a Rota app")
-    with rota.lazy_store.borrow() as own, plain.lazy_store.borrow() as brokers:
-        if own.url != brokers.url:
-            raise ConfigError(f"{where}, whose store is {own.url}, but the broker's is {brokers.url}: use the same URL")
-    return url, rota
+    return rota
 
 
 def _load_or_exit(options: _Options) -> Rota:

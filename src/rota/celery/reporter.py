@@ -211,8 +211,8 @@ def fail(request: Any, error: Exception) -> None:
         raise error
     except Exception:  # noqa: BLE001  # `ExceptionInfo` reads the exception that is being handled
         info = ExceptionInfo()
-    log.error("task %s[%s] failed: %r", request.name, request.id, error)
     _mark_as_failure(task.backend, request.id, error, request._context, store_result=request.store_errors)
+    log.error("task %s[%s] failed: %r", request.name, request.id, error)
     task.request_stack.push(request._context)
     try:
         if isinstance(error, TimeLimitExceeded):

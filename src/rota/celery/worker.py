@@ -56,7 +56,7 @@ def run(controller: Any) -> None:
         for difference in (
             *checks.differences(celery),
             *checks.pool_differences(celery, kind, controller.autoscale),
-            *checks.unused_flags(),
+            *checks.flag_differences(celery),
         ):
             log.warning("%s", difference)
         queues = _queues(controller, rota)

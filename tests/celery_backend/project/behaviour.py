@@ -13,10 +13,12 @@ from uuid import uuid4
 
 import pytest
 import shop
-from celery import Celery, chord
+from celery import Celery, Task, chord, group
+from celery.bin.worker import worker as celerys_worker
 from celery.bootsteps import ConsumerStep, StartStopStep
 from celery.exceptions import ChordError, InvalidTaskError, NotRegistered, TaskRevokedError, TimeLimitExceeded, WorkerLostError
 from celery.schedules import crontab
+from celery_singleton import Singleton
 from kombu import Exchange, Producer, Queue
 from kombu.exceptions import ContentDisallowed
 from opentelemetry import trace
@@ -24,7 +26,7 @@ from shop import app, events, native
 
 from rota import ConfigError, NotSupported, Rota, RotaError, Transition
 from rota.admin.arguments import can_enqueue
-from rota.celery import beat, checks, transfer
+from rota.celery import beat, checks, features, transfer
 from rota.celery.runner import Runner
 from rota.celery.values import values_at
 from rota.tasks.redaction import Redactor
@@ -281,9 +283,10 @@ def test_an_expired_task_is_revoked(worker):
 
 
 def test_terminate(worker):
-    result = shop.sleep.delay(600, "to be killed")
+    result = shop.sleep.apply_async([600], {"event": "to be killed"}, compression="zlib")
     eventually(lambda: "to be killed" in events())
-    assert result.id in [each["id"] for each in app.control.inspect().active()["one@shop"]]
+    active = {each["id"]: (each["args"], each["kwargs"]) for each in app.control.inspect().active()["one@shop"]}
+    assert active[result.id] == ([600], {"event": "to be killed"})
     result.revoke(terminate=True)
     with pytest.raises(TaskRevokedError):
         get(result)
@@ -331,6 +334,23 @@ def test_beat(worker):
         beat.timing_of(app, "relative", {"schedule": 5, "relative": True})
 
 
+def test_an_entry_checks_in_with_sentry(worker):
+    native.named("rota.celery.beat").using(queue="celery").enqueue("yearly")
+    eventually(lambda: {"check-in yearly in_progress", "check-in yearly ok"} <= set(events()))
+
+
+@pytest.mark.parametrize("in_group", [False, True])
+def test_on_message_gets_each_state_once(worker, in_group):
+    def on_message(meta):
+        seen.append(meta["status"])
+        shop.note(event)
+
+    seen, call = [], shop.progress.s(event := f"seen {in_group}")
+    result = (group([call]) if in_group else call).delay()
+    assert result.get(timeout=120, interval=0.03, on_message=on_message) == ([event] if in_group else event)
+    assert seen == ["PROGRESS", "SUCCESS"]
+
+
 def test_results_expire_and_can_be_forgotten():
     brief = Celery(backend=app.conf.result_backend, set_as_current=False)
     brief.conf.result_expires = 0.1
@@ -374,6 +394,61 @@ def test_check_names_what_is_refused_and_what_differs():
     assert all(each in refused for each in ("my:Pool", "rpc://", "worker_agent", "bootstep", "own Request"))
     assert all(each in "\n".join(checks.differences(other)) for each in ("Flower", "visibility_timeout", "Celery's Pool"))
     assert len(list(checks.pool_differences(other, "gevent", (4, 1)))) == 3
+
+
+@pytest.mark.parametrize(
+    ("known", "names"),
+    [
+        (features.SETTINGS, checks.setting_names()),
+        (features.QUEUE_OPTIONS, dict(Queue.attrs)),
+        (features.EXCHANGE_OPTIONS, dict(Exchange.attrs)),
+        (features.TASK_OPTIONS, checks.task_option_names()),
+        (features.FLAGS, [each.name for each in celerys_worker.params]),
+        (features.SIGNALS, checks.signal_names()),
+    ],
+)
+def test_every_feature_of_celery_is_listed_once(known, names):
+    listed = [*known.supported.split(), *known.irrelevant.split(), *known.unused]
+    assert {listed.count(name) for name in names} == {1}, [name for name in names if listed.count(name) != 1]
+
+
+def test_check_names_what_it_does_not_know_to_work(monkeypatch, tmp_path):
+    monkeypatch.setitem(checks.DEFAULTS, "worker_novelty", None)
+    monkeypatch.setattr(Task, "novelty", None, raising=False)
+    (tmp_path / "redbeat.py").touch()
+    monkeypatch.syspath_prepend(tmp_path)
+    other = Celery(broker=app.conf.broker_url, set_as_current=False)
+    other.conf.update(
+        task_queues=[Queue("codes", queue_arguments={"x-message-ttl": 1, "x-novelty": 1, "x-queue-type": "quorum"})],
+        task_routes={"routed": {"queue": Queue("short", max_length=1)}},
+        broker_connection_retry_on_startup=True,
+        worker_novelty=1,
+    )
+    other.task(name="new", base=Singleton, novelty=1, shared=False)(eventually)
+
+    def named():
+        found = (each.partition(" has no")[0].partition(" is not known")[0] for each in checks.differences(other))
+        return [each.partition(" cannot")[0] for each in found if "shop.limited" not in each]
+
+    unknown = ["worker_novelty", "max_length of the queue short", "x-message-ttl of the queue codes"]
+    unknown += ["x-novelty of the queue codes", "the option novelty of new"]
+    assert sorted(named()) == sorted([*unknown, "celery-singleton", "RedBeat"])
+    other.conf.update(singleton_backend_url="unix:///none", redbeat_redis_url="unix:///none")
+    assert named() == unknown
+
+
+def test_check_takes_the_workers_flags():
+    flags = "-P gevent --time-limit 9 --soft-time-limit 5 -E -B --scheduler my:Own"
+    done = subprocess.run([*ROTA, "-A", "shop", "check", *flags.split()], capture_output=True, text=True, check=False)
+    starts = [
+        "refused: -B",
+        "differs: the rate_limit",
+        "differs: with the pool gevent, a soft",
+        "differs: --task-events",
+        "note:",
+    ]
+    assert [line[: len(start)] for line, start in zip(done.stdout.splitlines(), starts, strict=True)] == starts
+    assert done.returncode == 1
 
 
 @pytest.mark.parametrize(

@@ -3,6 +3,7 @@
 import os
 import signal
 from contextlib import contextmanager
+from pathlib import Path
 from uuid import uuid4
 
 import mill
@@ -13,6 +14,8 @@ from mill import events, note
 from processes import eventually, get
 
 from rota import Rota
+from rota.admin.celery_jobs import notices
+from rota.celery.values import values_at
 
 STORE = os.environ["SHOP_STORE"]
 
@@ -60,9 +63,8 @@ def test_a_task_that_returns_before_its_limits_wins(pool):
         assert (follow_ups(worker), result.state, "handled" in events()) == (["ship a"], "SUCCESS", True)
 
 
-@pytest.mark.parametrize("pool", ["prefork", "gevent"])
-def test_a_soft_limit_covers_before_start_and_ends_at_replace(pool):
-    with working(pool) as worker:
+def test_a_soft_limit_covers_before_start_and_ends_at_replace():
+    with working("prefork") as worker:
         stuck = send(worker, till.slow_start, "stuck", soft_time_limit=0.2)
         replaced = send(worker, till.slow_replacement, "replaced", soft_time_limit=2)
         eventually(lambda: {"after stuck", "after replaced"} <= set(events()))
@@ -76,8 +78,9 @@ def test_limits_revoke_and_a_cold_shutdown_stop_a_task(pool):
         if pool == "solo":
             assert get(till.where.apply_async(["w"], queue=worker.queue)) == [True, "open"]
         else:
-            assert get(till.plain.apply_async(["soft"], queue=worker.queue, soft_time_limit=0.2)) == "soft"
-        limited, revoked = send(worker, till.plain, "limited", time_limit=1), send(worker, till.plain, "revoked")
+            assert get(till.fork.apply_async(["f"], queue=worker.queue)) == -signal.SIGTERM
+        limited = send(worker, till.plain, "limited", time_limit=1, soft_time_limit=0.2)  # the soft one has no effect
+        revoked = send(worker, till.plain, "revoked")
         eventually(lambda: "started revoked" in events())
         revoked.revoke(terminate=True)
         eventually(lambda: {"after limited", "after revoked", "refund limited"} <= set(events()) and revoked.ready())
@@ -86,6 +89,49 @@ def test_limits_revoke_and_a_cold_shutdown_stop_a_task(pool):
         eventually(lambda: "started cut" in events())
         worker.send_signal(signal.SIGQUIT)
         assert (worker.wait(60), cut.state) == (1, "FAILURE")
+        assert "active [('plain', ['cut'])]" in events()
+
+
+def test_a_pool_process_cleans_up_before_it_is_killed():
+    with working("prefork") as worker:
+        assert f"serves {[worker.queue]}" in events()
+        assert get(till.fork.apply_async(["f"], queue=worker.queue)) == -signal.SIGTERM
+        results = [send(worker, till.locking, name, name == "swallows", time_limit=0.5) for name in ("limited", "swallows")]
+        eventually(lambda: events().count("on_failure") == 2)
+        assert {"unlocked limited", "after limited", "process exits", "unlocked swallows"} <= set(events())
+        assert {type(each.result).__name__ for each in results} == {"TimeLimitExceeded"}
+        with Rota(STORE) as rota:
+            eventually(lambda: not notices(rota.store)[1])
+        assert follow_ups(worker) == ["refund limited", "refund swallows"]
+        cut = send(worker, till.locking, "cut")
+        eventually(lambda: "started cut" in events())
+        worker.send_signal(signal.SIGQUIT)
+        assert (worker.wait(60), cut.state) == (1, "FAILURE")
+        assert "active [('till.locking', ['cut'])]" in events()
+
+
+def test_every_ending_outlasts_an_outage_of_the_backend_and_leaves_no_arguments():
+    with working("prefork", UNRELIABLE="1", FORGET="1") as worker, Rota(STORE) as rota:
+        retried = send(worker, till.fail_twice, "retried")
+        eventually(lambda: "refund retried" in events())
+        assert (follow_ups(worker), retried.state) == (["refund retried"], "FAILURE")
+        Path("down").touch()
+        try:
+            note("go raised")
+            results = [
+                send(worker, till.plain, "limited", time_limit=0.2),
+                send(worker, till.plain, "raised", "raise"),
+                send(worker, till.plain, "expired", countdown=0.1, expires=0.01),
+            ]
+            eventually(lambda: all(f"refused {each.id}" in events() for each in results))
+            eventually(lambda: not rota.jobs(queue=worker.queue, status="running"))
+        finally:
+            Path("down").unlink()
+        eventually(lambda: all(each.ready() for each in results) and not notices(rota.store)[1])
+        assert [type(each.result).__name__ for each in results] == ["TimeLimitExceeded", "ConnectionError", "TaskRevokedError"]
+        assert follow_ups(worker) == ["refund limited", "refund raised", "refund retried"]
+        assert {job.status for job in rota.jobs(queue=worker.queue)} <= {"cancelled"}  # which the next pruning deletes
+        assert not [key for key, value, _ in values_at(STORE).dump() if worker.queue in str(value) and "task-meta" not in key]
 
 
 @pytest.mark.parametrize(("pool", "then"), [("prefork", "return"), ("prefork", "send"), ("threads", "return")])

@@ -29,6 +29,7 @@ app.conf.update(
     beat_schedule={
         "tick": {"task": "shop.record", "schedule": 1, "args": ["tick"]},
         "friday": {"task": "shop.record", "schedule": crontab(0, 9, "fri", 13), "args": ["friday"]},
+        "yearly": {"task": "shop.record", "schedule": crontab(0, 0, "*", 1, 1), "args": ["yearly"]},
     },
 )
 
@@ -47,11 +48,14 @@ class Notes(sentry_sdk.transport.Transport):
         if (event := envelope.get_event()) and "exception" in event:
             error = event["exception"]["values"][-1]
             note(f"sentry {error['value']} {error['mechanism']['type']}")
+        for check_in in (item.payload.json for item in envelope.items if item.type == "check_in"):
+            note(f"check-in {check_in['monitor_slug']} {check_in['status']}")
 
 
 @signals.celeryd_init.connect
 def start_sentry(**_):
-    sentry_sdk.init(transport=Notes(), integrations=[CeleryIntegration()], auto_enabling_integrations=False)
+    integration = CeleryIntegration(monitor_beat_tasks=True, exclude_beat_tasks=["tick"])
+    sentry_sdk.init(transport=Notes(), integrations=[integration], auto_enabling_integrations=False)
 
 
 @signals.worker_process_init.connect
@@ -124,6 +128,12 @@ def wait_for(event):
     while event not in events():
         time.sleep(0.05)
     return event
+
+
+@app.task(bind=True)
+def progress(self, event):
+    self.update_state(state="PROGRESS")
+    return wait_for(event)
 
 
 def crash_once(event):

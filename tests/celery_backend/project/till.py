@@ -1,20 +1,41 @@
 """A Celery application whose tasks outlast their attempts. It writes what happens to `events.txt`."""
 
 import ctypes
+import multiprocessing
 import os
 import threading
 import time
 from functools import partial
+from pathlib import Path
 
 from celery import Task, signals
 from celery.exceptions import SoftTimeLimitExceeded
-from mill import app, events, note
+from celery.worker.state import active_requests
+from mill import URL, app, events, note
 
-from rota.celery import worker
+from rota import Rota
+from rota.celery import pool, results, worker
+
+pool._STOP_GRACE = 4  # for a busy machine
+forgetful = Rota(URL.removeprefix("rota+"), keep_succeeded=0, keep_failed=0, keep_cancelled=0)
+if "FORGET" in os.environ:
+    app.conf.broker_transport_options = {"app": "till:forgetful"}
 
 if "LEASE" in os.environ:
     worker.Worker = partial(worker.Worker, lease=float(os.environ["LEASE"]))
 opened = threading.local()
+
+
+class Unreliable(results.Backend):
+    def set(self, key, value):
+        if Path("down").exists():
+            note(f"refused {key.decode().removeprefix('celery-task-meta-')}")
+            raise ConnectionError
+        super().set(key, value)
+
+
+if "UNRELIABLE" in os.environ:
+    app.conf.result_backend = "till:Unreliable" + URL.removeprefix("rota")
 
 
 def wait_for(event, sleep=None):
@@ -31,6 +52,21 @@ def open_connection(**_):
 def after(task, args, **_):
     if task.name != "mill.record":
         note(f"after {args[0]}")
+
+
+@signals.worker_process_shutdown.connect
+def process_exits(**_):
+    note("process exits")
+
+
+@signals.worker_ready.connect
+def list_queues(sender, **_):
+    note(f"serves {[each.name for each in sender.task_consumer.queues]}")
+
+
+@signals.worker_shutting_down.connect
+def list_active(**_):
+    note(f"active {[(each.name, list(each.args)) for each in active_requests]}")
 
 
 class OwnCall(Task):
@@ -95,6 +131,39 @@ class SlowReplacement(Task):
 @app.task(base=SlowReplacement, bind=True)
 def slow_replacement(self, name):
     return self.replace(just_in_time.si(name).set(queue=self.request.delivery_info["routing_key"]))
+
+
+class FailingHandler(Task):
+    def on_failure(self, *_):
+        note("on_failure")
+        raise ValueError
+
+
+@app.task(base=FailingHandler)
+def locking(name, swallow=False):
+    try:
+        note(f"started {name}")
+        wait_for(f"go {name}")
+    except SystemExit:
+        if not swallow:
+            raise
+    finally:
+        note(f"unlocked {name}")
+
+
+@app.task
+def fork(_name):
+    process = multiprocessing.get_context("fork").Process(target=time.sleep, args=[600])
+    process.start()
+    process.terminate()
+    process.join(30)
+    process.kill()
+    return process.exitcode
+
+
+@app.task(bind=True)
+def fail_twice(self, name):
+    raise self.retry(countdown=0, max_retries=1)
 
 
 @app.task

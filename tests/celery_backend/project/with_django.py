@@ -6,12 +6,14 @@ import subprocess
 import sys
 import time
 from contextlib import ExitStack, suppress
+from pathlib import Path
 
 import django
 import pytest
+from celery.exceptions import TimeLimitExceeded
 from django.core.management import call_command
 from django.db import transaction
-from django_site import URL
+from django_site import URL, hang
 from site_urls import receipt
 
 from rota import Rota
@@ -39,16 +41,19 @@ def test_delay_joins_the_transaction(store):
     assert orders() == [[2]]
 
 
-def test_the_database_scheduler_sends_to_the_worker(store):
+def test_a_worker_with_a_connection_pool_runs_the_database_schedulers_tasks_and_reports_a_time_limit(store):
     from django_celery_beat.models import IntervalSchedule, PeriodicTask
 
     interval = IntervalSchedule.objects.create(every=1, period="seconds")
     PeriodicTask.objects.create(name="receipt", task="receipt", args="[3]", interval=interval)
     with ExitStack() as stack:
-        for command in (["beat"], ["worker", "-c", "1"]):
+        for command in (["beat"], ["worker", "-c", "1", "-f", "worker.log"]):
             rota = [sys.executable, "-m", "rota", "celery", "-A", "django_site", *command]
-            stack.callback(stack.enter_context(subprocess.Popen(rota, env=os.environ)).kill)
+            stack.callback(stack.enter_context(subprocess.Popen(rota, env=os.environ | {"POOL": "1"})).kill)
         deadline = time.monotonic() + 120
         while not store.jobs(task="receipt", status="succeeded"):
             assert time.monotonic() < deadline
             time.sleep(0.05)
+        with pytest.raises(TimeLimitExceeded):
+            hang.delay().get(timeout=120, interval=0.05)
+        assert "cannot be reported" not in Path("worker.log").read_text()
