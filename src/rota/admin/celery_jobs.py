@@ -49,6 +49,7 @@ class Ending(Struct, frozen=True):
     id: str
     args: str
     running: bool = False
+    """Whether the job was running when the notice was left."""
     lost: str | None = None
     """Why the job failed. Without it, the job was cancelled or deleted."""
     error: str | None = None

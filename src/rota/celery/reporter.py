@@ -128,6 +128,8 @@ class Reporter:
                     log.exception("the end of job %s (%s) cannot be reported: trying again later", ending.id, notice.task)
                     left.append(ending)
                     failed = True
+            elif ending.lost and not ending.running:  # it had failed, and was retried
+                continue
             elif not job.state.final and (job.cancelling or now < notice.left_at + _CHANGE_WITHIN):
                 left.append(ending)
         if len(left) < len(endings):
@@ -176,11 +178,11 @@ class Reporter:
             end_once(self._url, ending.id, context, partial(report, request=None if context.chain else context))
 
 
-def failed_with(job: str, message: Message, error: BaseException, *, claimed: bool = False) -> Ending:
+def failed_with(job: str, message: Message, error: BaseException, *, running: bool = False, claimed: bool = False) -> Ending:
     """Return the ending of a job whose task must fail with this error."""
     kind, args = type(error), ensure_serializable(error.args, json.dumps)
     stored = json.dumps({"exc_module": kind.__module__, "exc_type": kind.__qualname__, "exc_message": args})
-    return Ending(job, arguments_of(message), lost=repr(error), error=stored, claimed=claimed)
+    return Ending(job, arguments_of(message), running, lost=repr(error), error=stored, claimed=claimed)
 
 
 def arguments_of(message: Message) -> str:

@@ -7,6 +7,7 @@ from typing import Any
 
 from celery import states
 from celery.backends.base import KeyValueStoreBackend
+from celery.result import ResultSet
 from kombu.utils.encoding import bytes_to_str, ensure_bytes
 
 from rota import StoreUnavailable
@@ -80,10 +81,24 @@ class Backend(KeyValueStoreBackend):  # type: ignore[misc]
 
         return poll
 
+    def _apply_chord_incr(self, header_result_args: Any, body: Any, **kwargs: Any) -> None:
+        """Count the tasks of nested groups too. Each reports its own end, but Celery expects one report for such a group."""
+        group, results = header_result_args
+        if any(isinstance(each, ResultSet) for each in results):
+            self._save_size(group, _size(results))
+        super()._apply_chord_incr(header_result_args, body, **kwargs)
+
     def on_chord_part_return(self, request: Any, state: str, result: Any, **kwargs: Any) -> None:
         if request.id and self.get_state(request.id) != state:
             self.store_result(request.id, result, state, request=request)  # the body needs it despite `ignore_result`
+        if request.group and (size := self.get(self.get_key_for_chord(request.group, ".size"))) is not None:
+            request.chord["chord_size"] = int(size)
+            self._save_size(request.group, int(size))  # it must last as long as the count
         super().on_chord_part_return(request, state, result, **kwargs)
+
+    def _save_size(self, group: str, size: int) -> None:
+        keep = getattr(self, "chord_expires", self.expires)  # new in Celery 5.7
+        self._values.set(bytes_to_str(self.get_key_for_chord(group, ".size")), b"%d" % size, keep or None)
 
     def exception_safe_to_retry(self, exc: Exception) -> bool:
         return isinstance(exc, StoreUnavailable)
@@ -91,3 +106,7 @@ class Backend(KeyValueStoreBackend):  # type: ignore[misc]
     @property
     def _values(self) -> KeyValues:
         return values_at(self.url or "")
+
+
+def _size(results: Any) -> int:
+    return sum(_size(each.results) if isinstance(each, ResultSet) else 1 for each in results)

@@ -154,7 +154,7 @@ class Runner:
             raise Snooze(1) from None  # the task has not started
         request = self._request(task, message, redelivered=redelivered)
         if revoked or _has_expired(request):
-            with self._or_later(lambda: Ending(job.id, arguments_of(message), expired=not revoked)):
+            with self._or_later(message, expired=not revoked):
                 end_once(self._url, job.id, request._context, partial(revoke, request, expired=not revoked))
             self._forget_retry(job, State.CANCELLED)
             self._rota.store.change(Transition.CANCEL, [job.id])  # `cancel` would have it reported again
@@ -192,9 +192,6 @@ class Runner:
             publisher.forget_retry(self._url, job.id)
         if state == states.REJECTED and task.acks_late and value.requeue:
             raise Snooze(0)
-        if state == states.FAILURE:
-            with tolerating("job %s cannot be closed to retries, although its chord has counted it", job.id):
-                end_once(self._url, job.id, request._context)  # the tracer has reported it
         if state in (states.FAILURE, states.REJECTED):
             raise value if isinstance(value, Exception) and not find_job_control(value) else Abandon(repr(value))
 
@@ -213,7 +210,7 @@ class Runner:
             return message.request(self._celery, self._hostname, redelivered=redelivered)
         except Exception as error:
             log.error("cannot read the message of %s[%s]: %r", message.task, message.id, error)
-            with self._or_later(partial(failed_with, current_job().id, message, error)):
+            with self._or_later(message, error):
                 task.backend.mark_as_failure(message.id, error)
             raise
 
@@ -252,10 +249,13 @@ class Runner:
             return states.SUCCESS, None
         if outcome.info.state == states.REJECTED:
             self._reject(message, request, outcome.info.retval, outcome.retval)
+        if outcome.info.state == states.FAILURE:
+            with tolerating("job %s cannot be closed to retries, although its chord has counted it", current_job().id):
+                end_once(self._url, current_job().id, request._context)  # the tracer has reported it
         return outcome.info.state, outcome.info.retval
 
     def _reject(self, message: Message, request: Any, error: Exception, info: Any) -> None:
-        with self._or_later(partial(failed_with, current_job().id, message, error)):
+        with self._or_later(message, error):
             request.on_failure(info, return_ok=True)
 
     def _retry(self, task: Any, job: CurrentJob, message: Message, retry: Any) -> NoReturn:
@@ -307,19 +307,21 @@ class Runner:
         self._leave_notice(job, failed_with(job.id, message, reported, claimed=claimed), unregistered=task is None)
 
     def _fail(self, message: Message, request: Any, error: Exception) -> None:
-        job = current_job().id
-        with self._or_later(partial(failed_with, job, message, error)):
-            end_once(self._url, job, request._context, partial(fail, request, error))
+        with self._or_later(message, error):
+            end_once(self._url, current_job().id, request._context, partial(fail, request, error))
 
     @contextmanager
-    def _or_later(self, ending: Callable[[], Ending]) -> Iterator[None]:
-        """Leave the running job's ending to the reporter if the block cannot report it."""
+    def _or_later(self, message: Message, error: Exception | None = None, *, expired: bool = False) -> Iterator[None]:
+        """Leave a notice if the block cannot report that the running job fails with this error, or else is revoked."""
         try:
             yield
-        except Exception as error:  # noqa: BLE001  # a result backend may raise anything
+        except Exception as obstacle:  # noqa: BLE001  # a result backend may raise anything
             job = current_job()
-            log.warning("the end of job %s (%s) is reported later: %r", job.id, job.task, error)
-            self._leave_notice(job, ending())
+            log.warning("the end of job %s (%s) is reported later: %r", job.id, job.task, obstacle)
+            if error is None:
+                self._leave_notice(job, Ending(job.id, arguments_of(message), expired=expired))
+            else:
+                self._leave_notice(job, failed_with(job.id, message, error, running=True))
 
     def _leave_notice(self, job: CurrentJob, ending: Ending, *, unregistered: bool = False) -> None:
         """Wait for the store for a while: nothing else would report this ending."""

@@ -111,6 +111,11 @@ def test_canvas(worker):
     assert get((chord([shop.echo.s(n) for n in range(4)], shop.total.s()) | shop.echo.s()).delay()) == 6
 
 
+def test_a_chord_waits_for_every_task_of_a_nested_group(worker):
+    nested = shop.echo.s(2) | group(shop.echo.s(), shop.echo.s(), shop.echo.s())
+    assert get(chord([shop.echo.s(1), nested], shop.echo.s()).delay()) == [1, [2, 2, 2]]
+
+
 def test_a_chord_gets_results_that_are_otherwise_ignored(worker):
     assert get(chord([shop.quiet.s(1), shop.quiet.s(2)], shop.total.s()).delay()) == 3
 

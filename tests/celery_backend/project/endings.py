@@ -10,6 +10,7 @@ import mill
 import processes
 import pytest
 import till
+from celery import chord
 from mill import events, note
 from processes import eventually, get
 
@@ -115,10 +116,14 @@ def test_every_ending_outlasts_an_outage_of_the_backend_and_leaves_no_arguments(
         retried = send(worker, till.fail_twice, "retried")
         eventually(lambda: "refund retried" in events())
         assert (follow_ups(worker), retried.state) == (["refund retried"], "FAILURE")
+        body = chord([till.plain.s("part").set(queue=worker.queue)], mill.record.si("late body")).delay()
+        eventually(lambda: "started part" in events())
         Path("down").touch()
         try:
             note("go raised")
+            note("go part")
             results = [
+                body.parent[0],
                 send(worker, till.plain, "limited", time_limit=0.2),
                 send(worker, till.plain, "raised", "raise"),
                 send(worker, till.plain, "expired", countdown=0.1, expires=0.01),
@@ -127,11 +132,14 @@ def test_every_ending_outlasts_an_outage_of_the_backend_and_leaves_no_arguments(
             eventually(lambda: not rota.jobs(queue=worker.queue, status="running"))
         finally:
             Path("down").unlink()
-        eventually(lambda: all(each.ready() for each in results) and not notices(rota.store)[1])
-        assert [type(each.result).__name__ for each in results] == ["TimeLimitExceeded", "ConnectionError", "TaskRevokedError"]
+        eventually(lambda: all(each.ready() for each in (*results, body)) and not notices(rota.store)[1])
+        errors = [type(each.result).__name__ for each in (body, *results)]
+        assert errors == ["ChordError", "ConnectionError", "TimeLimitExceeded", "ConnectionError", "TaskRevokedError"]
         assert follow_ups(worker) == ["refund limited", "refund raised", "refund retried"]
         assert {job.status for job in rota.jobs(queue=worker.queue)} <= {"cancelled"}  # which the next pruning deletes
-        assert not [key for key, value, _ in values_at(STORE).dump() if worker.queue in str(value) and "task-meta" not in key]
+        assert not [
+            key for key, value, _ in values_at(STORE).dump() if worker.queue in str(value) and not key.startswith("celery-")
+        ]
 
 
 @pytest.mark.parametrize(("pool", "then"), [("prefork", "return"), ("prefork", "send"), ("threads", "return")])
