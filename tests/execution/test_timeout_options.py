@@ -11,7 +11,7 @@ from contextvars import ContextVar
 import pytest
 
 from rota import ConfigError, Rota, SoftTimeout, current_job
-from rota._utils.alarm import raising_after
+from rota._utils.alarm import raise_from_handler, raising_after
 from rota.execution.isolated_main import _Sender
 from support.workers import working
 
@@ -45,6 +45,19 @@ def test_an_alarm_ends_with_its_block():
     with raising_after(600, KeyError):
         pass
     assert signal.getsignal(signal.SIGUSR1) == before
+
+
+def test_a_signal_handler_raises_only_after_the_message_that_it_has_interrupted():
+    written = []
+
+    class Pipe:
+        def send_bytes(self, data):
+            raise_from_handler(KeyError, sys._getframe())
+            written.append(pickle.loads(data))
+
+    with pytest.raises(KeyError):
+        _Sender(Pipe()).send("log", "job", "line")
+    assert (written, sys.getprofile()) == ([("log", "job", "line")], None)
 
 
 def test_a_log_handler_cannot_swallow_an_alarm():
