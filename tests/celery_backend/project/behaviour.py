@@ -112,8 +112,13 @@ def test_canvas(worker):
 
 
 def test_a_chord_waits_for_every_task_of_a_nested_group(worker):
-    nested = shop.echo.s(2) | group(shop.echo.s(), shop.echo.s(), shop.echo.s())
-    assert get(chord([shop.echo.s(1), nested], shop.echo.s()).delay()) == [1, [2, 2, 2]]
+    early, late = shop.echo.s(), shop.echo.s().set(countdown=3600)
+    results = [each.freeze() for each in (early, late)]
+    body = chord([shop.echo.s(1), shop.echo.s(2) | group(early, late)], shop.echo.s()).delay()
+    for each in (body.parent[0], results[0]):
+        eventually(lambda each=each: [job for job in jobs_of(each) if job.status == "succeeded"])
+    eventually(lambda: jobs_of(results[1]))[0].edit(delay=0)
+    assert get(body) == [1, [2, 2]]
 
 
 def test_a_chord_gets_results_that_are_otherwise_ignored(worker):
