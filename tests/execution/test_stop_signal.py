@@ -1,0 +1,35 @@
+"""The signal that an isolated process may get before it is killed."""
+
+import signal
+import sys
+import time
+from pathlib import Path
+
+import pytest
+
+from rota import Rota
+from rota.execution.isolated import StopSignal
+from support.workers import eventually, working
+
+app = Rota("memory://")
+
+
+@app.task(isolated=True, max_attempts=1)
+def handle(path: str) -> None:
+    signal.signal(signal.SIGUSR2, lambda *_: sys.exit())
+    try:
+        Path(path).write_text("started")
+        time.sleep(600)
+    except SystemExit:
+        Path(path).write_text("handled")
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="it has no such signals")
+@pytest.mark.parametrize(("may_succeed", "status"), [(False, "cancelled"), (True, "succeeded")])
+def test_a_job_that_handles_its_signal_and_returns_succeeds_only_if_it_may(may_succeed, status, tmp_path):
+    with app, working(app, concurrency=1) as worker:
+        worker._children.signal_for = lambda _: StopSignal(signal.SIGUSR2, 60, may_succeed)
+        job = handle.enqueue(str(file := tmp_path / "state"))
+        eventually(lambda: file.exists() and file.read_text())
+        job.cancel()
+        assert (job.wait(60).status, file.read_text()) == (status, "handled")
