@@ -25,11 +25,15 @@ from celery.exceptions import SoftTimeLimitExceeded
 from celery.utils.imports import import_from_cwd, symbol_by_name
 
 from rota import ConfigError, Rota
+from rota._utils.alarm import raise_from_handler
+from rota._utils.signals import install_handler
+from rota.celery.control import revoked_with
 from rota.celery.ending import Terminated
 from rota.celery.runner import NOT_LOADED, Runner
 from rota.celery.settings import required_url, settings_of
 from rota.execution import fork_server, native_threads, task_loader
-from rota.execution.attempt import Attempt
+from rota.execution.attempt import CANCELLED, LOST, Attempt
+from rota.execution.isolated import StopSignal
 from rota.execution.isolated_main import before_exit
 from rota.tasks.current_job import attempt_of, running_job
 
@@ -37,6 +41,13 @@ log = logging.getLogger("rota")
 
 _RELOAD_DELAY = 2.0
 """Seconds for which a process that cannot load the application keeps the worker from starting the next."""
+_REVOKE_GRACE = 10.0
+"""Seconds that a task has to act on the signal of `revoke`."""
+_STOP_GRACE = 0.5
+"""Seconds that any other stopped task has for its `finally` blocks, and its process to exit.
+
+Celery allows a tenth of a second. A cold shutdown releases the job after one.
+"""
 
 _inherited: list[tuple[Any, Rota]] = []
 """In a forked process, the Celery application and the Rota app."""
@@ -101,6 +112,15 @@ def inherit(celery: Any, rota: Rota) -> None:
     _inherited.append((celery, rota))
 
 
+def signal_for(celery: Any, url: str, attempt: Attempt) -> StopSignal | None:
+    """Return the signal that precedes the kill. A lost job gets none: its cleanup could undo the work of its next attempt."""
+    if attempt.job.task not in celery.tasks or attempt.stop == LOST:
+        return None
+    if attempt.stop == CANCELLED and (number := revoked_with(url, attempt.job.id)) is not None:
+        return StopSignal(number, _REVOKE_GRACE, may_succeed=True)
+    return None if attempt.ending_until or sys.platform == "win32" else StopSignal(signal.SIGTERM, _STOP_GRACE)
+
+
 def apply_time_limits(celery: Any, hard: float | None, soft: float | None) -> None:
     for name, limit in (("task_time_limit", hard), ("task_soft_time_limit", soft)):
         if limit:
@@ -112,19 +132,29 @@ def app_of(celery: Any) -> tuple[str, Rota]:
     url = required_url(celery)
     settings = settings_of(celery.conf.broker_transport_options)
     plain = Rota(url, max_payload=settings.max_payload)
-    if settings.app is None:
+    if (rota := named_app(celery)) is None:
         return url, plain
-    where = f"broker_transport_options['app'] is {settings.app!r}"
+    with rota.lazy_store.borrow() as own, plain.lazy_store.borrow() as brokers:
+        if own.url != brokers.url:
+            raise ConfigError(
+                f"broker_transport_options['app'] is {settings.app!r}, whose store is {own.url}, "
+                f"but the broker's is {brokers.url}: use the same URL"
+            )
+    return url, rota
+
+
+def named_app(celery: Any) -> Rota | None:
+    """Import the app that `broker_transport_options` names, if any."""
+    if (path := settings_of(celery.conf.broker_transport_options).app) is None:
+        return None
+    where = f"broker_transport_options['app'] is {path!r}"
     try:
-        rota = symbol_by_name(settings.app, imp=import_from_cwd)
+        rota = symbol_by_name(path, imp=import_from_cwd)
     except (ImportError, AttributeError, ValueError) as error:
         raise ConfigError(f"{where}, which cannot be imported: {error}") from error
     if not isinstance(rota, Rota):
         raise ConfigError(f"{where}, which is not a Rota app")
-    with rota.lazy_store.borrow() as own, plain.lazy_store.borrow() as brokers:
-        if own.url != brokers.url:
-            raise ConfigError(f"{where}, whose store is {own.url}, but the broker's is {brokers.url}: use the same URL")
-    return url, rota
+    return rota
 
 
 def _load_or_exit(options: _Options) -> Rota:
@@ -167,7 +197,7 @@ def _initialize(celery: Any, options: _Options) -> None:
     celery.set_current()
     for name, error in (("SIGTERM", Terminated), ("SIGUSR1", SoftTimeLimitExceeded)):
         if sys.platform != "win32":
-            signal.signal(signal.Signals[name], partial(_raise_if_revoked, error))
+            install_handler(signal.Signals[name], partial(_raise_if_stopped, error))
     celery.loader.init_worker_process()
     signals.worker_process_init.send(sender=hostname)
     before_exit.append(partial(signals.worker_process_shutdown.send, sender=hostname, pid=os.getpid(), exitcode=0))
@@ -178,9 +208,9 @@ def _set_up_logging(celery: Any, options: _Options) -> None:
     celery.log.setup(options.loglevel, options.logfile, *redirect, hostname=options.hostname)
 
 
-def _raise_if_revoked(error: type[BaseException], _number: int, _frame: FrameType | None) -> None:
+def _raise_if_stopped(error: type[BaseException], _number: int, frame: FrameType | None) -> None:
     """Act only on a signal that the worker has announced. A service manager sends SIGTERM to every process."""
     if (job := running_job()) is not None and isinstance(attempt := attempt_of(job), Attempt):
         attempt.must_stop()  # reads the worker's message
         if attempt.stop is not None:
-            raise error
+            raise_from_handler(error, frame)

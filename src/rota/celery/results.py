@@ -2,16 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Collection, Sequence
 from typing import Any
 
+from celery import states
 from celery.backends.base import KeyValueStoreBackend
+from celery.result import ResultSet
 from kombu.utils.encoding import bytes_to_str, ensure_bytes
 
 from rota import StoreUnavailable
 from rota.celery.values import values_at
 from rota.stores import open_store
 from rota.stores.base.key_values import KeyValues
+
+_OnMessage = Callable[[dict[str, Any]], object]
 
 
 class Backend(KeyValueStoreBackend):  # type: ignore[misc]
@@ -50,10 +54,51 @@ class Backend(KeyValueStoreBackend):  # type: ignore[misc]
         if value:
             self._values.expire(bytes_to_str(key), value)
 
+    def wait_for_pending(self, result: Any, *args: Any, on_message: _OnMessage | None = None, **options: Any) -> Any:
+        if on_message is not None:
+            waits = {name: options[name] for name in ("timeout", "interval") if name in options}
+            on_interval = self._watching([result.id], on_message, options.get("on_interval"))
+            on_message(self.wait_for(result.id, *args, on_interval=on_interval, **waits))
+        return super().wait_for_pending(result, *args, **options)
+
+    def get_many(self, task_ids: Collection[str], *args: Any, **options: Any) -> Any:
+        if (on_message := options.get("on_message")) is not None:
+            options["on_interval"] = self._watching(list(task_ids), on_message, options.get("on_interval"))
+        return super().get_many(task_ids, *args, **options)
+
+    def _watching(self, ids: Sequence[str], on_message: _OnMessage, then: Callable[[], object] | None) -> Callable[[], None]:
+        """Return a function that passes each new state of an unfinished task to `on_message`."""
+        seen: dict[str, bytes] = {}
+
+        def poll() -> None:
+            for id, value in zip(ids, self.mget([self.get_key_for_task(id) for id in ids]), strict=True):
+                if value is not None and value != seen.get(id):
+                    seen[id] = value
+                    if (meta := self.decode_result(value))["status"] not in states.READY_STATES:
+                        on_message(meta)
+            if then is not None:
+                then()
+
+        return poll
+
+    def _apply_chord_incr(self, header_result_args: Any, body: Any, **kwargs: Any) -> None:
+        """Count the tasks of nested groups too. Each reports its own end, but Celery expects one report for such a group."""
+        group, results = header_result_args
+        if any(isinstance(each, ResultSet) for each in results):
+            self._save_size(group, _size(results))
+        super()._apply_chord_incr(header_result_args, body, **kwargs)
+
     def on_chord_part_return(self, request: Any, state: str, result: Any, **kwargs: Any) -> None:
         if request.id and self.get_state(request.id) != state:
             self.store_result(request.id, result, state, request=request)  # the body needs it despite `ignore_result`
+        if request.group and (size := self.get(self.get_key_for_chord(request.group, ".size"))) is not None:
+            request.chord["chord_size"] = int(size)
+            self._save_size(request.group, int(size))  # it must last as long as the count
         super().on_chord_part_return(request, state, result, **kwargs)
+
+    def _save_size(self, group: str, size: int) -> None:
+        keep = getattr(self, "chord_expires", self.expires)  # new in Celery 5.7
+        self._values.set(bytes_to_str(self.get_key_for_chord(group, ".size")), b"%d" % size, keep or None)
 
     def exception_safe_to_retry(self, exc: Exception) -> bool:
         return isinstance(exc, StoreUnavailable)
@@ -61,3 +106,7 @@ class Backend(KeyValueStoreBackend):  # type: ignore[misc]
     @property
     def _values(self) -> KeyValues:
         return values_at(self.url or "")
+
+
+def _size(results: Any) -> int:
+    return sum(_size(each.results) if isinstance(each, ResultSet) else 1 for each in results)
