@@ -331,7 +331,7 @@ class Runner:
 
     def _forget_retry(self, job: CurrentJob, state: State) -> None:
         """Delete the arguments of a job's retry if the job itself is not kept in this state."""
-        if job.attempt + job.excused > 1 and state not in self._rota.settings.kept:
+        if job.attempt + job.excused > 1 and state not in self._rota.tasks[job.task].kept:
             publisher.forget_retry(self._url, job.id)
 
     def _report_terminated(self, job_id: str) -> None:
