@@ -125,6 +125,7 @@ def test_show_as_json_has_the_attempts_with_their_errors(shop: Shop, call: Call)
         "call",
         "lasting_key",
         "cancelled_by",
+        "expired",
         "unread",
     }
     (attempt,) = told["attempts"]

@@ -237,7 +237,8 @@ def test_a_store_without_optional_roles_shows_the_rest(tmp_path: Path) -> None:
         recorded(app, required_only=True)
         client = client_of(app)
         for path in (*PAGES, f"/jobs/{shop.held.id}", "/limits?name=exports"):
-            assert client.get(path).status_code == (501 if path == "/workflows" else 200), path
+            assert client.get(path).status_code == 200, path
+        assert "This store cannot list workflows" in text(client.get("/workflows"))
         assert "This store keeps no history" in text(client.get("/"))
         assert "ValueError" in text(client.get("/failures"))
 

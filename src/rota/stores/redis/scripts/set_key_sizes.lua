@@ -3,7 +3,8 @@
 
 for _, each in ipairs(input[2]) do
   local partition = Partitions.name(each)
-  call('ZREMRANGEBYLEX', KEY_SIZES, '[' .. partition .. '\0', '(' .. partition .. '\1')
+  local old = call('ZRANGEBYLEX', KEY_SIZES, '[' .. partition .. '\0', '(' .. partition .. '\1')[1]
+  if old then call('ZREM', KEY_SIZES, old) end
   if each[3] then
     require_version(input[4])
     call('ZADD', KEY_SIZES, 0, partition .. '\0' .. each[3])
