@@ -94,11 +94,11 @@ def test_a_plain_worker_warns_of_a_later_limit(app: Rota, caplog: pytest.LogCapt
 
 def test_a_notebooks_tasks_are_named_after_its_path(app: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
     names = []
-    for path in ("/work/sales 2030.ipynb", "/work/sales 2030.ipynb", "/old/sales 2030.ipynb", "console-1"):
+    for path in ("/new/sales 2030.ipynb", "/new/sales 2030.ipynb", "/old/sales 2030.ipynb", "console-1"):
         monkeypatch.setenv("JPY_SESSION_NAME", path)
         names.append(cell(app, TASK.format("")).name)
     assert (names[0].startswith("sales_2030_"), len(set(names)), names[1:4:2]) == (True, 3, [names[0], "__main__.process"])
-    monkeypatch.setitem(sys.modules, "__main__", SimpleNamespace(__vsc_ipynb_file__="/work/sales 2030.ipynb"))
+    monkeypatch.setitem(sys.modules, "__main__", SimpleNamespace(__vsc_ipynb_file__="/new/sales 2030.ipynb"))
     assert cell(app, TASK.format("")).name == names[0]
 
 
