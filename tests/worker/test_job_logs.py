@@ -322,7 +322,7 @@ def logging_attempts(app, workers):
 def test_logs_are_saved_under_the_worker_id_that_claimed_each_job(app):
     old, new = join(app.store), join(app.store)
     attempts = logging_attempts(app, [old, new, new, old])
-    LogSaver(app.store, app.settings.kept).save_running(attempts)
+    LogSaver(app.store).save_running(attempts)
     assert [texts(app.get(each.job.id)) for each in attempts] == [[each.job.id] for each in attempts]
 
 
@@ -337,7 +337,7 @@ def test_logs_are_saved_in_several_requests_and_again_after_one_fails(app, monke
         save(store, worker, rows)
 
     monkeypatch.setattr(type(app.store), "save_logs", fail_second)
-    saver = LogSaver(app.store, app.settings.kept)
+    saver = LogSaver(app.store)
     for _ in range(3):
         saver.save_running(attempts)
     assert [texts(app.get(each.job.id)) for each in attempts] == [[each.job.id] for each in attempts]

@@ -343,6 +343,6 @@ def test_explain_reports_the_wait_for_the_jobs_own_cost() -> None:
         app.drain()
         dear, cheap = call.enqueue_many([(100,), (1,)])
         app.drain()
-        assert "for at least another 3 h 0 min: 30 of 100 units are left" in str(first.explain())
-        assert "for at least another 7 h 0 min: 30 of 100 units are left" in str(dear.explain())
+        assert "for at least another 3 h: 30 of 100 units are left" in str(first.explain())
+        assert "for at least another 7 h: 30 of 100 units are left" in str(dear.explain())
         assert "is saving up for a job that costs more: 30 of 100 units are left" in str(cheap.explain())

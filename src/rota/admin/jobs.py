@@ -18,7 +18,7 @@ from rota.admin.restarts import retry_from_step
 from rota.codec.values import brief
 from rota.errors import ConfigError, StoreError
 from rota.model import AFTER, TRANSITIONS, Changed, Edit, Filter, JobRow, RepairProgress, State, Transition
-from rota.model.retention import Retention
+from rota.model.admin import Retention
 from rota.model.states import WAITING
 from rota.rules.options import MAX_INT32, check_name
 from rota.rules.restarts import check_from_step

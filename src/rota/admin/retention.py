@@ -7,7 +7,7 @@ from typing import Any
 
 from rota._utils.clock import Micros
 from rota.model import State
-from rota.model.retention import PrunePosition, Retention
+from rota.model.admin import PrunePosition, Retention
 from rota.rules import pruning
 from rota.rules.options import MAX_INT32
 from rota.stores.base import Store

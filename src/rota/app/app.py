@@ -44,10 +44,8 @@ from rota.rules.retry import DEFAULT
 from rota.rules.settings import DAY, MAX_PAYLOAD, Keep, StrictSteps, ages, check_strict_steps, settings, task_retention
 from rota.rules.times import timestamp_of
 from rota.rules.versions import check_version
-from rota.rules.wait_limits import MaxWait, WaitLimits
 from rota.stores.base import Store
 from rota.stores.lazy import LazyStore
-from rota.stores.shared.option_names import check_option_names
 from rota.stores.transactions import check_known
 from rota.stores.transactions.scope import ConnectionScope
 from rota.tasks.batch_task import BatchDecorator, BatchOptions, BatchTask, batch_decorator, is_item_function
@@ -73,7 +71,8 @@ if TYPE_CHECKING:
     from rota.app import schedules as schedule_edits
     from rota.execution import host, inline
     from rota.rules import health as health_rules
-    from rota.rules import retry_policies, schedule_changes
+    from rota.rules import retry_policies, schedule_changes, wait_limits
+    from rota.stores.shared import option_names
     from rota.tasks import declarations, redaction
     from rota.worker.embedded.asgi import Lifespan
     from rota.worker.embedded.worker import EmbeddedWorker, EmbeddedWorkerOptions
@@ -87,6 +86,8 @@ else:
     health_rules = LazyModule("rota.rules.health")
     retry_policies = LazyModule("rota.rules.retry_policies")
     schedule_changes = LazyModule("rota.rules.schedule_changes")
+    wait_limits = LazyModule("rota.rules.wait_limits")
+    option_names = LazyModule("rota.stores.shared.option_names")
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -152,7 +153,8 @@ class Rota:
         url = _url(url)
         if clock is not None and not callable(clock):
             raise ConfigError(f"clock={safe_repr(clock)}: pass a function that returns an aware datetime")
-        check_option_names(store_options, Rota.__init__.__kwdefaults__ or ())
+        if store_options:
+            option_names.check_option_names(store_options, Rota.__init__.__kwdefaults__ or ())
         check_flag("eager", eager)
         check_flag("history", history)
         self.settings = settings(keep_succeeded, keep_failed, keep_cancelled, max_payload, history, job_logs, strict_steps)
@@ -760,7 +762,7 @@ class Rota:
 
     def check(
         self,
-        max_wait: MaxWait = None,
+        max_wait: wait_limits.MaxWait = None,
         max_pause: float | timedelta | str | None = None,
         *,
         ignore: str | Iterable[str] = (),
@@ -784,14 +786,14 @@ class Rota:
 
     def _check(
         self,
-        max_wait: MaxWait,
+        max_wait: wait_limits.MaxWait,
         max_pause: float | timedelta | str | None,
         ignore: str | Iterable[str],
         jobs: bool,
         *,
         long_lived: bool,
     ) -> list[admin.Problem]:
-        ignored, waits = health_rules.ignored_names(ignore), WaitLimits.parse(max_wait)
+        ignored, waits = health_rules.ignored_names(ignore), wait_limits.WaitLimits.parse(max_wait)
         pause = None if max_pause is None else to_duration(max_pause, "max_pause")
         found = admin.health.check(self.store, waits, self.now(), pause, self.schedule_registry, ignored, long_lived=long_lived)
         if check_flag("jobs", jobs):

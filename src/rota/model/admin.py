@@ -281,3 +281,25 @@ class Migration(Struct, frozen=True):
     """What the migration blocks while it runs, by table."""
     concurrent_sql: str = ""
     """For an index that is built without blocking writes, its statements. They cannot run in a transaction."""
+
+
+Retention = Mapping[State, Micros]
+"""How long a task's finished jobs are kept. `NEVER` means forever, and a state that is missing follows the app."""
+
+
+class PruneRule(Struct, frozen=True):
+    """Selects the jobs of some tasks that reached a final state more than `age` ago."""
+
+    state: State
+    age: Micros
+    tasks: tuple[str, ...]
+    others: bool = False
+    """Whether it selects the jobs of all other tasks instead."""
+
+
+class PrunePosition(Struct, frozen=True, array_like=True):
+    """How far a rule has been applied, so that the jobs that it does not select are passed only once."""
+
+    finished_at: Micros
+    began: Micros
+    """When the rule last started from the oldest job."""

@@ -80,7 +80,7 @@ class TaskRow(Struct, frozen=True):
     at_most_once: bool = False
     """A manual retry of a job that gathered the task's jobs does not repeat them."""
     retention: dict[State, Micros] = {}
-    """The task's own `rota.model.retention.Retention`."""
+    """The task's own `rota.model.admin.Retention`."""
 
 
 NO_MORE_RUNS: Micros = 2**53 - 1

@@ -8,7 +8,7 @@ from msgspec import json
 
 from rota._utils.clock import SECOND, Micros
 from rota.model import NEVER, State
-from rota.model.retention import PruneRule, Retention
+from rota.model.admin import PruneRule, Retention
 
 MIN_INTERVAL = 1.0
 MAX_INTERVAL = 60.0

@@ -14,7 +14,7 @@ from rota._utils.clock import SECOND, Micros, to_duration
 from rota._utils.text import safe_repr
 from rota.errors import ConfigError
 from rota.model import FINAL, NEVER, State
-from rota.model.retention import Retention
+from rota.model.admin import Retention
 from rota.rules.job_logs import LogMode, check_mode
 
 DAY = 86_400.0

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from rota._utils.clock import Micros
 from rota.model import TaskRow
-from rota.model.retention import Retention
+from rota.model.admin import Retention
 from rota.rules.pruning import longest
 from rota.stores.base import Store
 from rota.stores.fallback import extended

@@ -29,7 +29,7 @@ from rota.codec import Signature
 from rota.codec.values import brief
 from rota.errors import ArgumentsError, ConfigError, RotaError
 from rota.model import NEVER, NewJob, State, TaskRow
-from rota.model.retention import Retention
+from rota.model.admin import Retention
 from rota.rules.cron import Cron
 from rota.rules.intervals import Every
 from rota.rules.job_logs import LogMode

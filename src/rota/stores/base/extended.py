@@ -34,12 +34,12 @@ from rota.model import (
     StoredSchedule,
     Waiting,
 )
+from rota.model.admin import PrunePosition, PruneRule
 from rota.model.batches import Group, ItemClaim
 from rota.model.lasting_keys import KeyName, LastingKey
 from rota.model.limits import KeySize
 from rota.model.logs import LogRow
 from rota.model.queries import FailedJob, UnfinishedCount, VersionCount
-from rota.model.retention import PrunePosition, PruneRule
 from rota.model.signal_waits import SignalWait
 from rota.model.workflows import Appended, Message, Posted, Restart
 from rota.rules.admission import Costs

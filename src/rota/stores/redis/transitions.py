@@ -8,7 +8,7 @@ from msgspec import msgpack
 
 from rota._utils.clock import Micros
 from rota.model import FINAL, Changed, Edit, State, Transition
-from rota.model.retention import PruneRule
+from rota.model.admin import PruneRule
 from rota.model.workflows import Restart
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
 from rota.stores.redis.records import compact_id, exact_digits

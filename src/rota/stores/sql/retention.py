@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import partial
 
 from rota._utils.clock import Micros
-from rota.model.retention import PruneRule
+from rota.model.admin import PruneRule
 from rota.stores.sql import transitions
 from rota.stores.sql.database import Database
 

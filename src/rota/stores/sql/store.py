@@ -63,12 +63,12 @@ from rota.model import (
     Waiting,
     WorkerRow,
 )
+from rota.model.admin import PrunePosition, PruneRule
 from rota.model.batches import Group, ItemClaim
 from rota.model.lasting_keys import KeyName, LastingKey
 from rota.model.limits import KeySize
 from rota.model.logs import MAX_RUNS, LogRow
 from rota.model.queries import MAX_ERROR_LENGTH, FailedJob, UnfinishedCount, VersionCount
-from rota.model.retention import PrunePosition, PruneRule
 from rota.model.signal_waits import SignalWait
 from rota.model.workflows import VERSION_LINK, Appended, Message, Posted, Restart
 from rota.rules import dependencies
