@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 
@@ -13,6 +14,7 @@ from rota.model import Activity, ClaimRequest, ScheduleRow, Start, WorkerRow
 from rota.model.queries import FailedJob
 from rota.rules.health import Period, expiring_tasks, problems, retained_period
 from rota.rules.outages import TaskHealth, is_outage, usual_rates
+from rota.rules.settings import Keep
 from rota.rules.wait_limits import WaitLimits
 from support.app_helpers import claimed, joined
 from support.apps import Clock, clock
@@ -223,3 +225,39 @@ def test_errors_without_a_success_are_a_warning_although_their_job_is_gone(app: 
     app.drain()
     app.change_all("delete", where("failed"))
     assert [(each.severity, "none has succeeded" in each.text) for each in app.check(jobs=True)] == [("warning", True)]
+
+
+def test_deleting_jobs_that_failed_twice_ends_an_outage(app: Rota) -> None:
+    app.task(name="charge", retry=False)(lambda: 1 / 0).enqueue_many([()] * 3)
+    for action in ("retry", "delete"):
+        app.drain()
+        assert severities(app, "failing") == ["critical"]
+        app.change_all(action, where("failed"))
+    assert severities(app, "failing") == ["warning"]
+
+
+def test_retrying_all_jobs_successfully_ends_an_outage(app: Rota, clock: Clock) -> None:
+    divisors = [0] * 6 + [1] * 6
+    app.task(name="charge", retry=False)(lambda: 1 / divisors.pop(0)).enqueue_many([()] * 6)
+    app.drain()
+    clock.forward(60)
+    app.change_all("retry", where("failed"))
+    app.drain()
+    assert severities(app, "failing") == ["warning"]
+
+
+def test_failures_that_may_not_have_been_kept_are_an_outage(tmp_path: Path, clock: Clock) -> None:
+    url = f"sqlite:///{tmp_path}/jobs.db"
+    with Rota(url, clock=clock, keep_failed=0) as app, Rota(url, clock=clock) as without_tasks:
+        app.task(name="charge", retry=False)(lambda: 1 / 0).enqueue_many([()] * 5)
+        app.drain()
+        assert severities(app, "failing") == severities(without_tasks, "failing") == ["critical"]
+
+
+@pytest.mark.parametrize(("usual", "own", "expected"), [("1h", ..., True), (None, "1h", True), ("1h", None, False)])
+def test_an_outage_states_that_pruning_will_end_it(clock: Clock, usual: str | None, own: Keep, expected: bool) -> None:
+    with Rota("memory://", clock=clock, keep_failed=usual) as app:
+        app.task(name="charge", retry=False, keep_failed=own)(lambda: 1 / 0).enqueue_many([()] * 3)
+        app.drain()
+        [problem] = app.check(jobs=True)
+        assert (problem.severity, "keep_failed" in problem.text) == ("critical", expected)

@@ -246,3 +246,46 @@ def test_what_another_program_may_have_meant_is_a_warning(
 )
 def test_a_bare_duration_has_the_declared_unit(data: str) -> None:
     assert read(data, wait_for, duration_unit="milliseconds") == [{"pause": timedelta(seconds=90.5)}]
+
+
+def pair(left, right): ...  # type: ignore[no-untyped-def]
+
+
+@pytest.mark.parametrize(
+    ("data", "options", "expected"),
+    [
+        ('text\na\n""\n" "\nb\n', {}, ["a", "", " ", "b"]),
+        ("text\na\n\n \nb\n", {"quoting": "none"}, ["a", "", " ", "b"]),
+        ("text\na\n\n \nb\n\\.\n\n", {"quoting": "backslash"}, ["a", "", " ", "b"]),
+        ("\na\n", {"quoting": "backslash", "header": "text"}, ["", "a"]),
+    ],
+)
+def test_an_empty_text_in_one_column_is_a_row(data: str, options: dict[str, Any], expected: list[str]) -> None:
+    assert read(data, one_column, **options) == [{"text": each} for each in expected]
+
+
+@pytest.mark.parametrize("quoting", ["none", "backslash"])
+def test_empty_cells_without_quoting_are_a_row(quoting: str) -> None:
+    assert read("left\tright\n\t\n\n", pair, quoting=quoting) == [{"left": "", "right": ""}]
+
+
+@pytest.mark.parametrize(
+    ("data", "task"), [("text\na\n\n\n", one_column), ('pause\n1\n""\n', wait_for), ("left,right\n1,2\n,\n", pair)]
+)
+def test_skipping_what_may_be_a_row_is_a_warning(data: str, task: Callable[..., Any], caplog: pytest.LogCaptureFixture) -> None:
+    warn_once.cache_clear()
+    assert len(read(data, task)) == 1
+    assert [message[:17] for message in caplog.messages] == ["line 3 is skipped"]
+
+
+def test_a_table_in_one_json_object_names_the_remedy(caplog: pytest.LogCaptureFixture) -> None:
+    warn_once.cache_clear()
+    table, remedy = '{"left": {"0": 1, "1": 2}, "right": {"0": "a", "1": "b"}}\n', 'orient="records", lines=True'
+    assert remedy in read(table.replace("left", "id").replace("right", "text"), note)[0]
+    assert (len(read(table * 2, pair)), len(read('{"email": {"to": "a"}}', untyped)), caplog.text) == (2, 1, "")
+    assert read(table, pair) == [{"left": {"0": 1, "1": 2}, "right": {"0": "a", "1": "b"}}]
+    assert remedy in caplog.text
+
+
+def test_a_time_since_1970_names_the_remedy() -> None:
+    assert 'date_format="iso"' in read('{"order_id": 1, "name": "a", "price": 1, "at": 1893553440000}')[0]

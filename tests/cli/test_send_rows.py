@@ -255,6 +255,36 @@ def test_outcomes_that_would_give_other_arguments_are_refused(app: Rota) -> None
     assert app.jobs()[0].to_dict()["kwargs"] == {"phone": "1", "amount": 1234}
 
 
+@pytest.mark.parametrize(
+    ("rows", "options"),
+    [
+        ("phone\n1\n", ["--kwargs", '{"status": "hunter2"}']),
+        ("phone\n1\n", ["--kwargs", '{"other": "hunter2"}', "--decimal-mark", "comma"]),
+        ("phone,amount\n1,2\n", ["--ignore-column", "amount"]),
+        ("phone,My note\n1,2\n", ["--ignore-column", "My note"]),
+        ("phone,status\n1,2\n", ["--rename-column", "phone=status", "--rename-column", "status=phone"]),
+    ],
+)
+def test_outcomes_need_the_options_that_chose_their_arguments(app: Rota, rows: str, options: list[str]) -> None:
+    written = outcomes_of(app, rows, "text", *options)
+    assert "hunter2" not in written
+    assert options[0] in send(app, written, "text", status=1).stderr
+    send(app, written, "text", *options)
+    first, second = (job.row.args for job in app.jobs())
+    assert first == second
+
+
+def test_outcomes_do_not_record_options_whose_absence_is_an_error(app: Rota) -> None:
+    options = ["--rename-column", "number=n", "--ignore-column", "x", "--kwargs", '{"password": "a"}']
+    assert "read_with" not in outcomes_of(app, "number,status,x\n1,a,b\n", "check", *options)
+
+
+@pytest.mark.parametrize("option", [("--quoting", "none"), ("--quoting", "backslash"), ("--encoding", "windows-1252")])
+def test_outcomes_are_not_read_in_the_format_of_the_original_file(app: Rota, option: tuple[str, str]) -> None:
+    written = outcomes_of(app, 'phone\n5" é\\t\n', "text")
+    assert option[0] in send(app, written, "text", *option, status=1).stderr
+
+
 def test_a_dropped_result_is_no_success(app: Rota) -> None:
     dropped, kept = csv.DictReader(io.StringIO(outcomes_of(app, "phone\nnan\n1\n", "text", status=1)))
     assert (dropped["rota_status"], "dropped" in dropped["error"], kept["rota_status"]) == ("no_result", True, "succeeded")

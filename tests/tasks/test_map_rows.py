@@ -5,6 +5,8 @@ import sqlite3
 from collections import namedtuple
 from contextlib import closing
 from dataclasses import dataclass
+from datetime import datetime
+from types import SimpleNamespace
 from typing import Literal
 
 import numpy as np
@@ -25,8 +27,9 @@ class Order:
 class Pandas:
     """The part of a DataFrame that `map` uses."""
 
-    def __init__(self, columns, *rows):
+    def __init__(self, columns, *rows, index=((None, ()),)):
         self.columns, self._rows = columns, rows
+        self.index = SimpleNamespace(names=[name for name, _ in index], get_level_values=lambda level: index[level][1])
 
     def itertuples(self, *, index, name):
         return iter(self._rows)
@@ -117,6 +120,33 @@ def test_columns_with_missing_values_and_whole_rows(app):
     others = app.task(name="others", keep_result=True)(lambda a, b, **more: more)
     assert list(others.map(Pandas(["a", "b", "A"], (1, 2, math.nan)))) == [{"A": None}]
     assert list(whole.map([(1, 2), (1, math.nan)])) == [[1, 2], [1, None]]
+
+
+def test_the_named_levels_of_an_index_are_columns(app):
+    @app.task(keep_result=True)
+    def bill(order_id: int, currency: str = "EUR") -> str:
+        return f"{order_id} {currency}"
+
+    index = [(None, [7, 8]), ("currency", ["USD", "CHF"]), ("order_id", [1, 2])]
+    assert list(bill.map(Pandas(["order_id"], (1,), (2,), index=index))) == ["1 USD", "2 CHF"]
+
+
+def test_columns_fill_unannotated_parameters_in_any_spelling(app, caplog):
+    bill = app.task(name="bill", keep_result=True)(lambda order_id, currency="EUR": [order_id, currency])
+    assert list(bill.map(Pandas(["Order ID", "Currency"], (1, "USD")))) == [[1, "USD"]]
+    assert list(bill.map([{"Order ID": 1}])) == [[{"Order ID": 1}, "EUR"]]
+    assert "whole as the argument order_id" in caplog.text
+
+
+def test_a_time_with_nanoseconds_is_refused_for_them(app):
+    class Timestamp(datetime):
+        nanosecond = 789
+
+    @app.task
+    def remind(at: datetime) -> None: ...
+
+    with pytest.raises(ArgumentsError, match="has nanoseconds"):
+        next(remind.map([Timestamp(2030, 1, 1)]))
 
 
 def test_results_name_their_items(app):

@@ -188,13 +188,13 @@ def check_jobs(
     failing: FailingJobs | None = None,
     tasks: Mapping[str, TaskTraits] | None = None,
 ) -> list[Problem]:
-    """Return the problems of the kinds in `JOB_PROBLEMS`. Every read is bounded. `tasks` are the app's, for their timeouts."""
+    """Return the problems of the kinds in `JOB_PROBLEMS`. Every read is bounded. `tasks` are the app's, for their options."""
     current = store.vitals().now if now is None else now
     counts = unfinished_counts(store, now) if counts is None else counts
     failing = failing or read_failures(store, read_retrying(store))
     retrying, has_history = failing.retrying or [], supports(store, Feature.HISTORY)
     cancelled = previews(store).latest(State.CANCELLED, MAX_EXAMINED)
-    found = find_outages(store, failing, cancelled, current)
+    found = find_outages(store, failing, cancelled, tasks or {}, current)
     found += _crashing(store, [*retrying, *failing.failed], tasks or {}, current)
     found += find_hangs(store, counts, tasks or {}, current)
     if has_history:

@@ -11,9 +11,10 @@ from rota._utils.clock import SECOND, Micros
 from rota.admin import history
 from rota.admin.failures import FailingJobs
 from rota.admin.hangs import usual_activity
-from rota.model import Activity, JobRow, State
+from rota.model import NEVER, Activity, JobRow, State
 from rota.model.queries import FailedJob
 from rota.rules import outages as rules
+from rota.rules.hangs import TaskTraits
 from rota.rules.health import (
     FAILURE_REPORTED_FOR,
     RECENT,
@@ -27,6 +28,7 @@ from rota.rules.history import MINUTE, floor
 from rota.rules.outages import TaskHealth, Usual
 from rota.rules.schedules import last_runs
 from rota.stores.base import Feature, Store, supports
+from rota.stores.fallback import extended
 from rota.stores.previews import previews, whole_call
 from rota.tasks.metadata import schedule_of
 
@@ -37,7 +39,9 @@ _MAX_USUAL = 10
 _NONE = Activity()
 
 
-def find_outages(store: Store, failing: FailingJobs, cancelled: Sequence[JobRow], now: Micros) -> list[Problem]:
+def find_outages(
+    store: Store, failing: FailingJobs, cancelled: Sequence[JobRow], declared: Mapping[str, TaskTraits], now: Micros
+) -> list[Problem]:
     """Return the failing tasks, the one with most jobs first, and then the expiring ones. `cancelled` has the latest first."""
     totals, recorded = usual_activity(store), {RECENT: _activity(store, RECENT, now)}
     failed, retrying = _by_task(failing.failed), _by_task(failing.retrying or ())
@@ -65,7 +69,8 @@ def find_outages(store: Store, failing: FailingJobs, cancelled: Sequence[JobRow]
         for task in sorted({*failed, *retrying, *(task for task, activity in recorded[RECENT].items() if activity.errors)})
     ]
     failed_runs = _tasks_with_failed_runs(store, tasks, now)
-    tasks = [replace(each, run_failed=each.task in failed_runs) for each in tasks]
+    kept = _failed_retentions(store, declared) if len(failing.failed) <= failing.limit else {}
+    tasks = [replace(each, run_failed=each.task in failed_runs, keep_failed=kept.get(each.task)) for each in tasks]
     in_doubt = [each for each in tasks if rules.is_outage(each, Usual()) != rules.is_outage(each, rules.WORST_USUAL)]
     usual = {each.task: _usual(store, each.task, totals, now) for each in in_doubt[:_MAX_USUAL]}
     found = filter(None, (rules.failing_task(each, usual.get(each.task, Usual()), now) for each in tasks))
@@ -80,6 +85,12 @@ def _by_task(jobs: Iterable[FailedJob]) -> dict[str, list[FailedJob]]:
     for job in jobs:
         groups.setdefault(job.task, []).append(job)
     return groups
+
+
+def _failed_retentions(store: Store, declared: Mapping[str, TaskTraits]) -> dict[str, Micros]:
+    """Return how long failed jobs are kept, for the tasks of this app and those that have stored a retention of their own."""
+    stored = {task: own[State.FAILED] for task, own in extended(store).retentions().items() if State.FAILED in own}
+    return stored | {name: min(task.failed_retention, stored.get(name, NEVER)) for name, task in declared.items()}
 
 
 def _activity(store: Store, span: Micros, now: Micros) -> dict[str, Activity]:

@@ -69,6 +69,11 @@ class Times:
         if self._pattern:
             raise ValueError(f"is not a date in the format {self._pattern!r}: correct it, or change --date-format")
         found = _DATE(" ".join(text.split()))
+        if found is None and re.fullmatch(r"-?\d{9,}", text):
+            raise ValueError(
+                "is not a date: if it counts from 1970, write it like 2030-01-31, as pandas' to_json does with "
+                'date_format="iso"; otherwise pass its --date-format'
+            )
         if found is None:
             raise ValueError("is not a date: write 2030-01-31, or pass its format, such as --date-format %d%m%Y")
         year, month, day = self._ordered(found[1].lower(), found[2].lower(), found[3])

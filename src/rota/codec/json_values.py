@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from datetime import date, timedelta
 from pathlib import PurePath
 from typing import Any
 
@@ -95,6 +96,8 @@ def _reason(value: Any, error: BaseException) -> str:
         return f"{brief(value)} has a lone surrogate, which UTF-8 cannot encode; pass bytes (os.fsencode for file names)"
     if isinstance(error, ArgumentsError):
         return str(error)
+    if isinstance(value, date | timedelta) and any(getattr(value, name, 0) for name in ("nanosecond", "nanoseconds")):
+        return 'it has nanoseconds, but times are stored in microseconds; round it, as with round("us") in pandas'
     if isinstance(error, TypeError):
         hint = "pass an identifier (an id, a name) or its data instead, or see rota.register_type"
         if (type(value).__module__, type(value).__name__) == ("rota.tasks.job", "Job"):  # a layer above this one

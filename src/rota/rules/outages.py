@@ -58,6 +58,8 @@ class TaskHealth(Struct, frozen=True):
     """One for each of `SPANS`."""
     run_failed: bool = False
     """Whether a scheduled run has failed permanently, and no success has made up for it."""
+    keep_failed: Micros | None = None
+    """How long its failed jobs are kept. `None` if that is unknown, or if `failed` may lack some that are kept."""
 
     def activity(self, span: Micros) -> Activity:
         return self.periods[SPANS.index(span)].activity.get(self.task, Activity())
@@ -113,8 +115,9 @@ def is_outage(health: TaskHealth, usual: Usual) -> bool:
     if recovered and span == RECENT:
         return False
     activity, kept = health.activity(span), health.within(span, health.failed)
-    # Jobs that only the history has were not kept or, if the task has recovered, may have been retried.
-    failed = _without_abandons(kept) + (0 if recovered else max(0, activity.failed - len(kept)))
+    # Failures that only the history has were retried or deleted, unless their jobs may not have been kept that long.
+    dealt_with = recovered or (health.keep_failed or 0) > span
+    failed = _without_abandons(kept) + (0 if dealt_with else max(0, activity.failed - len(kept)))
     failing = failed + len(health.within(span, health.retrying))
     return (failed >= _MIN_FAILURES and _is_unusual(failed, activity.succeeded, usual.jobs, 0.25)) or (
         failing >= _MIN_FAILURES and _is_unusual(failing, activity.succeeded, usual.attempts, 0.5)
@@ -137,6 +140,9 @@ def failing_task(health: TaskHealth, usual: Usual, now: Micros) -> Problem | Non
     if not jobs:
         text += "" if recent.succeeded else ", and none has succeeded since"
         return Problem(ProblemKind.FAILING, f"{text}: see the workers' logs", task=task, severity=severity)
+    if outage and health.failed and health.keep_failed and health.keep_failed < RETENTION[HOUR]:
+        # The store cannot tell a pruned job from one that someone has deleted.
+        text += ", and this alert also ends without a recovery when keep_failed prunes its jobs"
     [(kind, _)] = Counter(job.error_type for job in jobs).most_common(1)
     sample = max((job for job in jobs if job.error_type == kind), key=lambda job: job.failed_at)
     error = one_line(sample.error if sample.error.startswith(kind) else f"{kind}: {sample.error}")

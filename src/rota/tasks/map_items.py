@@ -59,15 +59,22 @@ class Items:
 
 def _rows_of(table: Any) -> Iterable[Any]:
     """Return the rows of a pandas or Polars DataFrame, which itself iterates over its columns, or else the iterable."""
+    index: dict[Any, Iterable[Any]] = {}
     if hasattr(type(table), "itertuples"):
-        rows = table.itertuples(index=False, name=None)
+        rows, index = table.itertuples(index=False, name=None), _named_index(table)
     elif hasattr(type(table), "iter_rows") and hasattr(type(table), "to_dict"):
         rows = table.iter_rows()
     elif hasattr(type(table), "columns") and hasattr(table, "to_dict"):
         raise ConfigError('this table iterates over its columns: pass its rows to map, such as to_dict("records")')
     else:
         return table  # type: ignore[no-any-return]
-    columns = list(table.columns)
+    columns = [*table.columns, *index]
     if len(set(columns)) < len(columns):
         raise ConfigError("the DataFrame has several columns of one name: rename or drop them")
-    return (TableRow(zip(columns, row, strict=True)) for row in rows)
+    return (TableRow(zip(columns, (*row, *labels), strict=True)) for row, *labels in zip(rows, *index.values(), strict=True))
+
+
+def _named_index(table: Any) -> dict[Any, Iterable[Any]]:
+    """Return the values of each level of a pandas index that has a name, unless a column has that name too."""
+    names = enumerate(getattr(table.index, "names", ()))
+    return {name: table.index.get_level_values(at) for at, name in names if name is not None and name not in table.columns}

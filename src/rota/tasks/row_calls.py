@@ -6,7 +6,7 @@ import logging
 import math
 import sys
 from collections.abc import Callable, Mapping
-from functools import cache, cached_property
+from functools import cache, cached_property, lru_cache
 from inspect import Parameter
 from typing import Any
 
@@ -36,6 +36,7 @@ class RowCalls:
         self._constants = by_name(constants or {})
         self._cell_type = cache(self._cell_type_of)
         self._plan = cache(self._plan_for)
+        self._named_by = lru_cache(64)(self._parameters_named_by)
         self._has_warned = False
 
     def for_item(self, item: tuple[Any, ...]) -> NewJob:
@@ -45,7 +46,7 @@ class RowCalls:
             return self._for_values(item)
         first = self._signature.parameter_at(0)
         unclear = first.name if first is not None and first.annotation in (first.empty, Any, "Any") else None
-        if unclear and row is not None and unclear in row and (isinstance(row, TableRow) or all(map(self._is_parameter, row))):
+        if unclear and row is not None and self._fills(unclear, row):
             return self.for_row(row)
         try:
             job = self._whole(item[0], row)
@@ -54,7 +55,7 @@ class RowCalls:
                 return self._job((tuple(None if _is_missing(each) else each for each in item[0]),), {})
             if row is None:
                 return self._for_tuple(item[0])
-            if self._record is not None or any(field_named(self._fields, str(key)) for key in row):
+            if self._record is not None or self._named_by(tuple(row)):
                 return self.for_row(row)
             raise
         if unclear:
@@ -68,6 +69,15 @@ class RowCalls:
         values = _given({name: self._read(name, record, cell, CellType.read_value) for name, cell in pairs})
         return self._job((), record.arguments(values) if record else values)
 
+    def _fills(self, first: str, row: Mapping[str, Any]) -> bool:
+        """Return whether a row fills the first parameter by name. A dict, which may be its value, must be exact."""
+        if isinstance(row, TableRow):
+            return first in self._named_by(tuple(row))
+        return first in row and all(map(self._is_parameter, row))
+
+    def _parameters_named_by(self, columns: tuple[object, ...]) -> set[str]:
+        return {name for column in columns if (name := field_named(self._fields, str(column)))}
+
     def _whole(self, item: Any, row: Mapping[str, Any] | None) -> NewJob:
         try:
             return self._job((item,), {})
@@ -80,7 +90,7 @@ class RowCalls:
         """Refuse or report an item that an unannotated parameter takes whole, if it could also be a row."""
         if isinstance(item, Mapping):
             fits = [self._is_parameter(key) for key in item]
-            could_be_row, must_decide = any(fits), any(fits) and all(fits)
+            could_be_row, must_decide = not self._has_warned and bool(self._named_by(tuple(item))), any(fits) and all(fits)
         else:
             could_be_row, must_decide = len(item) > 1 and self._signature.parameter_at(len(item) - 1) is not None, False
         subject = f"the argument {first} of {self._bound._task.name}"

@@ -474,6 +474,11 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
         return settings.kept_with(self.retention) if self.retention else settings.kept
 
     @property
+    def failed_retention(self) -> Micros:
+        """The time for which its failed jobs are kept. `NEVER` if they are kept forever."""
+        return (self._client.app.settings.ages | self.retention).get(State.FAILED, NEVER)
+
+    @property
     def shortest_retention(self) -> Micros:
         """The least time for which one of its jobs is kept once it has finished. `NEVER` if all are kept forever."""
         return min((self._client.app.settings.ages | self.retention).values(), default=NEVER)

@@ -20,7 +20,7 @@ from rota.cli.output.console import echo
 from rota.cli.output.csv import write_csv, write_json_lines
 from rota.cli.rows import Row, Rows
 from rota.cli.rows.columns import targets_of
-from rota.cli.rows.written import INEXACT, OUTCOME, READ_WITH, added_name
+from rota.cli.rows.written import INEXACT, OUTCOME, READ_WITH, added_name, needed_options
 from rota.codec.row_fields import fold
 from rota.errors import StoreUnavailable
 from rota.model import JobRow, State
@@ -41,6 +41,7 @@ class Outcomes:
         self._app, self._source, self._run, self._as_json = app, source, run, as_json
         self._redactor = Redactor(app.tasks)
         self._renamed = {fold(column): name for column, name in source.options.rename_column}
+        self._read_with = needed_options(source.bound._task.signature, source.options, list(source.columns))
         self._bar = ProgressBar(source.bound._task.name, source.total)
         self._explain_at = monotonic() + _EXPLAIN_AFTER
         self._counts: Counter[str] = Counter()
@@ -48,8 +49,8 @@ class Outcomes:
     def write(self) -> Counter[str]:
         """Wait for all jobs, and return their number by status."""
         table = self._source.rows()
-        rows, options = enumerate(table), self._source.options.for_values
-        has_note = not self._as_json and bool(options or not all(map(table.fits_csv, table)))
+        rows = enumerate(table)
+        has_note = not self._as_json and bool(self._read_with or not all(map(table.fits_csv, table)))
         if not self._as_json:
             write_csv([self._header([*OUTCOME, *[READ_WITH] * has_note])])
         try:
@@ -73,7 +74,7 @@ class Outcomes:
         return [*source.columns, *(added_name(name, taken) for name in added)]
 
     def _csv_row(self, row: Row, id: str, job: JobRow | None, table: Rows | None) -> list[object]:
-        note = [] if table is None else [self._source.options.for_values if table.fits_csv(row) else INEXACT]
+        note = [] if table is None else [self._read_with if table.fits_csv(row) else INEXACT]
         return [*self._cells(row.cells), *self._outcome(id, job).values(), *note]
 
     def _finished(self, ids: list[str]) -> dict[str, JobRow | None]:

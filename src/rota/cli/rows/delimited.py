@@ -15,7 +15,7 @@ from rota.cli.rows.options import ReadOptions
 from rota.cli.rows.quoting import NULL, Cells
 from rota.cli.rows.row import Row
 from rota.cli.rows.text import MAX_LINE, TextFile
-from rota.cli.rows.written import INEXACT, READ_WITH, added_columns, check_not_redacted, is_listing
+from rota.cli.rows.written import INEXACT, READ_WITH, added_columns, check_not_redacted, has_options, is_listing
 from rota.codec.cell_numbers import Numbers
 from rota.codec.cells import OMIT, CellType, warn_once
 from rota.codec.values import brief
@@ -28,6 +28,7 @@ _TITLE_LINES = 3
 """In a file of one column, a title looks like a row. More lines than this above the header are taken for rows."""
 _WITHOUT_QUOTES = "\t|"
 """The delimiters of programs that write no quotes."""
+_UNQUOTED = ("none", "backslash")
 _QUOTING = "pass --quoting none for a file without quotes, as from sqlite3, or --quoting backslash for one from Postgres's COPY"
 _EITHER = f"{_QUOTING}, or else --quoting csv"
 _ESCAPED = re.compile(r"^\\N$|\\[\\nrt]")
@@ -55,6 +56,8 @@ class DelimitedRows:
         cells = next(self._reader(top[header.start :])) if self._padded else header.cells
         self._added = added_columns(cells)
         self._is_ours = bool(self._added) or is_listing(cells)
+        if self._is_ours:
+            self._check_own_format()
         self._may_lack_quotes = options.quoting is None and options.input_format != "csv" and not self._is_ours
         self._header_cells, cells = cells, self._unescaped(cells)
         self._names = _unique(cells)
@@ -83,7 +86,7 @@ class DelimitedRows:
     def __iter__(self) -> Iterator[Row]:
         readers = self._cell_readers()
         reader = self._reader(islice(self._file.lines(), self._header.end, None))
-        width = None
+        width = skipped = None
         while True:
             line = self._header.end + reader.count + 1
             try:
@@ -94,6 +97,13 @@ class DelimitedRows:
                 yield Row(line, {}, {}, f"line {line}: {self._split_error(error)}")
                 continue
             if not "".join(cells).strip():
+                if reader.has_ended or (len(self._names) > 1 and len(cells) < 2):
+                    continue
+                if row := self._blank_row(line, cells or [""], reader.lines, readers):
+                    yield row
+                elif skipped is None:
+                    skipped = line
+                    warn_once(f"line {line} is skipped, like any later row without a value: fill it in if it needs a job")
                 continue
             if cells == self._header_cells and len(cells) > 1:  # files were joined
                 continue
@@ -107,6 +117,15 @@ class DelimitedRows:
             else:
                 yield self._row(line, self._unescaped(cells), width, readers)
 
+    def _blank_row(self, line: int, cells: list[str], lines: list[str], readers: Readers) -> Row | None:
+        """Return a row without a value if the file shows that it is one. In CSV, it may be a spreadsheet's spacing."""
+        if self._options.quoting in _UNQUOTED:
+            return self._row(line, cells, len(self._names), readers)
+        if len(self._names) > 1 or '"' not in lines[0]:
+            return None
+        row = self._row(line, cells, 1, readers)
+        return None if row.error else row  # earlier releases ran the other rows of such a file
+
     def _reader(self, lines: Iterable[str]) -> Cells:
         return Cells(lines, self._header.delimiter, self._options.quoting, padded=self._padded, strict=True)
 
@@ -119,7 +138,7 @@ class DelimitedRows:
         return is_added and not (self._target.name_for(column) or self._target.is_declared(column))
 
     def _split_error(self, error: csv.Error) -> str:
-        if self._options.quoting in ("none", "backslash"):
+        if self._options.quoting in _UNQUOTED:
             return f"{error}: check that the file is complete, or pass another --quoting"
         cause = "text follows a closing quote" if "expected after" in str(error) else "a quote is never closed"
         return f'{cause}: check that the file is complete, and write a quote inside a quoted cell as "", or {_QUOTING}'
@@ -187,10 +206,17 @@ class DelimitedRows:
             warn_once(f"column {brief(column)} keeps its leading apostrophes, which an export may have added: check the file")
         return kind.read(cell)
 
+    def _check_own_format(self) -> None:
+        """Refuse the options that described the original file, unless another program may have converted this one."""
+        if self._options.quoting in _UNQUOTED and self._header.delimiter == ",":
+            raise ArgumentsError("the file is CSV that Rota wrote: leave out --quoting")
+        if self._options.encoding and self._file.differs_as_utf8():
+            raise ArgumentsError("the file is UTF-8 that Rota wrote: leave out --encoding")
+
     def _check_read_with(self, options: str) -> str | None:
         if options == INEXACT:
             return "has values that CSV could not hold: take the row from the original file, or use rota jobs retry"
-        if options and options != self._options.for_values:
+        if options and not has_options(self._options, options):
             return f"was first read with {options}: pass the same, or clear its cell {self._added[READ_WITH]!r}"
         return None
 
@@ -212,7 +238,7 @@ class DelimitedRows:
 def _find_header(top: list[str], targets: list[Target], options: ReadOptions) -> Header:
     """Return the first line that names all required parameters, or else the one that names the most."""
     first = next((index for index, line in enumerate(top) if line.strip()), 0)
-    usual = f"{_WITHOUT_QUOTES},;" if options.quoting in ("none", "backslash") else _DELIMITERS
+    usual = f"{_WITHOUT_QUOTES},;" if options.quoting in _UNQUOTED else _DELIMITERS
     delimiters = options.delimiter or ("\t" if options.input_format == "tsv" else usual)
     if hint := re.fullmatch(r'(?i)"?sep=(.)"?[,;\t ]*\n', top[first]):
         delimiters, first = options.delimiter or hint[1], first + 1
@@ -221,7 +247,8 @@ def _find_header(top: list[str], targets: list[Target], options: ReadOptions) ->
         fits = [each for each in delimiters if len(_split(top, first, each, options).cells) == len(names)]
         if len(fits) > 1 and len(names) > 1:
             raise ArgumentsError(f"the cells may be separated by any of {listed(fits)}: pass --delimiter")
-        header = Header(first, first, (fits or delimiters)[0], names)
+        start = first if hint else 0  # an empty line may be a row
+        header = Header(start, start, (fits or delimiters)[0], names)
         cells = _split(top, first, header.delimiter, options).cells or [""]
         if all(map(best_target(targets, names).name_for, cells)):
             raise ArgumentsError(f"line {first + 1} is a header, and would become a job: leave out --header")

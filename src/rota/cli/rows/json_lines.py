@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 from contextlib import suppress
+from itertools import islice
 from typing import Any
 
 from msgspec import MsgspecError, Raw
@@ -16,7 +17,7 @@ from rota.cli.rows.row import Row
 from rota.cli.rows.text import TextFile
 from rota.cli.rows.written import check_not_redacted
 from rota.codec.cell_numbers import Numbers
-from rota.codec.cells import OMIT, CellType
+from rota.codec.cells import OMIT, CellType, warn_once
 from rota.codec.typed_json import MAX_DEPTH, RefusedJson, check_typed
 from rota.codec.values import brief
 from rota.errors import ArgumentsError
@@ -25,6 +26,10 @@ _MAX_KEYS = 10_000
 _RAW = Decoder(dict[str, Raw])
 _PLAIN = Decoder(dict[str, Any])
 _KEY_ENDS = re.compile(r'"\s*:').findall
+_WHOLE_TABLE = (
+    "the file may be a whole table in one object, as pandas' to_json writes by default: "
+    'for a job for each row, write it with orient="records", lines=True'
+)
 
 
 class JsonRows:
@@ -49,9 +54,16 @@ class JsonRows:
     def __iter__(self) -> Iterator[Row]:
         numbers = Numbers(self._mark, point_by_default=True)
         types = {key: (name, self._target.cell_type(name, numbers)) for key, name in self._fields.items()}
-        for number, line in enumerate(self._file.lines(), 1):
-            if not line.isspace():
-                yield self._row(number, line, types)
+        lines = ((number, line) for number, line in enumerate(self._file.lines(), 1) if not line.isspace())
+        rows = (self._row(number, line, types) for number, line in lines)
+        first = list(islice(rows, 2))
+        if len(first) == 1 and _may_be_table(first[0].cells):
+            if first[0].error:
+                first[0].error += f"; {_WHOLE_TABLE}"
+            elif any(kind.takes_text for _, kind in types.values()):  # no annotation has confirmed the objects
+                warn_once(_WHOLE_TABLE)
+        yield from first
+        yield from rows
 
     def _row(self, number: int, line: str, types: dict[str, tuple[str, CellType]]) -> Row:
         try:
@@ -80,3 +92,11 @@ class JsonRows:
             return Row(number, cells, self._target.arguments({name: each for name, each in values.items() if each is not OMIT}))
         except ArgumentsError as error:
             return Row(number, cells, {}, f"line {number}: {error}")
+
+
+def _may_be_table(cells: dict[str, Any]) -> bool:
+    """Return whether each value could be a column: an object with the keys of one index."""
+    columns = list(cells.values())
+    if not columns or not all(isinstance(each, dict) and each and each.keys() == columns[0].keys() for each in columns):
+        return False
+    return len(columns) > 1 or all(key.isdigit() for key in columns[0])

@@ -54,6 +54,15 @@ class ReadOptions(Struct, frozen=True):
         given = {"decimal-mark": mark, "date-format": self.date_format, "zone": self.zone, "duration-unit": self.duration_unit}
         return shlex.join(word for name, value in given.items() if value for word in (f"--{name}", value))
 
+    @property
+    def for_parameters(self) -> list[tuple[str, str]]:
+        """The options that decide what fills a parameter, each with its value. `--kwargs` is listed for each of its names."""
+        return [
+            *(("--rename-column", f"{column}={name}") for column, name in self.rename_column),
+            *(("--ignore-column", column) for column in self.ignore_column),
+            *(("--kwargs", name) for name in sorted(self.constants)),
+        ]
+
 
 def read_options(command: F) -> F:
     """Add an option for each field of `ReadOptions` except `constants`."""

@@ -38,6 +38,8 @@ class Cells(Iterator[list[str]]):
         """The number of lines that have been read."""
         self.lines: list[str] = []
         """The lines of the last row."""
+        self.has_ended = False
+        """Whether the end of a table in a dump has been read, and no text since."""
 
     def __next__(self) -> list[str]:
         self.lines = []
@@ -48,7 +50,8 @@ class Cells(Iterator[list[str]]):
             if (size := size + len(line)) > MAX_LINE or not (line := next(self._lines, "")):
                 raise csv.Error("the line ends with a backslash")
         text = "".join(self.lines)[:-1]
-        if text == "\\.":  # the end of a table in a dump
+        self.has_ended = text == "\\." or (self.has_ended and not text)
+        if self.has_ended:
             return []
         return [NULL if cell == NULL else _unescaped(cell) for cell in self._cell.findall(text + self._delimiter)]
 

@@ -67,6 +67,13 @@ class TextFile:
         if rest := rest.strip("\ufeff\x1a"):  # DOS programs end a file with Ctrl+Z
             yield f"{rest}\n"
 
+    def differs_as_utf8(self) -> bool:
+        """Return whether the file is also valid without its declared encoding, and then has other text."""
+        try:
+            return any(own != other for own, other in zip(self.lines(), TextFile(self._stream, None).lines(), strict=False))
+        except ArgumentsError:
+            return False
+
     def _chunks(self) -> Iterator[str]:
         decoder = io.IncrementalNewlineDecoder(codecs.getincrementaldecoder(self._encoding)("rota.mark"), translate=True)
         position = 0

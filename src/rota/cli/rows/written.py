@@ -2,15 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Container
+import shlex
+from collections.abc import Collection, Container, Sequence
+from functools import lru_cache
 
+from rota.cli.rows.columns import targets_of
+from rota.cli.rows.options import ReadOptions
+from rota.codec import Signature
+from rota.codec.row_fields import fold
 from rota.errors import ArgumentsError
 from rota.tasks.redaction import REDACTED, TOO_DEEP, Redactor
 
 OUTCOME = ("status", "result", "error", "job_id")
 """The columns that `--wait` adds."""
 READ_WITH = "read_with"
-"""A further one, if it is needed: the options that gave the row's cells their meaning, or `INEXACT`."""
+"""A further one, if it is needed: the options that the row needs to give the same arguments, or `INEXACT`."""
 INEXACT = "inexact"
 
 _PREFIX = "rota_"
@@ -34,6 +40,33 @@ def added_columns(columns: Collection[str]) -> dict[str, str]:
         if name in (*OUTCOME, READ_WITH):
             found[name] = column
     return found if found.keys() >= set(OUTCOME) else {}
+
+
+def needed_options(signature: Signature, options: ReadOptions, columns: Sequence[str]) -> str:
+    """Return the text of `READ_WITH`. It leaves out the options without which the file would be refused anyway.
+
+    Of `--kwargs` it has only the names, because the values may be secrets.
+    """
+    targets = targets_of(signature, ReadOptions(), options.constants)
+    required = targets_of(signature, ReadOptions(), ())[0].missing(())
+    usable = {fold(column) for column in columns if any(target.name_for(column) or target.others for target in targets)}
+    needed = ReadOptions(
+        rename_column=tuple(each for each in options.rename_column if fold(each[0]) in usable or each[1] not in required),
+        ignore_column=tuple(column for column in options.ignore_column if fold(column) in usable),
+        constants=options.constants.difference(required),
+    )
+    return " ".join(filter(None, [options.for_values, *map(shlex.join, needed.for_parameters)]))
+
+
+@lru_cache(64)
+def has_options(options: ReadOptions, needed: str) -> bool:
+    """Return whether these options are the ones that `needed_options` has recorded."""
+    try:
+        words = shlex.split(needed)
+    except ValueError:
+        return False
+    pairs = (tuple(words[at : at + 2]) for at in range(0, len(words), 2))
+    return " ".join(shlex.join(pair) for pair in pairs if pair not in options.for_parameters) in ("", options.for_values)
 
 
 def is_listing(columns: Collection[str]) -> bool:
