@@ -13,6 +13,7 @@ from rota.admin.explain import explanation
 from rota.admin.health import check
 from rota.admin.queues import resume
 from rota.model import Completion, Filter, State, Succeeded
+from rota.rules.wait_limits import WaitLimits
 from rota.stores.base import Store
 from rota.testing.contract.helpers import NOW, claim, join, queued
 from rota.testing.contract.limit_helpers import admit_all, job, mail
@@ -36,7 +37,7 @@ def worker(store: Store, now: int = NOW, **fields: Any) -> str:
 
 
 def stalls(store: Store, now: int = LATER) -> list[str]:
-    return [problem.text for problem in check(store, None, now) if problem.name == "stalled"]
+    return [problem.text for problem in check(store, WaitLimits(), now) if problem.name == "stalled"]
 
 
 @pytest.mark.parametrize("delay", [0, 1], ids=["queued", "scheduled"])

@@ -113,6 +113,16 @@ def test_a_worker_deletes_at_once_only_what_the_task_does_not_keep(store_url):
         assert left(app) == [("pay", "cancelled"), ("pay", "failed"), ("pay", "succeeded")]
 
 
+def test_a_job_that_fails_for_lack_of_its_code_is_kept_as_its_task_says(tmp_path):
+    with Rota(url := f"sqlite:///{tmp_path}/jobs.db") as app, Rota(url, keep_failed=0) as stranger:
+        tasks = declare(app, "pay", keep_failed="1d", max_attempts=1), declare(app, "plain", max_attempts=1)
+        app.drain()
+        for task in tasks:
+            task.enqueue()
+        stranger.drain()
+        assert left(app) == [("pay", "failed")]
+
+
 def test_a_worker_prunes_by_the_retention_of_a_task(tmp_path):
     with Rota(f"sqlite:///{tmp_path}/jobs.db") as app:
         declare(app, "tick", keep_failed=0.5).enqueue(True)

@@ -9,7 +9,7 @@ from datetime import timedelta
 from typing import Any
 
 from applications.plans import KEYS, Options, Plan
-from applications.promises import FINAL, NEVER, Promises, Record, parity
+from applications.promises import FINAL, NEVER, START, Promises, Record, parity
 from rota import (
     Abandon,
     CurrentJob,
@@ -309,7 +309,7 @@ class World:
     def schedule(self, task: str, start: int | None = None, until: int | None = None, **using: Any) -> None:
         now = self.promises.clock.now
         first, last = (seconds and now + timedelta(seconds=seconds) for seconds in (start, until))
-        self.promises.schedules.append((task, first or now, last or now + timedelta(days=1)))
+        self.promises.schedules.append((task, first or START, last or now + timedelta(days=1)))
         self.tasks[task].using(**using).save_schedule(Every("45s", start=first, until=last), "tick")
 
     def size(self, task: str, key_parity: int, size: int | None) -> None:

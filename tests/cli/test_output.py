@@ -83,10 +83,10 @@ def test_columns_that_may_go_go_before_others_are_cut_to_nothing() -> None:
         Column("queue", flexible=True, drop=2),
         Column("what", flexible=True, drop=1),
     ]
-    assert _fit(columns, [36, 30, 10, 80], None) == {0: 36, 1: 30, 2: 10, 3: 80}
-    assert _fit(columns, [36, 30, 10, 80], 120) == {0: 36, 1: 30, 2: 10, 3: 38}
-    assert set(_fit(columns, [36, 30, 10, 80], 66)) == {0, 1, 3}
-    assert set(_fit(columns, [36, 30, 10, 80], 50)) == {0, 1}
+    assert _fit(columns, [36, 30, 10, 80], [12] * 4, None) == {0: 36, 1: 30, 2: 10, 3: 80}
+    assert _fit(columns, [36, 30, 10, 80], [12] * 4, 120) == {0: 36, 1: 30, 2: 10, 3: 38}
+    assert set(_fit(columns, [36, 30, 10, 80], [12] * 4, 66)) == {0, 1, 3}
+    assert set(_fit(columns, [36, 30, 10, 80], [12] * 4, 50)) == {0, 1}
 
 
 @pytest.mark.parametrize("text", ["日本語の長い名前のキュー", "e\u0301" * 20, "👩\u200d🚀" * 8, "a.b.c.日本語の長い名前"])

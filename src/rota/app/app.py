@@ -661,6 +661,7 @@ class Rota:
             self.store,
             self.tasks,
             served,
+            self.settings.kept,
             clocks,
             self.hooks,
             self.runtime,

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import inspect
 import re
-import unicodedata
 from collections.abc import Collection, Mapping
 from typing import Any, NamedTuple, get_origin, is_typeddict
 
@@ -92,4 +91,6 @@ def record_fields(kind: Any) -> dict[str, Field]:
 
 def fold(name: str) -> str:
     """Return a name without case, spaces, hyphens and underscores."""
+    import unicodedata  # a worker that reads no rows does without its tables
+
     return re.sub(r"[\s_\u200b\ufeff-]+", "", unicodedata.normalize("NFKC", name).casefold())

@@ -40,7 +40,6 @@ from rota.execution.stacks import stack_of
 from rota.execution.steps import Steps
 from rota.execution.versions import pin
 from rota.model import (
-    FINAL,
     SUCCEEDED,
     Again,
     Cancelled,
@@ -52,7 +51,6 @@ from rota.model import (
     Outcome,
     Permits,
     Snoozed,
-    State,
     Succeeded,
 )
 from rota.model.control import Abandon, Halt, JobControl, Retry, Snooze, Suspend, find_job_control, is_continue
@@ -261,11 +259,6 @@ class Attempt:
         """Whether it ended with the outcome of another item's call. Only that item's log line has the traceback."""
         self.wrapped = False
         """Whether `around` hooks were called for this attempt and, in an isolated process, ran to their end."""
-
-    @property
-    def kept(self) -> frozenset[State]:
-        """The final states in which its job stays. Only pruning knows the retention of a task that this worker does not."""
-        return FINAL if self.task is None else self.task.kept
 
     @staticmethod
     def unknown(job: Claimed, worker: str, permits: Permits = ()) -> Attempt:

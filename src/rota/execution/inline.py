@@ -40,6 +40,7 @@ from rota.model import (
     Permits,
     Released,
     Report,
+    State,
     Succeeded,
     WorkerRow,
 )
@@ -50,7 +51,7 @@ from rota.rules.retry import Polynomial
 from rota.stores.base import Store
 from rota.stores.fallback import extended, implements
 from rota.stores.transactions.scope import ConnectionScope
-from rota.tasks.declarations import settle_retentions
+from rota.tasks.declarations import kept_of_unknown, settle_retentions
 from rota.tasks.events import Event, ended, log_event, log_ignored_outcome, lost
 from rota.tasks.hooks import Hooks
 from rota.tasks.limits import LimitRegistry
@@ -91,6 +92,7 @@ class InlineConfig:
     queues: Sequence[str] | None
     """`None` means all queues."""
     """The final states whose jobs are retained."""
+    kept: frozenset[State]
     clocks: Clocks
     hooks: Hooks
     runtime: Runtime
@@ -214,7 +216,7 @@ def _record(
     cooldowns, cooldown = ((), 0) if config.limits is None else config.limits.cooldowns(job, outcome)
     final = starts.final_outcome(attempt, outcome)
     charges = config.limits.charges(job, attempt.spent, attempt.paid) if config.limits is not None and attempt.spent else ()
-    keep = is_retained(final, attempt.kept)
+    keep = is_retained(final, attempt.task.kept if attempt.task else kept_of_unknown(store, job.task, config.kept))
     end = Completion(job.id, job.claim, final, attempt.took, keep, permits, cooldowns, cooldown, charges)
     if attempt.log is not None or attempt.call_log is not None:
         LogSaver(store).save_ended([(attempt, final)])

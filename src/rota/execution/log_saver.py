@@ -55,12 +55,12 @@ class LogSaver:
         for attempt, outcome in outcomes:
             if (call := attempt.call_log) is not None and call.size > 1:
                 if call.outcomes is not None and implements(self._store, "save_logs"):
-                    changes += call.at_end(attempt, outcome, attempt.kept)
+                    changes += call.at_end(attempt, outcome, attempt.task.kept)
                     calls.append(call)
                 continue
             if (own := attempt.log) is None:
                 continue
-            if keeps_log(own.mode, outcome) and is_retained(outcome, attempt.kept):
+            if keeps_log(own.mode, outcome) and is_retained(outcome, attempt.task.kept):
                 own.flush()
                 if own.changed:
                     changes.append(_snapshot(attempt))

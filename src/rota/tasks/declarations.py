@@ -8,7 +8,8 @@ from typing import Any
 from msgspec.structs import replace
 
 from rota._utils.clock import Micros
-from rota.model import TaskRow
+from rota.errors import StoreError
+from rota.model import FINAL, State, TaskRow
 from rota.model.admin import Retention
 from rota.rules.pruning import longest
 from rota.stores.base import Store
@@ -38,3 +39,12 @@ def _with_longest(store: Store, rows: list[TaskRow], stored: Mapping[str, Retent
     current = store.vitals().now if now is None else now
     live = [worker.retentions for worker in store.workers() if worker.lease_until > current]
     return [replace(row, retention=longest([row.retention, *(each.get(row.name, {}) for each in live)])) for row in rows]
+
+
+def kept_of_unknown(store: Store, task: str, usual: frozenset[State]) -> frozenset[State]:
+    """Return the final states in which the job of a task without code here stays. `usual` are the app's."""
+    try:
+        own = {} if usual == FINAL else extended(store).retentions().get(task, {})
+    except StoreError:
+        return FINAL  # pruning decides later
+    return usual | {state for state, age in own.items() if age}

@@ -34,6 +34,7 @@ from rota.stores.fallback import extended
 from rota.stores.shared.completion import has_succeeded, visible_state
 from rota.tasks import events
 from rota.tasks.app_protocol import App
+from rota.tasks.declarations import kept_of_unknown
 from rota.worker.hooks import HookThread
 
 log = logging.getLogger("rota")
@@ -136,6 +137,7 @@ class Completer:
         limits = self._app.limit_registry
         cooldown = None if limits is None else limits.cooldowns(job, outcome)
         cooldown_partitions, cooldown_duration = cooldown or ((), 0)
+        kept = attempt.task.kept if attempt.task else kept_of_unknown(self._store, job.task, self._app.settings.kept)
         spent = attempt.spent
         if attempt.reservation is not None and not attempt.may_have_run and isinstance(outcome, Released | Cancelled):
             # A later refund could return units that have been replenished and that another job has taken.
@@ -145,7 +147,7 @@ class Completer:
             job.claim,
             outcome,
             attempt.took,
-            is_retained(outcome, attempt.kept),
+            is_retained(outcome, kept),
             attempt.permits,
             cooldown_partitions,
             cooldown_duration,
