@@ -3,10 +3,20 @@
 from __future__ import annotations
 
 import re
+import time
 
+import pytest
 from sqlalchemy import event, text
 
+from . import conftest
 from .conftest import ADA, MakeSite, Site, Visitor, links_in, path_in, shown, text_of
+
+
+@pytest.fixture(autouse=True)
+def at_the_start_of_a_window(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Forms count their uses in windows of ten minutes, and a test must not run into the next."""
+    behind = time.time() % 600
+    monkeypatch.setattr(conftest, "time", lambda: time.time() - behind)
 
 
 def test_no_form_does_anything_without_its_token(site: Site) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from functools import lru_cache
 
 from msgspec import Struct
 
@@ -22,6 +23,9 @@ RECHECK_INTERVAL: Micros = 60 * SECOND
 
 _ADOPTED_RECHECK_INTERVAL: Micros = SECOND // 20
 """The same for a partition in which an adopted job runs, because its worker does not report when it ends."""
+
+_key_size = lru_cache(256)(read_size)
+"""Many keys share a few sizes."""
 
 _ALWAYS_COUNT = -1
 """A threshold below any number of permits, so that they are always verified against the running jobs."""
@@ -125,7 +129,7 @@ def parse_usage(rows: Sequence[Row]) -> LockedPartitions:
     """Parse the rows of `usage_call`."""
     states = {
         Partition(name, key): PartitionState(
-            Usage(taken if running is None else running, started_at, closed_until, used, wanted, own and read_size(own)),
+            Usage(taken if running is None else running, started_at, closed_until, used, wanted, own and _key_size(own)),
             opens_at,
             recheck_at,
             bool(adopted),
