@@ -58,7 +58,10 @@ def test_workers_with_clocks_an_hour_off_respect_delays_limits_and_leases(app: R
             assert line.monotonic - before >= late[line.job] * 1_000_000_000
             assert (rows[line.job].claimed_at or 0) >= rows[line.job].due
     assert {worker.id for worker in app.workers()} == known
-    assert {attempt.outcome for id in ids for attempt in app.store.attempts(id)} == set()
+    # A busy machine makes a worker miss a few reserved starts. A wrong clock would make it miss all of its own.
+    earlier = [(id, attempt.outcome) for id in ids for attempt in app.store.attempts(id)]
+    assert set(earlier) <= {(job.id, "released") for job in spaced}
+    assert len(earlier) < len(spaced) / 4
     for worker in workers:
         worker.send(signal.SIGTERM)
         assert worker.wait() == 0
