@@ -38,7 +38,7 @@ MOVED_MODULES: dict[str, tuple[str, ...]] = {
     "rota.handle": ("rota.tasks.job",),
     "rota.hooks": ("rota.tasks.hooks",),
     "rota.ids": ("rota._utils.ids",),
-    "rota.isolation": ("rota.execution.isolated",),
+    "rota.isolation": ("rota.execution.isolation.child",),
     "rota.lifespan": ("rota.worker.embedded.asgi",),
     "rota.mail.letter": ("rota.mail.message.letter", "rota.mail.delivery"),
     "rota.moving": ("rota.admin.transfer",),

@@ -8,7 +8,7 @@ from contextvars import copy_context
 
 from rota import CurrentJob, FailedAttempt, Limit, Rota, Snooze, State, current_job
 from rota._utils.ids import new_id
-from rota.execution.after_hooks import AfterHooks
+from rota.execution.hooks.after import AfterHooks
 from rota.model import Lost
 from support.app_helpers import claimed
 from support.apps import Clock

@@ -56,7 +56,7 @@ def test_the_imports_of_an_isolated_task_function_are_not_its_time() -> None:
 
 
 def test_an_isolated_task_function_that_is_never_begun_fails_at_the_start_limit(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("rota.execution.isolated.START_TIMEOUT", 0.5)
+    monkeypatch.setattr("rota.execution.isolation.child.START_TIMEOUT", 0.5)
     with never_imported.app as app:
         never_imported.never_begun.enqueue()
         assert str(app.run_one()) == (

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from rota import Rota
-from rota.execution.isolated import StopSignal
+from rota.execution.isolation.child import StopSignal
 from support.workers import eventually, working
 
 app = Rota("memory://")

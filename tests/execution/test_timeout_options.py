@@ -12,7 +12,7 @@ import pytest
 
 from rota import ConfigError, Rota, SoftTimeout, current_job
 from rota._utils.alarm import raise_from_handler, raising_after
-from rota.execution.isolated_main import _Sender
+from rota.execution.isolation.main import _Sender
 from support.workers import working
 
 app = Rota("memory://")

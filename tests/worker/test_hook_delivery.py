@@ -7,7 +7,7 @@ from collections.abc import Iterator
 import pytest
 
 from rota import CurrentJob, FailedAttempt, Rota, State, StoreUnavailable
-from rota.execution import hook_relay
+from rota.execution.hooks import relay as hook_relay
 from rota.model import FinishResult
 from rota.worker.dispatch.dispatcher import Dispatcher
 from support.app_helpers import claimed

@@ -15,8 +15,8 @@ from dashboard.shop import client_of
 from rota import Blueprint, ConfigError, NotSupported, Rota, StoreError, current_job
 from rota.cli.commands.jobs.logs import logs
 from rota.execution.attempt import Attempt
-from rota.execution.log_capture import AttemptLog
-from rota.execution.log_saver import LogSaver
+from rota.execution.logs.capture import AttemptLog
+from rota.execution.logs.saver import LogSaver
 from rota.testing.contract.helpers import join, running
 from rota.worker import Worker
 from support.workers import eventually, working
@@ -327,7 +327,7 @@ def test_logs_are_saved_under_the_worker_id_that_claimed_each_job(app):
 
 
 def test_logs_are_saved_in_several_requests_and_again_after_one_fails(app, monkeypatch):
-    monkeypatch.setattr("rota.execution.log_saver._BATCH_CHARACTERS", 100)
+    monkeypatch.setattr("rota.execution.logs.saver._BATCH_CHARACTERS", 100)
     attempts, sizes, save = logging_attempts(app, [join(app.store)] * 5), [], type(app.store).save_logs
 
     def fail_second(store, worker, rows):

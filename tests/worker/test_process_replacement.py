@@ -34,7 +34,7 @@ def test_one_that_does_not_begin_its_next_task_function_is_killed(isolated: Rota
         former = isolated_tasks.process_id.enqueue().wait(PATIENCE).result()
         os.kill(former, signal.SIGSTOP)
         with monkeypatch.context() as hurried:
-            hurried.setattr("rota.execution.isolated.START_TIMEOUT", 0.5)
+            hurried.setattr("rota.execution.isolation.child.START_TIMEOUT", 0.5)
             stuck = isolated_tasks.process_id.using(max_attempts=1).enqueue().wait(PATIENCE)
         assert stuck.status is State.FAILED
         assert "timed out before it started" in (stuck.reason or "")

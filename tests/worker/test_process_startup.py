@@ -30,7 +30,7 @@ def store_url() -> str:
 def test_an_import_without_end_fails_at_the_limit_and_its_slot_goes_on(
     endless_import: Rota, monkeypatch: pytest.MonkeyPatch, task: Any, limit: str
 ) -> None:
-    monkeypatch.setattr("rota.execution.isolated.START_TIMEOUT", 0.4)
+    monkeypatch.setattr("rota.execution.isolation.child.START_TIMEOUT", 0.4)
     with working(endless_import, concurrency=1):
         job = task.enqueue().wait(PATIENCE)
         assert never_imported.quick.enqueue().wait(PATIENCE).status is State.SUCCEEDED

@@ -21,22 +21,22 @@ def like_dataclass(struct: S) -> S:
     {'x': 1}
     """
     for name in ("__dataclass_fields__", "__dataclass_params__"):
-        setattr(struct, name, _OfTwin(name))
+        setattr(struct, name, _DataclassAttribute(name))
     return struct
 
 
-class _OfTwin:
+class _DataclassAttribute:
     """An attribute of the dataclass with the same fields. That is made on first use, because it would slow down the import."""
 
     def __init__(self, name: str) -> None:
         self._name = name
 
     def __get__(self, instance: object, owner: type[msgspec.Struct]) -> Any:
-        return getattr(_twin(owner), self._name)
+        return getattr(_equivalent_dataclass(owner), self._name)
 
 
 @cache
-def _twin(struct: type[msgspec.Struct]) -> type:
+def _equivalent_dataclass(struct: type[msgspec.Struct]) -> type:
     def default(field: msgspec.structs.FieldInfo) -> Any:
         given = {name: getattr(field, name) for name in ("default", "default_factory")}
         return dataclasses.field(**{name: value for name, value in given.items() if value is not msgspec.NODEFAULT})

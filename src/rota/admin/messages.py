@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from msgspec import Struct
 
-from rota.admin.signals import SignalCheck, not_awaited
+from rota.admin.signal_checks import SignalCheck, not_awaited
 from rota.admin.waits import expected_types
 from rota.rules.messages import check_message_name, inbox_name, posted_name
 from rota.rules.options import check_name

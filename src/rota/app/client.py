@@ -45,7 +45,7 @@ from rota.tasks.schedules import Entry, warn_of_oversized_step
 
 if TYPE_CHECKING:
     from rota import admin
-    from rota.app import messages, schedules, signals
+    from rota.app import messages, schedules, signal_sender
     from rota.app import step_scope as step_scopes
     from rota.execution import eager
     from rota.execution import eager_workflows as workflows
@@ -55,7 +55,7 @@ else:
     admin = LazyModule("rota.admin")
     messages = LazyModule("rota.app.messages")
     schedules = LazyModule("rota.app.schedules")
-    signals = LazyModule("rota.app.signals")
+    signal_sender = LazyModule("rota.app.signal_sender")
     step_scopes = LazyModule("rota.app.step_scope")
     eager = LazyModule("rota.execution.eager")
     workflows = LazyModule("rota.execution.eager_workflows")
@@ -368,11 +368,11 @@ class Client:
     def signal(self, id: str, name: str, value: object, connection: object, keep: bool = False) -> bool:
         check_may_write("sends a signal")
         self._check_not_inserting()
-        return signals.Signal(self, id, name, value, self.joined_connection(connection), keep).send()
+        return signal_sender.Signal(self, id, name, value, self.joined_connection(connection), keep).send()
 
     async def asignal(self, id: str, name: str, value: object, connection: object, keep: bool = False) -> bool:
         check_may_write("sends a signal")
-        return await signals.Signal(self, id, name, value, self.joined_connection(connection), keep).asend()
+        return await signal_sender.Signal(self, id, name, value, self.joined_connection(connection), keep).asend()
 
     def post(self, job: str, name: str, value: object, id: str | None, connection: object) -> bool:
         check_may_write("posts a message")

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from rota._utils.ids import is_id
 from rota.app.client_protocol import ClientProtocol
-from rota.app.signals import MAX_PAYLOADS, DeferredSignal
+from rota.app.signal_sender import MAX_PAYLOADS, DeferredSignal
 from rota.app.together import Together
 from rota.codec.untyped import encode_value
 from rota.errors import NotSupported, PayloadTooLarge

@@ -24,7 +24,7 @@ from rota._utils import alarm
 from rota.celery import beat, bootsteps, features, greenlets
 from rota.celery.control import is_custom
 from rota.celery.settings import Settings, store_url
-from rota.execution import fork_server
+from rota.execution.isolation import fork_server
 
 POOLS = ("prefork", "threads", "solo", "gevent", "eventlet")
 _VERSIONS = ("5.5.", "5.6.", "5.7.")

@@ -26,15 +26,15 @@ from celery.utils.imports import import_from_cwd, symbol_by_name
 
 from rota import ConfigError, Rota
 from rota._utils.alarm import raise_from_handler
-from rota._utils.signals import install_handler
+from rota._utils.os_signals import install_handler
+from rota.celery.completion import Terminated
 from rota.celery.control import revoked_with
-from rota.celery.ending import Terminated
 from rota.celery.runner import NOT_LOADED, Runner
 from rota.celery.settings import required_url, settings_of
-from rota.execution import fork_server, native_threads, task_loader
 from rota.execution.attempt import CANCELLED, LOST, Attempt
-from rota.execution.isolated import StopSignal
-from rota.execution.isolated_main import before_exit
+from rota.execution.isolation import fork_server, native_threads, task_loader
+from rota.execution.isolation.child import StopSignal
+from rota.execution.isolation.main import before_exit
 from rota.tasks.current_job import attempt_of, running_job
 
 log = logging.getLogger("rota")

@@ -12,7 +12,7 @@ import msgspec
 from celery import current_app
 
 from rota import Rota, StoreError
-from rota.celery import ending
+from rota.celery import completion
 from rota.celery.message import Message
 from rota.celery.settings import Settings, client
 from rota.celery.store_errors import tolerating
@@ -47,7 +47,7 @@ running: ContextVar[Running | None] = ContextVar("rota_celery_running", default=
 
 def publish(url: str, settings: Settings, queue: str, message: Message) -> None:
     """Enqueue the message, unless it is the running task's own retry."""
-    ending.check()
+    completion.check()
     if (current := running.get()) is not None and current.retry is None and current.is_retry(url, message):
         current.retry = queue, message
     else:

@@ -35,9 +35,9 @@ from rota import (
 )
 from rota._utils.alarm import raising_after
 from rota.admin.celery_jobs import Ending, leave_notice, refuse_retries, retry_refusals
-from rota.celery import ending, greenlets, publisher, solo, worker_state
+from rota.celery import completion, greenlets, publisher, solo, worker_state
+from rota.celery.completion import Terminated
 from rota.celery.control import TERMINATED
-from rota.celery.ending import Terminated
 from rota.celery.message import ENVELOPE, Message
 from rota.celery.reporter import arguments_of, end_once, fail, failed_with, revoke
 from rota.celery.revocations import revocations_at
@@ -46,7 +46,7 @@ from rota.celery.store_errors import tolerating, warn
 from rota.celery.values import store_at
 from rota.errors import StoreUnavailable
 from rota.execution.attempt import Attempt, Ended
-from rota.execution.isolated import ChildDied
+from rota.execution.isolation.child import ChildDied
 from rota.model import Cause
 from rota.model.control import Suspend, find_job_control
 from rota.model.legacy_causes import cause_of
@@ -166,7 +166,7 @@ class Runner:
         publisher.running.set(current)
         attempt = cast(Attempt, attempt_of(job))
         limits = partial(self._stoppable, attempt), partial(self._soft_limit, task, request)
-        run = ending.Run(self._url, attempt, task, request.id, *limits)
+        run = completion.Run(self._url, attempt, task, request.id, *limits)
         try:
             with nullcontext() if self._isolated else worker_state.active(task.name, lambda: request), run.guarding():
                 state, value = self._trace(task, message, request, run)
@@ -223,10 +223,10 @@ class Runner:
         soft = request.time_limits[1] or task.soft_time_limit or self._celery.conf.task_soft_time_limit
         return raising_after(soft, SoftTimeLimitExceeded) if soft and self._isolated else nullcontext()
 
-    def _trace(self, task: Any, message: Message, request: Any, run: ending.Run) -> tuple[str, Any]:
+    def _trace(self, task: Any, message: Message, request: Any, run: completion.Run) -> tuple[str, Any]:
         """Run the task, and return its Celery state and the exception behind that."""
         if (tracer := self._tracers.get(task.name)) is None:
-            ending.prepare(task)
+            completion.prepare(task)
             # `build_tracer` is looked up now, because Sentry replaces it.
             tracer = trace.build_tracer(task.name, task, self._celery.loader, self._hostname, app=self._celery)
             self._tracers[task.name] = tracer

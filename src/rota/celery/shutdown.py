@@ -14,7 +14,7 @@ from celery import signals
 from celery.platforms import EX_FAILURE, EX_OK
 from celery.worker import state
 
-from rota._utils.signals import reset_sigterm_in_forks
+from rota._utils.os_signals import reset_sigterm_in_forks
 from rota.worker import Worker
 
 log = logging.getLogger("rota")

@@ -27,8 +27,8 @@ from rota.celery.runner import Runner
 from rota.celery.shutdown import Shutdown
 from rota.celery.store_errors import tolerating
 from rota.celery.values import values_at
-from rota.execution import fork_server
-from rota.execution.log_capture import capturing_prints
+from rota.execution.isolation import fork_server
+from rota.execution.logs.capture import capturing_prints
 from rota.worker import Worker
 from rota.worker.liveness import NullLiveness
 

@@ -7,7 +7,7 @@ import sys
 from collections.abc import Sequence
 from typing import Any
 
-from rota.cli.signals import block_signals
+from rota.cli.startup_signals import block_signals
 
 
 def main() -> None:

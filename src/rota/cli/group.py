@@ -17,7 +17,7 @@ from rota._utils.celery_hints import celery_hint
 from rota._utils.version import __version__
 from rota.cli.loader.options import app_or_url_options
 from rota.cli.repeats import repeated_options
-from rota.cli.signals import unblock_signals
+from rota.cli.startup_signals import unblock_signals
 from rota.codec.text import visible
 from rota.errors import RotaError
 

@@ -24,7 +24,7 @@ _MAX_CHAIN, _MAX_MEMBERS, _MAX_DEPTH, _MAX_EXCEPTIONS = 10, 10, 4, 50
 
 _STORED_NAMES = {
     "rota.codec.json_values.NotSerializable": "rota.codec.wire.Formless",
-    "rota.execution.isolated.ChildDied": "rota.isolation.ChildDied",
+    "rota.execution.isolation.child.ChildDied": "rota.isolation.ChildDied",
     "rota.model.control.Abandon": "rota.signals.Abandon",
     "rota.model.control.JobControl": "rota.signals.Signal",
     "rota.model.control.Retry": "rota.signals.Retry",

@@ -11,7 +11,7 @@ from typing import Any, TypeVar
 from asgiref.sync import sync_to_async
 from django.db import DatabaseError, connections, transaction
 
-from rota.app.signals import DeferredSignal
+from rota.app.signal_sender import DeferredSignal
 from rota.app.step_scope import DeferredStep
 from rota.django import sandbox
 from rota.django.config import Config

@@ -32,7 +32,7 @@ _STATUSES = {
 _CLASS_PATHS = {stored: path for path, stored in _STORED_NAMES.items()} | {
     name: f"{exceptions.__name__}.{name}" for name in ("TaskCancelled", "UnknownTask", "WorkerLost")
 }
-_CLASS_PATHS[_STORED_NAMES["rota.execution.isolated.ChildDied"]] = _CLASS_PATHS["WorkerLost"]
+_CLASS_PATHS[_STORED_NAMES["rota.execution.isolation.child.ChildDied"]] = _CLASS_PATHS["WorkerLost"]
 _CLASS_PATHS["Interrupted"] = _CLASS_PATHS["WorkerLost"]
 _NOT_ATTEMPTS = ("snoozed", "released")
 

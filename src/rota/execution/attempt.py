@@ -32,10 +32,10 @@ from rota.codec.remote_errors import RemoteError, rebuild_error
 from rota.codec.values import describe_type
 from rota.errors import ConfigError, LeaseLost, StoreUnavailable
 from rota.execution.awaitables import check_awaited
-from rota.execution.before_hooks import acall_wrapped, call_wrapped
-from rota.execution.call_log import CallLog
+from rota.execution.hooks.before import acall_wrapped, call_wrapped
 from rota.execution.inputs import filled_arguments
-from rota.execution.log_capture import AttemptLog
+from rota.execution.logs.batch_calls import CallLog
+from rota.execution.logs.capture import AttemptLog
 from rota.execution.stacks import stack_of
 from rota.execution.steps import Steps
 from rota.execution.versions import pin
@@ -138,7 +138,6 @@ class Attempt:
         "_lock",
         "_phase_before",
         "_steps",
-        "basis",
         "batch",
         "call_log",
         "cancel",
@@ -159,6 +158,7 @@ class Attempt:
         "phase",
         "progress",
         "raised",
+        "read_set",
         "remote_error",
         "reservation",
         "result",
@@ -249,7 +249,7 @@ class Attempt:
         self.flow: object = None
         """The asyncio task or thread that calls the task function."""
         self._steps: Steps | None = None
-        self.basis: tuple[Sequence[Link], bool] | None = None
+        self.read_set: tuple[Sequence[Link], bool] | None = None
         """The links that its outcome rests on, and whether the worker must check them even if it has seen no outage."""
         self.batch: BatchCall | None = None
         """The call that it leads, if its task is a batch."""
@@ -533,7 +533,7 @@ class Attempt:
                 self.count_as_first()
             case "unstarted":
                 self.did_not_run()
-            case "basis":
+            case "read_set":
                 self.build_on(*value)
             case "waited_at":
                 self.note_wait()
@@ -562,7 +562,7 @@ class Attempt:
                 self._steps = Steps(self)
                 if (version := self.job.version or 1) > 1 and not self.task.client.app.eager:
                     # If a failover took the version and left the claim, the new steps would count as those of version 1.
-                    self._steps._run.basis.add([version_link(self.job.id, version)])
+                    self._steps._run.read_set.add([version_link(self.job.id, version)])
             return self._steps
 
     @property
@@ -602,8 +602,8 @@ class Attempt:
         self.request_stop(DIVERGED)
 
     def build_on(self, links: Sequence[Link], in_doubt: bool) -> None:
-        """Set `basis`. It is `in_doubt` if the store could not be asked for these links."""
-        self.basis = links, in_doubt
+        """Set `read_set`. It is `in_doubt` if the store could not be asked for these links."""
+        self.read_set = links, in_doubt
 
     def spend(self, name: str, units: int) -> None:
         """Add to `spent`. Raises `ConfigError` unless the task has such a limit."""
@@ -629,12 +629,12 @@ class Attempt:
     def finish_within(self, connection: object, result: object) -> None:
         """See `CurrentJob.finish_within`."""
         if self._steps is not None:
-            self._steps.check_basis()
+            self._steps.check_read_set()
         self.task.client.finish_within(connection, self.worker, *self._finishing(result))
 
     async def afinish_within(self, connection: object, result: object) -> None:
         if self._steps is not None:
-            await in_new_thread(self._steps.check_basis)
+            await in_new_thread(self._steps.check_read_set)
         await self.task.client.afinish_within(connection, self.worker, *self._finishing(result))
 
     def _finishing(self, result: object) -> tuple[Completion, str | None, list[Link]]:

@@ -9,9 +9,9 @@ from msgspec.structs import replace
 
 from rota._utils.clock import Micros
 from rota.errors import MoveRefused, NotSupported
-from rota.execution.after_hooks import AfterHooks
 from rota.execution.attempt import Attempt
 from rota.execution.eager_workflows import EagerWorkflows
+from rota.execution.hooks.after import AfterHooks
 from rota.execution.inline import perform_inline
 from rota.model import (
     Again,

@@ -17,16 +17,16 @@ from rota._utils.contexts import copy_without
 from rota._utils.ids import new_id
 from rota._utils.version import __version__
 from rota.execution import starts
-from rota.execution.after_hooks import AfterHooks, RestoreContext
 from rota.execution.attempt import Attempt, fail_before_start, perform
 from rota.execution.batch_collector import Collector
 from rota.execution.coroutines import perform_on_loop
 from rota.execution.history import FLUSH_INTERVAL, HistoryRecorder
-from rota.execution.hook_relay import HookRelay
-from rota.execution.isolated import Child
+from rota.execution.hooks.after import AfterHooks, RestoreContext
+from rota.execution.hooks.relay import HookRelay
+from rota.execution.isolation.child import Child
 from rota.execution.limit_changes import PermitBackfill, requeue_held
-from rota.execution.log_capture import capturing_prints
-from rota.execution.log_saver import LogSaver, save_call, uses_logs
+from rota.execution.logs.capture import capturing_prints
+from rota.execution.logs.saver import LogSaver, save_call, uses_logs
 from rota.execution.rescuer import Rescuer
 from rota.execution.versions import task_versions
 from rota.model import (

@@ -19,7 +19,7 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 from rota._utils.asgi import mounted
 from rota.app import Rota
 from rota.errors import ConfigError, RotaError, StoreError
-from rota.http import browsers, signals, signed
+from rota.http import browsers, signal_routes, signed
 from rota.http.access import Authorize, Grant
 from rota.http.bodies import Bodies
 from rota.http.context import Context
@@ -124,7 +124,7 @@ class Api:
         allowed: set[str] = set()
         for route, view in self._routes:
             match, found = route.matches(scope)
-            confirms = match is Match.PARTIAL and view is signals.send and signed.SIGNATURE in scope
+            confirms = match is Match.PARTIAL and view is signal_routes.send and signed.SIGNATURE in scope
             if match is Match.FULL or (confirms and scope["method"] in ("GET", "HEAD")):
                 return view, found["path_params"]
             allowed |= route.methods or set() if match is Match.PARTIAL else set()

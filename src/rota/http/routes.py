@@ -6,7 +6,7 @@ from collections.abc import Awaitable, Callable
 
 from starlette.responses import Response
 
-from rota.http import enqueue, follow, manage, openapi, signals
+from rota.http import enqueue, follow, manage, openapi, signal_routes
 from rota.http.context import Context
 
 View = Callable[[Context], Awaitable[Response]]
@@ -18,8 +18,8 @@ ROUTES: list[tuple[str, str, View]] = [
     ("GET", "/v1/jobs", manage.jobs),
     ("POST", "/v1/jobs/{id}/cancel", manage.cancel),
     ("POST", "/v1/jobs/{id}/retry", manage.retry),
-    ("POST", "/v1/jobs/{id}/signals/{name:path}", signals.send),
-    ("POST", "/v1/jobs/{id}/messages/{name:path}", signals.post),
+    ("POST", "/v1/jobs/{id}/signals/{name:path}", signal_routes.send),
+    ("POST", "/v1/jobs/{id}/messages/{name:path}", signal_routes.post),
     ("GET", "/v1/queues", manage.queues),
     ("GET", "/v1/health", manage.health),
     ("GET", "/openapi.json", openapi.get),

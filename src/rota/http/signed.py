@@ -10,7 +10,7 @@ from starlette.responses import HTMLResponse, Response
 from starlette.types import Scope
 
 from rota.errors import RotaError
-from rota.http import follow, signals
+from rota.http import follow, signal_routes
 from rota.http.access import Grant
 from rota.http.context import Context
 from rota.http.links import PARAMETER, Links, SignedLink, verify
@@ -49,7 +49,7 @@ def admit(links: Links | None, scope: Scope, view: View) -> tuple[View, Grant, S
     signature, parameters = scope[SIGNATURE], scope["path_params"]
     if view in (follow.get, follow.events):
         return view, Grant(_USER, actions=["read"]), verify(links, signature, parameters["id"], None)
-    if view is signals.send:
+    if view is signal_routes.send:
         return _signal, Grant(_USER, actions=["signal"]), verify(links, signature, parameters["id"], parameters["name"])
     raise HttpError(403, "this link is not valid for this request")
 
@@ -68,7 +68,7 @@ async def _signal(context: Context) -> Response:
             raise HttpError(405, "send the signal's value to this link by POST", {"Allow": "POST"})
         return _page("Confirm your answer", f"{request.path_params['name']}: {value.decode()}", _FORM)
     try:
-        response = await signals.send(context)
+        response = await signal_routes.send(context)
     except RotaError as error:
         problem = HttpError.of(error)
         raise (HttpError(409, "the job has already finished") if problem.status == 409 else problem) from None

@@ -16,7 +16,7 @@ from rota.errors import SchemaMismatch, StoreUnavailable
 from rota.execution import limit_changes
 from rota.execution.attempt import CANCELLED, Attempt
 from rota.execution.history import HistoryRecorder
-from rota.execution.hook_relay import HookRelay
+from rota.execution.hooks.relay import HookRelay
 from rota.execution.limit_changes import PermitBackfill, StaleHolds
 from rota.execution.rescuer import Rescuer
 from rota.model import HeartbeatResult, Report

@@ -14,9 +14,9 @@ from contextvars import Context
 from queue import SimpleQueue
 
 from rota._utils.clock import monotonic
-from rota.execution.after_hooks import AfterHooks, has_after_hooks
 from rota.execution.attempt import Attempt
-from rota.execution.hook_relay import Notice
+from rota.execution.hooks.after import AfterHooks, has_after_hooks
+from rota.execution.hooks.relay import Notice
 from rota.model import Completion, Lost
 from rota.stores.base import Store
 from rota.tasks.app_protocol import App

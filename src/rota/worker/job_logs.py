@@ -9,7 +9,7 @@ from itertools import count
 
 from rota._utils.clock import SECOND, monotonic
 from rota.execution.attempt import Attempt
-from rota.execution.log_saver import LogSaver
+from rota.execution.logs.saver import LogSaver
 from rota.model import Outcome
 from rota.stores.base import Store
 from rota.stores.fallback import extended

@@ -8,7 +8,7 @@ from typing import Protocol
 from rota._utils.clock import monotonic
 from rota.errors import RotaError
 from rota.model.states import Fault
-from rota.worker.trouble import TroubleReport
+from rota.worker.fault_report import FaultReport
 
 REPORT_AFTER = 10.0
 """Seconds for which no outcome was stored, although some waited and every heartbeat succeeded."""
@@ -28,7 +28,7 @@ class Outcomes(Protocol):
 class OutcomeWatch:
     """Keeps up a report while the trouble lasts. Used by the heartbeat thread."""
 
-    def __init__(self, trouble: TroubleReport, outcomes: Outcomes) -> None:
+    def __init__(self, trouble: FaultReport, outcomes: Outcomes) -> None:
         self._trouble = trouble
         self._outcomes = outcomes
         self._writes = 0

@@ -18,7 +18,7 @@ from rota.stores.base import Store
 from rota.tasks.declarations import settle_retentions
 from rota.tasks.task import Task
 from rota.worker import primitives
-from rota.worker.trouble import TroubleReport
+from rota.worker.fault_report import FaultReport
 
 log = logging.getLogger("rota")
 _STOP_TIMEOUT = 3.0
@@ -33,7 +33,7 @@ class Pruner:
         store: Store,
         ages: Mapping[State, Micros],
         now: Callable[[], Micros | None],
-        trouble: TroubleReport,
+        trouble: FaultReport,
         tasks: Sequence[Task[..., Any, Any]] = (),
     ) -> None:
         self._store = store

@@ -13,7 +13,7 @@ from rota._utils.clock import monotonic
 from rota.execution.attempt import LOST, SHUTDOWN, Attempt
 from rota.model import Released
 from rota.worker import primitives
-from rota.worker.lingering import release_lingering
+from rota.worker.permit_keeper import release_kept_permits
 from rota.worker.slots import Slots
 
 _INTERRUPT_GRACE = 1.0
@@ -111,7 +111,7 @@ def _force_exit(status: int, remaining: Collection[threading.Thread]) -> None:
     threading.Event().wait(_EXIT_GRACE)
     names = ", ".join(thread.name for thread in remaining if thread.is_alive())
     log.warning("forcing the process to exit while threads started by jobs are still running: %s", names)
-    release_lingering()
+    release_kept_permits()
     logging.shutdown()
     sys.stdout.flush()
     sys.stderr.flush()

@@ -48,8 +48,8 @@ class Slots:
         self._deferred: set[Attempt] = set()
         self.outliving: set[Attempt] = set()
         """Attempts that were ended by `cut_off` and whose task function has not returned."""
-        self.lingering: list[Attempt] = []
-        """Ended attempts that stay claimed after a forced stop. See `rota.worker.lingering`."""
+        self.still_claimed: list[Attempt] = []
+        """Ended attempts that stay claimed after a forced stop. See `rota.worker.permit_keeper`."""
         self._record_waits: defaultdict[str, RecordWaits] = defaultdict(RecordWaits)
         """By task name, because only some tasks wait for the disk or for a busy event loop."""
         self._numbers = ClaimNumbers(lambda: [attempt.job.id for attempt in self._holding()])
@@ -351,7 +351,7 @@ class Slots:
         """Return the attempts that may still write, including abandoned ones. The caller holds the lock."""
         items = (item for attempt in self.in_flight for item in attempt.others)
         ended = (attempt for attempt, _ in self._outcomes)
-        return [*self.in_flight, *items, *ended, *self._stuck, *self._blocking, *self.outliving, *self.lingering]
+        return [*self.in_flight, *items, *ended, *self._stuck, *self._blocking, *self.outliving, *self.still_claimed]
 
     def _promised(self) -> int:
         return -(-len(self._deferred) // self.deferred_per_slot)

@@ -12,7 +12,7 @@ from rota._utils.clock import SECOND
 from rota.codec import message_of
 from rota.errors import StoreUnavailable
 from rota.execution.attempt import Attempt
-from rota.execution.log_saver import save_call
+from rota.execution.logs.saver import save_call
 from rota.execution.starts import accept_all, needs_record, start_of, unrecorded
 from rota.model import Outcome, Released
 from rota.stores.base import ExtendedStore, Store

@@ -22,7 +22,7 @@ from rota.stores.fallback import extended, implements
 from rota.tasks.app_protocol import App
 from rota.tasks.declarations import declare
 from rota.worker.backoff import Backoff
-from rota.worker.lingering import PermitKeeper
+from rota.worker.permit_keeper import PermitKeeper
 from rota.worker.registration import Registration
 from rota.worker.slots import Slots
 
@@ -85,9 +85,9 @@ def leave_store(
     context: Context,
     bounded: Callable[[Callable[[], object]], bool],
 ) -> None:
-    """Unregister the worker, now or when its lingering jobs end. `bounded` returns whether a call ended in time."""
+    """Unregister the worker, now or when its last claimed job ends. `bounded` returns whether a call ended in time."""
     try:
-        if slots.lingering:
+        if slots.still_claimed:
             PermitKeeper(app, store, registration.row, slots, context).start()
         elif not bounded(lambda: store.leave(registration.id, app.now())):
             log.warning("could not unregister the worker from the store: it did not respond in time")

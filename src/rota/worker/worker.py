@@ -18,16 +18,16 @@ from rota._utils.clock import SECOND, monotonic, to_duration
 from rota._utils.contexts import inherited
 from rota._utils.fork import load_fork_hooks
 from rota._utils.lazy_modules import load_lazy_modules
-from rota._utils.signals import install_handler, reset_sigterm_in_forks, stop_signals
+from rota._utils.os_signals import install_handler, reset_sigterm_in_forks, stop_signals
 from rota._utils.text import safe_repr
 from rota._utils.version import __version__
 from rota.codec import kind_and_message, message_of
 from rota.errors import ConfigError, NotSupported, ResourceError, SchemaMismatch
 from rota.execution.attempt import Attempt
 from rota.execution.host import host_of
-from rota.execution.isolated_pool import ChildPool
-from rota.execution.log_capture import capturing_prints
-from rota.execution.log_saver import uses_logs
+from rota.execution.isolation.pool import ChildPool
+from rota.execution.logs.capture import capturing_prints
+from rota.execution.logs.saver import uses_logs
 from rota.execution.rescuer import Rescuer
 from rota.execution.starts import check_store
 from rota.execution.versions import task_versions
@@ -46,6 +46,7 @@ from rota.worker.dispatch.dispatcher import Dispatcher
 from rota.worker.dispatch.poller import Poller
 from rota.worker.dispatch.promoter import Promoter
 from rota.worker.dispatch.queue_set import QueueSet
+from rota.worker.fault_report import FaultReport
 from rota.worker.heartbeat import Heartbeat
 from rota.worker.history import HistoryFlusher
 from rota.worker.liveness import STALL_TOLERANCE, Health, Liveness, NullLiveness
@@ -57,7 +58,6 @@ from rota.worker.runners.threads import Threads
 from rota.worker.scheduler import Scheduler
 from rota.worker.slots import Slots
 from rota.worker.startup import declared_queues, join_store, leave_store, log_startup
-from rota.worker.trouble import TroubleReport
 from rota.worker.watchdog import ShutdownWatchdog
 
 if TYPE_CHECKING:
@@ -407,7 +407,7 @@ class Worker(Generic[AppT]):
                 store, self._idle(dispatcher), dispatcher.notify, poller.skipped(poller.foreign.by_queue)
             )
         dispatcher.hooks.context = self._environment.context
-        self._outcomes = OutcomeWatch(TroubleReport(store, self._registration, self.app.now), dispatcher)
+        self._outcomes = OutcomeWatch(FaultReport(store, self._registration, self.app.now), dispatcher)
         self._heartbeat = Heartbeat(
             self.app,
             store,
@@ -430,7 +430,7 @@ class Worker(Generic[AppT]):
             dispatcher.stop(self._release_in)
         self.liveness.joined(self._registration.id)
         self._heartbeat.start()
-        trouble = TroubleReport(store, self._registration, self.app.now)
+        trouble = FaultReport(store, self._registration, self.app.now)
         self._pruner = Pruner(store, self.app.settings.ages, self.app.now, trouble, list(self.app.tasks.values()))
         self._pruner.start()
         if dispatcher.history is not None:
@@ -470,14 +470,14 @@ class Worker(Generic[AppT]):
             self._coroutines.close()
         if (store := self._store) is None:
             return
-        if not (self._ended.is_set() and self._slots.lingering):  # their permits are already being kept
+        if not (self._ended.is_set() and self._slots.still_claimed):  # their permits are already being kept
             leave_store(self.app, store, self._registration, self._slots, self._threads.context, bounded)
         if self._dispatcher is not None and self._watchdog.gave_up:
             bounded(self._dispatcher.hooks.close)
         elif self._dispatcher is not None:
             self._dispatcher.hooks.close()
         self._threads.join(0.0 if self._watchdog.gave_up else 0.2)  # a thread that the store blocks does not end
-        if not self._slots.lingering:
+        if not self._slots.still_claimed:
             bounded(store.close)
         with suppress(Exception):  # as above
             log.info("stopped")

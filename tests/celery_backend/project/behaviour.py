@@ -500,7 +500,7 @@ def test_the_workers_flags():
 
 
 def test_a_task_waits_while_no_process_can_import_the_application():
-    spawning = "import rota.execution.fork_server as it; it.AVAILABLE = False; from rota.cli import main; main()"
+    spawning = "import rota.execution.isolation.fork_server as it; it.AVAILABLE = False; from rota.cli import main; main()"
     flags = "celery -A shop worker -c 1 -Q deploy --max-tasks-per-child 1"
     with running(sys.executable, "-c", spawning, *flags.split()):
         first = shop.wait_for.apply_async(["deploying"], queue="deploy")

@@ -105,7 +105,7 @@ def test_a_job_that_outlives_a_forced_stop_is_not_released(parts):
     for ended in worker.slots.take_outcomes():
         worker.completer.add(ended)
     claims.exchange(CHANNEL, worker.id)
-    assert (worker.slots.lingering, [each for each, _ in claims.sent[0][0]]) == ([outliving], [returned])
+    assert (worker.slots.still_claimed, [each for each, _ in claims.sent[0][0]]) == ([outliving], [returned])
 
 
 def test_jobs_start_only_at_their_reserved_times(parts):
@@ -230,4 +230,4 @@ def test_the_final_outcome_of_a_job_that_outlives_a_forced_stop_is_written(parts
     worker.slots.outliving.add(attempt)
     worker.completer.add((attempt, SUCCEEDED))
     claims.exchange(CHANNEL, worker.id)
-    assert (worker.slots.lingering, claims.sent[0][0]) == ([], [(attempt, SUCCEEDED)])
+    assert (worker.slots.still_claimed, claims.sent[0][0]) == ([], [(attempt, SUCCEEDED)])

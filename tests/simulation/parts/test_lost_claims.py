@@ -49,8 +49,8 @@ def test_after_an_outage_an_outcome_is_sent_only_if_its_steps_are_still_stored(p
     for each in attempts:
         each.build_on([Link(each.job.id, "pay", 0, outcome=State.SUCCEEDED)], in_doubt=False)
         worker.completer.add((each, SUCCEEDED))
-    worker.completer.check_bases(worker.id)
+    worker.completer.check_read_sets(worker.id)
     assert worker.called("links") == []
     worker.completer.note_error()
-    worker.completer.check_bases(worker.id)
+    worker.completer.check_read_sets(worker.id)
     assert [outcome for _, outcome in worker.completer.buffered(worker.id)] == [SUCCEEDED, Released(DIVERGED_REASON), SUCCEEDED]

@@ -19,14 +19,14 @@ def reconciler_of(worker):
 def test_only_the_jobs_that_the_worker_never_received_are_released(parts):
     worker = parts()
     running, waiting, ended = worker.hold(3)
-    buffered, in_transaction, lingering, orphan, known_from_earlier_lease = worker.claim(5)
+    buffered, in_transaction, still_claimed, orphan, known_from_earlier_lease = worker.claim(5)
     worker.slots.end(ended, SUCCEEDED)
     worker.completer.add((buffered, SUCCEEDED))
     worker.transactional.add(in_transaction, SUCCEEDED)
-    worker.slots.lingering.append(lingering)
+    worker.slots.still_claimed.append(still_claimed)
     worker.slots.add([Attempt(known_from_earlier_lease.job, worker.task, "earlier")])
     reconciler_of(worker).reconcile()
-    assert {worker.row(each).state for each in (running, waiting, ended, buffered, in_transaction, lingering)} == {
+    assert {worker.row(each).state for each in (running, waiting, ended, buffered, in_transaction, still_claimed)} == {
         State.RUNNING
     }
     assert {worker.row(each).state for each in (orphan, known_from_earlier_lease)} == {State.QUEUED}

@@ -17,7 +17,7 @@ from typing import NoReturn
 import click
 
 from rota._utils.clock import SECOND, monotonic
-from rota._utils.signals import TERMINATE
+from rota._utils.os_signals import TERMINATE
 from rota.app import Rota
 from rota.cli.alerts.messages import Message, compose, compose_test
 from rota.cli.alerts.options import AlertOptions

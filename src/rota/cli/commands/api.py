@@ -9,7 +9,7 @@ from ipaddress import ip_address
 
 import click
 
-from rota._utils.signals import TERMINATE
+from rota._utils.os_signals import TERMINATE
 from rota.cli.loader.options import app_options, load_app
 from rota.errors import ConfigError, DriverMissing
 

@@ -11,7 +11,7 @@ from ipaddress import ip_address
 
 import click
 
-from rota._utils.signals import TERMINATE
+from rota._utils.os_signals import TERMINATE
 from rota.app import Rota
 from rota.cli.loader.options import app_or_url_options, open_app, open_stores, require_store, store_option, target_arguments
 from rota.cli.params import wait_limits

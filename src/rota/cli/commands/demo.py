@@ -8,7 +8,7 @@ from typing import Any
 
 import click
 
-from rota._utils.signals import TERMINATE
+from rota._utils.os_signals import TERMINATE
 from rota.cli.params import duration
 
 

@@ -10,7 +10,7 @@ from contextlib import suppress
 
 import click
 
-from rota._utils.signals import TERMINATE
+from rota._utils.os_signals import TERMINATE
 from rota.app import Rota
 from rota.cli.loader.options import app_or_url_options, open_app, open_existing_app, open_stores, store_option
 from rota.errors import ConfigError

@@ -20,11 +20,11 @@ from rota.cli.loader.options import app_options, app_spec, host_loader, load_app
 from rota.cli.output.log_setup import worker_logging
 from rota.cli.params import comma_separated, duration, memory_size
 from rota.cli.repeats import Repeatable
-from rota.cli.signals import unblock_signals
+from rota.cli.startup_signals import unblock_signals
 from rota.errors import RotaError
 from rota.rules.queue_choice import read_queues
 from rota.worker import Worker
-from rota.worker.lingering import jobs_linger
+from rota.worker.permit_keeper import keeps_permits
 from rota.worker.shutdown import ensure_exit
 from rota.worker.startup import declared_queues
 from rota.worker.supervisor import Supervisor, SupervisorConfig
@@ -33,7 +33,7 @@ from rota.worker.supervisor.rolling_restart import MEASURABLE
 from rota.worker.supervisor.systemd import Announcer, Notifier
 
 if TYPE_CHECKING:  # it imports multiprocessing
-    from rota.execution.fork_server import ForkServer
+    from rota.execution.isolation.fork_server import ForkServer
 
 log = logging.getLogger("rota")
 
@@ -190,7 +190,7 @@ def worker(
     if pipe is not None or not supervised:
         unblock_signals()  # a supervisor unblocks them once its handlers are installed
     level, line_format = _if_chosen(ctx, "log_level", log_level), _if_chosen(ctx, "log_format", log_format)
-    with worker_logging(level, line_format, None if pipe is None else pipe.label, keep=jobs_linger) as app_loaded:
+    with worker_logging(level, line_format, None if pipe is None else pipe.label, keep=keeps_permits) as app_loaded:
         report_health = _serve_probes(ctx, health_host or "", health_port if pipe is None else None)
         if pipe is None and supervised:
             app_loaded()  # Django has configured logging already
@@ -241,7 +241,7 @@ def worker(
 
 def _fork_server(app: Rota) -> ForkServer | None:
     """Return a server that forks isolated processes, unless that is unsafe here."""
-    from rota.execution import fork_server, native_threads, task_loader
+    from rota.execution.isolation import fork_server, native_threads, task_loader
 
     threads = [each.name for each in threading.enumerate() if each is not threading.main_thread()]
     others = [name for name in threads if not name.startswith(("rota-", "supervisor-"))]

@@ -16,7 +16,7 @@ import click
 from rota._utils.log_records import all_loggers, enable_own_loggers, loggers_above
 from rota.cli.output.log_format import LineFormatter, json_formatter, text_formatter
 from rota.cli.output.log_writer import BackgroundHandler
-from rota.execution import log_relay
+from rota.execution.logs import relay as log_relay
 
 log = logging.getLogger("rota")
 

@@ -3,7 +3,7 @@
 Each module owns one part of the state:
 
 - `run`: what ends the run, and its access to the store.
-- `basis`: the stored links that the run builds on, and that each of its writes checks.
+- `read_set`: the stored links that the run builds on, and that each of its writes checks.
 - `journal`: what is saved, and the one writer that saves more.
 - `replay` and `order`: the order in which steps return, and the saved steps that the run has skipped.
 - `branches`: the waits that are pending beside other calls, and when the job suspends.

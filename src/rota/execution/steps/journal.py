@@ -70,7 +70,7 @@ class Journal:
             if not self.is_loaded:
                 self.saved, self.replay_state = saved, read_replay_state(saved.items())
                 self._unreached = next((step for step, tag in map(split_name, reversed(saved)) if tag in _PROGRESS), None)
-                self._run.basis.add(map(self._run.basis.step, islice(reversed(saved), 1)))
+                self._run.read_set.add(map(self._run.read_set.step, islice(reversed(saved), 1)))
                 self.is_loaded = True
 
     def value(self, step: str) -> tuple[str, str] | None:
@@ -138,7 +138,7 @@ class Journal:
     def note_read(self, name: str, links: Iterable[Link]) -> None:
         """Note the links from which the wait with this stored name gets its outcome. They may be newer than the claim."""
         if not self.went_on_after(name):
-            self._run.basis.add(links)
+            self._run.read_set.add(links)
 
     def unwritten(self) -> list[tuple[str, str]]:
         with self._run.lock:
@@ -177,7 +177,7 @@ class Journal:
         def append(store: JournalStore, known: list[Link]) -> Appended:
             return store.append_step(*run.claim, known, *entry, run.client.app.now())
 
-        run.persist(lambda: run.basis.write(run.basis.step(entry.name), append))
+        run.persist(lambda: run.read_set.write(run.read_set.step(entry.name), append))
         if split_name(entry.name)[1] in _PROGRESS:
             self._count_progress()
 

@@ -17,7 +17,7 @@ from rota.codec import Signature
 from rota.codec.step_arguments import StepArguments
 from rota.errors import StoreError, StoreUnavailable
 from rota.execution.steps.activity import Activity
-from rota.execution.steps.basis import Basis
+from rota.execution.steps.read_set import ReadSet
 from rota.model import AFTER, Claimed, Link
 from rota.model.control import Abandon, Halt, Suspend
 from rota.rules.replay import TOP, ended
@@ -124,7 +124,7 @@ class Run:
         self.attempt = attempt
         self.client = attempt.task.client
         self.job = attempt.job
-        self.basis = Basis(attempt.job.id, lambda: cast(JournalStore, attempt.task.client.workflow_store()))
+        self.read_set = ReadSet(attempt.job.id, lambda: cast(JournalStore, attempt.task.client.workflow_store()))
         self.activity = Activity(attempt, lambda context: (call := context.get(running_step)) is not None and call.is_over)
         self.lock = threading.RLock()
         """Guards the state of all parts. It is never held during I/O."""
@@ -231,9 +231,9 @@ class Run:
         if not held:
             self.lose()
 
-    def check_basis(self, *, joining: bool = False) -> None:
+    def check_read_set(self, *, joining: bool = False) -> None:
         """End the run if the store has lost what it builds on."""
-        if not self.basis.holds(joining=joining):
+        if not self.read_set.holds(joining=joining):
             self.diverge()
 
     def check_not_stopped(self) -> None:
@@ -249,7 +249,7 @@ class Run:
 
     def lose(self) -> NoReturn:
         """End the run, because the store has refused a write."""
-        if self.basis.is_lost:
+        if self.read_set.is_lost:
             self.diverge()
         self.attempt.disown()
         self.stop()

@@ -206,10 +206,10 @@ class Steps:
         if not self._replay.is_concurrent:
             self._replay.check_skipped(TOP, "finished")
 
-    def check_basis(self) -> None:
+    def check_read_set(self) -> None:
         """Call it before the task completes its job in a transaction. It blocks."""
-        if self._run.basis:
-            self._run.check_basis()
+        if self._run.read_set:
+            self._run.check_read_set()
 
     async def finish(self, error: BaseException | None, *, blocking: bool) -> Continuation | None:
         """Write what is left when the task function has returned or raised. A failure is kept in `halt`.
@@ -238,11 +238,11 @@ class Steps:
             self._branches.close()
             if self.streams.is_open:
                 await run.io(call, self.streams.close)
-        if run.basis and not (run.attempt.finishing or run.attempt.interrupted or run.stopped):
+        if run.read_set and not (run.attempt.finishing or run.attempt.interrupted or run.stopped):
             if blocking or error is None:
                 await run.io(call, self._check_end)
             else:  # a pause would let the task's other coroutines go on after its error
-                run.attempt.build_on(run.basis.links(), in_doubt=False)
+                run.attempt.build_on(run.read_set.links(), in_doubt=False)
         return self._continuations.prepare(*streams)
 
     def close(self) -> None:
@@ -257,10 +257,10 @@ class Steps:
         """Keep an outcome from resting on lost steps. After an outage, the worker checks again before it writes that."""
         run, in_doubt = self._run, True
         with suppress(Halt, StoreError):
-            run.check_basis()
+            run.check_read_set()
             in_doubt = False
         if run.stopped is None:
-            run.attempt.build_on(run.basis.links(), in_doubt)
+            run.attempt.build_on(run.read_set.links(), in_doubt)
 
     async def _check_return(self, call: Call) -> None:
         if not self._journal.is_loaded and self._run.job.claim > 1:  # the task may have skipped all its steps

@@ -78,7 +78,7 @@ class Streams:
 
     def _write(self, items: Sequence[Link]) -> bool:
         run = self._run
-        return run.basis.write(items[-1], lambda store, known: store.append_links(*run.claim, known, items, False))
+        return run.read_set.write(items[-1], lambda store, known: store.append_links(*run.claim, known, items, False))
 
     def emit(self, name: str, value: object, call: Call | None) -> None:
         """`call` is the step in which the item is emitted."""

@@ -103,7 +103,7 @@ class NewStep:
             self._replay.leave(self._call)
 
     def joining(self) -> None:
-        self._run.check_basis(joining=True)
+        self._run.check_read_set(joining=True)
 
     def joined(self, result: Joined) -> None:
         step = self._call.step
@@ -114,7 +114,7 @@ class NewStep:
                 self._run.fail_for_repeat(step)
             raise Suspend(MIN_SLEEP, f"an earlier attempt has just committed the step {step!r}")
         self._journal.joined.add(step)
-        self._run.basis.add_joined(self._name)
+        self._run.read_set.add_joined(self._name)
         self.postponed()
 
 

@@ -155,7 +155,7 @@ class Waits:
         if run.has_ended:
             raise Suspend(0, "has ended", parked=True)
         store = extended(run.client.app.store)
-        if not run.basis.write(None, lambda _, known: store.take_message(*run.claim, known, inbox, stored)):
+        if not run.read_set.write(None, lambda _, known: store.take_message(*run.claim, known, inbox, stored)):
             run.lose()
 
     def _decoder(self, what: str, kind: object) -> Callable[[str], Any]:
@@ -179,7 +179,9 @@ class Waits:
         self._run.check_not_stopped()
         link = Link(self._run.job.id, stored, 1, outcome=State.CANCELLED)
         try:
-            held = self._run.basis.write(None, lambda store, known: store.append_links(*self._run.claim, known, [link], True))
+            held = self._run.read_set.write(
+                None, lambda store, known: store.append_links(*self._run.claim, known, [link], True)
+            )
         except Locked:
             raise Suspend(SECOND, f"an open transaction has sent the signal {name!r}", listens=True) from None
         if not held:

@@ -86,14 +86,14 @@ class Completer:
         changed = set(attempts)
         self.pending[worker] = [(each, outcome if each in changed else own) for each, own in self.pending[worker]]
 
-    def check_bases(self, worker: str) -> None:
+    def check_read_sets(self, worker: str) -> None:
         """Release the buffered jobs whose outcome rests on steps that the store has lost in an outage."""
         for attempt, _ in self.buffered(worker):
-            if attempt.basis is None or not (attempt.basis[1] or (attempt.started or 0) <= self._error_at):
+            if attempt.read_set is None or not (attempt.read_set[1] or (attempt.started or 0) <= self._error_at):
                 continue
             job = attempt.job
             # An earlier request may have written the outcome, and deleted the steps with the job.
-            if not has_links(extended(self._store).links, attempt.basis[0]) and any(
+            if not has_links(extended(self._store).links, attempt.read_set[0]) and any(
                 visible_state(worker, job.claim, row) is State.RUNNING for row in self._store.get([job.id])
             ):
                 log.warning("the outcome of job %s (%s) is dropped: %s", job.id, job.task, DIVERGED_REASON)

@@ -344,7 +344,7 @@ class Dispatcher:
             self._reconciler.begin()
         for previous in [id for id in self._completer.pending if id != worker]:  # claimed under a lease that has been lost
             self._completer.write_singly(previous)
-        self._completer.check_bases(worker)
+        self._completer.check_read_sets(worker)
         self._completer.write_progress(worker)
         self._claims().exchange(channel, worker)
         self._fetcher.update_wake_threshold()

@@ -21,7 +21,7 @@ from rota.worker.dispatch.completer import Completer
 from rota.worker.dispatch.fetcher import Fetcher, PendingRequest
 from rota.worker.dispatch.pacer import Pacer
 from rota.worker.dispatch.poller import Poller
-from rota.worker.lingering import outlives_stop
+from rota.worker.permit_keeper import outlives_stop
 from rota.worker.slots import Slots
 
 _MISSED = Released("it missed its start time under a rate limit", keeps_position=True)
@@ -65,7 +65,7 @@ class LimitClaims:
 
     def exchange(self, channel: WorkerChannel, worker: str) -> None:
         """Send the buffered outcomes, and claim."""
-        self._keep_lingering(worker)
+        self._keep_claimed(worker)
         self._retry_missed(worker)
         outcomes = self._completer.buffered(worker)
         self._pacer.observe(attempt for attempt, _ in outcomes)
@@ -178,13 +178,13 @@ class LimitClaims:
         for unknown in self._fetcher.begin(claimed, worker, permits):
             self._completer.add(unknown)
 
-    def _keep_lingering(self, worker: str) -> None:
+    def _keep_claimed(self, worker: str) -> None:
         """Withhold the releases of jobs whose code is still running after a forced stop, so that they keep their permits."""
         outcomes = self._completer.buffered(worker)
         slots = self._slots
-        if lingering := [each for each, outcome in outcomes if isinstance(outcome, Released) and outlives_stop(slots, each)]:
-            slots.lingering += lingering
-            self._completer.withhold(worker, lingering)
+        if kept := [each for each, outcome in outcomes if isinstance(outcome, Released) and outlives_stop(slots, each)]:
+            slots.still_claimed += kept
+            self._completer.withhold(worker, kept)
 
     def _retry_missed(self, worker: str) -> None:
         """Reserve new start times for jobs that missed theirs. Those without a time or a free slot are released.

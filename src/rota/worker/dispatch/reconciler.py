@@ -81,7 +81,7 @@ class Reconciler:
             attempts = [attempt for attempt in self._slots.unrecorded() if attempt.worker == worker]
             ended = [attempt for attempt, _ in self._completer.pending.get(worker, ())]
             before = monotonic()
-            known = self._compare(worker, attempts, [*ended, *self._transactional.attempts, *self._slots.lingering])
+            known = self._compare(worker, attempts, [*ended, *self._transactional.attempts, *self._slots.still_claimed])
         if known:
             self._registration.renewed_at = before
         else:

@@ -7,7 +7,7 @@ import sys
 from types import FrameType
 
 from rota._utils.loops import running_loop
-from rota._utils.signals import TERMINATE
+from rota._utils.os_signals import TERMINATE
 from rota.tasks.current_job import running_job
 
 

@@ -12,7 +12,7 @@ from queue import SimpleQueue
 
 from rota._utils.clock import SECOND, monotonic
 from rota.execution.attempt import Attempt, failed_to_run, perform
-from rota.execution.isolated_pool import ChildPool
+from rota.execution.isolation.pool import ChildPool
 from rota.model import Outcome, Released
 from rota.worker import primitives
 from rota.worker.slots import Slots

@@ -20,7 +20,7 @@ from typing import Protocol
 
 from rota._utils.clock import monotonic
 from rota._utils.health import Health
-from rota._utils.signals import install_handler
+from rota._utils.os_signals import install_handler
 
 log = logging.getLogger("rota")
 VARIABLE = "ROTA_SUPERVISED"

@@ -16,7 +16,7 @@ _LEASE: Micros = 120 * SECOND
 _SUMMARIES = {Fault.CANNOT_STORE: "cannot store outcomes", Fault.CANNOT_PRUNE: "cannot prune finished jobs"}
 
 
-class TroubleReport:
+class FaultReport:
     """The report of one fault. Used by one thread."""
 
     def __init__(self, store: Store, registration: Registration, now: Callable[[], Micros | None]) -> None:

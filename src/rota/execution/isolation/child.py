@@ -25,10 +25,10 @@ from rota._utils.memory import resident
 from rota._utils.wakeup import ready
 from rota.codec import failure_of
 from rota.execution.attempt import Attempt, classify_error, conclude, not_started, timed_out
-from rota.execution.isolated_main import MAY_END, STOP, JobRequest, Setting, serve
-from rota.execution.log_relay import LogSettings, RecordData, log_forwarded
-from rota.execution.process_tree import kill_tree
-from rota.execution.task_loader import TaskSource, source_of
+from rota.execution.isolation.main import MAY_END, STOP, JobRequest, Setting, serve
+from rota.execution.isolation.process_tree import kill_tree
+from rota.execution.isolation.task_loader import TaskSource, source_of
+from rota.execution.logs.relay import LogSettings, RecordData, log_forwarded
 from rota.model import Cancelled, Cause, Failed, Outcome, Released, Succeeded
 from rota.model.jobs import EXPIRED
 from rota.model.starts import INTERRUPTED_PREFIX
@@ -39,7 +39,7 @@ if TYPE_CHECKING:  # multiprocessing is imported only for isolated tasks
     from multiprocessing.connection import Connection
     from multiprocessing.process import BaseProcess
 
-    from rota.execution.fork_server import ForkedProcess, ForkServer
+    from rota.execution.isolation.fork_server import ForkedProcess, ForkServer
 
 log = logging.getLogger("rota")
 

@@ -11,7 +11,7 @@ from typing import Any
 from msgspec import Struct
 
 from rota._utils.log_records import all_loggers, enable_own_loggers, extra_of, loggers_above
-from rota.execution.log_capture import foreign_call_handlers
+from rota.execution.logs.capture import foreign_call_handlers
 from rota.tasks.current_job import CurrentJob, enter
 
 process_setup: Callable[[], object] | None = None

@@ -17,7 +17,7 @@ from multiprocessing.connection import Connection, wait
 from multiprocessing.process import BaseProcess
 from typing import Any, NoReturn
 
-from rota.execution.inheritance import Inheritance, flush_streams
+from rota.execution.isolation.inheritance import Inheritance, flush_streams
 
 AVAILABLE = sys.platform == "linux"
 """Windows cannot fork, and the system libraries of macOS may crash in a fork."""

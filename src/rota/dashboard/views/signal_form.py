@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from werkzeug.wrappers import Response
 
-from rota.admin.signals import check_signal, was_late
+from rota.admin.signal_checks import check_signal, was_late
 from rota.admin.waits import marks_of
 from rota.codec.untyped import raw_json
 from rota.dashboard.page import Page

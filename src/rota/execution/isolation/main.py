@@ -18,16 +18,16 @@ from rota._utils.contexts import inherited, mutable
 from rota._utils.fork import exit_forked_child
 from rota._utils.lazy_modules import load_lazy_modules
 from rota._utils.loops import caller_loop
-from rota._utils.signals import TERMINATE, install_handler
+from rota._utils.os_signals import TERMINATE, install_handler
 from rota.codec import failure_of
 from rota.codec.remote_errors import describe_error
-from rota.execution import task_loader
 from rota.execution.attempt import SHUTDOWN, Attempt, BatchCall, perform
 from rota.execution.coroutines import perform_on_loop
-from rota.execution.log_capture import AttemptLog, capturing_prints
-from rota.execution.log_relay import Forwarder, LogSettings
-from rota.execution.process_tree import lead_tree
-from rota.execution.task_loader import TaskSource, load_hooks, load_task
+from rota.execution.isolation import task_loader
+from rota.execution.isolation.process_tree import lead_tree
+from rota.execution.isolation.task_loader import TaskSource, load_hooks, load_task
+from rota.execution.logs.capture import AttemptLog, capturing_prints
+from rota.execution.logs.relay import Forwarder, LogSettings
 from rota.model import Claimed, Link, Succeeded
 from rota.rules.job_logs import LogMode
 from rota.rules.settings import StrictSteps
@@ -111,7 +111,7 @@ class _ForwardingAttempt(Attempt):
         self._send("first", self.job.id, None)
 
     def build_on(self, links: Sequence[Link], in_doubt: bool) -> None:
-        self._send("basis", self.job.id, (links, in_doubt))
+        self._send("read_set", self.job.id, (links, in_doubt))
 
 
 class _ForwardingLog(AttemptLog):

@@ -13,10 +13,10 @@ from rota.stores.base.extended import JournalStore
 from rota.stores.base.journal import has_links
 
 
-class Basis:
+class ReadSet:
     """A store that goes back in time loses its latest writes, so a run's last write stands for all that came before it.
 
-    The basis is that write and what the run has read since. Thread-safe.
+    The read set is that write and what the run has read since. Thread-safe.
     """
 
     def __init__(self, job: str, store: Callable[[], JournalStore]) -> None:
@@ -72,7 +72,7 @@ class Basis:
         return result is Appended.SAVED
 
     def holds(self, *, joining: bool = False) -> bool:
-        """Ask the store whether it still has the basis. With `joining`, the task's transaction is open and gets a step."""
+        """Ask the store whether it still has the read set. With `joining`, the task's transaction is open and gets a step."""
         with self._lock:
             known = list(self._known)
         if self._keeps_joined(joining=joining) and not has_links(self._store().links, known):

@@ -18,7 +18,7 @@ from typing import Any
 
 from rota._utils.clock import Micros, machine_now
 from rota.codec.text import escape
-from rota.execution.log_text import own_fields, text_of, text_of_loguru
+from rota.execution.logs.text import own_fields, text_of, text_of_loguru
 from rota.rules.job_logs import CUT, HEAD_BYTES, LINE_BYTES, TAIL_BYTES, Entry, LogMode
 from rota.tasks.current_job import attempt_of, running_job
 

@@ -11,7 +11,7 @@ from rota._utils.contexts import own_copies
 from rota.codec.failures import reporting
 from rota.errors import StoreError
 from rota.execution.attempt import Attempt
-from rota.execution.before_hooks import HookLoop, handle_hook_error
+from rota.execution.hooks.before import HookLoop, handle_hook_error
 from rota.model import Again, Cancelled, Claimed, Failed, JobRow, Lost, Outcome, Released, Snoozed, State, Succeeded
 from rota.stores.base import Store, WorkflowStore
 from rota.stores.fallback import extended

@@ -10,15 +10,15 @@ from itertools import count
 from typing import TYPE_CHECKING, Any
 
 from rota._utils.clock import monotonic
-from rota.execution import isolated
 from rota.execution.attempt import Attempt
-from rota.execution.isolated import Child, SignalFor
-from rota.execution.task_loader import TaskSource, source_of
+from rota.execution.isolation import child as child_process
+from rota.execution.isolation.child import Child, SignalFor
+from rota.execution.isolation.task_loader import TaskSource, source_of
 from rota.model import Outcome
 from rota.tasks.task import Task
 
 if TYPE_CHECKING:  # it imports multiprocessing
-    from rota.execution.fork_server import ForkServer
+    from rota.execution.isolation.fork_server import ForkServer
 
 log = logging.getLogger("rota")
 
@@ -33,7 +33,7 @@ class ChildPool:
         """The resident bytes above which a process is replaced after its job."""
         self.fork_server: ForkServer | None = None
         """Forks the processes, which are otherwise spawned. The pool closes it."""
-        self.prestart_timeout = isolated.START_TIMEOUT
+        self.prestart_timeout = child_process.START_TIMEOUT
         """Seconds after which `prestart` kills a process that is not ready."""
         self.signal_for: SignalFor | None = None
         self.around_job: Callable[[Attempt], AbstractContextManager[object]] = nullcontext
@@ -87,7 +87,7 @@ class ChildPool:
         with self._lock:
             self._closed = True
             children, self._idle = self._idle, {}
-        deadline = monotonic() + isolated.EXIT_TIMEOUT
+        deadline = monotonic() + child_process.EXIT_TIMEOUT
         for child in children:
             child.request_exit()
         for child in children:

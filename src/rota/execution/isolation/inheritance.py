@@ -14,7 +14,7 @@ from multiprocessing import util
 from operator import attrgetter
 from typing import Any
 
-from rota.execution.isolated_main import before_exit
+from rota.execution.isolation.main import before_exit
 
 log = logging.getLogger("rota")
 

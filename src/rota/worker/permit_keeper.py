@@ -44,7 +44,7 @@ def outlives_stop(slots: Slots, attempt: Attempt) -> bool:
 
 
 class PermitKeeper:
-    """Releases a stopped worker's lingering jobs as they end, then unregisters the worker and closes `store`.
+    """Releases a stopped worker's still claimed jobs as they end, then unregisters the worker and closes `store`.
 
     A job that runs at most once fails instead. Its hooks run in a copy of `context`.
     """
@@ -57,7 +57,7 @@ class PermitKeeper:
         self._hooks = HookThread(app, store, lambda: None)  # the worker's own has stopped
         self._hooks.context = context
         self._completer = Completer(app, store, self._hooks, None)
-        self._attempts = list(slots.lingering)
+        self._attempts = list(slots.still_claimed)
         self._pid = os.getpid()
         self._exiting = primitives.event()
         self._thread = primitives.thread("rota-permits", self._serve)
@@ -132,13 +132,13 @@ class PermitKeeper:
         self._attempts = [] if exiting else running
 
 
-def jobs_linger() -> bool:
+def keeps_permits() -> bool:
     """Return whether a stopped worker of this process has outcomes left to store and report."""
     return bool(_keepers)
 
 
 @atexit.register
-def release_lingering() -> None:
-    """Release all lingering jobs, because the process is about to exit. Their attempts then do not count."""
+def release_kept_permits() -> None:
+    """Release all jobs that are still claimed, because the process is about to exit. Their attempts then do not count."""
     for keeper in list(_keepers):
         keeper.release_now()

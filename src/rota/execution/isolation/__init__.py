@@ -1,0 +1,1 @@
+"""Runs isolated tasks in processes of their own."""

@@ -1,0 +1,1 @@
+"""Collects, forwards and saves what jobs log."""
