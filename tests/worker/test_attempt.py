@@ -22,14 +22,14 @@ def attempt() -> Attempt:
 
 def test_a_stop_request_keeps_it_from_running(attempt: Attempt) -> None:
     attempt.request_stop(SHUTDOWN)
-    assert not attempt.may_run()
+    assert attempt.begin() is not None
     assert attempt.phase is Phase.CLAIMED
 
 
 def test_a_recorded_start_outlasts_a_call_that_did_not_happen(attempt: Attempt) -> None:
     attempt.send_start()
     attempt.settle_start(recorded=True)
-    assert attempt.may_run()
+    assert attempt.begin() is None
     assert (attempt.phase, attempt.start_sent) == (Phase.RUNNING, True)
     attempt.did_not_run()
     assert attempt.phase is Phase.START_RECORDED

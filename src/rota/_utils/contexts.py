@@ -18,7 +18,8 @@ _CALLER_STATE = frozenset({
     "current_async_library_cvar", "flask.request_ctx",
 })  # fmt: skip
 """The names of variables that describe the caller's job, transaction, request, thread or event loop."""
-_COPIED = frozenset({("decimal", "Context"), ("sentry_sdk.scope", "Scope")})
+_DECIMAL = ("decimal", "Context")
+_COPIED = frozenset({_DECIMAL, ("sentry_sdk.scope", "Scope")})
 _FLASK_APP = "flask.app_ctx"
 
 
@@ -27,7 +28,7 @@ def inherited(without: Container[ContextVar[Any]] = ()) -> Context:
     context = Context()
     for variable, value in copy_context().items():
         is_trace = type(value).__module__ == "opentelemetry.context.context"
-        if variable not in without and variable.name not in _CALLER_STATE and not is_trace:
+        if variable not in without and variable.name not in _CALLER_STATE and not is_trace and not _is_default(value):
             context.run(variable.set, copy(value) if _is_copied(value) else value)
     flask = [variable for variable in context if variable.name == _FLASK_APP]
     context.run(mutable.set, (*context.run(find_mutable), *flask))
@@ -60,6 +61,11 @@ def own_copies() -> ExitStack:
         else:
             variable.set(copy(value))
     return stack
+
+
+def _is_default(value: object) -> bool:
+    """Return whether this is the decimal context that a job would get anyway. Importing psycopg creates one."""
+    return (type(value).__module__, type(value).__name__) == _DECIMAL and repr(value) == repr(type(value)())
 
 
 def _is_copied(value: object) -> bool:

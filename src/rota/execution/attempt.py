@@ -55,7 +55,7 @@ from rota.model import (
 )
 from rota.model.control import Abandon, Halt, JobControl, Retry, Snooze, Suspend, find_job_control, is_continue
 from rota.model.jobs import EXPIRED
-from rota.model.workflows import version_link
+from rota.model.workflows import Continuation, version_link
 from rota.rules.batches import is_last_retry, is_reordered, item_failure, shared_outcome, split
 from rota.rules.limit_sizes import Rate
 from rota.rules.options import timeout_in
@@ -367,9 +367,9 @@ class Attempt:
         with self._lock:
             self.phase = self._phase_before = phase
 
-    def start_clock(self, timed: bool = True) -> None:
+    def start_clock(self, timed: bool = True, owns: Callable[[str], bool] | None = None) -> None:
         """Record that the task function starts now. If it is `timed`, its deadline counts from here."""
-        self.started = monotonic_ns()
+        self.started, self.owns = monotonic_ns(), owns
         if timed and (timeout := self.timeout) is not None:
             self.deadline = monotonic() + timeout / SECOND
 
@@ -391,29 +391,26 @@ class Attempt:
     def needs_version(self) -> bool:
         return self.job.version is None and self.task.version > 1
 
-    def may_run(self) -> bool:
-        """Enter the phase `RUNNING` and return true, or return false if the attempt has a stop request."""
-        with self._lock:
-            if self.stop is not None:
-                return False
-            self.phase = _RUNNING
-            return True
-
     def did_not_run(self) -> None:
-        """Undo `may_run`, because the task function is known not to have been called."""
+        """Undo `begin`, because the task function is known not to have been called."""
         with self._lock:
             self.phase = self._phase_before
 
-    def begin(self) -> bool:
-        """Record the time of the start and return true, or return false if the job has expired and must not start."""
-        if self.start_by is not None and monotonic() >= self.start_by:
+    def begin(self) -> Outcome | None:
+        """Enter the phase `RUNNING`, or return the outcome of an attempt that must not start."""
+        with self._lock:
+            if may_run := self.stop is None:
+                self.phase = _RUNNING
+        if not may_run:
+            return conclude(self, not_started(self))
+        if self.start_by is not None and self.has_expired:
             self.stop_clock()
-            return False
+            return Cancelled(EXPIRED)
         if self.started_at is None:
             self.started_at = self.task.client.app.now() or machine_now()
         if (mode := self.task.log_mode) != "off" and self.log is None:
             self.log = AttemptLog(mode)
-        return True
+        return None if self.start_error is None else fail_before_start(self, self.start_error)
 
     def use_log(self, own: AttemptLog) -> None:
         """Collect the task function's lines in this log, whatever the task says. Call it before `begin`."""
@@ -434,9 +431,6 @@ class Attempt:
         with self._lock:
             if self.stop is None:
                 self.stop = reason
-
-    def use_lease(self, owns: Callable[[str], bool]) -> None:
-        self.owns = owns
 
     def is_current(self) -> bool:
         """Return false if the attempt was interrupted. If its lease is in doubt, wait until the heartbeat has settled that."""
@@ -738,87 +732,108 @@ def begin_waiting(attempts: Iterable[Attempt]) -> None:
 
 
 def perform(attempt: Attempt) -> Outcome:
-    """Run a synchronous task function to completion in this thread, in a copy of its context. See `aperform`."""
-    return copy_context().run(run_to_end, aperform(attempt, blocking=True))
+    """Run a synchronous task function in a copy of this thread's context. Never raises, whatever the task does."""
+    return copy_context().run(_perform, attempt)
 
 
-async def aperform(attempt: Attempt, *, blocking: bool = False) -> Outcome:
-    """Run a task function to completion in the caller's context, which must be its own. Never raises, whatever the task does.
-
-    With `blocking`, the function is synchronous and this never yields. It is called from this frame, because its
-    `StopIteration` could not leave a nested coroutine.
-    """
-    task = attempt.task
-    if (task.version > 1 or attempt.job.version) and (refusal := await _settle_version(attempt, blocking)) is not None:
-        return refusal
-    if not attempt.may_run():
-        return conclude(attempt, not_started(attempt))
-    if not attempt.begin():
-        return Cancelled(EXPIRED)
-    if attempt.start_error is not None:
-        return fail_before_start(attempt, attempt.start_error)
+def _perform(attempt: Attempt) -> Outcome:
+    task, text = attempt.task, attempt.job.args
     try:
-        if (text := attempt.job.args).startswith(PENDING_PREFIX):
-            fill = partial(filled_arguments, task.client, attempt.job)
-            text = fill() if blocking else await in_new_thread(fill)
-        args, kwargs = task.signature.decode_to_run(text)
-        if task.batching is not None:
-            batch, args, kwargs = _batch_call(attempt, kwargs)
-        job = CurrentJob(attempt.job, attempt)
-        enter(job)
-        attempt.flow = current_flow()
+        if (task.version > 1 or attempt.job.version) and (refusal := attempt.settle_version()) is not None:
+            return refusal
+        if (refusal := attempt.begin()) is not None:
+            return refusal
+        if text.startswith(PENDING_PREFIX):
+            text = filled_arguments(task.client, attempt.job)
+        batch = task.batching and _batch_of(attempt)
         copies = own_copies() if mutable.get() else None  # no `with`, which would cost every job two calls
         try:
-            if attempt.job.context is not None:
-                task.client.restore_context(attempt.job.context)
-            if task.hooks.has_before:
-                value: Any = (_wrapped if blocking else _awrapped)(attempt, job, args, kwargs)
-            else:
-                value = (task.entry_point or task.function)(*args, **kwargs)
-            if not blocking:
-                value = await value
+            value = _call(attempt, text, batch, _wrapped)
         except BaseException as error:
-            if attempt._steps is None or (isinstance(error, GeneratorExit) and not blocking):
-                raise
-            if not is_continue(error):
-                await attempt._steps.finish(error, blocking=blocking)
+            if not run_to_end(_continues(attempt, error, blocking=True)):
                 raise
             value = None
         finally:
             if copies is not None:
                 copies.__exit__(*sys.exc_info())
-        if attempt.may_have_steps and (continuation := await attempt.steps().finish(None, blocking=blocking)) is not None:
-            _check_returned(attempt, value)
-            attempt.stop_clock()
-            return Snoozed(0, reason="continues as new", continuation=continuation)
+        continuation = run_to_end(attempt.steps().finish(None, blocking=True)) if attempt.may_have_steps else None
+        return _returned(attempt, value, batch, continuation)
+    except BaseException as error:  # noqa: BLE001  # a task's SystemExit must not stop the worker
+        return _failed(attempt, error)
+
+
+async def aperform(attempt: Attempt) -> Outcome:
+    """Like `perform`, for a coroutine function. It runs in the caller's context, which must be its own."""
+    task, text = attempt.task, attempt.job.args
+    try:
+        refusal = await in_new_thread(attempt.settle_version) if attempt.needs_version else attempt.settle_version()
+        if refusal is not None or (refusal := attempt.begin()) is not None:
+            return refusal
+        if text.startswith(PENDING_PREFIX):
+            text = await in_new_thread(partial(filled_arguments, task.client, attempt.job))
+        batch = task.batching and _batch_of(attempt)
+        copies = own_copies() if mutable.get() else None
+        try:
+            value = await _call(attempt, text, batch, _awrapped)
+        except BaseException as error:
+            if isinstance(error, GeneratorExit) or not await _continues(attempt, error, blocking=False):
+                raise
+            value = None
+        finally:
+            if copies is not None:
+                copies.__exit__(*sys.exc_info())
+        continuation = await attempt.steps().finish(None, blocking=False) if attempt.may_have_steps else None
+        return _returned(attempt, value, batch, continuation)
+    except BaseException as error:  # noqa: BLE001  # nor must its cancellation
+        return _failed(attempt, error)
+
+
+def _batch_of(attempt: Attempt) -> BatchCall:
+    if attempt.batch is None:
+        attempt.batch = BatchCall(attempt)
+    return attempt.batch
+
+
+def _call(attempt: Attempt, text: str, batch: BatchCall | None, in_hooks: Callable[..., object]) -> Any:
+    """Make the attempt's job the current one, and call its task function with the arguments in `text`."""
+    task, claimed = attempt.task, attempt.job
+    args, kwargs = task.signature.decode_to_run(text)
+    if batch is not None:
+        args, kwargs = (batch.arguments(*kwargs.values()),), {}
+    enter(job := CurrentJob(claimed, attempt))
+    attempt.flow = current_flow()
+    if claimed.context is not None:
+        task.client.restore_context(claimed.context)
+    if task.hooks.has_before:
+        return in_hooks(attempt, job, args, kwargs)
+    return (task.entry_point or task.function)(*args, **kwargs)
+
+
+async def _continues(attempt: Attempt, error: BaseException, *, blocking: bool) -> bool:
+    """Return whether the task raised this to continue as new. If not, end its steps."""
+    if attempt._steps is None or attempt.flow is None:
+        return False
+    if is_continue(error):
+        return True
+    await attempt._steps.finish(error, blocking=blocking)
+    return False
+
+
+def _returned(attempt: Attempt, value: object, batch: BatchCall | None, continuation: Continuation | None) -> Outcome:
+    """Return the outcome of a task that returned. A result that cannot be stored is logged and dropped; the job succeeds."""
+    if value is not None or attempt._steps is not None:
         _check_returned(attempt, value)
-    except BaseException as error:  # noqa: BLE001  # a task's SystemExit or cancellation must not stop the worker
-        return _failed(attempt, error)
-    return _succeeded(attempt, value) if task.batching is None else _settled(batch, value)
-
-
-async def _settle_version(attempt: Attempt, blocking: bool) -> Outcome | None:
-    try:
-        if blocking or not attempt.needs_version:
-            return attempt.settle_version()
-        return await in_new_thread(attempt.settle_version)
-    except BaseException as error:  # noqa: BLE001  # such as the cancellation of a coroutine
-        return _failed(attempt, error)
-
-
-def _batch_call(attempt: Attempt, kwargs: dict[str, Any]) -> tuple[BatchCall, tuple[Any, ...], dict[str, Any]]:
-    """Return the attempt's call and its arguments. `kwargs` has the attempt's own item."""
-    if (call := attempt.batch) is None:
-        call = attempt.batch = BatchCall(attempt)
-    return call, (call.arguments(*kwargs.values()),), {}
-
-
-def _settled(call: BatchCall, value: object) -> Outcome:
-    try:
-        call.check(value)  # an attempt that was abandoned has lost its call, and has not checked
-        return call.settle(value)
-    except BaseException as error:  # noqa: BLE001  # a returned exception's own code may raise anything
-        return _failed(call.first, error)
+    outcome: Outcome = SUCCEEDED
+    if continuation is not None:
+        outcome = Snoozed(0, reason="continues as new", continuation=continuation)
+    elif batch is not None:
+        batch.check(value)  # an attempt that was abandoned has lost its call, and has not checked
+        outcome = batch.settle(value)
+    elif attempt.task.keep_result:
+        # After `finish_within`, the return value matters only on a rollback.
+        outcome = _with_result(attempt, value, log_failure=not attempt.finishing)
+    attempt.stop_clock()
+    return outcome
 
 
 def _failed(attempt: Attempt, error: BaseException) -> Outcome:
@@ -899,14 +914,6 @@ def _check_returned(attempt: Attempt, value: object) -> None:
         attempt.check_not_halted()
     if (call := attempt.batch) is not None:
         call.check(value)
-
-
-def _succeeded(attempt: Attempt, value: object) -> Succeeded:
-    """Return the outcome of a task that returned. A result that cannot be stored is logged and dropped; the job succeeds."""
-    # After `finish_within`, the return value matters only on a rollback.
-    success = _with_result(attempt, value, log_failure=not attempt.finishing) if attempt.task.keep_result else SUCCEEDED
-    attempt.stop_clock()
-    return success
 
 
 def _with_result(attempt: Attempt, value: object, *, log_failure: bool = True) -> Succeeded:

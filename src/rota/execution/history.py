@@ -142,21 +142,19 @@ class HistoryRecorder:
         with self._lock:
             second = self._second(now)
             queue = task = ""
-            outcome: type | None = None
+            outcome: object = None
             numbers: list[int] = []
             for (attempt, _), end in zip(attempts, completions, strict=True):
                 if end.id not in counted:
                     continue
                 job, started = attempt.job, attempt.started
-                if isinstance(end.outcome, Cancelled) and end.outcome.reason == EXPIRED:
-                    second.untimed[job.queue, job.task, _Expired] += 1
-                    continue
-                if started is None:
-                    second.untimed[job.queue, job.task, type(end.outcome)] += 1
-                    continue
-                if job.task != task or job.queue != queue or type(end.outcome) is not outcome:  # cheaper than the lookup
-                    queue, task, outcome = job.queue, job.task, type(end.outcome)
-                    numbers = second.timed[queue, task, outcome]
+                if end.outcome is not outcome or job.task != task or job.queue != queue or started is None:  # or else as before
+                    expired = isinstance(end.outcome, Cancelled) and end.outcome.reason == EXPIRED
+                    if expired or started is None:
+                        second.untimed[job.queue, job.task, _Expired if expired else type(end.outcome)] += 1
+                        continue
+                    queue, task, outcome = job.queue, job.task, end.outcome
+                    numbers = second.timed[queue, task, type(outcome)]
                 numbers += (started // 1000 if now is None else now - end.took), end.took, job.due
                 if attempt.call_log is not None:
                     second.calls[queue, task, type(end.outcome)].append(attempt.call_log.size)
@@ -259,11 +257,11 @@ class HistoryRecorder:
 
     def _waits(self, queue: str, starts: list[int], dues: list[Micros]) -> Iterable[Micros]:
         offset, resumed = self._offset, self._resumed.get(queue)
-        starts = [start + offset for start in starts]
         if resumed is not None and dues and min(dues) < resumed:
             # The second of tolerance is for the error of the offset. Jobs that started earlier ran before the pause.
-            dues = [resumed if due < resumed <= start + SECOND else due for start, due in zip(starts, dues, strict=True)]
-        return map(sub, starts, dues)
+            earliest = resumed - offset - SECOND
+            dues = [resumed if due < resumed and start >= earliest else due for start, due in zip(starts, dues, strict=True)]
+        return map(offset.__add__, map(sub, starts, dues))
 
     def _send(self) -> int:
         """Write the unsent sums, after any batch that may not have arrived. Return the number of pending batches."""

@@ -7,7 +7,6 @@ from typing import Any, assert_never
 
 from msgspec.structs import replace
 
-from rota._utils.clock import monotonic
 from rota.errors import NotSupported
 from rota.execution.attempt import LOST, Attempt
 from rota.model import Cause, Failed, Failure, Outcome, Released, Start, StartResult
@@ -36,9 +35,12 @@ def check_store(store: Store, tasks: Collection[Task[..., Any, Any]]) -> None:
 def needs_record(attempt: Attempt) -> bool:
     """Return whether the attempt is about to start, and a rescue must know: to fail or blame its job, or not to expire it."""
     job = attempt.job
-    starts_in_time = attempt.start_by is not None and monotonic() < attempt.start_by
-    decisive = job.claim - job.excused >= job.max_attempts or (job.losses and losses_of(job) >= ALONE_AFTER)
-    if not (decisive or attempt.task.at_most_once or starts_in_time):
+    if not (
+        job.claim - job.excused >= job.max_attempts
+        or attempt.task.at_most_once
+        or (job.losses and losses_of(job) >= ALONE_AFTER)
+        or (attempt.start_by is not None and not attempt.has_expired)
+    ):
         return False
     return attempt.stop is None and attempt.start_error is None and not attempt.start_recorded
 

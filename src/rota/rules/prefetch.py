@@ -14,9 +14,10 @@ from msgspec.structs import replace
 from rota._utils.clock import SECOND, Micros
 from rota.model import JobRow, State
 
-PREFETCH_SECONDS = 0.02
-"""A worker prefetches as many jobs as it finishes in this time, so a claimed job waits about this long for a slot."""
-_QUEUES_PER_STEP, _MAX_STEPS = 50, 5
+_ROUND_TRIPS = 4
+"""A worker prefetches as many jobs as it finishes during this many claims, so a job waits about that long for a slot."""
+_MIN_SECONDS, _MAX_SECONDS = 0.02, 0.2
+"""The bounds of that time."""
 MAX_PREFETCH = 1_000
 MAX_PREFETCH_SIZE = 16 * 1024 * 1024
 """The approximate maximum of prefetched arguments, in characters, so that large jobs cannot fill a worker's memory."""
@@ -43,16 +44,19 @@ class Prefetch(Struct, frozen=True):
     """
     job_seconds: float = 0.0
     """The mean duration of the latest claim's jobs, judged by their own tasks. The next jobs are probably like them."""
-    seconds: float = PREFETCH_SECONDS
+    seconds: float = _MIN_SECONDS
     """The worker prefetches as many jobs as it finishes in this time."""
 
-    def with_queues(self, queues: int) -> Prefetch:
-        """Return the estimate for claims from this many queues.
+    def with_round_trip(self, took: float) -> Prefetch:
+        """Return the estimate after a claim that took so many seconds.
 
-        A claim looks at every queue, so with many of them it must fetch more jobs to be worth its cost.
+        A store that is distant or busy, or reads many queues, needs larger claims to keep the slots filled.
+
+        >>> round(Prefetch(8, seconds=0.1).with_round_trip(0.001).seconds, 3)
+        0.08
         """
-        seconds = PREFETCH_SECONDS * min(1 + queues // _QUEUES_PER_STEP, _MAX_STEPS)
-        return self if seconds == self.seconds else replace(self, seconds=seconds)
+        wanted = min(max(_ROUND_TRIPS * took, _MIN_SECONDS), _MAX_SECONDS)
+        return self if wanted == self.seconds else replace(self, seconds=(3 * self.seconds + wanted) / 4)
 
     def after(self, ended: int, seconds: float) -> Prefetch:
         """Return the estimate after `ended` jobs finished in `seconds`.

@@ -77,7 +77,7 @@ class Registration:
 
     def owns(self, worker: str) -> bool:
         """Return whether jobs claimed under this id certainly still belong to this worker."""
-        return worker == self.row.id and not self.lease_expired
+        return worker == self.row.id and (monotonic() - self.renewed_at) * SECOND <= self.row.lease
 
     @property
     def lease_expired(self) -> bool:

@@ -341,8 +341,7 @@ class Slots:
 
     def start_timer(self, attempt: Attempt) -> None:
         """Start the attempt's clock, and track its deadline if the task has a timeout."""
-        attempt.start_clock()
-        attempt.use_lease(self._owns)
+        attempt.start_clock(True, self._owns)
         if attempt.deadline is not None:
             self.timed.add(attempt)
             self.wakeup.notify()

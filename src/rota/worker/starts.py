@@ -1,4 +1,8 @@
-"""The thread that fills batches and records starts in the store. Starts that arrive during one round trip share the next."""
+"""Fills batches and records starts in the store.
+
+A start is recorded when its job has a slot, not with its claim: a claim may never reach the worker, or wait there for a slot,
+and a job that runs at most once would then fail without having run.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +17,7 @@ from rota.codec import message_of
 from rota.errors import StoreUnavailable
 from rota.execution.attempt import Attempt
 from rota.execution.logs.saver import save_call
-from rota.execution.starts import accept_all, needs_record, start_of, unrecorded
+from rota.execution.starts import accept, accept_all, start_of, unrecorded
 from rota.model import Outcome, Released
 from rota.stores.base import ExtendedStore, Store
 from rota.stores.fallback import extended, implements
@@ -31,7 +35,7 @@ Pending = Future[Outcome | None]
 
 
 class StartRecorder:
-    """Records the starts that a rescue must know. Any thread may call `submit`. The thread starts with the first call."""
+    """Records the starts that a rescue must know. Any thread may call `record` and `submit`."""
 
     def __init__(self) -> None:
         self._store: ExtendedStore | None = None
@@ -39,6 +43,7 @@ class StartRecorder:
         self._pending: dict[Attempt, Pending] = {}
         self._thread: threading.Thread | None = None
         self._closed = primitives.event()
+        self._sending = threading.Lock()
         self.fill: Callable[[Attempt], None] | None = None
         """Gives the attempt of a batch task its call."""
 
@@ -46,14 +51,26 @@ class StartRecorder:
         """Use this store, if it can record starts. Call it before the first claim."""
         self._store = extended(store) if implements(store, "record_starts") else None
 
-    def submit(self, attempt: Attempt) -> Pending | None:
-        """Begin to record the attempt's start, or return `None` if it needs no record. An unavailable store is retried."""
-        if self._store is None or not (needs_record(attempt) or attempt.task.batching):
-            return None
+    def record(self, attempt: Attempt) -> Outcome | None:
+        """Like `submit`, but wait for the result. The caller sends a start that arrives alone, which saves two wake-ups."""
+        if self._store is not None and attempt.task.batching is None and not self._pending and self._sending.acquire(False):
+            try:
+                [result] = self._store.record_starts(attempt.worker, [start_of(attempt)])
+                return accept(attempt, result)
+            except Exception:  # noqa: BLE001, S110  # the thread tries again, and reports it
+                pass
+            finally:
+                self._sending.release()
+        return self.submit(attempt).result()
+
+    def submit(self, attempt: Attempt) -> Pending:
+        """Begin to record the attempt's start. Starts that arrive during one round trip share the next. Outages are retried."""
         pending: Pending = primitives.future()
         pending.set_running_or_notify_cancel()  # a coroutine that is cancelled must not cancel it
         with self._changed:
-            if self._closed.is_set() or not self._ensure_thread(self._store):
+            if self._store is None:
+                pending.set_result(None)
+            elif self._closed.is_set() or not self._ensure_thread(self._store):
                 pending.set_result(_UNRECORDED)
             else:
                 self._pending[attempt] = pending

@@ -87,7 +87,7 @@ def test_a_job_that_ran_at_most_once_is_never_written_as_released(parts):
     worker = parts(at_most_once=True)
     [attempt] = worker.claim()
     attempt.send_start()
-    attempt.may_run()
+    attempt.begin()
     assert type(worker.completer.completion(attempt, Released("shut down")).outcome) is Failed
 
 
@@ -106,7 +106,7 @@ def test_a_cost_is_refunded_only_for_a_job_that_is_released_in_time_and_unstarte
     [attempt] = worker.claim()
     attempt.reserve(Reservation((("api", ""),), 0.0, 0, {"api": monotonic() + paid_for}))
     if ran:
-        attempt.may_run()
+        attempt.begin()
     assert [charge.units for charge in worker.completer.completion(attempt, outcome).charges] == refund
 
 

@@ -62,7 +62,7 @@ def test_an_unused_start_is_withdrawn_unless_the_store_has_taken_the_job_away(pa
 def test_an_interrupted_job_fails_only_if_it_runs_at_most_once(parts, once, outcome):
     [attempt] = parts(at_most_once=once).claim()
     start_of(attempt)
-    attempt.may_run()
+    attempt.begin()
     assert (type(final_outcome(attempt, RELEASED)), final_outcome(attempt, SUCCEEDED)) == (outcome, SUCCEEDED)
 
 

@@ -29,8 +29,7 @@ from rota.execution.isolation.main import MAY_END, STOP, JobRequest, Setting, se
 from rota.execution.isolation.process_tree import kill_tree
 from rota.execution.isolation.task_loader import TaskSource, source_of
 from rota.execution.logs.relay import LogSettings, RecordData, log_forwarded
-from rota.model import Cancelled, Cause, Failed, Outcome, Released, Succeeded
-from rota.model.jobs import EXPIRED
+from rota.model import Cause, Failed, Outcome, Released, Succeeded
 from rota.model.starts import INTERRUPTED_PREFIX
 from rota.rules.outcomes import End, Raised
 from rota.tasks.current_job import CurrentJob
@@ -112,12 +111,8 @@ class Child:
         `on_start` is called when the task function starts, so process startup and imports do not count as the job's time. They
         are limited to `START_TIMEOUT` or the task's timeout, whichever is longer, and a stop request ends them at once.
         """
-        if (refusal := attempt.settle_version()) is not None:
+        if (refusal := attempt.settle_version() or attempt.begin()) is not None:
             return refusal
-        if not attempt.may_run():
-            return conclude(attempt, not_started(attempt))
-        if not attempt.begin():
-            return Cancelled(EXPIRED)
         start_deadline = monotonic() + _start_limit(attempt)
         self._signalled, self._refused = None, False
         try:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from operator import itemgetter
 from typing import assert_never
 
 from msgspec import Struct, json, msgpack
@@ -144,6 +145,9 @@ _MAX_INLINE = 1000
 """Arguments of up to this many bytes are stored inline, as in `scripts/prelude/base.lua`."""
 
 
+_id_groups = itemgetter(slice(8), slice(8, 12), slice(12, 16), slice(16, 20), slice(20, None))
+
+
 def compact_id(id: str) -> str:
     """Return a job id as Redis stores it: without dashes, which preserves the sort order."""
     return id.replace("-", "")
@@ -151,7 +155,7 @@ def compact_id(id: str) -> str:
 
 def canonical_id(id: str) -> str:
     """Return a stored job id in its usual form, with dashes."""
-    return f"{id[:8]}-{id[8:12]}-{id[12:16]}-{id[16:20]}-{id[20:]}"
+    return "-".join(_id_groups(id))
 
 
 _is_basic = has_only(*BASIC_FIELDS)

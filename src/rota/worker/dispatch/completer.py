@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from contextlib import suppress
 
 from rota._utils.clock import monotonic_ns
@@ -70,6 +70,16 @@ class Completer:
     def add(self, ended: EndedAttempt) -> None:
         """Buffer an outcome until the next write."""
         self.pending.setdefault(ended[0].worker, []).append(ended)
+
+    def add_all(self, outcomes: Iterable[EndedAttempt]) -> list[EndedAttempt]:
+        """Buffer these outcomes, but return those of attempts that have called `finish_within`."""
+        finishing, pending = [], self.pending
+        for ended in outcomes:
+            if ended[0].finishing:
+                finishing.append(ended)
+            else:
+                pending.setdefault(ended[0].worker, []).append(ended)
+        return finishing
 
     def buffered(self, worker: str) -> list[EndedAttempt]:
         """Return the unsent outcomes of this worker id. Do not change the list."""

@@ -330,13 +330,9 @@ class Dispatcher:
 
     def _post(self, channel: WorkerChannel) -> None:
         """Send buffered outcomes and a claim request, if there are any."""
-        for ended in self._slots.take_outcomes():
-            attempt, outcome = ended
-            if attempt.finishing:
-                self.job_logs.save_ended([ended])
-                self._transactional.add(attempt, outcome)
-            else:
-                self._completer.add(ended)
+        for attempt, outcome in self._completer.add_all(self._slots.take_outcomes()):
+            self.job_logs.save_ended([(attempt, outcome)])
+            self._transactional.add(attempt, outcome)
         for outcomes in self._completer.pending.values():
             self.job_logs.save_ended(outcomes)
         worker = self._registration.id
@@ -354,13 +350,14 @@ class Dispatcher:
 
     def _send(self, channel: WorkerChannel, worker: str, outcomes: list[EndedAttempt], request: ClaimRequest | None) -> None:
         completions = [self._completer.completion(attempt, outcome) for attempt, outcome in outcomes]
+        sent_at = monotonic()
         post_idle = getattr(channel, "post_idle", None) if request is None else None
         if post_idle is not None and (idle := self._request_on_notify()) is not None and idle.worker == worker:
             post_idle(completions, idle)
         else:
             channel.post(worker, completions, request, self._app.now())
         self._completer.mark_sent(worker)
-        self._requests.append(PendingRequest(outcomes, completions, request, worker, self._poller.notifications))
+        self._requests.append(PendingRequest(outcomes, completions, request, worker, self._poller.notifications, sent_at))
 
     def _receive(self, channel: WorkerChannel) -> bool:
         """Process the replies that have arrived, and return whether the channel is still usable."""
@@ -395,6 +392,8 @@ class Dispatcher:
         if result.promote:
             self._poller.promoter.release_followers()
         request = sent.claim
+        if result.claimed:
+            self._fetcher.observe_round_trip(sent.sent_at)
         fresh = self._slots.screen(result.claimed, sent.worker, result.places)
         self._claims().handle_reply(sent, result if fresh is result.claimed else replace(result, claimed=fresh))
         self._completer.report(sent.outcomes, sent.completions, result.counted)
@@ -438,7 +437,7 @@ class Dispatcher:
             self._poller.notify()
             self._poller.update()
             if request is not None:
-                self._requests.append(PendingRequest([], [], request, request.worker, self._poller.notifications))
+                self._requests.append(PendingRequest([], [], request, request.worker, self._poller.notifications, monotonic()))
         self._receive(channel)  # immediately, so that an idle worker starts its next job without delay
 
     def _cannot_claim(self) -> bool:

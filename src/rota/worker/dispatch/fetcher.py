@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping
+from operator import attrgetter
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -30,6 +31,7 @@ _MIN_PIPELINED_BATCH = 100
 _TOO_LATE = Released("it would have waited too long for a slot", keeps_position=True)
 _FOREIGN = Released("it was left to a worker that knows its task", keeps_position=True)
 _NEWER = Released("it was left to a worker with a higher version of its task", keeps_position=True)
+_fairness_key, _arguments = attrgetter("fair"), attrgetter("args")
 
 
 class PendingRequest(Struct, frozen=True):
@@ -41,6 +43,8 @@ class PendingRequest(Struct, frozen=True):
     worker: str
     notifications: int
     """The poller's notification count when the request was sent."""
+    sent_at: float
+    """From `monotonic`."""
 
 
 class Fetcher:
@@ -219,10 +223,10 @@ class Fetcher:
     def attempts(self, claimed: list[Claimed], worker: str, permits: Mapping[str, Permits]) -> list[Attempt]:
         """Return an attempt for each claimed job whose task is known."""
         tasks = self._app.tasks
-        if [job for job in claimed if job.fair is not None]:  # from `using`, which no task need declare
+        if set(map(_fairness_key, claimed)) - {None}:  # from `using`, which no task need declare
             self._poller.turns.saw_key()
-        self._prefetch = self._prefetch.with_payloads(sum([len(job.args) for job in claimed]), len(claimed))
-        if (limits := self._app.limit_registry) is None:
+        self._prefetch = self._prefetch.with_payloads(sum(map(len, map(_arguments, claimed))), len(claimed))
+        if (limits := self._app.limit_registry) is None or not (permits or limits.key_errors):
             return [Attempt(job, tasks[job.task], worker) for job in claimed if job.task in tasks]
         return [
             Attempt(job, tasks[job.task], worker, permits.get(job.id, ()), limits.key_errors.pop(job.id, None))
@@ -238,9 +242,12 @@ class Fetcher:
             self._prefetch = replace(prefetch, job_seconds=self._durations.mean_of_latest_claim())
         self._last_reply_at = now
 
+    def observe_round_trip(self, sent_at: float) -> None:
+        """Note how long a claim has taken that returned jobs."""
+        self._prefetch = self._prefetch.with_round_trip(monotonic() - sent_at)
+
     def observe_claim(self, request: ClaimRequest, claimed: list[Claimed], notifications: int) -> None:
         """Decide from a claim's result whether to claim again. `notifications` is the poller's count when it was sent."""
-        self._prefetch = self._prefetch.with_queues(len(request.queues))
         self._poller.after_claim(request, claimed, notifications)
 
     def _release(self, attempts: list[Attempt]) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping
 from functools import partial
+from operator import attrgetter
 
 from msgspec.structs import replace
 
@@ -26,6 +27,7 @@ from rota.worker.slots import Slots
 
 _MISSED = Released("it missed its start time under a rate limit", keeps_position=True)
 _OTHER_KEY = Released("its limit's key has changed since it was held", keeps_position=True)
+_task_name = attrgetter("task")
 
 
 class LimitClaims:
@@ -65,11 +67,14 @@ class LimitClaims:
 
     def exchange(self, channel: WorkerChannel, worker: str) -> None:
         """Send the buffered outcomes, and claim."""
-        self._keep_claimed(worker)
-        self._retry_missed(worker)
+        limited = [attempt for attempt, _ in self._completer.buffered(worker) if attempt.permits or attempt.reservation]
+        if limited:
+            self._keep_claimed(worker)
+            self._retry_missed(worker)
+            limited = [attempt for attempt, _ in self._completer.buffered(worker)]
+        self._pacer.observe(limited)
         outcomes = self._completer.buffered(worker)
-        self._pacer.observe(attempt for attempt, _ in outcomes)
-        freeing = [attempt for attempt, _ in outcomes if attempt.permits]
+        freeing = [attempt for attempt in limited if attempt.permits]
         handover = self._handover_request(channel, worker, freeing) if freeing else None
         if (plain := self._plain_request(worker, bool(outcomes), bool(freeing), handover is not None)) is not None:
             self._send(channel, worker, outcomes, plain)
@@ -91,10 +96,13 @@ class LimitClaims:
 
     def handle_reply(self, sent: PendingRequest, result: FinishResult) -> None:
         """Start the jobs of a handover. If a freed permit was not passed on, a claim is due."""
-        stale = [job for job in result.claimed if not self._has_permits(job, result.places.get(job.id, ()))]
-        for job in stale:
-            self._completer.add((Attempt.unknown(job, sent.worker, result.places.get(job.id, ())), _OTHER_KEY))
-        self._begin([job for job in result.claimed if job not in stale], sent.worker, result.places)
+        claimed = result.claimed
+        if result.places or not set(map(_task_name, claimed)).isdisjoint(self._limits.task_names):
+            stale = [job for job in claimed if not self._has_permits(job, result.places.get(job.id, ()))]
+            for job in stale:
+                self._completer.add((Attempt.unknown(job, sent.worker, result.places.get(job.id, ())), _OTHER_KEY))
+            claimed = [job for job in claimed if job not in stale]
+        self._begin(claimed, sent.worker, result.places)
         if sent.claim is not None and sent.claim.plain_only is not None:
             return
         if len(result.claimed) < sum(bool(completion.places or completion.charges) for completion in sent.completions):
@@ -154,6 +162,8 @@ class LimitClaims:
         sent = monotonic()
         admission = self._store.admit(request, self._limits, self._app.now())
         self._accept()
+        if admission.claimed:
+            fetcher.observe_round_trip(sent)
         claimed = self._slots.screen(admission.claimed, request.worker, admission.places)
         if (reserved := admission.starts) is not None:
             paced = [job for job in claimed if job.id in reserved.starts]

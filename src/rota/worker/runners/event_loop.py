@@ -17,12 +17,12 @@ from rota._utils.clock import monotonic
 from rota._utils.loops import ThreadLoop
 from rota.execution.attempt import SHUTDOWN, Attempt, aperform, failed_to_run
 from rota.execution.stacks import gc_paused
+from rota.execution.starts import needs_record
 from rota.model import Again, Failed, Outcome, Released
 from rota.tasks.current_job import entered
 from rota.tasks.environment import Environment
 from rota.tasks.job import Job
 from rota.worker.slots import Slots
-from rota.worker.starts import Pending
 
 log = logging.getLogger("rota")
 
@@ -166,8 +166,7 @@ class Loop:
         attempt.on_interrupt(partial(self._call_soon, task.cancel))
         try:
             self._slots.check_lease(attempt)
-            recording = self._slots.starts.submit(attempt)
-            if recording is None or (outcome := await self._recorded(attempt, recording)) is None:
+            if not (attempt.task.batching or needs_record(attempt)) or (outcome := await self._recorded(attempt)) is None:
                 self._slots.start_timer(attempt)
                 outcome = await aperform(attempt)
         except Exception as error:  # noqa: BLE001  # an escaping error would leak the slot and the job
@@ -177,11 +176,11 @@ class Loop:
             outcome = Released("the program ended its event loop")
         return self._slots.end(attempt, outcome)
 
-    async def _recorded(self, attempt: Attempt, recording: Pending) -> Outcome | None:
+    async def _recorded(self, attempt: Attempt) -> Outcome | None:
         """Wait until the attempt's start is recorded. Return its outcome if it must not start."""
         since = monotonic()
         try:
-            refusal = await asyncio.wrap_future(recording)
+            refusal = await asyncio.wrap_future(self._slots.starts.submit(attempt))
         except asyncio.CancelledError:
             attempt.request_stop(SHUTDOWN)  # without an earlier request, the loop is closing
             return None

@@ -13,6 +13,7 @@ from queue import SimpleQueue
 from rota._utils.clock import SECOND, monotonic
 from rota.execution.attempt import Attempt, failed_to_run, perform
 from rota.execution.isolation.pool import ChildPool
+from rota.execution.starts import needs_record
 from rota.model import Outcome, Released
 from rota.worker import primitives
 from rota.worker.slots import Slots
@@ -120,9 +121,9 @@ class Threads:
     def _outcome(self, attempt: Attempt) -> Outcome:
         try:
             self._slots.check_lease(attempt)
-            if (recording := self._slots.starts.submit(attempt)) is not None:
+            if attempt.task.batching or needs_record(attempt):
                 since = monotonic()
-                if (refusal := recording.result()) is not None:
+                if (refusal := self._slots.starts.record(attempt)) is not None:
                     return refusal
                 self._slots.check_recorded(attempt, since)
             if attempt.task.isolated and attempt.start_error is None:
