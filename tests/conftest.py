@@ -48,8 +48,8 @@ pytest_plugins = ["support.browser", "support.tiers", "support.watchdog"]
 
 PAIRS = (("sqlite", "postgres"), ("postgres", "redis"), ("redis", "sqlite"))
 """Each kind that processes can share, once on either side."""
-PATIENCE = 10.0
-"""How many seconds something that was closed may take to be gone."""
+MAX_LINGER = 15.0
+"""How many seconds something that was closed may take to be gone. An idle heartbeat that nobody woke sleeps longer."""
 
 _servers: list[PostgresServer | RedisServer] = []
 """The servers of this process, once a test has asked for them."""
@@ -222,7 +222,7 @@ def _threads() -> set[threading.Thread]:
 
 def _gone_soon(before: set[threading.Thread]) -> list[threading.Thread]:
     """The new threads that do not end although the test did."""
-    end = monotonic() + PATIENCE
+    end = monotonic() + MAX_LINGER
     pause = threading.Event()
     while (new := _threads() - before) and monotonic() < end:
         pause.wait(0.001)  # not `join`, which raises for a thread that another one is just starting
@@ -251,7 +251,7 @@ def _clients() -> dict[tuple[int, int], str]:
 
 def _disconnected_soon(before: dict[tuple[int, int], str]) -> list[str]:
     """What clients that are still connected did last. The server notices a closed connection a moment later."""
-    end = monotonic() + PATIENCE
+    end = monotonic() + MAX_LINGER
     pause = threading.Event()
     while True:
         left = [said for client, said in _clients().items() if client not in before]

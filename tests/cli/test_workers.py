@@ -13,10 +13,10 @@ from rota import Rota, current_job
 from rota._utils.clock import SECOND
 from rota._utils.ids import new_id
 from rota.model import ClaimRequest, WorkerRow
+from support.patience import PATIENCE
 from support.workers import eventually, working
 
 WORKER = {"id", "name", "host", "pid", "queues", "tasks", "concurrency", "lease", "version", "started_at", "lease_until"}
-PATIENCE = 30.0
 
 
 def test_where_nobody_works_that_is_reported(call: Call) -> None:

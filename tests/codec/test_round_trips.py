@@ -9,7 +9,7 @@ from decimal import Decimal
 from typing import Any
 from uuid import UUID
 
-from hypothesis import HealthCheck, given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from rota.codec import Signature, clean, encode_untyped, failure_of, show
@@ -59,7 +59,6 @@ def anything(x: Any, *, y: Any = None) -> None: ...
 def records(x: Record, /, *more: Record, **named: list[Record]) -> None: ...
 
 
-@settings(suppress_health_check=[HealthCheck.too_slow])  # it is, on a busy machine
 @given(Data, Data)
 def test_plain_data_comes_back_exactly_or_is_refused(x: Any, y: Any) -> None:
     signature = Signature(anything)
@@ -77,7 +76,6 @@ def test_plain_data_comes_back_exactly_or_is_refused(x: Any, y: Any) -> None:
     assert marshal.dumps([kwargs["x"], kwargs["y"]], 2) == marshal.dumps([x, y], 2)
 
 
-@settings(suppress_health_check=[HealthCheck.too_slow])  # it is, on a busy machine
 @given(st.builds(Record), st.lists(st.builds(Record), max_size=2), st.builds(Record))
 def test_records_come_back_equal_or_are_refused(x: Record, more: list[Record], named: Record) -> None:
     signature = Signature(records)

@@ -16,9 +16,9 @@ import psutil
 from rota import Rota
 from rota.model import JobRow
 from support.freeze import freeze
+from support.patience import PATIENCE
 
 HERE = Path(__file__).parent
-PATIENCE = 60.0
 
 
 class Program:

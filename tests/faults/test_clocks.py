@@ -5,11 +5,12 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from fleet import PATIENCE, Fleet
+from fleet import Fleet
 
 from rota import Rota
 from rota.model import State
 from support.execution_log import starts
+from support.patience import PATIENCE
 from support.workers import eventually
 
 pytestmark = pytest.mark.timeout(300)

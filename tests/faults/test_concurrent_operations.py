@@ -11,7 +11,7 @@ from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
-from fleet import PATIENCE, Fleet
+from fleet import Fleet
 
 from rota import Limit, Rota, Transition
 from rota._utils.clock import SECOND
@@ -19,6 +19,7 @@ from rota._utils.ids import new_id
 from rota.admin.jobs import where
 from rota.model import ClaimRequest, Completion, Failed, Failure, State, WorkerRow
 from support.execution_log import account, starts
+from support.patience import PATIENCE
 from support.postgres_servers import PostgresServer
 from support.workers import eventually
 

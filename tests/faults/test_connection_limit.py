@@ -9,11 +9,12 @@ from pathlib import Path
 
 import psycopg
 import pytest
-from fleet import PATIENCE, Fleet
+from fleet import Fleet
 
 from rota import Rota
 from rota.model import State
 from support.execution_log import account, starts
+from support.patience import PATIENCE
 from support.postgres_servers import PostgresServer
 from support.workers import eventually
 

@@ -16,12 +16,12 @@ from click.testing import CliRunner
 from rota import Job, ResultError, Rota, State
 from rota.cli.group import rota
 from support.effects import transaction
+from support.patience import PATIENCE
 from support.workers import eventually, working
 
 SQL = pytest.mark.parametrize("shared_url", ["sqlite", "postgres"], indirect=True)
 pytestmark = SQL
 
-PATIENCE = 30.0
 BROKEN = ("", "{", "null", "7", "[1,", '{"number":', '{"number":"seven"}', '{"*":[["a"]]}', "[" * 100_000, "NaN", "\ue000")
 CARRIED = ('{"number":"seven"}', '{"*":[["a"]]}')
 """Those that could be context variables, of which no one is declared."""

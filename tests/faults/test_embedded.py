@@ -8,10 +8,11 @@ from urllib.error import HTTPError
 from urllib.request import urlopen
 
 import pytest
-from fleet import PATIENCE, Fleet, Program
+from fleet import Fleet, Program
 
 from rota import Rota
 from rota.model import State
+from support.patience import PATIENCE
 from support.postgres_servers import PostgresServer
 from support.workers import eventually
 

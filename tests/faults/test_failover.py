@@ -9,12 +9,13 @@ from pathlib import Path
 
 import psycopg
 import pytest
-from fleet import PATIENCE, Fleet, rows_of
+from fleet import Fleet, rows_of
 
 from rota import Rota
 from rota.errors import StoreUnavailable
 from rota.model import State
 from support.execution_log import account, starts
+from support.patience import PATIENCE
 from support.postgres_servers import PostgresServer
 from support.workers import eventually
 

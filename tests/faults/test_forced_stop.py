@@ -12,10 +12,9 @@ from rota.model import State
 from rota.worker import Worker
 from rota.worker.liveness import Health
 from support.fault_proxy import FaultProxy
+from support.patience import PATIENCE
 from support.stores import ready_url
 from support.workers import eventually
-
-PATIENCE = 30.0
 
 
 @pytest.mark.slow

@@ -11,12 +11,13 @@ from pathlib import Path
 
 import psutil
 import pytest
-from fleet import PATIENCE, Fleet
+from fleet import Fleet
 
 from rota import Rota
 from rota.model import State
 from rota.rules.health import ProblemKind
 from support.execution_log import account, ends, lines, starts
+from support.patience import PATIENCE
 from support.workers import eventually
 
 pytestmark = pytest.mark.all_stores

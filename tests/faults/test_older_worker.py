@@ -11,12 +11,13 @@ from pathlib import Path
 from zipfile import ZipFile
 
 import pytest
-from fleet import PATIENCE, Fleet, Program
+from fleet import Fleet, Program
 
 from rota import Rota
 from rota.model import State
 from support.execution_log import Line, lines
 from support.newer_schema import GO_ON, migrated, newer
+from support.patience import PATIENCE
 from support.workers import eventually
 
 SQL = pytest.mark.parametrize("shared_url", ["sqlite", "postgres"], indirect=True)

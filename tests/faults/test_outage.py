@@ -8,12 +8,13 @@ import time
 from pathlib import Path
 
 import pytest
-from fleet import PATIENCE, Fleet, all_final, ended
+from fleet import Fleet, all_final, ended
 
 from rota import Rota
 from rota.errors import StoreUnavailable
 from rota.model import State
 from support.execution_log import account, starts
+from support.patience import PATIENCE
 from support.postgres_servers import PostgresServer
 from support.redis_servers import RedisServer
 from support.workers import eventually
@@ -62,7 +63,7 @@ def test_an_outage_is_waited_out_quietly(app: Rota, fleet: Fleet, server: Server
     down = time.monotonic()
     with pytest.raises(StoreUnavailable, match=r"cannot be reached .*: check that it is running"):
         app.named("quick").enqueue()
-    assert time.monotonic() - down < PATIENCE / 3  # a store that is slow is waited for longer
+    assert time.monotonic() - down < 20  # a store that is slow is waited for longer
     go.touch()  # the busy one's body ends with nowhere to write it
     eventually(lambda: "the store is unavailable" in leaving.log)
     leaving.send(signal.SIGTERM)

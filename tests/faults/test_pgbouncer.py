@@ -14,7 +14,7 @@ import psutil
 import psycopg
 import pytest
 from click.testing import CliRunner
-from fleet import PATIENCE, Fleet, Program
+from fleet import Fleet, Program
 
 from rota import Rota
 from rota.cli.group import rota
@@ -22,6 +22,7 @@ from rota.errors import StoreError
 from rota.model import State
 from rota.stores.postgres.pipeline import EncodedCall, Pipeline
 from support.execution_log import account, most_at_once, starts
+from support.patience import PATIENCE
 from support.pgbouncer import Bouncer, bouncing
 from support.postgres_servers import PostgresServer
 from support.workers import eventually, working

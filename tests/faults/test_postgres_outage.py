@@ -7,11 +7,12 @@ from pathlib import Path
 from typing import Literal
 
 import pytest
-from fleet import PATIENCE, Fleet, all_final
+from fleet import Fleet, all_final
 
 from rota import Rota
 from rota.model import State
 from support.execution_log import account, starts
+from support.patience import PATIENCE
 from support.postgres_servers import PostgresServer
 from support.workers import eventually
 

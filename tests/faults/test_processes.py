@@ -10,11 +10,12 @@ from zipfile import ZipFile
 
 import psutil
 import pytest
-from fleet import PATIENCE, Fleet
+from fleet import Fleet
 
 from rota import Rota
 from rota.model import State
 from support.execution_log import account
+from support.patience import PATIENCE
 from support.workers import eventually
 
 pytestmark = pytest.mark.timeout(300)

@@ -8,12 +8,13 @@ import time
 from itertools import pairwise
 
 import pytest
-from fleet import PATIENCE, Fleet, Program, rows_of
+from fleet import Fleet, Program, rows_of
 
 from rota import Rota
 from rota._utils.clock import SECOND
 from rota.model import State
 from support.execution_log import account, lines, most_at_once
+from support.patience import PATIENCE
 from support.stores import only_full
 from support.workers import eventually
 

@@ -8,12 +8,13 @@ from collections.abc import Callable, Iterator
 import pytest
 import redis
 from click.testing import CliRunner
-from fleet import PATIENCE, Fleet, Program
+from fleet import Fleet, Program
 
 from rota import Rota
 from rota.cli.group import rota
 from rota.errors import StoreUnavailable
 from rota.model import State
+from support.patience import PATIENCE
 from support.redis_servers import HOST, RedisServer, serving
 from support.workers import eventually
 

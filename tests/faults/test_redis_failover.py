@@ -8,12 +8,13 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from fleet import PATIENCE, Fleet, rows_of
+from fleet import Fleet, rows_of
 
 from rota import Rota
 from rota.errors import StoreUnavailable
 from rota.model import State
 from support.execution_log import account, starts
+from support.patience import PATIENCE
 from support.redis_servers import RedisServer, Sentinel, serving
 from support.workers import eventually
 

@@ -7,11 +7,12 @@ from collections.abc import Callable
 from pathlib import Path
 
 import pytest
-from fleet import PATIENCE, Fleet, all_final, ended
+from fleet import Fleet, all_final, ended
 
 from rota import Rota
 from rota.model import State
 from support.execution_log import account, starts
+from support.patience import PATIENCE
 from support.redis_servers import RedisServer
 from support.workers import eventually
 

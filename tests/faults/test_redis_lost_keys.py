@@ -11,7 +11,7 @@ from types import ModuleType
 
 import pytest
 from click.testing import CliRunner
-from fleet import PATIENCE, Fleet, all_final, ended
+from fleet import Fleet, all_final, ended
 from redis import Redis
 
 from rota import Job, Rota
@@ -19,6 +19,7 @@ from rota.cli.group import rota
 from rota.errors import JobNotFound
 from rota.model import Filter, State
 from support.execution_log import account, starts
+from support.patience import PATIENCE
 from support.redis_servers import RedisServer, serving
 from support.workers import eventually
 

@@ -14,7 +14,7 @@ from itertools import pairwise
 from pathlib import Path
 
 import pytest
-from fleet import PATIENCE, Fleet, all_final, ended, rows_of
+from fleet import Fleet, all_final, ended, rows_of
 
 from rota import Rota, current_job
 from rota._utils.clock import SECOND
@@ -23,6 +23,7 @@ from rota.model import ClaimRequest, State
 from rota.stores import open_store
 from rota.testing.contract.helpers import join
 from support.execution_log import account, starts
+from support.patience import PATIENCE
 from support.redis_servers import RedisServer
 from support.workers import eventually, grown, working
 

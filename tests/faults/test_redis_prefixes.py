@@ -10,13 +10,14 @@ from types import ModuleType
 
 import pytest
 from click.testing import CliRunner
-from fleet import PATIENCE, Fleet, Program, all_final, ended
+from fleet import Fleet, Program, all_final, ended
 from redis import Redis
 
 from rota import Rota
 from rota.cli.group import rota
 from rota.model import State
 from support.execution_log import account, ends, lines, most_at_once, starts
+from support.patience import PATIENCE
 from support.redis_servers import RedisServer, serving
 from support.workers import eventually
 

@@ -10,12 +10,13 @@ from pathlib import Path
 
 import pytest
 import redis
-from fleet import PATIENCE, Fleet, all_final
+from fleet import Fleet, all_final
 
 from rota import Rota
 from rota.errors import StoreUnavailable
 from rota.model import State
 from support.execution_log import account, starts
+from support.patience import PATIENCE
 from support.redis_servers import RedisServer, serving
 from support.workers import eventually
 

@@ -14,12 +14,13 @@ from contextlib import closing, contextmanager
 from pathlib import Path
 
 import pytest
-from fleet import PATIENCE, Fleet
+from fleet import Fleet
 
 from rota import Rota
 from rota.errors import StoreUnavailable
 from rota.model import State
 from support.execution_log import account, starts
+from support.patience import PATIENCE
 from support.workers import eventually
 
 MAY_MOUNT = os.geteuid() == 0

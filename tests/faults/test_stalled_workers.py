@@ -7,12 +7,13 @@ import signal
 from pathlib import Path
 
 import pytest
-from fleet import PATIENCE, Fleet
+from fleet import Fleet
 
 from rota import Rota
 from rota._utils.clock import SECOND
 from rota.model import State
 from support.execution_log import account, ends, starts
+from support.patience import PATIENCE
 from support.workers import eventually
 
 LEASE = 3.0

@@ -6,11 +6,12 @@ import signal
 from pathlib import Path
 
 import pytest
-from fleet import PATIENCE, Fleet
+from fleet import Fleet
 
 from rota import Rota, StoreError
 from rota.admin.transfer import TransferResult, move
 from support.execution_log import starts
+from support.patience import PATIENCE
 from support.stores import only_full
 from support.workers import eventually
 

@@ -23,7 +23,7 @@ import pytest
 from mutation.mutants import Mutant
 from mutation.planting import Mark, Planter
 
-PATIENCE = 3.0
+SLACK = 3.0
 """Seconds that a test may take beyond three times its usual duration before it counts as hung."""
 START_UP = 10.0
 """Further seconds for a test that may have to start a server."""
@@ -149,7 +149,7 @@ class Runner:
                 if spent > self._budget:
                     parent.send(("verdict", "undecided", f"passed {done} of {len(tests)} tests"))
                     return
-                parent.send(("running", test, PATIENCE + 3 * self._seconds[test] + START_UP * self._starts_server(test)))
+                parent.send(("running", test, SLACK + 3 * self._seconds[test] + START_UP * self._starts_server(test)))
                 if not self._passes(test):
                     break
                 spent += self._seconds[test]

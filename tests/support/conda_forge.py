@@ -15,7 +15,7 @@ from support.fetch_guard import require_slow
 from support.once import made_once
 
 CHANNEL = "conda-forge"
-PATIENCE = 100
+FETCH_TIMEOUT = 100
 """How many seconds it may take to get a program: a test that waits for it has 120."""
 
 
@@ -39,10 +39,10 @@ def _got(made: Path, root: Path, package: str, remedy: str, platform: str) -> Pa
             capture_output=True,
             text=True,
             check=True,
-            timeout=PATIENCE,
+            timeout=FETCH_TIMEOUT,
         )
     except subprocess.TimeoutExpired:
-        why = f"it took longer than {PATIENCE} s"
+        why = f"it took longer than {FETCH_TIMEOUT} s"
     except subprocess.CalledProcessError as failed:
         why = failed.stderr.strip()
     else:
@@ -56,7 +56,7 @@ async def _install(package: str, made: str, root: str, cache: str, platform: str
     from rattler import Client, Gateway, Platform, VirtualPackage, install, solve
     from rattler.networking import RetryMiddleware
 
-    client = Client([RetryMiddleware(3)], timeout=PATIENCE)
+    client = Client([RetryMiddleware(3)], timeout=FETCH_TIMEOUT)
     lists = Gateway(Path(cache, "lists"), client=client)
     target = Platform(platform) if platform else Platform.current()
     host = [] if platform else VirtualPackage.detect()

@@ -9,11 +9,9 @@ import tempfile
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
+from support.patience import PATIENCE
 from support.postgres_servers import quick_folder
 from support.workers import eventually
-
-PATIENCE = 30.0
-"""How many seconds a program may take to start or to stop."""
 
 GUARD = """
 pid=none

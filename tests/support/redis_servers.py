@@ -19,6 +19,7 @@ from redis.backoff import NoBackoff
 from redis.retry import Retry
 
 from support.daemons import Daemon
+from support.patience import PATIENCE
 from support.redis_versions import ENCRYPTING, NEWEST, program
 from support.workers import eventually
 
@@ -42,8 +43,6 @@ PORTS = range(10_000, 20_000)
 """Where servers listen. The bus of a cluster is 10000 above, and both are below what systems give to outgoing connections."""
 
 SLOTS = range(16_384)
-PATIENCE = 30.0
-"""How many seconds a server may take to answer."""
 
 
 class RedisServer:

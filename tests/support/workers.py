@@ -14,11 +14,12 @@ from typing import Any, TypeVar
 from rota import Rota
 from rota._utils.clock import SECOND
 from rota.worker import Worker
+from support.patience import PATIENCE
 
 T = TypeVar("T")
 
 
-def eventually(check: Callable[[], T], within: float = 60.0) -> T:
+def eventually(check: Callable[[], T], within: float = PATIENCE) -> T:
     """What `check` answers as soon as that is true; an error that it raises counts as "not yet" until the time is up.
 
     The time is for what never comes true, and far above what a process needs to start on a machine that is crowded.
@@ -53,7 +54,7 @@ def has_exited(pid: int) -> bool:
         return True
 
 
-def grown(count: Callable[[], int], total: int, within: float = 60.0) -> None:
+def grown(count: Callable[[], int], total: int, within: float = PATIENCE) -> None:
     """Wait until `count` answers so many, however long that takes as long as it grows; it may rest for `within` seconds."""
     now = count()
     while now < total:

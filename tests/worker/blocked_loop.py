@@ -11,8 +11,8 @@ import pytest
 from rota.worker import Worker
 from rota.worker.dispatch import timeouts
 from rota.worker.runners import coroutines
+from support.patience import PATIENCE
 
-PATIENCE = 30.0
 seen: ContextVar[str] = ContextVar("seen", default="nothing")
 
 

@@ -10,8 +10,9 @@ import pytest
 
 from rota import Rota
 from rota.model import State
+from support.patience import PATIENCE
 from support.workers import eventually, working
-from worker.blocked_loop import PATIENCE, Gate, gate, loops_blocked, seen, sooner, store_url
+from worker.blocked_loop import Gate, gate, loops_blocked, seen, sooner, store_url
 
 __all__ = ["gate", "sooner", "store_url"]  # fixtures
 

@@ -9,8 +9,9 @@ import time
 from rota import Rota
 from rota.model import State
 from rota.worker import Worker
+from support.patience import PATIENCE
 from support.workers import eventually, working
-from worker.blocked_loop import PATIENCE, Gate, gate, loops_blocked, sooner, store_url
+from worker.blocked_loop import Gate, gate, loops_blocked, sooner, store_url
 
 __all__ = ["gate", "sooner", "store_url"]  # fixtures
 

@@ -13,10 +13,9 @@ from rota import Rota, current_job
 from rota.errors import JobNotFound
 from rota.model import State
 from support.execution_log import account, noted, starts
+from support.patience import PATIENCE
 from support.workers import eventually, working
 from worker import isolated_tasks
-
-PATIENCE = 30.0
 
 
 def test_a_job_cancelled_while_it_waits_never_starts(app: Rota) -> None:

@@ -10,11 +10,11 @@ import pytest
 
 from rota import Rota, Task
 from rota.model import State
+from support.patience import PATIENCE
 from support.workers import eventually, working
 
 pytestmark = pytest.mark.all_stores
 
-PATIENCE = 30.0
 SELDOM: dict[str, Any] = {"poll": 600.0, "lease": 1800.0}
 """How a worker looks and beats by itself long after a test gave up waiting: what starts before, it was rung for."""
 

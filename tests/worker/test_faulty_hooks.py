@@ -13,9 +13,8 @@ import pytest
 from rota import CurrentJob, FailedAttempt, Rota, State
 from rota._utils.clock import SECOND
 from rota.worker import Worker
+from support.patience import PATIENCE
 from support.workers import eventually, working
-
-PATIENCE = 30.0
 
 
 def test_what_hooks_raise_stops_neither_the_worker_nor_other_hooks(app: Rota, caplog: pytest.LogCaptureFixture) -> None:

@@ -14,12 +14,11 @@ from rota.model import State
 from rota.worker import Worker
 from support.app_helpers import claimed
 from support.fault_proxy import FaultProxy
+from support.patience import PATIENCE
 from support.stores import only_full
 from support.workers import eventually, working
 
 pytestmark = pytest.mark.all_stores
-
-PATIENCE = 30.0
 
 
 def burst(app: Rota) -> None:

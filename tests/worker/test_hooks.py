@@ -17,9 +17,9 @@ from rota._utils.clock import SECOND
 from rota._utils.ids import new_id
 from rota.model import ClaimRequest, WorkerRow
 from support.execution_log import noted, starts
+from support.patience import PATIENCE
 from support.workers import eventually, rescue_all, working
 
-PATIENCE = 30.0
 said: ContextVar[str] = ContextVar("said", default="nothing")
 
 

@@ -12,9 +12,8 @@ import pytest
 from rota import Limit, Retry, Rota, State
 from rota.model import AdmissionResult
 from rota.stores.sql.store import SqlStore
+from support.patience import PATIENCE
 from support.workers import eventually, working
-
-PATIENCE = 30.0
 
 
 @pytest.fixture

@@ -16,11 +16,10 @@ from rota._utils.clock import SECOND
 from rota._utils.ids import new_id
 from rota.model import ClaimRequest, State, WorkerRow
 from rota.stores.sql.channel import SqlChannel
+from support.patience import PATIENCE
 from support.workers import eventually, working
 
 pytestmark = pytest.mark.all_stores(quick=True)
-
-PATIENCE = 30.0
 
 
 class Crowd:

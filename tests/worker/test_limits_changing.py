@@ -14,10 +14,10 @@ from rota import Limit, Retry, Rota
 from rota.model import State
 from rota.rules.prefetch import Prefetch
 from rota.worker.dispatch import fetcher
+from support.patience import PATIENCE
 from support.stores import ready_url
 from support.workers import eventually, working
 
-PATIENCE = 60.0
 HOURLY = Limit("1/h", name="partner")
 
 
@@ -172,7 +172,7 @@ def test_a_new_limit_counts_what_old_workers_still_run(app: Rota, old: Rota, for
             other.wait(PATIENCE)
             assert same.refresh().attempt == 0
             done.set()
-            assert same.wait(PATIENCE / 2).status is State.SUCCEEDED  # after a minute any room is looked at
+            assert same.wait(PATIENCE).status is State.SUCCEEDED  # after a minute any room is looked at
 
 
 def test_a_job_of_an_old_worker_takes_one_permit_of_each_new_limit(app: Rota, old: Rota) -> None:
@@ -206,4 +206,4 @@ def test_a_permit_is_freed_with_its_job_although_its_adopter_has_gone(app: Rota,
         job = other.enqueue(1)
         eventually(lambda: job.refresh().status is State.HELD)
         done.set()
-        assert job.wait(PATIENCE / 2).status is State.SUCCEEDED
+        assert job.wait(PATIENCE).status is State.SUCCEEDED

@@ -16,11 +16,11 @@ from rota._utils.clock import Micros, machine_now
 from rota.model import HeartbeatResult, Report, State
 from rota.stores.sql.store import SqlStore
 from support.execution_log import account, note, noted, starts
+from support.patience import PATIENCE
 from support.workers import eventually, rescue_all, working
 
 pytestmark = pytest.mark.all_stores(quick=True)
 
-PATIENCE = 30.0
 LEASE = 60
 SHORT = 1.5
 

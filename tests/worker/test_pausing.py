@@ -13,11 +13,11 @@ from rota import Limit, Rota
 from rota._utils.clock import SECOND, machine_now
 from rota.model import State
 from rota.worker import Worker
+from support.patience import PATIENCE
 from support.workers import eventually, working
 
 pytestmark = pytest.mark.all_stores
 
-PATIENCE = 30.0
 SELDOM: dict[str, Any] = {"poll": 600.0, "lease": 1800.0}
 """How a worker looks and beats by itself long after a test gave up waiting: what starts before, it was rung for."""
 

@@ -9,9 +9,8 @@ import pytest
 from rota import Rota, State
 from rota.model import AdmissionResult
 from rota.worker.dispatch.fetcher import Fetcher
+from support.patience import PATIENCE
 from support.workers import working
-
-PATIENCE = 30.0
 
 
 def test_only_jobs_with_a_limit_are_admitted(app: Rota, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -11,11 +11,10 @@ from rota import Rota
 from rota.model import State
 from rota.rules.prefetch import MAX_CLAIM_BYTES, Prefetch
 from rota.worker.dispatch import fetcher
+from support.patience import PATIENCE
 from support.workers import eventually, working
 
 pytestmark = pytest.mark.all_stores
-
-PATIENCE = 30.0
 
 
 @pytest.fixture

@@ -11,10 +11,9 @@ import pytest
 
 from rota import Rota
 from rota.model import State
+from support.patience import PATIENCE
 from support.workers import eventually, working
 from worker import isolated_tasks
-
-PATIENCE = 30.0
 
 pytestmark = pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
 

@@ -12,10 +12,9 @@ import pytest
 from rota import Rota
 from rota.model import State
 from support import never_imported, slowly_imported
+from support.patience import PATIENCE
 from support.workers import eventually, room_for_files, working
 from worker import isolated_tasks
-
-PATIENCE = 30.0
 
 
 @pytest.fixture

@@ -9,9 +9,8 @@ import pytest
 
 from rota import Abandon, Retry, Rota, Snooze
 from rota.model import State
+from support.patience import PATIENCE
 from support.workers import eventually, working
-
-PATIENCE = 30.0
 
 
 def test_the_policy_reports_how_long_the_next_attempt_waits(app: Rota) -> None:

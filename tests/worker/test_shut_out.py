@@ -12,11 +12,11 @@ from rota._utils.clock import machine_now
 from rota.model import State
 from rota.stores.base.gates import Gate
 from support.app_helpers import claimed
+from support.patience import PATIENCE
 from support.workers import eventually, working
 
 pytestmark = pytest.mark.all_stores
 
-PATIENCE = 30.0
 FUTURE = Gate(schema=999, layout=999)
 
 

@@ -14,10 +14,9 @@ from rota.errors import ConfigError
 from rota.model import State
 from rota.worker import Worker
 from support.execution_log import starts
+from support.patience import PATIENCE
 from support.workers import eventually, working
 from worker import isolated_tasks
-
-PATIENCE = 30.0
 
 
 @pytest.mark.all_stores

@@ -10,10 +10,9 @@ import pytest
 from rota import Rota
 from rota.model import State
 from support.execution_log import account, most_at_once, starts
+from support.patience import PATIENCE
 from support.workers import eventually, working
 from worker import isolated_tasks
-
-PATIENCE = 30.0
 
 
 def test_plain_task_functions_fill_every_slot_and_no_more(app: Rota, ledger: Path, tmp_path: Path) -> None:

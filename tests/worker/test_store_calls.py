@@ -16,9 +16,9 @@ from rota.model import State
 from rota.stores.base import Store
 from rota.worker import Worker
 from support.execution_log import account, noted
+from support.patience import PATIENCE
 from support.workers import working
 
-PATIENCE = 30.0
 ONCE = ["declare", "join", "twin", "line", "rest", "reconcile", "leave", "beat"]
 """Operations that a worker calls once, or not again in a short life: their first call fails; of the others, the second."""
 OPERATIONS = ["post", "answered", "wait", "promote", "queues", "paused", "lost", *ONCE]

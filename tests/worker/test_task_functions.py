@@ -18,10 +18,10 @@ from asgiref.sync import async_to_sync
 from rota import Rota, current_job
 from rota._utils.clock import SECOND
 from rota.model import State
+from support.patience import PATIENCE
 from support.workers import eventually, working
 from worker import isolated_tasks
 
-PATIENCE = 20.0
 seen: ContextVar[str] = ContextVar("seen", default="nothing")
 
 

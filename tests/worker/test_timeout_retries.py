@@ -11,9 +11,9 @@ import pytest
 from rota import Rota
 from rota._utils.clock import SECOND
 from rota.model import State
+from support.patience import PATIENCE
 from support.workers import eventually, working
 
-PATIENCE = 30.0
 TOLD = "timed out after 0.1 s (the retry function did not return within 0.3 s; using the default policy's delay)"
 
 

@@ -14,10 +14,9 @@ from rota import Rota
 from rota._utils.clock import SECOND
 from rota.model import State
 from support.execution_log import starts
+from support.patience import PATIENCE
 from support.workers import eventually, working
 from worker import isolated_tasks
-
-PATIENCE = 30.0
 
 
 def runners() -> int:

@@ -11,9 +11,8 @@ from rota import Rota
 from rota._utils.ids import new_id
 from rota.errors import ArgumentsError, ResultNotKept
 from rota.model import JobRow, NewJob, State
+from support.patience import PATIENCE
 from support.workers import working
-
-PATIENCE = 30.0
 
 
 class Unpicklable(Exception):

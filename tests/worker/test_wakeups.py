@@ -14,11 +14,11 @@ from rota.model import State
 from rota.stores.base import Store
 from rota.testing.contract.channel_helpers import notified, open_channel
 from rota.testing.contract.helpers import join
+from support.patience import PATIENCE
 from support.workers import eventually, working
 
 pytestmark = pytest.mark.all_stores(quick=True, memory=True)
 
-PATIENCE = 30.0
 SELDOM: dict[str, Any] = {"poll": 600.0, "lease": 1800.0}
 """How a worker looks and beats by itself long after a test gave up waiting: what starts before, it was rung for."""
 

@@ -12,11 +12,10 @@ import pytest
 from rota import Limit, Retry, Rota, current_job
 from rota._utils.clock import SECOND
 from rota.model import State
+from support.patience import PATIENCE
 from support.postgres_servers import PostgresServer
 from support.postgres_tables import table
 from support.workers import eventually, working
-
-PATIENCE = 30.0
 
 
 @pytest.fixture

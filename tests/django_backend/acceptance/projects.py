@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-PATIENCE = 120
+COMMAND_TIMEOUT = 120
 """Seconds that one command may take."""
 
 
@@ -29,7 +29,7 @@ class Project:
 
     def run(self, *command: str | Path) -> str:
         """Run a command that must succeed, and return its standard output."""
-        done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=PATIENCE, **self.options)
+        done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=COMMAND_TIMEOUT, **self.options)
         assert done.returncode == 0, f"{command} exited with {done.returncode}:\n{done.stdout}\n{done.stderr}"
         return done.stdout
 
@@ -56,7 +56,7 @@ class Project:
         try:
             yield log
             process.terminate()
-            assert process.wait(PATIENCE) == 0
+            assert process.wait(COMMAND_TIMEOUT) == 0
         finally:
             process.kill()
             process.wait()

@@ -9,6 +9,8 @@ from typing import Any, Literal
 
 from playwright.sync_api import Browser, ConsoleMessage, Error, Page
 
+from support.patience import PATIENCE
+
 AXE = files("axe_playwright_python") / "axe.min.js"
 # Which error Chromium reports for a server that stops depends on how far the request had come.
 _SERVER_GONE = (
@@ -21,8 +23,6 @@ _SERVER_GONE = (
 _NO_COMPLAINTS = tuple(
     f"Failed to load resource: {why}" for why in ("the server responded", *(f"net::ERR_{error}" for error in _SERVER_GONE))
 )
-PATIENCE = 20_000
-"""How many milliseconds something on a page may take."""
 
 
 class Visits:
@@ -41,7 +41,7 @@ class Visits:
     def page(self, **options: Any) -> Page:
         """A page of a new visitor; `options` are of Playwright's `new_context`."""
         page = self._browser.new_context(**{"reduced_motion": "reduce", **options}).new_page()
-        page.set_default_timeout(PATIENCE)
+        page.set_default_timeout(PATIENCE * 1000)
         page.on("console", self._hear)
         page.on("pageerror", lambda error: self.complaints.append(f"{page.url}: {error}"))
         self._pages.append(page)

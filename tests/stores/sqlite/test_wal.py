@@ -33,9 +33,8 @@ from rota.stores import open_store
 from rota.stores.base import Store
 from rota.testing.contract.schedules import DUE, FIRED
 from rota.testing.limit_cases import DeclaredLimits
+from support.patience import PATIENCE
 from support.workers import eventually, working
-
-PATIENCE = 30.0
 
 LOOKS: dict[str, Callable[[Store, str], object]] = {
     "get": lambda store, id: store.get([id]),

@@ -10,10 +10,10 @@ import sys
 from pathlib import Path
 from urllib.request import urlopen
 
+from support.patience import PATIENCE
 from support.workers import eventually
 
 HERE = Path(__file__).parent
-PATIENCE = 30.0
 
 
 class Program:

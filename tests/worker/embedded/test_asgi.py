@@ -15,8 +15,6 @@ from rota import Job, Rota, State
 from rota.errors import ConfigError
 from support.workers import eventually
 
-PATIENCE = 30.0
-
 
 async def soon(check: Callable[[], object]) -> None:
     await asyncio.to_thread(eventually, check)

@@ -16,10 +16,9 @@ from rota import Job, Rota, State, current_job
 from rota.errors import ConfigError
 from rota.rules.health import ProblemKind
 from rota.worker.embedded import restarter
+from support.patience import PATIENCE
 from support.postgres_servers import PostgresServer
 from support.workers import eventually, working
-
-PATIENCE = 30.0
 
 
 def threads() -> set[str]:

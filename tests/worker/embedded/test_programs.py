@@ -8,10 +8,10 @@ from pathlib import Path
 import pytest
 
 from rota import Rota, State
+from support.patience import PATIENCE
 from support.workers import eventually
 from worker.embedded.programs import Programs
 
-PATIENCE = 30.0
 HERE = Path(__file__).parent
 UVICORN = ("-m", "uvicorn", "--port", "0", "--app-dir", str(HERE))
 

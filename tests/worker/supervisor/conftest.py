@@ -15,11 +15,11 @@ import psutil
 import pytest
 
 from rota import Rota
+from support.patience import PATIENCE
 from support.stores import fresh_url
 from support.workers import eventually
 
 TESTS = Path(__file__).parents[2]
-PATIENCE = 60.0
 SHOP = """
 import os
 import time

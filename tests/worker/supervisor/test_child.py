@@ -11,9 +11,8 @@ import psutil
 import pytest
 
 from rota.worker.supervisor.child import Child, Exited, Received
+from support.patience import PATIENCE
 from support.workers import eventually, room_for_files
-
-PATIENCE = 20.0
 
 
 def begin(post: SimpleQueue[Received | Exited] | None = None, *command: str) -> Child:

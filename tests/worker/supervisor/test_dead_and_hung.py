@@ -15,9 +15,10 @@ from rota import Rota, State
 from rota.worker.supervisor.config import SupervisorConfig, jittered, restart_delay
 from support.execution_log import account, starts
 from support.freeze import freeze
+from support.patience import PATIENCE
 from support.postgres_servers import PostgresServer
 from support.workers import eventually
-from worker.supervisor.conftest import PATIENCE, Yard
+from worker.supervisor.conftest import Yard
 
 both = pytest.mark.parametrize("url", ["sqlite", "postgres"], indirect=True)
 

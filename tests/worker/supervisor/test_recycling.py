@@ -8,8 +8,9 @@ import pytest
 
 from rota import Rota, State
 from support.execution_log import account, lines
+from support.patience import PATIENCE
 from support.workers import eventually, has_exited
-from worker.supervisor.conftest import PATIENCE, Yard
+from worker.supervisor.conftest import Yard
 
 LEAK = """
 import os

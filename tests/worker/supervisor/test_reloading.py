@@ -10,8 +10,9 @@ import pytest
 
 from rota import Rota, State
 from support.execution_log import starts
+from support.patience import PATIENCE
 from support.workers import eventually
-from worker.supervisor.conftest import PATIENCE, Supervised, Yard
+from worker.supervisor.conftest import Supervised, Yard
 
 CHANGED = r"\d\d:\d\d:\d\d (.*) changed: releasing jobs and restarting workers"
 

@@ -11,8 +11,9 @@ import pytest
 
 from rota import Rota, State
 from support.execution_log import account, starts
+from support.patience import PATIENCE
 from support.workers import eventually
-from worker.supervisor.conftest import PATIENCE, Yard
+from worker.supervisor.conftest import Yard
 
 both = pytest.mark.parametrize("url", ["sqlite", "postgres"], indirect=True)
 DONE = "rolling restart: done, every worker is a new process"

@@ -14,8 +14,9 @@ import pytest
 from rota import Rota, State
 from support.execution_log import account, lines, starts
 from support.freeze import freeze
+from support.patience import PATIENCE
 from support.workers import eventually
-from worker.supervisor.conftest import PATIENCE, Yard
+from worker.supervisor.conftest import Yard
 
 both = pytest.mark.parametrize("url", ["sqlite", "postgres"], indirect=True)
 
