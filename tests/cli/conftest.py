@@ -36,6 +36,7 @@ def broken() -> None:
 
 @app.task
 def slow(seconds: float) -> None:
+    open("begun", "w").close()
     end = time.monotonic() + seconds
     while time.monotonic() < end and not current_job().should_stop:
         time.sleep(0.01)

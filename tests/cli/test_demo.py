@@ -19,6 +19,7 @@ from rota.cli.demo.run import next_steps
 from rota.cli.demo.scenario import Expectations
 from rota.cli.demo.verify import run_checks
 from rota.model import JobRow
+from support.patience import PATIENCE
 
 
 def test_the_demo_in_a_pipe_adds_up_and_ends_by_itself(tmp_path: Path) -> None:
@@ -69,7 +70,7 @@ def test_an_interrupted_demo_ends_its_workers_without_a_traceback(tmp_path: Path
         process.stdout.read()
         assert b"Traceback" not in process.stderr.read()
     assert process.returncode == 130
-    assert not psutil.wait_procs(workers, timeout=5)[1]
+    assert not psutil.wait_procs(workers, timeout=PATIENCE)[1]
     assert not list(tmp_path.iterdir())
 
 

@@ -18,6 +18,7 @@ from rota import Limit, Rota
 from rota.cli.commands.top.command import render_frame
 from rota.cli.commands.top.render import render_snapshot
 from rota.cli.commands.top.snapshot import take_snapshot
+from support.patience import PATIENCE
 from support.postgres_servers import PostgresServer
 from support.workers import eventually, working
 
@@ -154,7 +155,7 @@ class Screen:
         if self.process.poll() is None:
             self.process.kill()
         self.process.wait()
-        self._reader.join(10)
+        self._reader.join(PATIENCE)
         os.close(self._ours)
 
 

@@ -16,6 +16,7 @@ import pytest
 
 from cli.conftest import command, environment, run
 from rota import Rota, State
+from support.patience import PATIENCE
 
 Enqueue = Callable[..., Any]
 
@@ -123,9 +124,9 @@ def test_only_named_queues_are_served(folder: Path, url: str, app: Rota) -> None
 
 @pytest.mark.all_stores
 def test_ctrl_c_stops_without_a_traceback(folder: Path, url: str, app: Rota) -> None:
-    running = app.send("shop.slow", 30.0)
+    running = app.send("shop.slow", PATIENCE)
     with worker(folder, url, "--shutdown-timeout", "30s") as process:
-        until(lambda: running.refresh().status is State.RUNNING)
+        until((folder / "begun").exists)
         lines = stopped(process, signal.SIGINT)  # the body looks whether it should stop
     assert not any("Traceback" in line for line in lines)
     assert any(line.endswith("send another signal to release them immediately") for line in lines)

@@ -14,6 +14,7 @@ from rota import Rota, current_job
 from rota.cli.output.log_format import json_line, text_formatter
 from rota.logs import JobFields, add_job_fields
 from support import isolated_tasks as isolated
+from support.patience import PATIENCE
 from support.workers import working
 
 
@@ -58,7 +59,7 @@ def test_records_of_any_logger_made_in_a_task_function_have_its_jobs_fields(app:
     logging.getLogger("shop").info("before")
     with working(app) as worker:
         job = app.tasks[kind].enqueue()
-        job.wait(10)
+        job.wait(PATIENCE)
     logging.getLogger("shop").info("after")
     nothing = (None,) * 5
     assert kept.fields() == [nothing, *((job.id, kind, "mail", attempt, worker.id) for attempt in (1, 2)), nothing]

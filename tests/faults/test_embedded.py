@@ -42,5 +42,5 @@ def test_a_web_server_keeps_responding_while_the_store_is_unavailable(
 
 def answer(web: Program, path: str) -> str:
     port = eventually(lambda: re.search(r"port=(\d+)", web.log))[1]
-    with urlopen(f"http://127.0.0.1:{port}{path}", timeout=20) as page:
+    with urlopen(f"http://127.0.0.1:{port}{path}", timeout=PATIENCE) as page:
         return str(page.read().decode())

@@ -13,6 +13,7 @@ from sqlalchemy import event, select
 from examples.guestbook.models import Account
 from mail.sinks import HANG, Odd, Sink, odd
 from rota import State
+from support.patience import PATIENCE
 from support.workers import eventually
 
 from .conftest import ADA, MakeSite, Site, shown
@@ -137,7 +138,7 @@ def _at_once(*calls: object) -> None:
 
     def run(call: object) -> None:
         assert callable(call)
-        start.wait(10)
+        start.wait(PATIENCE)
         try:
             assert call().status_code < 500
         except BaseException as error:

@@ -21,6 +21,7 @@ from rota.http import Api, Grant
 from rota.model import NewJob
 from rota.rules.pending_requests import PENDING
 from rota.tasks.redaction import CELERY_ENVELOPE
+from support.patience import PATIENCE
 
 KEY = {"Idempotency-Key": "order-7"}
 
@@ -212,7 +213,7 @@ def test_concurrent_requests_share_an_insert_and_get_their_own_responses(store_u
 
 
 def test_a_validator_that_blocks_delays_no_other_request():
-    both = threading.Barrier(2, timeout=20)
+    both = threading.Barrier(2, timeout=PATIENCE)
 
     @dataclass
     class Order:

@@ -14,6 +14,7 @@ from mail.conftest import MakeMailer, letter
 from mail.sinks import DROP, HANG, odd
 from rota import Rota, State
 from rota.mail import DeliveryPutOff
+from support.patience import PATIENCE
 from support.workers import eventually, working
 
 
@@ -91,7 +92,7 @@ def test_a_message_without_a_free_connection_is_snoozed(mailer: MakeMailer) -> N
     with odd(hold=threading.Event()) as server, ThreadPoolExecutor(1) as other:
         mine = mailer(server.url, connections=1)
         first = other.submit(mine.deliver, letter())
-        assert server.holding.acquire(timeout=10)
+        assert server.holding.acquire(timeout=PATIENCE)
         mine._transport._total_timeout = 0.1  # type: ignore[attr-defined]  # from now on
         with pytest.raises(DeliveryPutOff, match="none of 1 connections was free") as late:
             mine.deliver(letter())

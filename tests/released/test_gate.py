@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterator
 from contextlib import closing
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
+from subprocess import PIPE
 from typing import Any
 from zipfile import ZipFile
 
@@ -31,7 +32,7 @@ from rota.worker import Worker
 
 app = Rota(sys.argv[1])
 app.task(lambda: None, name="quick")
-app.task(lambda: time.sleep(600), name="endless")
+app.task(lambda: (print("begun", flush=True), time.sleep(600)), name="endless")
 if sys.argv[2] == "limits":
     app.task(lambda: None, name="limited", concurrency=2)
 for _ in range(2):  # an embedded worker restarts in the same way
@@ -64,13 +65,19 @@ def old_worker(app: Rota, store_url: str, release: Path) -> Iterator[Start]:
     def start(kind: str = "plain", lease: float = 600) -> subprocess.Popen[str]:
         command = [sys.executable, "-c", PROGRAM, store_url, kind, str(lease)]
         environment = os.environ | {"PYTHONPATH": str(release)}
-        processes.append(subprocess.Popen(command, env=environment, cwd=release, stderr=subprocess.PIPE, text=True))
+        processes.append(subprocess.Popen(command, env=environment, cwd=release, stdout=PIPE, stderr=PIPE, text=True))
         return processes[-1]
 
     yield start
     for process in processes:
         with process:
             process.kill()
+
+
+def wait_until_busy(worker: subprocess.Popen[str]) -> None:
+    """Wait until the function of `endless` has begun."""
+    assert worker.stdout is not None
+    assert worker.stdout.readline() == "begun\n"
 
 
 def shut_out(app: Rota) -> None:
@@ -96,7 +103,7 @@ def test_an_idle_worker_claims_nothing_before_its_heartbeat_notices(app: Rota, o
 def test_a_busy_worker_releases_its_job_and_cannot_start_again(app: Rota, old_worker: Start) -> None:
     worker = old_worker()
     job = app.send("endless")
-    eventually(lambda: job.refresh().status is State.RUNNING)
+    wait_until_busy(worker)
     shut_out(app)
     stopped, refused = worker.communicate(timeout=60)[1].splitlines()[-2:]
     assert "install a newer Rota here" in stopped
@@ -110,7 +117,7 @@ def test_a_busy_worker_releases_its_job_and_cannot_start_again(app: Rota, old_wo
 def test_the_jobs_of_a_dead_older_worker_are_rescued_when_its_lease_expires(app: Rota, old_worker: Start) -> None:
     worker = old_worker()
     job = app.send("endless")
-    eventually(lambda: job.refresh().status is State.RUNNING)
+    wait_until_busy(worker)
     worker.kill()
     worker.wait()
     shut_out(app)
@@ -138,7 +145,7 @@ def test_workflows_shut_out_an_older_worker(app: Rota, old_worker: Start, featur
     app.store.pause("new")  # the older worker serves all queues
     worker = old_worker()
     parent = app.send("endless")
-    eventually(lambda: parent.refresh().status is State.RUNNING)
+    wait_until_busy(worker)
     if feature == "step":
         own = join(app.store, machine_now())
         job = running(app.store, own, machine_now(), queue="new")
@@ -169,8 +176,8 @@ def test_an_older_worker_never_runs_a_job_of_a_workflow(app: Rota, old_worker: S
 def test_at_most_once_shuts_out_an_older_worker(app: Rota, old_worker: Start, use: str) -> None:
     app.store.pause("new", span=3600 * SECOND)  # the older worker serves all queues
     old = old_worker()
-    busy = app.send("endless")
-    eventually(lambda: busy.refresh().status is State.RUNNING)
+    app.send("endless")
+    wait_until_busy(old)
     charge = app.task(name="charge", queue="new", at_most_once=True)(lambda: None)
     if use == "worker":
         with working(app, queues=["new"]):
@@ -202,7 +209,7 @@ def test_signals_and_their_kin_raise_the_required_version(app: Rota, store_url: 
 def test_a_signal_shuts_out_an_older_worker(app: Rota, old_worker: Start) -> None:
     worker = old_worker()
     job = app.send("endless")
-    eventually(lambda: job.refresh().status is State.RUNNING)
+    wait_until_busy(worker)
     assert job.signal("approval")
     assert "install a newer Rota here" in worker.communicate(timeout=60)[1]
     assert job.refresh().status is State.QUEUED

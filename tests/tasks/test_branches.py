@@ -13,6 +13,7 @@ import pytest
 from rota import Rota, current_job
 from rota.execution.steps import branches
 from rota.testing import Clock, drain_through
+from support.patience import PATIENCE
 
 
 @pytest.fixture
@@ -204,7 +205,7 @@ def test_a_gather_ends_while_a_step_runs(store_url, monkeypatch):
             return squares
 
         with app.beside():
-            assert order.enqueue().wait(timeout=20).result() == [4, 9]
+            assert order.enqueue().wait(timeout=PATIENCE).result() == [4, 9]
 
 
 def test_the_task_goes_on_beside_a_wait_before_it_has_called_a_step(app, effects):

@@ -21,6 +21,7 @@ from rota.execution.attempt import Attempt, aperform, perform
 from rota.model import Cancelled, Claimed
 from rota.stores.sql.store import SqlStore
 from rota.testing import Clock, assert_enqueued, assert_not_enqueued
+from support.patience import PATIENCE
 from support.postgres_servers import PostgresServer
 from support.workers import eventually, working
 
@@ -78,11 +79,11 @@ def test_held_paused_and_unserved_jobs_expire(shop: Shop, clock: Clock) -> None:
 
 @pytest.mark.parametrize("store_url", ["sqlite", "postgres", "redis"], indirect=True)
 def test_a_worker_with_no_free_slot_cancels_what_expires(store_url: str) -> None:
-    shop, go = Shop(store_url), threading.Event()
-    blocker = shop.app.task(name="block")(lambda: go.wait(60))
+    shop, begun, go = Shop(store_url), threading.Event(), threading.Event()
+    blocker = shop.app.task(name="block")(lambda: (begun.set(), go.wait(60)))
     with shop.app, working(shop.app, concurrency=1):
-        blocked = blocker.enqueue()
-        eventually(lambda: blocked.refresh().status is State.RUNNING)
+        blocker.enqueue()
+        assert begun.wait(PATIENCE)
         job = shop.note.using(expires=0.05, queue="other").enqueue(1)
         try:
             assert job.wait(30).reason == "expired"

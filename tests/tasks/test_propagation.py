@@ -17,6 +17,7 @@ import pytest
 
 from rota import ArgumentsError, ConfigError, CurrentJob, PayloadTooLarge, Rota, current_job
 from support import propagation_tasks
+from support.patience import PATIENCE
 from support.workers import working
 
 tenant: ContextVar[Any] = ContextVar("tenant")
@@ -83,7 +84,7 @@ def test_a_task_function_in_a_worker_sees_it_and_leaves_nothing_to_the_next(app:
     with working(app, concurrency=1):
         for name in ("acme", None, "globex", None):
             with setting(**({} if name is None else {"tenant": name})):
-                app.tasks[task].enqueue().wait(10)
+                app.tasks[task].enqueue().wait(PATIENCE)
     assert [each[0] for each in seen] == ["acme", None, "globex", None]
 
 

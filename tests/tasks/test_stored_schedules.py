@@ -16,6 +16,7 @@ from rota.metrics import exposition
 from rota.stores.shared.chunks import MAX_CHARACTERS
 from rota.tasks import stored_schedules
 from rota.testing import Clock, drain_through, emptied
+from support.patience import PATIENCE
 from support.workers import eventually, working
 
 pytestmark = pytest.mark.all_stores
@@ -306,7 +307,7 @@ def test_a_schedule_that_is_declared_while_a_worker_runs_takes_effect_with_a_war
     with caplog.at_level(logging.WARNING), working(memory, poll=0.2) as worker:
         eventually(lambda: worker._scheduler and worker._scheduler.caught_up)
         poll.schedule(Every(1))
-        eventually(lambda: runs, within=20)
+        eventually(lambda: runs, within=PATIENCE)
     assert "use save_schedule" in caplog.text
 
 

@@ -69,6 +69,8 @@ def run_programs(path: str, detach: bool, hold_gil: bool = False) -> None:
 
 @app.task(isolated=True, keep_result=True)
 def process_id(after: str = "") -> int:
+    if after:
+        Path(f"{after}.begun").touch()
     while after and not Path(after).exists():
         time.sleep(0.01)
     return os.getpid()

@@ -14,6 +14,7 @@ from rota.admin.counts import unfinished_counts
 from rota.admin.hangs import find_hangs
 from rota.admin.logs import shown_log
 from rota.tasks.redaction import Redactor
+from support.patience import PATIENCE
 from support.workers import eventually, working
 
 HOUR = 3600
@@ -121,8 +122,8 @@ def test_a_running_call_is_shown_with_each_item_and_counts_once(store_url):
                 item = next(job for job in jobs if job.id not in leaders)
                 assert item.explain().call.items == [job.id for job in jobs]
                 assert "1 / 8" in text(client.get("/workers"))
-                assert eventually(lambda: lines(item), 20) == ["sending [redacted] [redacted]"]
-                eventually(lambda: item.explain().call.progress, 20)
+                assert eventually(lambda: lines(item), PATIENCE) == ["sending [redacted] [redacted]"]
+                eventually(lambda: item.explain().call.progress, PATIENCE)
                 post(client, "/jobs/stack", {"id": item.id})
                 page = text(client.get(f"/jobs/{item.id}"))
                 assert "7 of 19" in page
@@ -131,11 +132,11 @@ def test_a_running_call_is_shown_with_each_item_and_counts_once(store_url):
                 assert "only once all its items are cancelled" in str(app.explain(leaders[0]))
                 assert "restart worker" not in str(app.explain(leaders[0]))
                 later = app.store.vitals().now + 2 * HOUR * SECOND
-                [hung] = eventually(lambda: _hangs(app, later), 5)
+                [hung] = eventually(lambda: _hangs(app, later), PATIENCE)
                 assert (hung.name, hung.jobs, hung.job) == ("long-running", 1, leaders[0])
             finally:
                 go.set()
-            assert item.wait(20).status == "succeeded"
+            assert item.wait(PATIENCE).status == "succeeded"
         assert lines(item) == []
         assert "19 of 19 items per call" in text(client.get("/tasks"))
 

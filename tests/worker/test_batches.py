@@ -16,6 +16,7 @@ import pytest
 from dashboard.shop import client_of, post, text
 from rota import Abandon, ArgumentsError, Blueprint, ConfigError, Limit, Retry, Rota, current_job
 from rota.testing import Clock
+from support.patience import PATIENCE
 from support.workers import eventually, working
 from worker import batch_tasks
 
@@ -454,8 +455,8 @@ def test_a_worker_runs_full_batches_of_a_backlog_and_of_a_stream(app, limits):
 
     with working(app):
         jobs = many(double, range(200)) + [double.enqueue(number) for number in range(200, 300)]
-        eventually(lambda: sum(calls) == 300, 20)
-        assert [job.wait(20).result() for job in jobs] == list(range(0, 600, 2))
+        eventually(lambda: sum(calls) == 300, PATIENCE)
+        assert [job.wait(PATIENCE).result() for job in jobs] == list(range(0, 600, 2))
     assert calls == [20] * 15
 
 
@@ -474,7 +475,7 @@ def test_items_that_are_due_together_share_one_slot_and_one_permit(app, limits):
         eventually(lambda: sum(map(len, calls)) == 8)
         assert [limit.running for limit in app.limits()] == [len(calls)] * len(limits)
         go.set()
-        assert [job.wait(20).status for job in jobs] == ["succeeded"] * 8
+        assert [job.wait(PATIENCE).status for job in jobs] == ["succeeded"] * 8
     assert limits or calls == [list(range(8))]  # a released permit may admit another call
 
 
@@ -494,7 +495,7 @@ def test_a_call_is_interrupted_only_when_all_its_items_are_cancelled(app):
         assert "asyncio.sleep(600)" in other.stack()  # a heartbeat has passed
         assert (states(jobs), first.should_stop) == (["running"] * 2, False)
         other.cancel()
-        assert [job.wait(20).status for job in jobs] == ["cancelled"] * 2
+        assert [job.wait(PATIENCE).status for job in jobs] == ["cancelled"] * 2
 
 
 def test_a_call_that_has_timed_out_still_sees_the_jobs_of_its_items(memory):
@@ -507,7 +508,7 @@ def test_a_call_that_has_timed_out_still_sees_the_jobs_of_its_items(memory):
 
     jobs = many(index, range(3))
     with working(memory):
-        assert [job.wait(20).status for job in jobs] == ["failed"] * 3
+        assert [job.wait(PATIENCE).status for job in jobs] == ["failed"] * 3
         go.set()
         assert eventually(lambda: seen) == [job.id for job in jobs]
 

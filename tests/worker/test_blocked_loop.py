@@ -8,7 +8,7 @@ from collections.abc import Callable
 
 import pytest
 
-from rota import Rota
+from rota import Rota, current_job
 from rota.model import State
 from support.patience import PATIENCE
 from support.workers import eventually, working
@@ -39,8 +39,11 @@ def test_coroutines_that_have_not_begun_do_so_elsewhere(app: Rota, gate: Gate, h
 
 
 def test_jobs_get_the_slots_of_task_functions_that_wait_for_the_blocked_loop(app: Rota, gate: Gate) -> None:
+    started: list[str] = []
+
     @app.task
     async def waits() -> None:
+        started.append(current_job().id)
         await asyncio.to_thread(gate.open.wait, PATIENCE)
 
     @app.task
@@ -55,7 +58,7 @@ def test_jobs_get_the_slots_of_task_functions_that_wait_for_the_blocked_loop(app
 
     with working(app, concurrency=4) as worker:
         begun = waits.enqueue_many([()] * 3)
-        eventually(lambda: all(job.refresh().status is State.RUNNING for job in begun))
+        eventually(lambda: len(started) == 3)
         begun.append(blocks.enqueue())
         assert gate.reached()
         jobs = [kind.enqueue() for _ in range(10) for kind in (plain, coroutine)]
@@ -89,9 +92,11 @@ def test_a_task_function_that_blocks_keeps_its_own_slot_as_a_plain_one_does(
 
 def test_no_more_run_than_there_are_slots_once_the_loop_returns_again(app: Rota, gate: Gate) -> None:
     waiters, plains = threading.Event(), threading.Event()
+    started: list[str] = []
 
     @app.task
     async def waits() -> None:
+        started.append(current_job().id)
         await asyncio.to_thread(waiters.wait, PATIENCE)
 
     @app.task
@@ -100,16 +105,17 @@ def test_no_more_run_than_there_are_slots_once_the_loop_returns_again(app: Rota,
 
     @app.task
     def plain() -> None:
+        started.append(current_job().id)
         plains.wait(PATIENCE)
 
     with working(app, concurrency=3) as worker:
         slots = worker._slots
         begun = waits.enqueue_many([()] * 2)
-        eventually(lambda: all(job.refresh().status is State.RUNNING for job in begun))
+        eventually(lambda: len(started) == 2)
         blocked = blocks.enqueue()
         assert gate.reached()
         lent = plain.enqueue_many([()] * 2)
-        eventually(lambda: all(job.refresh().status is State.RUNNING for job in lent))
+        eventually(lambda: len(started) == 4)
         eventually(lambda: slots.load == 3)
         gate.open.set()
         assert blocked.wait(PATIENCE).status is State.SUCCEEDED
@@ -221,6 +227,8 @@ def test_task_functions_on_another_loop_share_no_context(app: Rota, gate: Gate) 
 
 @pytest.mark.parametrize("how", ["itself", "in a task of its own", "in a callback"])
 def test_the_log_names_the_blocking_job_and_line(app: Rota, gate: Gate, caplog: pytest.LogCaptureFixture, how: str) -> None:
+    begun = threading.Event()
+
     async def inner() -> None:
         gate.block()
 
@@ -237,11 +245,12 @@ def test_the_log_names_the_blocking_job_and_line(app: Rota, gate: Gate, caplog: 
 
     @app.task
     async def waits() -> None:
+        begun.set()
         await asyncio.to_thread(gate.open.wait, PATIENCE)
 
     with working(app, concurrency=2):
-        waiting = waits.enqueue()
-        eventually(lambda: waiting.refresh().status is State.RUNNING)
+        waits.enqueue()
+        assert begun.wait(PATIENCE)
         job = culprit.enqueue()
         said = f"culprit (job {job.id}) has blocked the event loop"
         eventually(lambda: said in caplog.text, within=PATIENCE)

@@ -9,7 +9,8 @@ import pytest
 from rota import Rota
 from rota.model import State
 from rota.worker import Worker
-from support.workers import eventually, working
+from support.patience import PATIENCE
+from support.workers import working
 
 one_store = pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
 
@@ -67,13 +68,16 @@ def test_it_runs_a_job_that_a_hook_enqueues(app: Rota) -> None:
 
 @one_store
 def test_it_does_not_wait_for_the_jobs_of_other_workers(app: Rota, go: threading.Event) -> None:
+    begun = threading.Event()
+
     @app.task
     def long() -> None:
+        begun.set()
         go.wait()
 
     with working(app):
         job = long.enqueue()
-        eventually(lambda: job.refresh().status is State.RUNNING)
+        assert begun.wait(PATIENCE)
         assert Worker(app, burst=True).run() == 0
         assert job.refresh().status is State.RUNNING
         go.set()

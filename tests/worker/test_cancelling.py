@@ -19,10 +19,11 @@ from worker import isolated_tasks
 
 
 def test_a_job_cancelled_while_it_waits_never_starts(app: Rota) -> None:
-    go, begun = threading.Event(), threading.Event()
+    busy, go, begun = threading.Event(), threading.Event(), threading.Event()
 
     @app.task
     def first() -> None:
+        busy.set()
         go.wait(PATIENCE)
 
     @app.task
@@ -31,7 +32,7 @@ def test_a_job_cancelled_while_it_waits_never_starts(app: Rota) -> None:
 
     with working(app, concurrency=1):
         one, other = first.enqueue(), second.enqueue()
-        eventually(lambda: one.refresh().status is State.RUNNING)
+        assert busy.wait(PATIENCE)
         assert other.cancel() is State.CANCELLED
         go.set()
         assert one.wait(PATIENCE).status is State.SUCCEEDED
@@ -107,14 +108,17 @@ def test_a_plain_task_function_may_look_and_end(app: Rota) -> None:
 
 @pytest.mark.all_stores
 def test_a_task_function_that_finishes_in_spite_of_the_cancel_has_succeeded(app: Rota) -> None:
+    begun = threading.Event()
+
     @app.task(keep_result=True)
     def slow() -> str:
+        begun.set()
         eventually(lambda: current_job().should_stop)
         return "done"
 
     with working(app):
         job = slow.enqueue()
-        eventually(lambda: job.refresh().status is State.RUNNING)
+        assert begun.wait(PATIENCE)
         job.cancel()
         assert job.wait(PATIENCE).result() == "done"
 

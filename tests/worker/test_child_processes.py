@@ -61,7 +61,7 @@ def test_an_isolated_process_exits_normally_and_closes_its_executor(app: Rota, l
 def test_an_idle_process_that_has_run_the_task_is_preferred(app: Rota, ledger: Path) -> None:
     with working(app):
         first = tasks.process_id.enqueue(str(ledger))
-        eventually(lambda: first.refresh().status is State.RUNNING)
+        eventually(Path(f"{ledger}.begun").exists)
         other = tasks.other_process_id.enqueue().wait(60).result()
         ledger.touch()
         assert first.wait(60).result() != other

@@ -20,6 +20,7 @@ from rota.worker.dispatch.completer import Completer
 from rota.worker.dispatch.transactional import TransactionalCompletions
 from rota.worker.hooks import HookThread
 from support.effects import connect, ready, transaction
+from support.patience import PATIENCE
 from support.workers import eventually, rescue_all, working
 
 pytestmark = pytest.mark.all_stores
@@ -60,7 +61,7 @@ def test_a_retry_by_hand_leaves_a_task_function_alone_that_had_finished_its_job(
             with transaction(shared_url) as own:
                 current_job().finish_within(own, result="the first")
             committed.set()
-            go.wait(10)
+            go.wait(PATIENCE)
             stopped.append(current_job().should_stop)
             return "not this"
 
@@ -70,7 +71,7 @@ def test_a_retry_by_hand_leaves_a_task_function_alone_that_had_finished_its_job(
 
         with working(app, lease=30) as worker:
             job = pay.enqueue()
-            assert committed.wait(10)
+            assert committed.wait(PATIENCE)
             job.retry()
             before = next(each for each in app.workers() if each.id == worker.id).lease_until
             # Two beats have heard that the store has no such running job.
@@ -96,7 +97,7 @@ def test_a_success_that_is_not_kept_is_reported_by_one_attempt_alone(shared_url:
             own.rollback()
             own.close()
             begun.set()
-            lost.wait(10)
+            lost.wait(PATIENCE)
             over.set()
 
         @app.task(name="last")
@@ -108,11 +109,11 @@ def test_a_success_that_is_not_kept_is_reported_by_one_attempt_alone(shared_url:
 
         with working(app):
             job = pay.enqueue()
-            assert begun.wait(10)
+            assert begun.wait(PATIENCE)
             assert rescue_all(app) == [job.id]
             eventually(lambda: not app.store.get([job.id]))
             lost.set()
-            assert over.wait(10)
+            assert over.wait(PATIENCE)
             last.enqueue()
             eventually(lambda: 0 in told)
     assert told == [2, 0]
@@ -131,7 +132,7 @@ def test_a_success_that_is_not_kept_stays_until_its_worker_has_seen_it(
             with transaction(shared_url) as own:
                 current_job().finish_within(own, result="paid")
             committed.set()
-            go.wait(10)
+            go.wait(PATIENCE)
             return "not this"
 
         @app.task(name="fails", max_attempts=1)
@@ -141,7 +142,7 @@ def test_a_success_that_is_not_kept_stays_until_its_worker_has_seen_it(
         app.on_success(lambda job, result: told.append(result))
         with working(app):
             pay.enqueue()
-            assert committed.wait(10)
+            assert committed.wait(PATIENCE)
             failed = fails.enqueue()
             eventually(lambda: not app.store.get([failed.id]))
             go.set()

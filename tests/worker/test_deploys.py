@@ -8,6 +8,7 @@ import pytest
 
 from rota import Rota, State
 from rota.testing.contract.helpers import worker_row
+from support.patience import PATIENCE
 from support.workers import eventually, working
 
 pytestmark = pytest.mark.all_stores
@@ -54,9 +55,10 @@ def test_a_burst_does_not_wait_for_the_jobs_of_other_workers(old: Rota, busy_wor
 
 def test_a_worker_that_only_finishes_its_jobs_serves_no_queue(app: Rota, go: threading.Event, monkeypatch) -> None:
     monkeypatch.setattr("rota.worker.heartbeat._RETIRE_AFTER", 0.0)
-    job = app.task(name="long")(lambda: go.wait(60)).enqueue()
+    begun = threading.Event()
+    job = app.task(name="long")(lambda: (begun.set(), go.wait(PATIENCE))).enqueue()
     with working(app) as worker:
-        eventually(lambda: job.refresh().status is State.RUNNING)
+        assert begun.wait(PATIENCE)
         worker.request_stop(60)
         eventually(lambda: [row.queues for row in app.workers()] == [[]])
         go.set()

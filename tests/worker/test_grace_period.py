@@ -40,11 +40,12 @@ RESCUERS = pytest.mark.parametrize("rescue", [only_full(Rota.run_one), Rota.drai
 def test_a_worker_that_returns_after_its_lease_keeps_its_job(
     app: Rota, store_url: str, go: threading.Event, rescue: Callable[[Rota], object]
 ) -> None:
+    begun = threading.Event()
     with FaultProxy.before(store_url) as proxy, Rota(proxy.url) as distant, ThreadPoolExecutor() as threads:
-        distant.task(name="export", max_attempts=1)(lambda: go.wait(PATIENCE))
+        distant.task(name="export", max_attempts=1)(lambda: (begun.set(), go.wait(PATIENCE)))
         with working(distant, lease=3) as worker:
             job = distant.send("export")
-            eventually(lambda: app.get(job.id).status is State.RUNNING)
+            assert begun.wait(PATIENCE)
             proxy.silence()
             eventually(lambda: app.workers()[0].lease_until < machine_now())
             rescuing = threads.submit(rescue, app)

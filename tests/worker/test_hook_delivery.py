@@ -11,6 +11,7 @@ from rota.execution.hooks import relay as hook_relay
 from rota.model import FinishResult
 from rota.worker.dispatch.dispatcher import Dispatcher
 from support.app_helpers import claimed
+from support.patience import PATIENCE
 from support.workers import eventually, working
 
 SERVED = pytest.mark.parametrize("store_url", ["sqlite", "postgres", "redis"], indirect=True)
@@ -78,5 +79,5 @@ def test_a_lost_reply_does_not_skip_the_hook(store_url: str, keep: int, monkeypa
         task.on_success(lambda job, result: heard.append(job.id))
         job = task.enqueue()
         with working(app):
-            eventually(lambda: heard, 20)
+            eventually(lambda: heard, PATIENCE)
     assert (heard, len(dropped)) == ([job.id], 1)

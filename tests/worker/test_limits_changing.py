@@ -60,7 +60,7 @@ def count(app: Rota, state: State) -> int:
 def test_no_prefetched_job_starts_after_a_cooldown_began(app: Rota, partner: Partner) -> None:
     partner.call.enqueue_many([(number,) for number in range(10)])
     with working(app, concurrency=1):
-        eventually(lambda: count(app, State.RUNNING) == 10)
+        eventually(lambda: count(app, State.RUNNING) == 10 and len(partner.called) == 1)
         partner.answers.set()
         eventually(lambda: count(app, State.HELD) + len(partner.called) == 10)
     assert partner.called == [0]
@@ -69,7 +69,7 @@ def test_no_prefetched_job_starts_after_a_cooldown_began(app: Rota, partner: Par
 def test_prefetched_jobs_are_released_when_another_worker_starts_a_cooldown(app: Rota, partner: Partner) -> None:
     partner.call.enqueue_many([(number,) for number in range(1, 11)])
     with working(app, concurrency=1, queues=["default"]), Rota(app.url) as other:
-        eventually(lambda: count(app, State.RUNNING) == 10)
+        eventually(lambda: count(app, State.RUNNING) == 10 and len(partner.called) == 1)
         elsewhere = Partner(other)
         elsewhere.answers.set()
         elsewhere.call.using(queue="other").enqueue(0)
@@ -83,7 +83,7 @@ def test_prefetched_jobs_are_released_when_another_worker_starts_a_cooldown(app:
 def test_prefetched_jobs_are_released_when_their_limit_is_lowered(app: Rota, partner: Partner) -> None:
     jobs = partner.call.enqueue_many([(number,) for number in range(1, 11)])
     with working(app, concurrency=2):
-        eventually(lambda: count(app, State.RUNNING) == 10)
+        eventually(lambda: count(app, State.RUNNING) == 10 and len(partner.called) == 2)
         app.set_limit("partner", 1)
         eventually(lambda: count(app, State.RUNNING) == 2)
         partner.answers.set()

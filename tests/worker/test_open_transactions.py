@@ -11,6 +11,7 @@ import pytest
 from rota import Rota, State, current_job
 from rota._utils.clock import SECOND
 from support.effects import Connection, connect, conninfo_of, effects, note_effect, ready, transaction
+from support.patience import PATIENCE
 from support.postgres_servers import PostgresServer
 from support.workers import eventually, working
 
@@ -48,7 +49,7 @@ def test_the_worker_waits_for_no_transaction_that_a_task_function_left_open(post
                 getattr(own, end)()
                 own.close()
             for job in jobs:
-                assert job.wait(10).status is State.SUCCEEDED
+                assert job.wait(PATIENCE).status is State.SUCCEEDED
                 assert job.attempt == (1 if end == "commit" else 2)
     assert sorted(effects(postgres_url)) == (sorted(job.id for job in jobs) if end == "commit" else [])
 
@@ -100,7 +101,7 @@ def test_a_connection_that_breaks_around_the_commit_leaves_it_to_the_store_what_
 
         with working(app):
             job = pay.enqueue()
-            assert job.wait(10).status is State.SUCCEEDED
+            assert job.wait(PATIENCE).status is State.SUCCEEDED
         assert job.refresh().attempt == (2 if lost == "before the commit" else 1)
     assert effects(postgres_url) == [job.id]
 
@@ -123,13 +124,13 @@ def test_a_rescue_does_not_wait_for_an_open_transaction(postgres_url: str) -> No
             assert [each.id for each in app.workers()] == [worker.id]
             kept[0].commit()
             kept[0].close()
-            assert job.wait(10).status is State.SUCCEEDED
+            assert job.wait(PATIENCE).status is State.SUCCEEDED
 
 
 def test_a_coroutine_finishes_its_job_unless_it_is_cancelled_before_the_commit(postgres_url: str) -> None:
     with Rota(postgres_url) as app:
 
-        @app.task(max_attempts=1, timeout=0.5)
+        @app.task(max_attempts=1)
         async def pay(lingers: bool) -> None:
             async with await psycopg.AsyncConnection.connect(conninfo_of(postgres_url)) as own:
                 await own.execute(b"insert into effects (job) values (%s)", [current_job().id])
@@ -138,7 +139,7 @@ def test_a_coroutine_finishes_its_job_unless_it_is_cancelled_before_the_commit(p
                     await asyncio.Event().wait()
 
         with working(app):
-            paid, late = pay.enqueue(False), pay.enqueue(True)
-            assert (paid.wait(10).status, late.wait(10).status) == (State.SUCCEEDED, State.FAILED)
+            paid, late = pay.enqueue(False), pay.using(timeout=0.5).enqueue(True)
+            assert (paid.wait(PATIENCE).status, late.wait(PATIENCE).status) == (State.SUCCEEDED, State.FAILED)
         assert "timed out" in str(late.reason)
     assert effects(postgres_url) == [paid.id]

@@ -87,19 +87,21 @@ def test_every_outcome_is_written_before_the_stop_ends(app: Rota) -> None:
 
 @pytest.mark.all_stores
 def test_what_runs_on_after_the_time_is_released_without_an_attempt(app: Rota) -> None:
-    go = threading.Event()
+    begun, go = threading.Semaphore(0), threading.Event()
 
     @app.task
     def plain() -> None:
+        begun.release()
         go.wait(PATIENCE)
 
     @app.task
     async def coroutine() -> None:
+        begun.release()
         await asyncio.sleep(PATIENCE)
 
     with working(app, shutdown_timeout=0.2):
         jobs = [plain.enqueue(), coroutine.enqueue()]
-        eventually(lambda: all(job.refresh().status is State.RUNNING for job in jobs))
+        assert all(begun.acquire(timeout=PATIENCE) for _ in jobs)
     for job in jobs:
         row = job.refresh().row
         assert (row.state, row.attempt, row.excused) == (State.QUEUED, 0, 1)

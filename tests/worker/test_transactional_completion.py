@@ -12,6 +12,7 @@ from rota import LeaseLost, MoveRefused, Retry, Rota, Snooze, State, current_job
 from rota._utils.clock import SECOND
 from rota.tasks.job import Job
 from support.effects import connect, effects, note_effect, prepare, ready, transaction
+from support.patience import PATIENCE
 from support.workers import eventually, rescue_all, working
 from worker import completion_tasks
 
@@ -44,7 +45,7 @@ def test_effects_and_the_success_come_together(app: Rota, store_url: str, caplog
 
     with working(app):
         job = pay.enqueue()
-        assert job.wait(10).result() == 7
+        assert job.wait(PATIENCE).result() == 7
         eventually(lambda: said(caplog, "ran pay") == 1)
     assert effects(store_url) == [job.id]
     assert (job.attempt, job.attempts(), warnings_in(caplog)) == (1, [], [])
@@ -60,11 +61,11 @@ def test_a_waiter_sees_the_success_at_the_commit_and_not_before(app: Rota, store
             current_job().finish_within(own)
             seen.append(app.get(current_job().id).status)
         committed.set()
-        go.wait(10)
+        go.wait(PATIENCE)
 
     with working(app):
         job = pay.enqueue()
-        assert committed.wait(10)
+        assert committed.wait(PATIENCE)
         assert job.refresh().status is State.SUCCEEDED
         go.set()
     assert seen == [State.RUNNING]
@@ -81,7 +82,7 @@ def test_a_rollback_leaves_the_job_to_its_retries(app: Rota, store_url: str) -> 
 
     with working(app):
         job = pay.enqueue()
-        assert job.wait(10).status is State.SUCCEEDED
+        assert job.wait(PATIENCE).status is State.SUCCEEDED
     assert effects(store_url) == [job.id]
     assert [attempt.outcome for attempt in job.attempts()] == ["again"]
 
@@ -96,7 +97,7 @@ def test_a_task_function_that_rolls_back_and_returns_has_succeeded_as_any_other(
         return "nothing to pay"
 
     with working(app):
-        assert pay.enqueue().wait(10).result() == "nothing to pay"
+        assert pay.enqueue().wait(PATIENCE).result() == "nothing to pay"
 
 
 def test_a_task_function_may_try_again_itself_after_a_rollback(app: Rota, store_url: str) -> None:
@@ -114,7 +115,7 @@ def test_a_task_function_may_try_again_itself_after_a_rollback(app: Rota, store_
 
     with working(app):
         job = pay.enqueue()
-        assert job.wait(10).status is State.SUCCEEDED
+        assert job.wait(PATIENCE).status is State.SUCCEEDED
     assert effects(store_url) == [job.id]
 
 
@@ -164,7 +165,7 @@ def test_a_second_finish_is_refused_and_its_effects_are_rolled_back(app: Rota, s
     with working(app):
         job = pay.enqueue()
         eventually(lambda: errors)
-        assert job.wait(10).status is State.SUCCEEDED
+        assert job.wait(PATIENCE).status is State.SUCCEEDED
     assert effects(store_url) == [job.id]
     assert str(errors[0]) == (
         f"job {job.id} has already been finished by this attempt, in this transaction or in a committed one: "
@@ -185,7 +186,7 @@ def test_two_finishes_in_one_transaction_are_refused(store_url: str, kept: int |
 
         with working(app):
             job = pay.enqueue()
-            assert "already been finished by this attempt" in str(job.wait(10).reason)
+            assert "already been finished by this attempt" in str(job.wait(PATIENCE).reason)
         assert (job.status, effects(store_url)) == (State.FAILED, [])
 
 
@@ -197,7 +198,7 @@ def test_a_task_function_whose_lease_was_lost_cannot_finish_its_job(app: Rota, s
     def pay() -> None:
         if current_job().attempt == 1:
             begun.set()
-            lost.wait(10)
+            lost.wait(PATIENCE)
         try:
             with transaction(store_url) as own:
                 note_effect(own, current_job().id)
@@ -208,12 +209,12 @@ def test_a_task_function_whose_lease_was_lost_cannot_finish_its_job(app: Rota, s
 
     with working(app):
         job = pay.enqueue()
-        assert begun.wait(10)
+        assert begun.wait(PATIENCE)
         assert rescue_all(app) == [job.id]
         eventually(lambda: job.refresh().attempt == 2)
         lost.set()
         eventually(lambda: raised)
-        assert job.wait(10).status is State.SUCCEEDED
+        assert job.wait(PATIENCE).status is State.SUCCEEDED
     assert effects(store_url) == [job.id]
     assert "lost its lease" in str(raised[0])
 
@@ -230,12 +231,12 @@ def test_a_cancel_after_the_commit_comes_too_late_and_the_task_function_goes_on(
             current_job().finish_within(own)
         committed.set()
         current_job().progress(1, 2)
-        go.wait(10)
+        go.wait(PATIENCE)
         beats.append(current_job().should_stop)
 
     with working(app, lease=30) as worker:
         job = pay.enqueue()
-        assert committed.wait(10)
+        assert committed.wait(PATIENCE)
         assert job.cancel() is State.SUCCEEDED
         before = eventually(lambda: [each for each in app.workers() if each.id == worker.id])[0].lease_until
         # Two beats have heard that the store has no such running job.
@@ -289,7 +290,7 @@ def test_a_plain_task_function_whose_time_is_up_after_the_commit_has_succeeded(
         with transaction(store_url) as own:
             note_effect(own, current_job().id)
             current_job().finish_within(own)
-        go.wait(10)
+        go.wait(PATIENCE)
 
     with working(app):
         job = pay.enqueue()
@@ -304,7 +305,7 @@ def test_a_task_function_that_was_given_up_cannot_finish_its_job(app: Rota, stor
 
     @app.task(timeout=0.2, max_attempts=1)
     def pay() -> None:
-        over.wait(10)
+        over.wait(PATIENCE)
         with transaction(store_url) as own:
             note_effect(own, current_job().id)
             try:
@@ -315,7 +316,7 @@ def test_a_task_function_that_was_given_up_cannot_finish_its_job(app: Rota, stor
 
     with working(app):
         job = pay.enqueue()
-        assert job.wait(10).status is State.FAILED
+        assert job.wait(PATIENCE).status is State.FAILED
         over.set()
         eventually(lambda: raised)
     assert (effects(store_url), "this attempt has already ended" in str(raised[0])) == ([], True)
@@ -332,7 +333,7 @@ def test_another_database_is_refused(app: Rota, store_url: str, tmp_path: Path) 
             current_job().finish_within(own)
 
     with working(app):
-        job = pay.enqueue().wait(10)
+        job = pay.enqueue().wait(PATIENCE)
     assert (job.status, job.attempts()[0].failure.type) == (State.FAILED, "rota.stores.foreign.Elsewhere")  # type: ignore[union-attr]
     assert effects(elsewhere) == []
 
@@ -344,7 +345,7 @@ def test_a_result_that_the_task_does_not_keep_is_refused(app: Rota, store_url: s
             current_job().finish_within(own, result=1)
 
     with working(app):
-        job = pay.enqueue().wait(10)
+        job = pay.enqueue().wait(PATIENCE)
     assert "keeps none: declare it with @app.task(keep_result=True)" in str(job.reason)
 
 

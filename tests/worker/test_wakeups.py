@@ -142,15 +142,16 @@ def test_an_idle_worker_rests(app: Rota) -> None:
 
 
 def test_an_outcome_is_written_promptly_though_nothing_else_happens(app: Rota) -> None:
-    go = threading.Event()
+    begun, go = threading.Event(), threading.Event()
 
     @app.task
     def slow() -> None:
+        begun.set()
         go.wait(PATIENCE)
 
     with working(app, **SELDOM, concurrency=2):
         job = slow.enqueue()
-        eventually(lambda: job.refresh().status is State.RUNNING)
+        assert begun.wait(PATIENCE)
         go.set()
         assert job.wait(PATIENCE).status is State.SUCCEEDED
 

@@ -14,6 +14,7 @@ from playwright.sync_api import Page, expect
 from guestbook.browser.server import Guestbook, Letters, confirm, newcomer, sign_up
 from mail.sinks import HANG, free_port, odd, sink
 from rota import Rota, State
+from support.patience import PATIENCE
 from support.stores import fresh_database, kinds
 from support.workers import eventually
 
@@ -43,7 +44,7 @@ def test_sign_up_responds_while_the_mail_server_hangs(serve: Serve, page: Page) 
     with odd(hold=going_on) as server:
         guestbook = serve(server.url)
         sign_up(page, guestbook.url, first)
-        assert server.holding.acquire(timeout=20.0)
+        assert server.holding.acquire(timeout=PATIENCE)
         # From here on the server keeps the worker waiting for its answer to the first letter.
         sign_up(page, guestbook.url, second)
         assert (server.letters, server.open, guestbook.said.count("ran deliver")) == ([], 1, 0)

@@ -14,6 +14,7 @@ import pytest
 from msgspec.structs import replace
 
 from rota import Rota
+from support.patience import PATIENCE
 from support.workers import eventually, working
 
 
@@ -58,7 +59,7 @@ def test_the_examples_run_and_the_commit_wakes_a_worker(app, db):
         with db.transaction(force_rollback=True):
             db.execute("insert into orders values (1)")
         db.execute("insert into orders values (2), (3)")
-        eventually(lambda: sorted(ran) == [2, 3, 7], within=20)
+        eventually(lambda: sorted(ran) == [2, 3, 7], within=PATIENCE)
     [later] = app.jobs(status="scheduled")
     assert (later.queue, later.key, later.run_at - later.created_at) == ("search", "order-7", timedelta(minutes=5))
 

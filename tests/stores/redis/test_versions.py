@@ -126,6 +126,7 @@ class Bodies:
     def __init__(self, app: Rota) -> None:
         self.ran = Counter[str]()
         self.go = threading.Event()
+        self.waiting: set[str] = set()
         self.most = Counter[str]()
         self._inside = Counter[str]()
         self._lock = threading.Lock()
@@ -157,6 +158,7 @@ class Bodies:
             self._inside -= Counter([tenant, "all"])
 
     def _wait(self) -> None:
+        self.waiting.add(current_job().id)
         while not (self.go.wait(0.01) or current_job().should_stop):
             pass
 
@@ -184,7 +186,7 @@ def hold(app: Rota, done: Bodies) -> None:
 
 def look_and_change(app: Rota, done: Bodies) -> None:
     running = done.wait.enqueue()
-    eventually(lambda: running.refresh().status is State.RUNNING)
+    eventually(lambda: running.id in done.waiting)
     paused, late = done.wait.using(queue="quiet").enqueue(), done.count.using(delay=3_600).enqueue("late")
     assert "paused" in str(app.explain(paused.id))
     assert [job.id for job in app.jobs(task="wait")] == [paused.id, running.id]
@@ -194,7 +196,7 @@ def look_and_change(app: Rota, done: Bodies) -> None:
     assert late.refresh().row.priority == 3
     late.cancel()
     assert app.resume("quiet")
-    eventually(lambda: paused.refresh().status is State.RUNNING)
+    eventually(lambda: paused.id in done.waiting)
     done.go.set()
     eventually(lambda: paused.refresh().status is State.SUCCEEDED)
     assert late.refresh().status is State.CANCELLED

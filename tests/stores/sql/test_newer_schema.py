@@ -19,6 +19,7 @@ from rota.stores.sql import migrate, queries
 from rota.stores.sql.migrate import locks
 from rota.worker import Worker
 from support.newer_schema import END, GO_ON, migrated, newer
+from support.patience import PATIENCE
 from support.postgres_servers import PostgresServer
 from support.workers import eventually, working
 
@@ -51,16 +52,16 @@ def test_a_process_that_is_too_old_for_the_tables_reports_that_when_it_opens_the
 
 def test_a_worker_exits_with_an_error_when_the_schema_becomes_too_new(url: str, caplog: pytest.LogCaptureFixture) -> None:
     app = Rota(url)
-    go = threading.Event()
-    app.task(lambda: go.wait(20), name="long")
+    begun, go = threading.Event(), threading.Event()
+    app.task(lambda: (begun.set(), go.wait(PATIENCE)), name="long")
     job = app.send("long")
-    worker = Worker(app, lease=6, shutdown_timeout=20)
+    worker = Worker(app, lease=6, shutdown_timeout=PATIENCE)
     worker.start()
-    eventually(lambda: job.refresh().status is State.RUNNING)
+    assert begun.wait(PATIENCE)
     migrated(url, "-- Older processes end.\n")
     eventually(lambda: "exits: the store's tables were migrated by a newer Rota" in caplog.text)
     go.set()
-    assert worker.wait(20)
+    assert worker.wait(PATIENCE)
     assert job.refresh().status is State.SUCCEEDED
     worker.stop()
     app.close()
@@ -74,7 +75,7 @@ def test_a_worker_whose_queries_fail_on_changed_tables_ends_too(url: str, caplog
     migrated(url, END)
     with newer(END), Rota(url) as fresh:
         fresh.send("wake")
-    assert worker.wait(20)
+    assert worker.wait(PATIENCE)
     assert "worker exits" in caplog.text
     assert "Traceback" not in caplog.text
     worker.stop()

@@ -15,6 +15,7 @@ from rota.stores.sql.transactional import finish_steps
 from rota.stores.transactions import run_steps, sync_adapter
 from rota.testing.contract.helpers import LEASE, NOW, OUTCOMES, change, claim, finish, join, new, put, row, running, state
 from support.effects import Connection, connect
+from support.patience import PATIENCE
 from support.postgres_servers import PostgresServer
 from support.workers import eventually
 
@@ -194,7 +195,7 @@ def test_a_cancel_waits_for_the_commit_and_comes_too_late(postgres: tuple[Store,
     cancel.start()
     eventually(lambda: waiting_for_a_lock(own))
     own.commit()
-    cancel.join(10)
+    cancel.join(PATIENCE)
     assert answers == [State.SUCCEEDED]
 
 

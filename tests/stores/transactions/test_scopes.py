@@ -23,6 +23,7 @@ from sqlalchemy.orm import scoped_session, sessionmaker
 from rota import ConfigError, Rota, State
 from stores.transactions.conftest import Shop
 from stores.transactions.drivers import an_engine, asyncpg_place, django_alias, path_of
+from support.patience import PATIENCE
 from support.workers import eventually, working
 
 
@@ -153,7 +154,7 @@ def test_what_one_thread_undoes_in_a_block_is_not_what_another_enqueued(postgres
             postgres_shop.send_receipt.enqueue_many(fails_late())
 
     def succeeds() -> None:
-        inside.wait(10)
+        inside.wait(PATIENCE)
         postgres_shop.send_receipt.enqueue_many([(number,) for number in range(2_500)])
         go_on.set()
 

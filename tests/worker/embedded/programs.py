@@ -43,7 +43,7 @@ class Program:
         port = eventually(lambda: re.search(r"(?:127\.0\.0\.1:|port=)(\d+)", self.said))[1]
 
         def answer() -> str:
-            with urlopen(f"http://127.0.0.1:{port}{path}", timeout=20) as page:
+            with urlopen(f"http://127.0.0.1:{port}{path}", timeout=PATIENCE) as page:
                 return str(page.read().decode())
 
         return eventually(answer)

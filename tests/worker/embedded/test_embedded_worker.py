@@ -84,15 +84,16 @@ def test_what_cannot_be_right_is_refused_as_it_begins(app: Rota) -> None:
 
 
 def test_a_task_function_that_takes_longer_than_the_grace_is_released_without_an_attempt(app: Rota) -> None:
-    go = threading.Event()
+    begun, go = threading.Event(), threading.Event()
 
     @app.task
     def slow() -> None:
+        begun.set()
         go.wait(PATIENCE)
 
     with app.beside(shutdown_timeout=0.1):
         job = slow.enqueue()
-        eventually(lambda: job.refresh().status is State.RUNNING)
+        assert begun.wait(PATIENCE)
     assert (job.refresh().status, job.attempt) == (State.QUEUED, 0)
     go.set()
 
@@ -160,10 +161,11 @@ def _tell_how_many_lines(caplog: pytest.LogCaptureFixture, said: multiprocessing
 
 
 def test_the_loop_goes_on_while_it_ends(app: Rota) -> None:
-    asked, go = threading.Event(), threading.Event()
+    begun, asked, go = threading.Event(), threading.Event(), threading.Event()
 
     @app.task
     def slow() -> None:
+        begun.set()
         eventually(lambda: current_job().should_stop)
         asked.set()
         go.wait(PATIENCE)
@@ -175,7 +177,7 @@ def test_the_loop_goes_on_while_it_ends(app: Rota) -> None:
     async def serve() -> Job[None]:
         async with app.beside(shutdown_timeout=PATIENCE):
             job = await slow.aenqueue()
-            await soon(lambda: job.refresh().status is State.RUNNING)
+            await soon(begun.is_set)
             loosening = asyncio.create_task(loosen())
         await loosening
         return job
@@ -185,17 +187,18 @@ def test_the_loop_goes_on_while_it_ends(app: Rota) -> None:
 
 
 def test_cancelling_its_shutdown_releases_the_jobs_at_once(app: Rota) -> None:
-    go = threading.Event()
+    begun, go = threading.Event(), threading.Event()
 
     @app.task
     def slow() -> None:
+        begun.set()
         go.wait(PATIENCE)
 
     async def serve() -> Job[None]:
         worker = app.beside(shutdown_timeout=600)
         await worker.astart()
         job = await slow.aenqueue()
-        await soon(lambda: job.refresh().status is State.RUNNING)
+        await soon(begun.is_set)
         ending = asyncio.create_task(worker.astop())
         await soon(lambda: worker._stopping is not None)
         ending.cancel()
@@ -296,17 +299,18 @@ def test_it_ends_at_once_while_it_is_down(app: Rota, full: Full, monkeypatch: py
 
 @pytest.mark.slow
 def test_its_end_is_bounded_although_the_store_has_gone_silent(caplog: pytest.LogCaptureFixture) -> None:
-    go, ended = threading.Event(), threading.Event()
+    begun, go, ended = threading.Event(), threading.Event(), threading.Event()
     with closing(PostgresServer()) as server, Rota(_started(server)) as app:
 
         @app.task
         def slow() -> None:
+            begun.set()
             go.wait(PATIENCE)
 
         worker = app.beside(shutdown_timeout=0.1)
         worker.start()
-        job = slow.enqueue()
-        eventually(lambda: job.refresh().status is State.RUNNING)
+        slow.enqueue()
+        assert begun.wait(PATIENCE)
         postmaster = psutil.Process(server._pid())
         silent = [postmaster, *postmaster.children(recursive=True)]
         try:

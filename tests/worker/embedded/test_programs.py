@@ -16,10 +16,6 @@ HERE = Path(__file__).parent
 UVICORN = ("-m", "uvicorn", "--port", "0", "--app-dir", str(HERE))
 
 
-def started(app: Rota, id: str) -> None:
-    eventually(lambda: app.get(id).status is State.RUNNING)
-
-
 def handed_back(app: Rota, id: str) -> bool:
     job = app.get(id)
     return (job.status, job.attempt) == (State.QUEUED, 0)
@@ -109,7 +105,7 @@ def test_a_server_for_asgi_ends_with_its_worker(programs: Programs, number: sign
         assert app.get(server.get("/send")).wait(PATIENCE).status is State.SUCCEEDED
         server.has_said("rota: ran deliver")
         id = server.get("/dawdle")
-        started(app, id)
+        server.has_said("a body has begun")
         server.send(number)
         server.ended()
         assert "Application shutdown complete" in server.said
@@ -136,7 +132,7 @@ def test_a_server_for_wsgi_that_forks_has_a_worker_in_each_process(programs: Pro
         assert app.get(server.get("/")).wait(PATIENCE).status is State.SUCCEEDED
         server.has_said("rota: ran deliver")
         id = server.get("/dawdle")
-        started(app, id)
+        server.has_said("a body has begun")
         server.send(signal.SIGTERM)
         assert server.ended() == 0
         assert handed_back(app, id)
@@ -153,7 +149,7 @@ def test_a_simple_server_for_wsgi_starts_it_with_the_first_request(programs: Pro
         assert app.get(server.get("/")).wait(PATIENCE).status is State.SUCCEEDED
         id = server.get("/dawdle")
         server.has_said("served 2")
-        started(app, id)
+        server.has_said("a body has begun")
         server.send(signal.SIGTERM)
         assert server.ended() == 143
         assert handed_back(app, id)

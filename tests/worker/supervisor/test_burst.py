@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from rota import Rota
 from rota.model import State
+from support.execution_log import starts
 from support.workers import eventually
 from worker.supervisor.conftest import Yard
 
@@ -13,7 +14,7 @@ def test_idle_processes_stay_until_the_last_job_ends(yard: Yard, app: Rota) -> N
     long = app.named("until").enqueue(path=str(gate))
     parent = yard.start("--burst", "--processes", "2", "--concurrency", "1")
     yard.working(2)
-    eventually(lambda: long.refresh().status is State.RUNNING)
+    eventually(lambda: starts(yard.ledger, long.id) == 1)
     assert app.named("quick").enqueue().wait(60).status is State.SUCCEEDED
     gate.touch()
     assert parent.wait() == 0

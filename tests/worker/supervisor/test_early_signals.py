@@ -10,6 +10,7 @@ import psutil
 import pytest
 
 from rota import Rota, State
+from support.execution_log import starts
 from support.workers import eventually
 from worker.supervisor.conftest import Supervised, Yard
 
@@ -106,7 +107,7 @@ def seated(yard: Yard) -> Early:
 def test_the_end_of_its_terminal_stops_it(yard: Yard, app: Rota, seated: Early, options: tuple[str, ...]) -> None:
     parent = seated(*options, "--shutdown-timeout", "0.1s", how="plain")
     job = app.named("until").enqueue(str(yard.folder / "never"))
-    eventually(lambda: job.refresh().status is State.RUNNING)
+    eventually(lambda: starts(yard.ledger, job.id) == 1)
     (yard.folder / "end").touch()
     assert parent.wait() == 0
     assert (job.refresh().status, job.attempt, app.workers()) == (State.QUEUED, 0, [])

@@ -68,7 +68,7 @@ def test_when_process_one_is_killed_nothing_is_left(yard: Yard, app: Rota) -> No
     children = supervisor.children()
     supervisor.kill()
     outer.wait()
-    assert psutil.wait_procs(children, timeout=20)[1] == []
+    assert psutil.wait_procs(children, timeout=PATIENCE)[1] == []
 
 
 ELSEWHERE = """

@@ -12,7 +12,7 @@ from http.client import HTTPConnection
 import pytest
 
 from rota import Rota
-from rota.model import State
+from support.execution_log import starts
 from support.redis_servers import RedisServer
 from support.workers import eventually, working
 from worker.supervisor.conftest import SHOP, Yard
@@ -54,7 +54,7 @@ def test_it_is_live_throughout_and_ready_only_while_it_takes_jobs(
         eventually(lambda: get(port, "/readyz") == OK)
     assert len(app.workers()) == (2 if options else 1)
     job = app.named("until").enqueue(path=str(yard.folder / "gate"))
-    eventually(lambda: job.refresh().status is State.RUNNING)
+    eventually(lambda: starts(yard.ledger, job.id) == 1)
     worker.send(signal.SIGTERM)
     eventually(lambda: get(port, "/readyz") == (503, "shutting down\n"))
     assert get(port, "/livez") == OK

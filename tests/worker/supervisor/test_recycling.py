@@ -7,7 +7,7 @@ import signal
 import pytest
 
 from rota import Rota, State
-from support.execution_log import account, lines
+from support.execution_log import account, lines, starts
 from support.patience import PATIENCE
 from support.workers import eventually, has_exited
 from worker.supervisor.conftest import Yard
@@ -85,7 +85,7 @@ def test_a_recycled_process_keeps_its_job_until_it_ends_or_a_signal_comes(yard: 
     parent = yard.start("--max-jobs", "1", "--shutdown-timeout", "0")
     [first] = yard.working(1)
     long = app.named("until").enqueue(str(yard.folder / "go"))
-    eventually(lambda: long.refresh().status is State.RUNNING)
+    eventually(lambda: starts(yard.ledger, long.id) == 1)
     app.named("quick").enqueue()
     eventually(lambda: [row.queues for row in app.workers() if row.pid == first] == [[]])
     assert app.named("quick").enqueue().wait(60).status is State.SUCCEEDED

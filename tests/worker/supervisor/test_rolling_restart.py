@@ -76,7 +76,7 @@ def test_a_stop_during_it_ends_all(yard: Yard, app: Rota) -> None:
     parent.said("is being replaced")
     children = parent.processes()
     assert parent.stopped() == 0
-    assert psutil.wait_procs(children, timeout=10)[1] == []
+    assert psutil.wait_procs(children, timeout=PATIENCE)[1] == []
     assert app.workers() == []
 
 
