@@ -7,10 +7,12 @@ import logging
 import os
 import sys
 import time
+from unittest.mock import patch
 
 from rota import Limit, Rota
 from rota.worker import Worker
 from support.execution_log import noted
+from support.patience import PATIENCE
 
 LEDGER = os.environ["FAULT_LEDGER"]
 NAP = float(os.environ.get("FAULT_NAP", "0.02"))
@@ -62,7 +64,14 @@ def free() -> None:
 
 def main() -> int:
     logging.basicConfig(level="WARNING", format="%(asctime)s %(levelname)s %(message)s")
-    return Worker(app, **json.loads(sys.argv[1])).run()
+    options = json.loads(sys.argv[1])
+    if options.pop("patient", False):
+        # A worker releases a job that is 20 ms late for its reserved start, or has waited half a second for a slot.
+        # A busy machine causes both. Unlike the usual tolerance, this one never grows to the error of a clock.
+        patch("rota.worker.dispatch.pacer.tolerance", lambda *_: PATIENCE).start()
+        for module in ("rules.prefetch", "worker.dispatch.durations", "worker.dispatch.fetcher"):
+            patch(f"rota.{module}.MAX_WAIT_SECONDS", PATIENCE).start()
+    return Worker(app, **options).run()
 
 
 if __name__ == "__main__":

@@ -59,10 +59,7 @@ def test_workers_with_clocks_an_hour_off_respect_delays_limits_and_leases(app: R
             assert line.monotonic - before >= late[line.job] * 1_000_000_000
             assert (rows[line.job].claimed_at or 0) >= rows[line.job].due
     assert {worker.id for worker in app.workers()} == known
-    # A busy machine makes a worker miss a few reserved starts. A wrong clock would make it miss all of its own.
-    earlier = [(id, attempt.outcome) for id in ids for attempt in app.store.attempts(id)]
-    assert set(earlier) <= {(job.id, "released") for job in spaced}
-    assert len(earlier) < len(spaced) / 4
+    assert [attempt for id in ids for attempt in app.store.attempts(id)] == []
     for worker in workers:
         worker.send(signal.SIGTERM)
         assert worker.wait() == 0
@@ -89,7 +86,7 @@ def test_a_worker_with_a_skewed_clock_is_rescued_and_rescues_correctly(app: Rota
 
 
 def started(fleet: Fleet, wrong: int) -> Program:
-    options = json.dumps({"lease": LEASE, "poll": 0.5, "concurrency": 4})
+    options = json.dumps({"lease": LEASE, "poll": 0.5, "concurrency": 4, "patient": True})
     if not wrong:
         return fleet.program("fault_limited", options)
     return fleet.program("fault_hour", str(wrong), "fault_limited", options)
