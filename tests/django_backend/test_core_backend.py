@@ -25,6 +25,7 @@ def test_store_in_the_projects_database(shared_url: str, tmp_path: Path) -> None
     own = ["renamed_database"] if shared_url.startswith("sqlite") else ["postgres_urls", "drain_keeps_the_callers_transaction"]
     common = ["transactions", "results", "failures", "signals", "options", "times", "plain_tasks_and_mail", "connections"]
     own += ["stored_schedules", "signals_follow_the_transaction"]
+    own += ["autocommit_off", "steps_follow_a_transaction_without_autocommit"]
     output = project.scenario(
         *common, "first_attempt_reads_nothing", "unknown_task", "commands", "dependencies", "steps_follow_the_transaction", *own
     )

@@ -7,7 +7,7 @@ import logging
 import sqlite3
 import subprocess
 import sys
-from contextlib import closing, suppress
+from contextlib import closing, contextmanager, suppress
 from datetime import UTC, datetime, timedelta
 from http import HTTPMethod
 from io import StringIO
@@ -266,6 +266,47 @@ def transactions():
     with transaction.atomic("other"):
         result = tasks.echo.enqueue()
     assert drained(result).status == "SUCCESSFUL"
+
+
+@contextmanager
+def without_autocommit():
+    transaction.set_autocommit(False)
+    try:
+        yield
+    finally:
+        transaction.rollback()
+        transaction.set_autocommit(True)
+
+
+def autocommit_off():
+    with without_autocommit():
+        undone = tasks.echo.enqueue()
+        undone.refresh()
+        assert app.jobs() == []
+        transaction.rollback()
+        raises(api.exceptions.TaskResultDoesNotExist, undone.refresh)
+        Order.objects.create(item="lamp")
+        kept = tasks.count_orders.enqueue()
+        assert app.jobs() == []
+        transaction.commit()
+    assert [job.id for job in app.jobs()] == [kept.id]
+    assert drained(kept).return_value == 1
+
+
+def steps_follow_a_transaction_without_autocommit():
+    @app.task(name="order_by_hand", retry=0)
+    def order():
+        with without_autocommit():
+            current_job().step("order", lambda: Order.objects.create(item="book").pk)
+            if current_job().attempt == 1:
+                raise ConnectionError
+            transaction.commit()
+        if current_job().attempt == 2:
+            raise ConnectionError
+
+    job = order.enqueue()
+    app.drain()
+    assert (job.refresh().status, job.attempt, Order.objects.count()) == ("succeeded", 3, 1)
 
 
 def plain_tasks_and_mail():

@@ -5,6 +5,8 @@ from __future__ import annotations
 import asyncio
 import threading
 from collections.abc import Iterator
+from contextlib import closing
+from typing import Any
 
 import pytest
 from asgiref.sync import sync_to_async
@@ -14,6 +16,8 @@ from django.db.transaction import TransactionManagementError
 from rota import ConfigError, NotSupported, Rota, State, current_job
 from stores.transactions.conftest import Shop
 from stores.transactions.drivers import Undone, django_alias
+
+ON_BOTH = pytest.mark.parametrize("driver", [("sqlite", "Django"), ("postgres", "Django")], ids=["sqlite", "postgres"])
 
 
 def test_the_connection_of_each_thread_is_used(sqlite_shop: Shop) -> None:
@@ -58,6 +62,49 @@ def test_outside_of_atomic_the_job_is_committed(sqlite_shop: Shop) -> None:
     with django_alias(sqlite_shop.url) as connection:
         sqlite_shop.send_receipt.using(connection=connection).enqueue(1)
         assert sqlite_shop.found() == ([], [1])
+
+
+@ON_BOTH
+@pytest.mark.parametrize("options", [{}, {"key": "k"}, {"key": "k", "key_until": "forever"}, {"sequence": "s"}])
+def test_with_autocommit_off_the_job_follows_the_transaction(
+    shop: Shop, options: dict[str, Any], request: pytest.FixtureRequest
+) -> None:
+    if "sequence" in options and shop.url.startswith("sqlite"):
+        request.applymarker(pytest.mark.xfail(reason="sqlite3 begins no transaction for a savepoint, so its release commits"))
+    with django_alias(shop.url) as connection:
+        connection.set_autocommit(False)
+        task = shop.send_receipt.using(connection=connection, **options)
+        task.enqueue(1)
+        connection.rollback()
+        task.enqueue_many([(2,)])
+        connection.rollback()
+        task.enqueue(3)
+        assert shop.found() == ([], [])
+        connection.commit()
+    assert shop.found() == ([], [3])
+
+
+@ON_BOTH
+def test_with_autocommit_off_a_step_follows_the_transaction(shop: Shop) -> None:
+    with django_alias(shop.url):
+
+        @shop.app.task(retry=0)
+        def order() -> None:
+            job = current_job()
+            connection = connections["shop"]
+            connection.set_autocommit(False)
+            with closing(connection), connection.cursor() as cursor:
+                job.step_within(connection, "order", lambda: cursor.execute(shop.order(job.attempt)) and None)
+                if job.attempt > 1:
+                    connection.commit()
+            if job.attempt < 3:
+                raise Undone
+
+        job = order.enqueue()
+        shop.app.drain()
+    assert (job.refresh().status, job.attempt) == (State.SUCCEEDED, 3)
+    shop.app.delete(job.id)
+    assert shop.found() == ([2], [])
 
 
 def test_a_failed_atomic_block_raises_djangos_error(sqlite_shop: Shop) -> None:
