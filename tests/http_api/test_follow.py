@@ -4,6 +4,7 @@ import asyncio
 import json
 import re
 from contextlib import asynccontextmanager
+from types import SimpleNamespace
 
 import pytest
 from starlette.testclient import TestClient
@@ -187,12 +188,25 @@ def test_a_stream_and_a_wait_work_under_wsgi(memory):
         assert parse(response.text)[-1][0] == "end"
 
 
-def test_a_stream_ends_with_its_link_and_on_request(memory):
-    job, api = memory.send("idle"), api_of(memory, secret=SECRET)
+@pytest.mark.parametrize("route", ["wait", "events"])
+def test_a_wait_and_a_stream_end_when_their_link_expires(memory, monkeypatch, route):
+    job, api, links = memory.send("idle"), api_of(memory, secret=SECRET), Links(SECRET)
+    monkeypatch.setattr("rota.http.links.time", clock := SimpleNamespace(time=lambda: 1000))
+    url = f"{links.job(job, expires=60)}&wait=60" if route == "wait" else links.events(job, expires=60)
+    clock.time = lambda: 1059.95
 
     async def main():
-        async with opened(api, Links(SECRET).events(job, expires=0.5)) as stream:
-            await stream.task
+        async with opened(api, url) as request:
+            await request.task
+        return request.status
+
+    assert asyncio.run(main()) == 200
+
+
+def test_a_stream_ends_on_request(memory):
+    job, api = memory.send("idle"), api_of(memory)
+
+    async def main():
         async with opened(api, f"/v1/jobs/{job.id}/events") as stream:
             await stream.shows("queued")
             api.close_streams()

@@ -10,6 +10,8 @@ import psutil
 import pytest
 
 from rota import Rota, State
+from rota.worker.supervisor.child import Slot
+from rota.worker.supervisor.rolling_restart import RollingRestart
 from support.execution_log import account, starts
 from support.patience import PATIENCE
 from support.workers import eventually
@@ -60,13 +62,28 @@ def test_a_new_process_that_does_not_start_ends_it_and_the_others_go_on(yard: Ya
     parent.send(signal.SIGHUP)
     parent.said(r"rolling restart: worker 1 \(pid \d+\) exited with status 1 during startup, so no more are replaced")
     assert sorted(process.pid for process in parent.processes()) == sorted(before)
-    assert parent.log.count("SyntaxError: ") == 1
     assert app.named("quick").enqueue().wait(60).status is State.SUCCEEDED
     (yard.folder / "shop.py").write_text(good)
     parent.send(signal.SIGHUP)
     parent.said(DONE)
+    # Only now is it certain that the first restart never went on to worker 2.
+    assert re.findall(r"worker (\d) \(pid \d+\) is being replaced", parent.log) == ["1", "1", "2"]
+    assert parent.log.count("SyntaxError: ") == 1
     assert not {*before} & {*yard.working(2)}
     assert parent.stopped() == 0
+
+
+@pytest.mark.smoke
+def test_a_failure_leaves_no_process_due_until_the_next_restart() -> None:
+    restart, slots = RollingRestart(), [Slot(number, None, 0.0) for number in (1, 2, 3)]
+    restart.begin(slots)
+    assert restart.next() == (slots[0], "rolling restart")
+    assert restart.fail(slots[0])
+    assert (restart.next(), [restart.includes(slot) for slot in slots]) == (None, [False] * 3)
+    restart.begin(slots)
+    for slot in slots:
+        assert (restart.next(), restart.next()) == ((slot, "rolling restart"), None)
+        assert restart.done(slot) == (slot is slots[-1])
 
 
 def test_a_stop_during_it_ends_all(yard: Yard, app: Rota) -> None:
