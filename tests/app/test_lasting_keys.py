@@ -173,3 +173,12 @@ def test_a_move_takes_along_the_keys_of_jobs_that_are_gone(urls: tuple[str, str]
     assert (moved.total, moved.keys, moved.differences) == (1, 2, [])
     with Rota(urls[1]) as app:
         assert (app.lasting_keys(), app.named("charge").using(**ONCE).enqueue().id) == (keys, first.id)
+
+
+def test_a_key_expires_in_eager_mode_too(clock: Clock) -> None:
+    with Rota("memory://", eager=True, clock=clock) as app:
+        charge, ran = declare(app)
+        for order, seconds in enumerate((59, 2, 0)):
+            charge.using(key="k", key_until=timedelta(minutes=1)).enqueue(order)
+            clock.forward(seconds)
+        assert ran == [0, 2]

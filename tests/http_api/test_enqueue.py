@@ -353,3 +353,25 @@ def test_the_header_is_refused_inside_a_transaction(tmp_path):
         post({"args": [1]})
         with app.within(db):
             assert post([{"args": [2]}], KEY).status_code == 501
+
+
+@pytest.mark.parametrize("options", [{"delay": 3600}, {"run_at": "2100-01-01T00:00:00Z"}])
+def test_a_later_job_that_is_gone_before_it_is_read_is_returned_as_scheduled(options):
+    with serving() as (app, post):
+
+        @app.on_enqueue
+        def delete(call):
+            yield
+            app.delete(app.jobs()[0].id)
+
+        job = post({"args": [7], "options": options}).json()
+        assert (job["status"], app.jobs()) == ("scheduled", [])
+        assert (
+            job["run_at"].startswith("2100") if "run_at" in options else span(job, "run_at", "created_at") == timedelta(hours=1)
+        )
+
+
+def test_an_eager_app_returns_the_finished_job():
+    with serving(eager=True) as (_, post):
+        assert post({"args": [7]}).json()["status"] == "succeeded"
+        assert [job["status"] for job in post([{"args": [7]}, {"args": [8]}]).json()] == ["succeeded"] * 2

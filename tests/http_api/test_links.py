@@ -1,11 +1,12 @@
 """Signed links."""
 
 import time
+from contextlib import suppress
 
 import pytest
 from starlette.testclient import TestClient
 
-from rota import ConfigError, current_job
+from rota import ConfigError, WaitTimeout, current_job
 from rota.http import Api, Links
 
 OLD, NEW = "o" * 32, "n" * 32
@@ -87,3 +88,24 @@ def test_opening_a_link_sends_nothing_and_confirming_sends_only_its_value(memory
 def test_a_weak_secret_is_refused(secret):
     with pytest.raises(ConfigError, match="at least 32"):
         Links(secret)
+
+
+def test_an_api_without_a_secret_accepts_no_link(memory, ask):
+    with TestClient(Api(memory, authorize=lambda request: None)) as client:
+        assert client.get(Links(NEW).job(ask.enqueue())).status_code == 403
+
+
+@pytest.mark.parametrize("reader", ["browser", "program"])
+def test_an_answer_after_the_timeout_is_reported_as_late(memory, client, reader):
+    @memory.task
+    def hurry() -> None:
+        with suppress(WaitTimeout):
+            current_job().receive("answer", timeout=0)
+        current_job().receive("end")
+
+    link = Links(NEW).signal(hurry.enqueue(), "answer", value=True)
+    memory.drain()
+    if reader == "browser":
+        assert "The time was over" in client.post(link, headers={"Accept": "text/html"}).text
+    else:
+        assert client.post(link).json().items() >= {"sent": False, "late": True}.items()

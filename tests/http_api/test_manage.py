@@ -5,6 +5,7 @@ from starlette.testclient import TestClient
 
 from rota import Rota, current_job
 from rota.http import Api, Grant
+from support.app_helpers import claimed
 
 
 @pytest.fixture
@@ -105,3 +106,11 @@ def test_a_cancel_returns_the_job_that_the_app_does_not_keep():
         job = app.send("mail")
         response = client_of(app).post(f"/v1/jobs/{job.id}/cancel")
         assert (response.status_code, response.json()["status"], app.jobs()) == (200, "cancelled", [])
+
+
+def test_a_running_job_is_asked_to_stop_and_is_not_retried(app):
+    client, job = client_of(app), app.send("mail")
+    claimed(app)
+    assert client.post(f"/v1/jobs/{job.id}/retry").status_code == 409
+    cancelled = client.post(f"/v1/jobs/{job.id}/cancel").json()
+    assert (cancelled["status"], cancelled["cancelling"]) == ("running", True)

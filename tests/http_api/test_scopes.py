@@ -7,7 +7,7 @@ from starlette.testclient import TestClient
 
 from rota import ConfigError, Rota
 from rota.http import Api, Grant
-from rota.http.access import OPTIONS, SCOPED_OPTIONS
+from rota.http.access import ACTIONS, OPTIONS, SCOPED_OPTIONS
 from rota.http.enqueue import CallOptions
 from rota.http.schemas import JOB
 from rota.http.scopes import SHOWN_TO_ALL, SHOWN_TO_READER, SHOWN_TO_SENDER
@@ -152,3 +152,14 @@ def test_a_job_gets_the_context_that_a_sync_authorize_sets():
         TestClient(Api(app, authorize=authorize)).post("/v1/tasks/quote/jobs", json={}, headers={"who": "acme"})
         app.drain()
     assert seen == ["acme"]
+
+
+@pytest.mark.parametrize(
+    ("terms", "restricted"),
+    [({"tasks": None}, True), ({"actions": ACTIONS}, True), ({"tasks": None, "actions": ACTIONS}, False)],
+)
+def test_a_grant_is_restricted_by_its_actions_as_by_its_tasks(app, quote, terms, restricted):
+    quote.using(key="k").enqueue("private")
+    caller = Caller(app, **terms)
+    assert caller.post(key="k").json()["existed"] is not restricted
+    assert caller.post(key="rota.user:other:k").status_code == 201

@@ -11,6 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager, suppress
 from contextvars import ContextVar
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -468,6 +469,26 @@ def test_a_write_outside_steps_is_refused_and_reported(release: Releases, write:
     assert reason.endswith("outside a step, which the rehearsal refused")
     assert not list(tmp_path.glob("mail/*"))
     app.send("x")
+
+
+@pytest.mark.parametrize("prefix", ["", "a"], ids=["sync", "async"])
+@pytest.mark.parametrize("write", ["enqueue_many", "save_schedule", "signal", "post", "cancel"])
+def test_a_write_through_another_app_is_refused(release: Releases, write: str, prefix: str) -> None:
+    """Unlike that of the rehearsing app, its store accepts writes."""
+    other = release.waiting(sleeper)
+    [job], task = other.jobs(), other.tasks["flow"]
+    subject, *arguments = {
+        "enqueue_many": (task, [()]),
+        "save_schedule": (task, "@daily"),
+        "signal": (job, "x"),
+        "post": (job, "x", 1),
+        "cancel": (job,),
+    }[write]
+    call = partial(getattr(subject, prefix + write), *arguments)
+    before = stored(other), other.schedules()
+    verdict, reason = only(release(before_sleeper(lambda: asyncio.run(call()) if prefix else call())))
+    assert (verdict, reason.endswith("outside a step, which the rehearsal refused")) == ("unjudged", True)
+    assert (stored(other), other.schedules()) == before
 
 
 def test_no_item_progress_log_or_hook_comes_of_it(release: Releases) -> None:
