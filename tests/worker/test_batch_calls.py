@@ -116,7 +116,7 @@ def test_a_running_call_is_shown_with_each_item_and_counts_once(store_url):
             go.wait(30)
 
         jobs, client = accounts(sync, 19), client_of(app)
-        with working(app, concurrency=8, lease=3):
+        with working(app, concurrency=8):
             try:
                 eventually(lambda: leaders)
                 item = next(job for job in jobs if job.id not in leaders)

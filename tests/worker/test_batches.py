@@ -488,7 +488,7 @@ def test_a_call_is_interrupted_only_when_all_its_items_are_cancelled(app):
         await asyncio.sleep(600)
 
     jobs = many(index, range(2))
-    with working(app, lease=1.5):
+    with working(app):
         [first] = eventually(lambda: started)
         app.get(first.id).cancel()
         other = next(job for job in jobs if job.id != first.id)

@@ -48,7 +48,7 @@ def test_it_finishes_its_running_job_and_claims_no_other(
 def test_it_releases_a_job_that_outlasts_the_shutdown_timeout(app: Rota, go: threading.Event) -> None:
     begun = threading.Event()
     app.task(name="export", max_attempts=1)(lambda: (begun.set(), go.wait(PATIENCE)))
-    with working(app, lease=1, shutdown_timeout=0.1) as worker:
+    with working(app, shutdown_timeout=0.1) as worker:
         job = app.send("export")
         assert begun.wait(PATIENCE)
         app.store.require(FUTURE)
