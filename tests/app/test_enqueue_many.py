@@ -143,3 +143,21 @@ def test_memory_does_not_grow_with_the_payloads(store_url: str) -> None:
             tracemalloc.stop()
         assert len(jobs) == 5_000
         assert peak < 40_000_000
+
+
+@pytest.mark.parametrize("is_async", [False, True], ids=["sync", "async"])
+def test_many_in_a_together_block_are_stored_only_if_it_ends_well(is_async: bool) -> None:
+    with Rota("memory://") as app:
+        task = app.named("t")
+
+        async def enqueue(number: int, fails: bool) -> None:
+            async with app.together():
+                await task.aenqueue_many([(number,)] * 2) if is_async else task.enqueue_many([(number,)] * 2)
+                assert app.jobs() == []
+                if fails:
+                    raise KeyError
+
+        with pytest.raises(KeyError):
+            asyncio.run(enqueue(1, fails=True))
+        asyncio.run(enqueue(2, fails=False))
+        assert [job.to_dict()["args"] for job in app.jobs()] == [[2]] * 2

@@ -366,9 +366,10 @@ def test_a_later_job_that_is_gone_before_it_is_read_is_returned_as_scheduled(opt
 
         job = post({"args": [7], "options": options}).json()
         assert (job["status"], app.jobs()) == ("scheduled", [])
-        assert (
-            job["run_at"].startswith("2100") if "run_at" in options else span(job, "run_at", "created_at") == timedelta(hours=1)
-        )
+        if "delay" in options:
+            assert span(job, "run_at", "created_at") == timedelta(hours=1)
+        else:
+            assert job["run_at"].startswith("2100-01-01")
 
 
 def test_an_eager_app_returns_the_finished_job():

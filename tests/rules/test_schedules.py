@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from datetime import UTC, datetime
+
 import pytest
 
 from rota import Cron
 from rota._utils.clock import SECOND, Micros
 from rota.model import ScheduleRow
-from rota.rules.schedules import advance, new_schedule
+from rota.rules.schedules import advance, new_schedule, paused, resumed, retimed
 
 MINUTE = 60 * SECOND
 HOUR = 60 * MINUTE
@@ -90,3 +92,15 @@ def test_a_scheduled_run_of_both_expressions_is_made_once_whenever_they_change()
 
 def test_a_clock_that_was_far_in_the_future_is_not_waited_for() -> None:
     assert worked(THREE, ROW, 365 * DAY, HOUR, 3 * HOUR)[0] == [3 * HOUR]
+
+
+@pytest.mark.parametrize(("hours", "made"), [(2, []), (4, [3 * HOUR])])
+def test_a_new_end_keeps_the_next_run_only_if_that_comes_before_it(hours: int, made: list[Micros]) -> None:
+    cron = Cron("0 3 * * *", until=datetime(1970, 1, 1, hours, tzinfo=UTC))
+    row = retimed(ROW, cron, "new", HOUR)
+    assert (row.ended, worked(cron, row, 3 * HOUR)[0]) == (not made, made)
+    assert retimed(paused(ROW), cron, "new", HOUR).paused
+
+
+def test_resuming_a_schedule_that_is_not_paused_keeps_its_overdue_run() -> None:
+    assert resumed(ROW, HOUR, 3 * HOUR + MINUTE) == ROW

@@ -293,3 +293,11 @@ def test_a_store_that_would_ignore_an_option_refuses_it(shop: Shop, monkeypatch:
         with pytest.raises(NotSupported, match="does not support"):
             asyncio.run(task.aenqueue(1))
     assert shop.app.jobs() == []
+
+
+@ONE_STORE
+@pytest.mark.parametrize("when", [{"delay": 3600}, {"run_at": START + timedelta(hours=1)}], ids=["delay", "run_at"])
+def test_a_duration_counts_from_the_due_time_however_that_is_given(store_url: str, when: dict[str, Any]) -> None:
+    with Rota(store_url, clock=lambda: START) as app:
+        job = app.named("note").using(expires=60, **when).enqueue()
+        assert job.refresh().row.expires_at == (START.timestamp() + 3660) * SECOND

@@ -6,6 +6,7 @@ import asyncio
 import threading
 from collections.abc import Iterator
 from contextlib import closing
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -13,7 +14,7 @@ from asgiref.sync import sync_to_async
 from django.db import connections, transaction
 from django.db.transaction import TransactionManagementError
 
-from rota import ConfigError, NotSupported, Rota, State, current_job
+from rota import ConfigError, MoveRefused, NotSupported, Rota, State, current_job
 from stores.transactions.conftest import Shop
 from stores.transactions.drivers import Undone, django_alias
 
@@ -161,6 +162,48 @@ def test_a_store_elsewhere_gives_messages_and_signals_to_the_job_that_holds_the_
         job.signal("end", "bye")
     sqlite_shop.app.drain()
     assert (first.refresh().status, first.result()) == (State.SUCCEEDED, ["hello", "bye"])
+
+
+def test_a_store_elsewhere_reports_repeats_and_refusals_before_the_commit(sqlite_shop: Shop) -> None:
+    job = sqlite_shop.send_receipt.enqueue(1)
+    assert (job.signal("end", 1), job.post("turn", 1, id="first")) == (True, True)
+    with django_alias(sqlite_shop.elsewhere) as connection, transaction.atomic("shop"), sqlite_shop.app.within(connection):
+        assert (job.signal("end", 2), job.post("turn", 2, id="first")) == (False, False)
+        assert connection.run_on_commit == []
+        job.cancel()
+        for send in (job.signal, job.post):
+            with pytest.raises(MoveRefused):
+                send("other", 3)
+
+
+@pytest.mark.parametrize(("work", "runs"), [("write", 2), ("on_commit", 2), ("read", 1)])
+def test_a_store_elsewhere_forgets_a_step_only_if_the_rollback_undid_it(
+    postgres_shop: Shop, tmp_path: Path, work: str, runs: int
+) -> None:
+    calls: list[int] = []
+
+    def act() -> None:
+        calls.append(current_job().attempt)
+        if work == "on_commit":
+            transaction.on_commit(lambda: None, using="shop")
+        else:
+            with connections["shop"].cursor() as cursor:
+                cursor.execute(postgres_shop.order(1) if work == "write" else "select 1")
+
+    with Rota(f"sqlite:///{tmp_path / 'jobs.db'}") as app, django_alias(postgres_shop.url):
+
+        @app.task(retry=0)
+        def order() -> None:
+            with closing(connections["shop"]) as connection, transaction.atomic("shop"), app.within(connection):
+                current_job().step("act", act)
+                if current_job().attempt == 1:
+                    raise Undone
+            if current_job().attempt == 2:
+                raise Undone
+
+        job = order.enqueue()
+        app.drain()
+        assert (job.refresh().status, job.attempt, calls) == (State.SUCCEEDED, 3, [1, 2][:runs])
 
 
 def test_a_store_in_memory_gets_the_job_after_the_commit(sqlite_shop: Shop) -> None:

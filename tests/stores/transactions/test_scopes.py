@@ -42,6 +42,18 @@ def test_after_the_block_jobs_go_to_the_store_again(sqlite_shop: Shop, own: sqli
     assert sqlite_shop.found() == ([], [1, 2])
 
 
+def test_after_an_async_block_jobs_go_to_the_store_again(sqlite_shop: Shop) -> None:
+    async def main() -> None:
+        async with aiosqlite.connect(path_of(sqlite_shop.url)) as connection:
+            async with sqlite_shop.app.within(connection):
+                await sqlite_shop.send_receipt.aenqueue(1)
+            await connection.rollback()
+            await sqlite_shop.send_receipt.aenqueue(2)
+
+    asyncio.run(main())
+    assert sqlite_shop.found() == ([], [2])
+
+
 def test_a_block_ends_where_an_error_ends_it(sqlite_shop: Shop, own: sqlite3.Connection) -> None:
     with pytest.raises(KeyError), own, sqlite_shop.app.within(own):
         sqlite_shop.send_receipt.enqueue(1)
