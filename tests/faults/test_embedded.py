@@ -8,10 +8,11 @@ from urllib.error import HTTPError
 from urllib.request import urlopen
 
 import pytest
-from fleet import PATIENCE, Fleet, Program
+from fleet import Fleet, Program
 
 from rota import Rota
 from rota.model import State
+from support.patience import PATIENCE
 from support.postgres_servers import PostgresServer
 from support.workers import eventually
 
@@ -41,5 +42,5 @@ def test_a_web_server_keeps_responding_while_the_store_is_unavailable(
 
 def answer(web: Program, path: str) -> str:
     port = eventually(lambda: re.search(r"port=(\d+)", web.log))[1]
-    with urlopen(f"http://127.0.0.1:{port}{path}", timeout=20) as page:
+    with urlopen(f"http://127.0.0.1:{port}{path}", timeout=PATIENCE) as page:
         return str(page.read().decode())

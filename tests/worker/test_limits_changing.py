@@ -14,10 +14,10 @@ from rota import Limit, Retry, Rota
 from rota.model import State
 from rota.rules.prefetch import Prefetch
 from rota.worker.dispatch import fetcher
+from support.patience import PATIENCE
 from support.stores import ready_url
 from support.workers import eventually, working
 
-PATIENCE = 60.0
 HOURLY = Limit("1/h", name="partner")
 
 
@@ -60,7 +60,7 @@ def count(app: Rota, state: State) -> int:
 def test_no_prefetched_job_starts_after_a_cooldown_began(app: Rota, partner: Partner) -> None:
     partner.call.enqueue_many([(number,) for number in range(10)])
     with working(app, concurrency=1):
-        eventually(lambda: count(app, State.RUNNING) == 10)
+        eventually(lambda: count(app, State.RUNNING) == 10 and len(partner.called) == 1)
         partner.answers.set()
         eventually(lambda: count(app, State.HELD) + len(partner.called) == 10)
     assert partner.called == [0]
@@ -69,7 +69,7 @@ def test_no_prefetched_job_starts_after_a_cooldown_began(app: Rota, partner: Par
 def test_prefetched_jobs_are_released_when_another_worker_starts_a_cooldown(app: Rota, partner: Partner) -> None:
     partner.call.enqueue_many([(number,) for number in range(1, 11)])
     with working(app, concurrency=1, queues=["default"]), Rota(app.url) as other:
-        eventually(lambda: count(app, State.RUNNING) == 10)
+        eventually(lambda: count(app, State.RUNNING) == 10 and len(partner.called) == 1)
         elsewhere = Partner(other)
         elsewhere.answers.set()
         elsewhere.call.using(queue="other").enqueue(0)
@@ -83,7 +83,7 @@ def test_prefetched_jobs_are_released_when_another_worker_starts_a_cooldown(app:
 def test_prefetched_jobs_are_released_when_their_limit_is_lowered(app: Rota, partner: Partner) -> None:
     jobs = partner.call.enqueue_many([(number,) for number in range(1, 11)])
     with working(app, concurrency=2):
-        eventually(lambda: count(app, State.RUNNING) == 10)
+        eventually(lambda: count(app, State.RUNNING) == 10 and len(partner.called) == 2)
         app.set_limit("partner", 1)
         eventually(lambda: count(app, State.RUNNING) == 2)
         partner.answers.set()
@@ -172,7 +172,7 @@ def test_a_new_limit_counts_what_old_workers_still_run(app: Rota, old: Rota, for
             other.wait(PATIENCE)
             assert same.refresh().attempt == 0
             done.set()
-            assert same.wait(PATIENCE / 2).status is State.SUCCEEDED  # after a minute any room is looked at
+            assert same.wait(PATIENCE).status is State.SUCCEEDED  # after a minute any room is looked at
 
 
 def test_a_job_of_an_old_worker_takes_one_permit_of_each_new_limit(app: Rota, old: Rota) -> None:
@@ -206,4 +206,4 @@ def test_a_permit_is_freed_with_its_job_although_its_adopter_has_gone(app: Rota,
         job = other.enqueue(1)
         eventually(lambda: job.refresh().status is State.HELD)
         done.set()
-        assert job.wait(PATIENCE / 2).status is State.SUCCEEDED
+        assert job.wait(PATIENCE).status is State.SUCCEEDED

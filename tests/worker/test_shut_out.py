@@ -12,11 +12,11 @@ from rota._utils.clock import machine_now
 from rota.model import State
 from rota.stores.base.gates import Gate
 from support.app_helpers import claimed
+from support.patience import PATIENCE
 from support.workers import eventually, working
 
 pytestmark = pytest.mark.all_stores
 
-PATIENCE = 30.0
 FUTURE = Gate(schema=999, layout=999)
 
 
@@ -46,10 +46,11 @@ def test_it_finishes_its_running_job_and_claims_no_other(
 
 
 def test_it_releases_a_job_that_outlasts_the_shutdown_timeout(app: Rota, go: threading.Event) -> None:
-    app.task(name="export", max_attempts=1)(lambda: go.wait(PATIENCE))
-    with working(app, lease=1, shutdown_timeout=0.1) as worker:
+    begun = threading.Event()
+    app.task(name="export", max_attempts=1)(lambda: (begun.set(), go.wait(PATIENCE)))
+    with working(app, shutdown_timeout=0.1) as worker:
         job = app.send("export")
-        eventually(lambda: job.refresh().status is State.RUNNING)
+        assert begun.wait(PATIENCE)
         app.store.require(FUTURE)
         assert worker.wait(PATIENCE)
         go.set()

@@ -14,11 +14,11 @@ from rota.model import State
 from rota.stores.base import Store
 from rota.testing.contract.channel_helpers import notified, open_channel
 from rota.testing.contract.helpers import join
+from support.patience import PATIENCE
 from support.workers import eventually, working
 
 pytestmark = pytest.mark.all_stores(quick=True, memory=True)
 
-PATIENCE = 30.0
 SELDOM: dict[str, Any] = {"poll": 600.0, "lease": 1800.0}
 """How a worker looks and beats by itself long after a test gave up waiting: what starts before, it was rung for."""
 
@@ -142,15 +142,16 @@ def test_an_idle_worker_rests(app: Rota) -> None:
 
 
 def test_an_outcome_is_written_promptly_though_nothing_else_happens(app: Rota) -> None:
-    go = threading.Event()
+    begun, go = threading.Event(), threading.Event()
 
     @app.task
     def slow() -> None:
+        begun.set()
         go.wait(PATIENCE)
 
     with working(app, **SELDOM, concurrency=2):
         job = slow.enqueue()
-        eventually(lambda: job.refresh().status is State.RUNNING)
+        assert begun.wait(PATIENCE)
         go.set()
         assert job.wait(PATIENCE).status is State.SUCCEEDED
 

@@ -5,15 +5,20 @@ from __future__ import annotations
 import asyncio
 import threading
 from collections.abc import Iterator
+from contextlib import closing
+from pathlib import Path
+from typing import Any
 
 import pytest
 from asgiref.sync import sync_to_async
 from django.db import connections, transaction
 from django.db.transaction import TransactionManagementError
 
-from rota import ConfigError, NotSupported, Rota, State, current_job
+from rota import ConfigError, MoveRefused, NotSupported, Rota, State, current_job
 from stores.transactions.conftest import Shop
 from stores.transactions.drivers import Undone, django_alias
+
+ON_BOTH = pytest.mark.parametrize("driver", [("sqlite", "Django"), ("postgres", "Django")], ids=["sqlite", "postgres"])
 
 
 def test_the_connection_of_each_thread_is_used(sqlite_shop: Shop) -> None:
@@ -58,6 +63,49 @@ def test_outside_of_atomic_the_job_is_committed(sqlite_shop: Shop) -> None:
     with django_alias(sqlite_shop.url) as connection:
         sqlite_shop.send_receipt.using(connection=connection).enqueue(1)
         assert sqlite_shop.found() == ([], [1])
+
+
+@ON_BOTH
+@pytest.mark.parametrize("options", [{}, {"key": "k"}, {"key": "k", "key_until": "forever"}, {"sequence": "s"}])
+def test_with_autocommit_off_the_job_follows_the_transaction(
+    shop: Shop, options: dict[str, Any], request: pytest.FixtureRequest
+) -> None:
+    if "sequence" in options and shop.url.startswith("sqlite"):
+        request.applymarker(pytest.mark.xfail(reason="sqlite3 begins no transaction for a savepoint, so its release commits"))
+    with django_alias(shop.url) as connection:
+        connection.set_autocommit(False)
+        task = shop.send_receipt.using(connection=connection, **options)
+        task.enqueue(1)
+        connection.rollback()
+        task.enqueue_many([(2,)])
+        connection.rollback()
+        task.enqueue(3)
+        assert shop.found() == ([], [])
+        connection.commit()
+    assert shop.found() == ([], [3])
+
+
+@ON_BOTH
+def test_with_autocommit_off_a_step_follows_the_transaction(shop: Shop) -> None:
+    with django_alias(shop.url):
+
+        @shop.app.task(retry=0)
+        def order() -> None:
+            job = current_job()
+            connection = connections["shop"]
+            connection.set_autocommit(False)
+            with closing(connection), connection.cursor() as cursor:
+                job.step_within(connection, "order", lambda: cursor.execute(shop.order(job.attempt)) and None)
+                if job.attempt > 1:
+                    connection.commit()
+            if job.attempt < 3:
+                raise Undone
+
+        job = order.enqueue()
+        shop.app.drain()
+    assert (job.refresh().status, job.attempt) == (State.SUCCEEDED, 3)
+    shop.app.delete(job.id)
+    assert shop.found() == ([2], [])
 
 
 def test_a_failed_atomic_block_raises_djangos_error(sqlite_shop: Shop) -> None:
@@ -114,6 +162,48 @@ def test_a_store_elsewhere_gives_messages_and_signals_to_the_job_that_holds_the_
         job.signal("end", "bye")
     sqlite_shop.app.drain()
     assert (first.refresh().status, first.result()) == (State.SUCCEEDED, ["hello", "bye"])
+
+
+def test_a_store_elsewhere_reports_repeats_and_refusals_before_the_commit(sqlite_shop: Shop) -> None:
+    job = sqlite_shop.send_receipt.enqueue(1)
+    assert (job.signal("end", 1), job.post("turn", 1, id="first")) == (True, True)
+    with django_alias(sqlite_shop.elsewhere) as connection, transaction.atomic("shop"), sqlite_shop.app.within(connection):
+        assert (job.signal("end", 2), job.post("turn", 2, id="first")) == (False, False)
+        assert connection.run_on_commit == []
+        job.cancel()
+        for send in (job.signal, job.post):
+            with pytest.raises(MoveRefused):
+                send("other", 3)
+
+
+@pytest.mark.parametrize(("work", "runs"), [("write", 2), ("on_commit", 2), ("read", 1)])
+def test_a_store_elsewhere_forgets_a_step_only_if_the_rollback_undid_it(
+    postgres_shop: Shop, tmp_path: Path, work: str, runs: int
+) -> None:
+    calls: list[int] = []
+
+    def act() -> None:
+        calls.append(current_job().attempt)
+        if work == "on_commit":
+            transaction.on_commit(lambda: None, using="shop")
+        else:
+            with connections["shop"].cursor() as cursor:
+                cursor.execute(postgres_shop.order(1) if work == "write" else "select 1")
+
+    with Rota(f"sqlite:///{tmp_path / 'jobs.db'}") as app, django_alias(postgres_shop.url):
+
+        @app.task(retry=0)
+        def order() -> None:
+            with closing(connections["shop"]) as connection, transaction.atomic("shop"), app.within(connection):
+                current_job().step("act", act)
+                if current_job().attempt == 1:
+                    raise Undone
+            if current_job().attempt == 2:
+                raise Undone
+
+        job = order.enqueue()
+        app.drain()
+        assert (job.refresh().status, job.attempt, calls) == (State.SUCCEEDED, 3, [1, 2][:runs])
 
 
 def test_a_store_in_memory_gets_the_job_after_the_commit(sqlite_shop: Shop) -> None:

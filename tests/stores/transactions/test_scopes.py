@@ -23,6 +23,7 @@ from sqlalchemy.orm import scoped_session, sessionmaker
 from rota import ConfigError, Rota, State
 from stores.transactions.conftest import Shop
 from stores.transactions.drivers import an_engine, asyncpg_place, django_alias, path_of
+from support.patience import PATIENCE
 from support.workers import eventually, working
 
 
@@ -39,6 +40,18 @@ def test_after_the_block_jobs_go_to_the_store_again(sqlite_shop: Shop, own: sqli
         assert sqlite_shop.found() == ([], [])
     sqlite_shop.send_receipt.enqueue(2)
     assert sqlite_shop.found() == ([], [1, 2])
+
+
+def test_after_an_async_block_jobs_go_to_the_store_again(sqlite_shop: Shop) -> None:
+    async def main() -> None:
+        async with aiosqlite.connect(path_of(sqlite_shop.url)) as connection:
+            async with sqlite_shop.app.within(connection):
+                await sqlite_shop.send_receipt.aenqueue(1)
+            await connection.rollback()
+            await sqlite_shop.send_receipt.aenqueue(2)
+
+    asyncio.run(main())
+    assert sqlite_shop.found() == ([], [2])
 
 
 def test_a_block_ends_where_an_error_ends_it(sqlite_shop: Shop, own: sqlite3.Connection) -> None:
@@ -153,7 +166,7 @@ def test_what_one_thread_undoes_in_a_block_is_not_what_another_enqueued(postgres
             postgres_shop.send_receipt.enqueue_many(fails_late())
 
     def succeeds() -> None:
-        inside.wait(10)
+        inside.wait(PATIENCE)
         postgres_shop.send_receipt.enqueue_many([(number,) for number in range(2_500)])
         go_on.set()
 
