@@ -27,6 +27,7 @@ from rota.tasks.redaction import CELERY_ENVELOPE, REDACTED, Redactor
 ENVELOPE = CELERY_ENVELOPE
 """The argument with the rest of the message. It repeats other arguments as text, so its name has the dashboard hide it."""
 _NO_CALLBACKS = {"callbacks": None, "errbacks": None, "chain": None, "chord": None}
+_NO_CALLBACKS_JSON = json.dumps(_NO_CALLBACKS)
 _KEY = re.compile(r"(?<![\w-])([\w-]+)(?:': |=)")
 """A dictionary's key or an object's field in a summary."""
 _redactor = Redactor()
@@ -45,6 +46,7 @@ def _default_headers() -> dict[str, Any]:
 
 _DEFAULTS = _default_headers()
 _encode_envelope = kombu_json.JSONEncoder(separators=(",", ":")).encode
+_decode_envelope = json.JSONDecoder(object_hook=kombu_json.object_hook).decode
 
 
 class Message(msgspec.Struct, frozen=True):
@@ -104,11 +106,11 @@ class Message(msgspec.Struct, frozen=True):
     @classmethod
     def of(cls, arguments: Mapping[str, Any]) -> Message:
         """The reverse of `arguments`."""
-        envelope = kombu_json.loads(arguments[ENVELOPE])
+        envelope = _decode_envelope(arguments[ENVELOPE])
         if "body" in envelope:
             body = base64.b64decode(envelope["body"])
         else:
-            embed = envelope.get("embed") or json.dumps(_NO_CALLBACKS)
+            embed = envelope.get("embed") or _NO_CALLBACKS_JSON
             body = f"[{json.dumps(arguments['args'])}, {json.dumps(arguments['kwargs'])}, {embed}]".encode()
         return cls(_default_headers() | envelope["headers"], envelope["properties"], envelope["type"], envelope["coding"], body)
 

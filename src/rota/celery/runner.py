@@ -94,13 +94,11 @@ class Runner:
                 self._declare(task)
                 self._declared.add(task.name)
 
-    @contextmanager
-    def in_pool(self, attempt: Attempt) -> Iterator[None]:
+    def in_pool(self, attempt: Attempt) -> AbstractContextManager[None]:
         """Send `task_received` in the worker's main process, and list the task as active while a pool process has it."""
         job = CurrentJob(attempt.job, attempt)
         if (task := self._celery.tasks.get(job.task)) is None:
-            yield
-            return
+            return nullcontext()
         if signals.task_received.receivers:
             self._celery.set_current()
             # The pool process reports a message that cannot be read.
@@ -108,8 +106,7 @@ class Runner:
                 message, request = self._read(task, job)
                 if not (_has_expired(request) or revocations_at(self._url).cover(message, job.enqueued_at)):
                     signals.task_received.send(sender=self.consumer, request=request)
-        with worker_state.active(task.name, lambda: self._read(task, job)[1]):
-            yield
+        return worker_state.Active(task.name, lambda: self._read(task, job)[1])
 
     def _read(self, task: Any, job: CurrentJob) -> tuple[Message, Any]:
         first = _message_of(task, job.arguments)
@@ -168,7 +165,7 @@ class Runner:
         limits = partial(self._stoppable, attempt), partial(self._soft_limit, task, request)
         run = completion.Run(self._url, attempt, task, request.id, *limits)
         try:
-            with nullcontext() if self._isolated else worker_state.active(task.name, lambda: request), run.guarding():
+            with nullcontext() if self._isolated else worker_state.Active(task.name, lambda: request), run.guarding():
                 state, value = self._trace(task, message, request, run)
         finally:
             publisher.running.set(None)

@@ -180,5 +180,17 @@ class Transport(virtual.Transport):  # type: ignore[misc]
         return __version__
 
 
+def _maybe_declare(producer: Any, entity: Any, *args: Any, **options: Any) -> Any:
+    """Look a declaration up in kombu's cache first. kombu itself copies the queue and its exchange twice for each message."""
+    channel = producer.channel
+    is_ours = entity and isinstance(channel, Channel) and channel.connection is not None
+    if is_ours and entity.can_cache_declaration and hash(entity) in channel.connection.client.declared_entities:
+        return False
+    return _kombus_maybe_declare(producer, entity, *args, **options)
+
+
+_kombus_maybe_declare, Producer.maybe_declare = Producer.maybe_declare, _maybe_declare
+
+
 def _serializer(content_type: str) -> str:
     return str(serialization.registry.type_to_name[content_type])

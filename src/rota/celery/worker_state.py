@@ -5,7 +5,6 @@ from __future__ import annotations
 import threading
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
 from functools import cached_property
 from typing import Any
 from weakref import WeakSet
@@ -15,26 +14,27 @@ from celery.worker import state
 _counting = threading.Lock()
 
 
-@contextmanager
-def active(task: str, load: Callable[[], Any]) -> Iterator[None]:
-    """Count a task, and list it as active during the block. `load` returns its `Request`, if anyone asks for that."""
-    with _counting:
-        state.total_count[task] += 1
-        state.all_total_count[0] += 1
-    request = _LazyRequest(load)
-    for requests in _SETS:
-        requests.add(request)
-    try:
-        yield
-    finally:
-        for requests in _SETS:
-            requests.discard(request)
+class Active:
+    """Counts a task, and stands for its `Request` among the active ones during a `with` block.
 
+    `load` returns the real `Request`, if anyone reads an attribute.
+    """
 
-class _LazyRequest:
-    def __init__(self, load: Callable[[], Any]) -> None:
+    def __init__(self, task: str, load: Callable[[], Any]) -> None:
+        self._task_name = task
         self._load = load
         self._started_at = time.time()
+
+    def __enter__(self) -> None:
+        with _counting:
+            state.total_count[self._task_name] += 1
+            state.all_total_count[0] += 1
+        for requests in _SETS:
+            requests.add(self)
+
+    def __exit__(self, *_: object) -> None:
+        for requests in _SETS:
+            requests.discard(self)
 
     @cached_property
     def _request(self) -> Any:

@@ -10,6 +10,7 @@ import atexit
 import errno
 import logging
 import os
+import pickle
 import signal
 import sys
 import threading
@@ -83,7 +84,7 @@ class Child:
         self._signalled: StopSignal | None = None
         """The signal that the running job has been sent."""
         self._refused = False
-        """Whether the running job has claimed its end too late, and waits to be killed."""
+        """Whether the running job may no longer claim its end: it has asked too late, or its process was killed."""
         self._process: BaseProcess | ForkedProcess | None = None
         self._pipe: Connection[Any, Any] | None = None
         self._owner = os.getpid()
@@ -285,7 +286,7 @@ class Child:
                 request: JobRequest = (attempt.job_as_of_now(), None if setting == self._setting else setting, others)
                 self._ready = False
                 self._jobs += 1
-                self._pipe.send(request)
+                self._pipe.send_bytes(pickle.dumps(request))  # `send` builds a pickler for each call
                 self._setting = setting
                 break
         return end
@@ -330,6 +331,7 @@ class Child:
                 return conclude(attempt, Raised(ImportError(payload.message), payload))
             case "ended":
                 attempt.stop_clock()
+                self._ready = True
                 outcome: Outcome = payload
                 return outcome
             case _:
@@ -338,10 +340,9 @@ class Child:
 
     def _reply_to_ending(self, attempt: Attempt, *, returned: bool) -> None:
         assert self._pipe is not None
-        assert self._process is not None
         signalled = self._signalled
-        if self._process.is_alive() and (returned and signalled.may_succeed if signalled else attempt.claim_end()):
-            self._pipe.send(MAY_END)
+        if not self._refused and (returned and signalled.may_succeed if signalled else attempt.claim_end()):
+            self._pipe.send_bytes(pickle.dumps(MAY_END))
         else:
             self._refused = True
 
@@ -369,7 +370,7 @@ class Child:
         assert self._process is not None
         self._kill_tree()
         self._process.join()
-        outcome = None
+        outcome, self._refused = None, True
         try:
             while outcome is None and self._pipe.poll(0):
                 outcome = self._receive(attempt, on_start)

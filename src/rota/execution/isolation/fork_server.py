@@ -17,6 +17,7 @@ from multiprocessing.connection import Connection, wait
 from multiprocessing.process import BaseProcess
 from typing import Any, NoReturn
 
+from rota._utils.wakeup import ready
 from rota.execution.isolation.inheritance import Inheritance, flush_streams
 
 AVAILABLE = sys.platform == "linux"
@@ -85,7 +86,7 @@ class ForkedProcess:
         self._status = status
 
     def is_alive(self) -> bool:
-        if self.exitcode is None and self._status.poll(0):
+        if self.exitcode is None and ready([self._status.fileno()], timeout=0)[0]:
             self.join()
         return self.exitcode is None
 

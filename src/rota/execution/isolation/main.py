@@ -1,4 +1,4 @@
-"""The main function of an isolated process, which runs the jobs that `isolated.Child` sends it."""
+"""The main function of an isolated process, which runs the jobs that `Child` sends it."""
 
 from __future__ import annotations
 
@@ -174,9 +174,10 @@ def serve(pipe: Connection[Any, Any], start_method: str | None, preload: Sequenc
     for source in preload:
         with suppress(BaseException):  # the task's first job loads it again, and reports the error
             load_task(source)
+    with suppress(OSError):  # the worker is gone
+        send("ready", "", None)
     while True:
         try:
-            send("ready", "", None)
             while (request := pipe.recv()) in (STOP, MAY_END):
                 pass
         except (EOFError, OSError):

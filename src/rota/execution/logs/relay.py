@@ -28,8 +28,8 @@ class LogSettings(Struct, frozen=True):
 
     @classmethod
     def current(cls) -> LogSettings:
-        levels = {logger.name: logger.level for logger in all_loggers() if logger.level or logger is logging.root}
-        return cls({name: int(level) for name, level in levels.items()}, process_setup)
+        levels = {logger.name: int(logger.level) for logger in all_loggers() if logger.level}
+        return cls({logging.root.name: logging.NOTSET} | levels, process_setup)
 
 
 class RecordData(Struct, frozen=True):
