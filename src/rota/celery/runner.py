@@ -75,6 +75,7 @@ class Runner:
         self._url = url
         self._hostname = hostname
         self._isolated = isolated
+        self._default_soft_limit = celery.conf.task_soft_time_limit
         self.consumer: Any = None
         """The sender of `task_received`."""
         self.on_notice: Callable[[], object] = lambda: None
@@ -217,7 +218,7 @@ class Runner:
         return greenlets.stoppable(attempt) if greenlets.are_threads() else solo.stoppable(attempt)
 
     def _soft_limit(self, task: Any, request: Any) -> AbstractContextManager[None]:
-        soft = request.time_limits[1] or task.soft_time_limit or self._celery.conf.task_soft_time_limit
+        soft = request.time_limits[1] or task.soft_time_limit or self._default_soft_limit
         return raising_after(soft, SoftTimeLimitExceeded) if soft and self._isolated else nullcontext()
 
     def _trace(self, task: Any, message: Message, request: Any, run: completion.Run) -> tuple[str, Any]:

@@ -34,12 +34,14 @@ class NamedTask(Configurable["NamedTask"]):
         self.name = check_name("task", name)
         self._changes = changes
         self._connection = connection
+        self._applied: tuple[Options, Options] | None = None
+        """The task's defaults when it was last used, and the same with the changes."""
 
     def __repr__(self) -> str:
         return f"<NamedTask {self.name}>"
 
     def _with(self, given: dict[str, Any], connection: UserConnection | None) -> NamedTask:
-        if "after" in given:  # the options are applied again at each enqueue, which an iterator would not survive
+        if "after" in given:  # the options may be applied again, which an iterator would not survive
             given["after"] = checked_after(self._client, self.name, given["after"])
         changes = (*self._changes, given)
         reduce(apply, changes, Options())  # validate now, not at enqueue time
@@ -87,10 +89,15 @@ class NamedTask(Configurable["NamedTask"]):
         )
 
     def _options(self) -> Options:
-        return reduce(apply, self._changes, self._client.defaults(self.name, self._connection))
+        return self._apply(self._client.defaults(self.name, self._connection))
 
     async def _aoptions(self) -> Options:
-        return reduce(apply, self._changes, await self._client.adefaults(self.name, self._connection))
+        return self._apply(await self._client.adefaults(self.name, self._connection))
+
+    def _apply(self, defaults: Options) -> Options:
+        if (applied := self._applied) is None or applied[0] is not defaults:
+            applied = self._applied = defaults, reduce(apply, self._changes, defaults)
+        return applied[1]
 
     def _new_job(self, args: tuple[Any, ...], kwargs: dict[str, Any], options: Options) -> NewJob:
         try:

@@ -162,6 +162,15 @@ def test_routes(worker):
         app.send_task("shop.echo", exchange="shop", routing_key="nowhere")
 
 
+def test_a_queue_is_declared_for_its_first_message_only(worker, monkeypatch):
+    queue = Queue("mail", Exchange("post", "topic"), "post.#")
+    with app.producer_or_acquire() as producer:
+        first = app.send_task("shop.echo", queue=queue, routing_key="post.receipt", producer=producer)
+        monkeypatch.delattr("kombu.messaging.maybe_declare")
+        second = app.send_task("shop.echo", queue=queue, routing_key="post.receipt", producer=producer)
+    assert [ended(each).queue for each in (first, second)] == ["mail", "mail"]
+
+
 def test_a_failure_keeps_its_traceback_and_reaches_sentry_once(worker):
     result = shop.fail.delay("sold out")
     with pytest.raises(ValueError, match="sold out"):

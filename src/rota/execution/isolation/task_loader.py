@@ -70,7 +70,8 @@ def load_task(source: TaskSource) -> Task[..., Any, Any]:
     for module in source.resources:
         importlib.import_module(module)
     app = task.client.app
-    app.lazy_store.adopt(*source.store)
+    if app.lazy_store.url != source.store[0] or app.lazy_store.export() != source.store:
+        app.lazy_store.adopt(*source.store)
     app.eager = source.eager
     return task
 
